@@ -17,7 +17,7 @@ export async function fetchStatus(endpoint: string, page: StatusPage = {}): Prom
     endpoint,
     `/_flotilla/status${query.size > 0 ? `?${query}` : ''}`,
   );
-  if (status !== 200) fail(`${endpoint} answers ${status}: ${text}`);
+  if (status >= 300) fail(`${endpoint} answers ${status}: ${text}`);
   return complete(JSON.parse(text) as ClusterStatus);
 }
 
@@ -75,6 +75,11 @@ export async function ask(
       fail(`no node answers at ${endpoint}: ${error.message.trim() || error.code}`),
   );
   if (answer.status === 403 && answer.text.includes('MissingAuthenticationToken')) {
+    if (answer.origin !== new URL(endpoint).origin) {
+      fail(
+        `${endpoint} redirects to a node that needs a signature: if you trust it, use --endpoint ${answer.origin}`,
+      );
+    }
     fail(`${endpoint} needs --master-key, or a key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`);
   }
   return answer;

@@ -1,10 +1,19 @@
+// Commands use node:http, since `fetch` cannot be given a certificate authority. Towards a proxy, they behave like `fetch`.
 import http from 'node:http';
 import https from 'node:https';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
+import { brotliDecompressSync, unzipSync } from 'node:zlib';
+import type { Credentials } from '../auth/index.ts';
 import { credentialsOf, readText } from './credentials.ts';
 
 /** How long a command waits for an answer, in milliseconds. The node that was asked gives up much earlier. */
 const ANSWER_MS_MAX = 30_000;
+const REDIRECTS_MAX = 20;
+const REDIRECTS_WITH_BODY = [307, 308];
+const REDIRECTS = [301, 302, 303, ...REDIRECTS_WITH_BODY];
+
+/** Some proxies refuse a request without these headers. They are not signed, since others change them. */
+const USUAL_HEADERS = { accept: '*/*', 'accept-encoding': 'gzip', 'user-agent': 'node' };
 
 /** The paths of the files that decide how requests are signed, and which certificates are trusted. */
 interface Sender {
@@ -12,33 +21,93 @@ interface Sender {
   readonly tlsCa?: string;
 }
 
+/** The contents of these files. */
+interface Trust {
+  readonly credentials: Credentials | undefined;
+  readonly ca: string | undefined;
+}
+
+interface Answer {
+  readonly status: number;
+  readonly text: string;
+  /** The origin that has answered, after all redirects. */
+  readonly origin: string;
+}
+
 /** A process runs one command, all of whose requests have the same sender. */
 let sender: Sender = {};
+/** The files are read once, since they may be pipes. */
+let trust: Promise<Trust> | undefined;
 
 export function setSender(options: Sender): void {
   sender = options;
+  trust = undefined;
 }
 
-/** Sends a GET, or a POST with the document as JSON. Rejects if there is no answer. */
-export async function send(
+/** Sends a GET, or a POST with the document as JSON, and follows redirects. Rejects if there is no answer. */
+export async function send(named: URL, document?: object): Promise<Answer> {
+  trust ??= trustOf(sender);
+  let { credentials, ca } = await trust;
+  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  let url = named;
+  for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+    const response = await exchange(url, document, { credentials, ca }, signal);
+    const { statusCode: status = 0, headers } = response;
+    if (!REDIRECTS.includes(status) || headers.location === undefined) {
+      return { status, text: await textOf(response), origin: url.origin };
+    }
+    response.destroy();
+    url = destination(headers.location, url);
+    // These redirects ask for a GET, whose answer could be taken for the success of the change.
+    if (document && !REDIRECTS_WITH_BODY.includes(status)) {
+      throw new Error(`a POST cannot follow the redirect ${status} to ${url}`);
+    }
+    // This also holds for the way back, or another origin could choose what is signed (SEC-T4).
+    if (url.origin !== named.origin) credentials = undefined;
+  }
+  throw new Error(`there are more than ${REDIRECTS_MAX} redirects`);
+}
+
+async function trustOf({ masterKey, tlsCa }: Sender): Promise<Trust> {
+  const credentials = await credentialsOf(masterKey);
+  return { credentials, ca: tlsCa === undefined ? undefined : readText(tlsCa) };
+}
+
+async function exchange(
   url: URL,
-  document?: object,
-): Promise<{ readonly status: number; readonly text: string }> {
+  document: object | undefined,
+  { credentials, ca }: Trust,
+  signal: AbortSignal,
+): Promise<http.IncomingMessage> {
   const method = document ? 'POST' : 'GET';
   const body = Buffer.from(document ? JSON.stringify(document) : '');
   let headers: Record<string, string> = document ? { 'content-type': 'application/json' } : {};
-  const credentials = await credentialsOf(sender.masterKey);
   if (credentials) {
     const { signedHeaders } = await import('../auth/index.ts');
     headers = signedHeaders({ method, url, headers, body }, credentials, Date.now());
   }
-  const ca = sender.tlsCa === undefined ? undefined : readText(sender.tlsCa);
-  const options = { method, headers, ca, signal: AbortSignal.timeout(ANSWER_MS_MAX) };
-  const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
+  const options = { method, headers: { ...USUAL_HEADERS, ...headers }, ca, signal };
+  return new Promise((resolve, reject) => {
     (url.protocol === 'https:' ? https : http)
       .request(url, options, resolve)
       .on('error', reject)
       .end(body);
   });
-  return { status: response.statusCode ?? 0, text: await text(response) };
+}
+
+function destination(location: string, from: URL): URL {
+  const url = URL.canParse(location, from.href) ? new URL(location, from) : undefined;
+  if (url?.protocol === 'http:' || url?.protocol === 'https:') return url;
+  throw new Error(`a redirect leads to ${location}, which is no HTTP address`);
+}
+
+async function textOf(response: http.IncomingMessage): Promise<string> {
+  let body = await buffer(response);
+  if (body.length === 0) return '';
+  const encodings = response.headers['content-encoding']?.toLowerCase().split(/[ ,]+/) ?? [];
+  for (const encoding of encodings.reverse()) {
+    if (encoding === 'br') body = brotliDecompressSync(body);
+    else if (['gzip', 'x-gzip', 'deflate'].includes(encoding)) body = unzipSync(body);
+  }
+  return new TextDecoder().decode(body);
 }
