@@ -1,5 +1,4 @@
 import { access, constants } from 'node:fs/promises';
-import { resolve, sep } from 'node:path';
 import { AuditFiles, AuditLog } from '../audit/index.ts';
 import type { Audit } from '../http/index.ts';
 import { StartError } from '../node/index.ts';
@@ -11,6 +10,7 @@ import {
   nodeClock,
 } from '../platform/index.ts';
 import type { AuditOptions, ServerOptions } from './options.ts';
+import { isWithin } from './paths.ts';
 import { reasonOf } from './system-errors.ts';
 
 /** Opens the audit log of a node. Rejects with `StartError` if its directory cannot be used. */
@@ -24,10 +24,7 @@ export async function openAudit(
   let lock: DirectoryLock | undefined;
   let files: AuditFiles;
   try {
-    if (
-      options.directory &&
-      (resolve(directory) + sep).startsWith(resolve(options.directory) + sep)
-    )
+    if (options.directory && (await isWithin(directory, options.directory)))
       throw new Error('it must be outside the data directory');
     makeDirectories(directory);
     await access(directory, constants.W_OK);

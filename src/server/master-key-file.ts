@@ -1,8 +1,8 @@
-import { readFile, realpath, stat } from 'node:fs/promises';
-import { sep } from 'node:path';
+import { readFile, stat } from 'node:fs/promises';
 import { MasterKeys } from '../auth/index.ts';
 import { StartError } from '../node/index.ts';
 import type { ServerOptions } from './options.ts';
+import { isWithin } from './paths.ts';
 import { reasonOf } from './system-errors.ts';
 
 const READ_EVERY_MS = 1_000;
@@ -76,11 +76,4 @@ async function read(path: string): Promise<MasterKeys | string> {
 
 function idsOf({ all }: MasterKeys): string {
   return all.map(({ id }) => id).join(', ');
-}
-
-async function isWithin(file: string, directory: string): Promise<boolean> {
-  const [inner, outer] = await Promise.all(
-    [file, directory].map((path) => realpath(path).catch(() => undefined)),
-  );
-  return outer !== undefined && inner?.startsWith(outer + sep) === true;
 }

@@ -1,9 +1,10 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { createServer, type Server as NetServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { type ServerOptions, StartError, startServer } from '../../src/server/index.ts';
+import { isWithin } from '../../src/server/paths.ts';
 import { freePorts } from '../process/processes.ts';
 
 /** The options of a cluster of one node in memory, with administration on a listener of its own. */
@@ -98,4 +99,44 @@ test('[C8] a start that fails closes all that it has opened, so that another one
   await last.node.whenReady();
   await last.stop();
   await rm(directory, { recursive: true });
+});
+
+describe('a path that must be outside the data directory', () => {
+  /** `link` leads to `data`. */
+  async function directories() {
+    const root = await mkdtemp(join(tmpdir(), 'flotilla-outside-'));
+    onTestFinished(() => rm(root, { recursive: true }));
+    await mkdir(join(root, 'data'));
+    await symlink('data', join(root, 'link'));
+    return (path: string) => join(root, path);
+  }
+  const audit = { budgetBytes: 2 ** 20, scope: 'all', isStrict: false } as const;
+  const startAndStop = async (options: Partial<ServerOptions>) =>
+    (await startServer({ ...(await alone()), warn: () => {}, ...options })).stop();
+
+  test.each([
+    ['data', 'data/audit'],
+    ['data', 'link'],
+    ['data', 'link/audit/new'],
+    ['link', 'data/audit'],
+  ])('[SEC-O1] with the data in %s, the audit log cannot be in %s', async (data, log) => {
+    const at = await directories();
+    await expect(
+      startAndStop({ directory: at(data), audit: { ...audit, directory: at(log) } }),
+    ).rejects.toThrow('outside the data directory');
+    expect(await readdir(at('data'))).not.toContain('audit');
+  });
+
+  test('[SEC-T2] the master key is found behind a link', async () => {
+    const at = await directories();
+    await writeFile(at('data/key'), 'ab'.repeat(32));
+    await expect(
+      startAndStop({ directory: at('data'), masterKey: at('link/key') }),
+    ).rejects.toThrow('is in the data directory');
+  });
+
+  test('may begin with the name of the data directory', async () => {
+    const at = await directories();
+    expect(await isWithin(at('data-audit'), at('link'))).toBe(false);
+  });
 });
