@@ -87,7 +87,7 @@ export function throttled(database: Database): Database {
     },
     takeUnits: (table, use, rate, wanted) => database.takeUnits(table, use, rate, wanted),
     createTable: (spec) => database.createTable(spec),
-    deleteTable: (name, found) => database.deleteTable(name, found),
+    deleteTable: (table) => database.deleteTable(table),
     setPolicy: (table, text, expected) => database.setPolicy(table, text, expected),
     alterTable: (table, set, clear, indexes) => database.alterTable(table, set, clear, indexes),
     createIndex: (table, index) => database.createIndex(table, index),

@@ -161,9 +161,7 @@ export class Router implements Database {
     throw new Error(`create-table was answered with ${outcome.kind}`);
   }
 
-  async deleteTable(name: string, found?: Table): Promise<DeleteTableOutcome> {
-    const table = found ?? (await this.describeTable(name));
-    if ('message' in table) return table;
+  async deleteTable(table: Table): Promise<DeleteTableOutcome> {
     const command = { kind: 'delete-table', table: table.id, deletion: this.#uuid() } as const;
     const outcome = await this.#controller.command(command);
     if (!outcome) return UNAVAILABLE;

@@ -184,8 +184,8 @@ export interface Database {
   readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome>;
 
   createTable(spec: TableSpec): Promise<CreateTableOutcome>;
-  /** With `found`, only that table is deleted, even if another one has the name by now. */
-  deleteTable(name: string, found?: Table): Promise<DeleteTableOutcome>;
+  /** Deletes only this table, even if another one has its name by now. */
+  deleteTable(table: Table): Promise<DeleteTableOutcome>;
   /**
    * Changes settings of a table, and the throughput of global indexes by their names. `clear` names
    * the settings that the table no longer has.

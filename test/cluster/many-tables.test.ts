@@ -62,7 +62,7 @@ test('[C9] a table is created, written, listed and deleted without a look at the
     const { totals, tables } = await world.settle(node.status({ table: 'new' }));
     expect(totals).toEqual({ tables: 1_001, changing: 0, shards: 1_001, items: 1, bytes: 5 });
     expect(tables).toMatchObject([{ name: 'new', shards: [{ items: 1 }] }]);
-    await world.settle(router.deleteTable('new'));
+    await world.settle(router.deleteTable(table));
     await world.until(() =>
       world.machines.every((one) => one.node?.map.tables.length === NAMES.length),
     );

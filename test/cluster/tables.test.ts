@@ -71,11 +71,12 @@ describe('tables', { timeout: 30_000 }, () => {
     const old = await createTable(world, 't');
     for (let k = 0; k < 30; k++)
       await world.settle(put(routerOf(world, 'n2'), old, `k${k}`, 'old'));
-    expect(await world.settle(routerOf(world, 'n3').deleteTable('t'))).toMatchObject({
+    expect(await world.settle(routerOf(world, 'n3').deleteTable(old))).toMatchObject({
       kind: 'deleting',
     });
     await untilGone(world, 't');
     const table = await createTable(world, 't', 'n3');
+    expect((await world.settle(routerOf(world, 'n3').deleteTable(old))).kind).not.toBe('deleting');
     expect(table.id).not.toBe(old.id);
     for (const name of NAMES) {
       expect(await countOf(world, name, table)).toBe(0);
@@ -131,15 +132,15 @@ describe('tables', { timeout: 30_000 }, () => {
           world.network.cut('n3', other);
           world.network.cut(other, 'n3');
         }
-        await world.settle(routerOf(world, 'n1').deleteTable('tab'));
+        await world.settle(routerOf(world, 'n1').deleteTable(old));
         await untilGone(world, 'tab');
-        await createTable(world, 'tab');
+        const fresh = await createTable(world, 'tab');
         expect(routerOf(world, 'n3').findTable('tab')).toMatchObject({ id: old.id });
         isLate = when === 'late';
         world.heal();
         expect(await call(operation, parameters)).toEqual(answer);
         isLate = false;
-        await world.settle(routerOf(world, 'n1').deleteTable('tab'));
+        await world.settle(routerOf(world, 'n1').deleteTable(fresh));
         await untilGone(world, 'tab');
       }
     },
@@ -162,7 +163,7 @@ describe('tables', { timeout: 30_000 }, () => {
         found = await world.settle(Promise.resolve(routerOf(world, via).findTable('t')));
       }
       expect(await world.settle(add(routerOf(world, via), found, 'a'))).toBe(1);
-      const deleting = routerOf(world, via).deleteTable('t');
+      const deleting = routerOf(world, via).deleteTable(found);
       await world.run(2 * i);
       world.kill(victim);
       expect((await world.settle(deleting)).kind).toBe('deleting');

@@ -272,9 +272,9 @@ export class MemoryDatabase implements Database {
     return taken;
   }
 
-  async deleteTable(name: string): Promise<DeleteTableOutcome> {
+  async deleteTable({ id, spec: { name } }: Table): Promise<DeleteTableOutcome> {
     const table = this.#tables.get(name);
-    if (!table) return NO_TABLE;
+    if (table?.id !== id) return NO_TABLE;
     if (table.status !== 'ACTIVE' || changesIndexes(table.spec)) return { kind: 'busy', table };
     if (table.spec.deletionProtection) return { kind: 'protected', table };
     const deleting: Table = { ...table, status: 'DELETING' };

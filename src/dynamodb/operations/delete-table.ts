@@ -13,7 +13,7 @@ const input = ofTable(structure('DeleteTableInput', { TableName: required(manage
 export const deleteTable = operation('DeleteTable', input, async (parameters, call) => {
   const { TableName: name } = parameters;
   const table = await describedTable(call, name);
-  const outcome = await call.database.deleteTable(name, table);
+  const outcome = await call.database.deleteTable(table);
   switch (outcome.kind) {
     case 'deleting':
       return jsonBytes({ TableDescription: describeDeletedTable(outcome.table) });
