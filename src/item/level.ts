@@ -6,7 +6,7 @@
  * 1. The first released build.
  * 2. Shards are checked for overlaps when they come (K6). What SDKs may send again is remembered for longer, and a first attempt is
  *    a new request (S1). There are indexes and transactions.
- * 3. The map has access keys and the policies of tables.
+ * 3. The map has access keys and the policies of tables. A retry token counts only for its own table and partition (Z3).
  */
 export type Level = number;
 

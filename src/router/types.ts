@@ -105,6 +105,8 @@ export interface TransactionIdentity {
   readonly token: RequestToken | undefined;
   /** Once a request of this call was cancelled, all others of the call are, too. */
   readonly call: TransactionCall | undefined;
+  /** The name of the caller's key. Its token does not hinder other callers on other items (Z3). */
+  readonly caller?: string | undefined;
 }
 
 export type Written = Extract<WriteOutcome, { kind: 'written' }>;

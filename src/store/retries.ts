@@ -1,9 +1,14 @@
 import { ByteReader, ByteWriter, equalBytes, MalformedError, readU32 } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
-import { FIRST_LEVEL, type Level } from '../item/index.ts';
+import { FIRST_LEVEL, type Level, type StoragePlace } from '../item/index.ts';
 import { BLOCK_BYTES } from './block-stream.ts';
 import { RETRY_KEYS, type RetryKeys } from './keys.ts';
-import { type GenerationEnds, type RetryEntry, RetryGeneration } from './retry-generation.ts';
+import {
+  type GenerationEnds,
+  type PlacedToken,
+  type RetryEntry,
+  RetryGeneration,
+} from './retry-generation.ts';
 import { FIRST_ATTEMPTS, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
 
 /**
@@ -40,6 +45,11 @@ const RULES: Rules = {
 };
 /** From this level on, the rules are {@link RULES} and an answer that is given again is kept longer. */
 const RENEWED = FIRST_ATTEMPTS;
+/**
+ * From this level on, an answer is only found for its own table and partition, for which the caller was authorized (Z3). The token alone
+ * does not prove them, since its hash is not cryptographic.
+ */
+const BY_PLACE: Level = 3;
 
 /** One kind of remembered answers: where they are, and for how long. */
 export interface RetryKind {
@@ -121,25 +131,26 @@ export class Retries {
     isFirst: boolean | undefined,
     state: Reader,
     writes: Write[],
+    place?: StoragePlace,
   ): Uint8Array | undefined {
     if (this.#level < RENEWED) return this.find(token, state);
-    return this.#renew(this.#find(token, state, WITHOUT_KIND), isFirst, writes);
+    return this.#renew(this.#find(token, state, WITHOUT_KIND, place), isFirst, writes);
   }
 
   /** The same for all tokens of one entry, from level 2 on. See {@link adopt} for why they come together. */
   againAll(
-    tokens: readonly RetryToken[],
+    tokens: readonly PlacedToken[],
     isFirst: boolean | undefined,
     state: Reader,
     writes: Write[],
   ): (Uint8Array | undefined)[] {
-    const found = tokens.map((token) => this.#find(token, state, WITHOUT_KIND));
+    const found = tokens.map((one) => this.#find(one.token, state, WITHOUT_KIND, one));
     return found.map((one) => this.#renew(one, isFirst, writes));
   }
 
   /** Finds the outcomes for later attempts without extending the time for which they are kept. */
-  findAll(tokens: readonly RetryToken[], state: Reader): (Uint8Array | undefined)[] {
-    return tokens.map((token) => this.#find(token, state, WITHOUT_KIND)?.entry.outcome);
+  findAll(tokens: readonly PlacedToken[], state: Reader): (Uint8Array | undefined)[] {
+    return tokens.map((one) => this.#find(one.token, state, WITHOUT_KIND, one)?.entry.outcome);
   }
 
   #renew(
@@ -168,7 +179,7 @@ export class Retries {
   /** Takes in answers of another group, except those that are known here. Answers that come together must be passed together. */
   adopt(entries: readonly RetryEntry[], state: Reader, writes: Write[]): void {
     // All are looked for first, because remembering one may close a block, which is not in the state before this entry is applied.
-    const unknown = entries.filter(({ token }) => !this.find(token, state));
+    const unknown = entries.filter((entry) => !this.#find(entry.token, state, 0xff, entry));
     for (const entry of unknown) this.#add(entry, writes);
   }
 
@@ -193,11 +204,12 @@ export class Retries {
     return this.#level < RENEWED ? AT_FIRST_LEVEL : this.#kind.rules;
   }
 
-  #find(token: RetryToken, state: Reader, last: number): Found | undefined {
+  #find(token: RetryToken, state: Reader, last: number, place?: StoragePlace): Found | undefined {
+    const within = this.#level < BY_PLACE ? undefined : place;
     const tag = readU32(token, 0);
     for (let i = this.#generations.length - 1; i >= 0; i--) {
       const generation = this.#generations[i] as RetryGeneration;
-      const entry = generation.find(token, tag, state, last);
+      const entry = generation.find(token, tag, state, last, within);
       if (entry) return { entry, generation };
     }
     return undefined;

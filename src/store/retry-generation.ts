@@ -15,8 +15,11 @@ const ENTRY_BYTES_MIN = RETRY_TOKEN_BYTES + 8;
 const INLINE_MAX = 32;
 
 /** The place is that of the item: see sessions.ts. */
-export interface RetryEntry extends StoragePlace {
+export interface PlacedToken extends StoragePlace {
   readonly token: RetryToken;
+}
+
+export interface RetryEntry extends PlacedToken {
   readonly outcome: Uint8Array;
 }
 
@@ -115,9 +118,15 @@ export class RetryGeneration {
 
   /**
    * The newest entry with the token, as a copy. `tag` has the token's first four bytes, and `last` is the mask of the bits that count in
-   * the token's last byte.
+   * the token's last byte. With a `place`, entries of other places do not count.
    */
-  find(token: RetryToken, tag: number, state: Reader, last = 0xff): RetryEntry | undefined {
+  find(
+    token: RetryToken,
+    tag: number,
+    state: Reader,
+    last: number,
+    place: StoragePlace | undefined,
+  ): RetryEntry | undefined {
     const slots = this.#slots;
     const mask = slots.length - 2;
     let slot = (2 * tag) & mask;
@@ -129,7 +138,8 @@ export class RetryGeneration {
       if (slots[slot] === tag && position > newest) {
         // Four equal bytes nearly always mean the same token, so that only repeated requests read a block of the state.
         const block = this.#blockOf(this.#tokens, (position - 1) >>> 16, state);
-        if (isAt(block, (position - 1) & 0xffff, token, last)) {
+        const at = (position - 1) & 0xffff;
+        if (isAt(block, at, token, last) && (!place || hasPlace(block, at, place))) {
           newest = position;
           newestBlock = block;
         }
@@ -315,4 +325,9 @@ function varintBytes(value: number): number {
   let bytes = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
   return bytes;
+}
+
+function hasPlace(block: Uint8Array, at: number, { hash, table }: StoragePlace): boolean {
+  const reader = new ByteReader(block, at + RETRY_TOKEN_BYTES);
+  return reader.u32() === hash.high && reader.u32() === hash.low && reader.varint() === table;
 }

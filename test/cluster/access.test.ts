@@ -29,6 +29,7 @@ const OWN = allow('*', 'tab', {
   StringEquals: { 'dynamodb:LeadingKeys': variable('aws:username') },
 });
 const ann = { caller: callerWith('ann', OWN) };
+const rotated = { caller: { ...ann.caller, keyId: 'rotated' } };
 const bob = { caller: callerWith('bob', OWN) };
 const DENIED = { error: 'AccessDeniedException' };
 const count = (pk: string, sk: string) => ({
@@ -53,18 +54,21 @@ test('[Z3] a retry counts once on nodes with and without authentication, and its
   });
   expect(first).toMatchObject({ Attributes: { n: N(1) } });
   expect(await call('n2', 'UpdateItem', count('ann', '1'), { ...again, ...ann })).toEqual(first);
+  expect(await call('n3', 'UpdateItem', count('ann', '1'), { ...again, ...rotated })).toEqual(
+    first,
+  );
   expect(await call('n2', 'UpdateItem', count('ann', '1'), { ...again, ...bob })).toEqual(DENIED);
   expect(await call('n2', 'UpdateItem', count('bob', '1'), { ...again, ...bob })).toEqual({
     Attributes: { ...keyOf('bob'), n: N(1) },
   });
 });
 
-test('[Z3] a ClientRequestToken counts once likewise, and shows another caller only that it is taken', async () => {
-  const transact = (pk: string, who = {}) =>
+test('[Z3] a ClientRequestToken counts once likewise, and does not hinder another caller', async () => {
+  const transact = (pk: string, who = {}, sk = '2') =>
     call(
       'n1',
       'TransactWriteItems',
-      { ClientRequestToken: 'same', TransactItems: [{ Update: count(pk, '2') }] },
+      { ClientRequestToken: 'same', TransactItems: [{ Update: count(pk, sk) }] },
       who,
     );
   expect([
@@ -72,7 +76,12 @@ test('[Z3] a ClientRequestToken counts once likewise, and shows another caller o
     await transact('ann', ann),
     await transact('ann', bob),
     await transact('bob', bob),
-  ]).toEqual([{}, {}, DENIED, { error: 'IdempotentParameterMismatchException' }]);
+    await transact('ann', rotated),
+    await transact('ann', rotated, 'other'),
+  ]).toEqual([{}, {}, DENIED, {}, {}, { error: 'IdempotentParameterMismatchException' }]);
+  expect(await call('n1', 'GetItem', { TableName: 'tab', Key: keyOf('bob', '2') })).toMatchObject({
+    Item: { n: N(1) },
+  });
   expect(await call('n1', 'GetItem', { TableName: 'tab', Key: keyOf('ann', '2') })).toMatchObject({
     Item: { n: N(1) },
   });

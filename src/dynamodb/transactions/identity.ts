@@ -15,9 +15,10 @@ export function identityOf(
   meaning: unknown,
 ): TransactionIdentity {
   const attempt = attemptOf(call);
+  const caller = call.caller?.name;
   if (requestToken === undefined) {
     const token = attempt && { id: attempt.token, fingerprint: new Uint8Array(FINGERPRINT_BYTES) };
-    return { token, call: attempt };
+    return { token, call: attempt, caller };
   }
   const state = state128();
   mix128(state, utf8(`${call.operation} ${requestToken}`));
@@ -28,6 +29,7 @@ export function identityOf(
   return {
     token: { id, fingerprint: whole.slice(0, FINGERPRINT_BYTES) },
     call: attempt ?? { token: whole, isFirst: false, isUnnamed: true },
+    caller,
   };
 }
 

@@ -55,8 +55,8 @@ export class Coordinator {
     identity: TransactionIdentity,
   ): Promise<TransactionOutcome> {
     const now = this.#memory.client.time.now();
-    const { token } = identity;
-    if (token && this.#tokens.isMismatch(token, now)) return { kind: 'mismatch' };
+    const { token, caller } = identity;
+    if (token && this.#tokens.isMismatch(token, caller, now)) return { kind: 'mismatch' };
     const items = actions.map((one, i) => itemOf(one, i, encodeAction(one.action)));
     const reasons = items.map(({ bytes }) =>
       bytes > COMMAND_BYTES_MAX ? COMMAND_TOO_LARGE : undefined,
@@ -64,7 +64,7 @@ export class Coordinator {
     if (reasons.includes(COMMAND_TOO_LARGE)) return { kind: 'cancelled', reasons };
     const outcome = await this.#run(items, identity, now + REQUEST_TIMEOUT_MS);
     const isDone = outcome.kind === 'committed' || outcome.kind === 'replayed';
-    if (token && isDone) this.#tokens.add(token, now);
+    if (token && isDone) this.#tokens.add(token, caller, now);
     return outcome;
   }
 

@@ -1,4 +1,4 @@
-import { readU32 } from '../../bytes/index.ts';
+import { hash32, readU32, utf8 } from '../../bytes/index.ts';
 import { type RequestToken, TOKEN_WINDOW_MS } from '../../store/index.ts';
 
 /** A generation has room for so many tokens. Under a high load, tokens are forgotten before their time. */
@@ -7,31 +7,42 @@ const GENERATION_TOKENS = 100_000;
 interface Seen {
   /** The second half of the token's id. */
   readonly rest: number;
+  readonly caller: string | undefined;
   readonly fingerprint: number;
   readonly at: number;
 }
 
 /**
  * The tokens of the transactions that this node has acknowledged lately. Groups know a token only together with its items. This notices
- * one that comes back with other items altogether (T7).
+ * one that comes back with other items altogether (T7). Each caller has its own, or it could use up the tokens of others (Z3).
  */
 export class SeenTokens {
   #newer = new Map<number, Seen>();
   #older = new Map<number, Seen>();
 
-  add({ id, fingerprint }: RequestToken, at: number): void {
+  add({ id, fingerprint }: RequestToken, caller: string | undefined, at: number): void {
     if (this.#newer.size >= GENERATION_TOKENS) {
       this.#older = this.#newer;
       this.#newer = new Map();
     }
-    this.#newer.set(bits(id, 0), { rest: bits(id, 8), fingerprint: bits(fingerprint, 0), at });
+    this.#newer.set(slotOf(id, caller), {
+      rest: bits(id, 8),
+      caller,
+      fingerprint: bits(fingerprint, 0),
+      at,
+    });
   }
 
-  isMismatch({ id, fingerprint }: RequestToken, now: number): boolean {
-    const seen = this.#newer.get(bits(id, 0)) ?? this.#older.get(bits(id, 0));
+  isMismatch({ id, fingerprint }: RequestToken, caller: string | undefined, now: number): boolean {
+    const slot = slotOf(id, caller);
+    const seen = this.#newer.get(slot) ?? this.#older.get(slot);
     if (seen?.rest !== bits(id, 8) || now - seen.at > TOKEN_WINDOW_MS) return false;
-    return seen.fingerprint !== bits(fingerprint, 0);
+    return seen.caller === caller && seen.fingerprint !== bits(fingerprint, 0);
   }
+}
+
+function slotOf(id: Uint8Array, caller: string | undefined): number {
+  return bits(id, 0) - (caller === undefined ? 0 : hash32(utf8(caller), 0));
 }
 
 /** 53 of the 64 bits at this offset. */

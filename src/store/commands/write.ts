@@ -76,7 +76,7 @@ export const write: CommandKind<WriteCommand> = {
 
     const place = storagePlace(command.key);
     const { retry } = command;
-    const first = retry && retries.again(retry, command.isFirst, state, group.extra);
+    const first = retry && retries.again(retry, command.isFirst, state, group.extra, place);
     if (first) {
       const result = encodeAgain(sessions.time, first);
       // The router's session remembers it, too, since the command may come once more after its token is forgotten.

@@ -1,7 +1,14 @@
 import { ByteReader, ByteWriter, equalBytes } from '../../bytes/index.ts';
 import type { Reader } from '../../engine/index.ts';
-import { decodeAction, type WriteEffect, type WriteOutcome } from '../../item/index.ts';
+import {
+  decodeAction,
+  type StoragePlace,
+  type WriteEffect,
+  type WriteOutcome,
+} from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
+import type { PlacedToken } from '../retry-generation.ts';
+import type { RetryToken } from '../retry-token.ts';
 import {
   type Attempt,
   countedBytes,
@@ -32,15 +39,17 @@ export function ballot(
   state: Reader,
 ): Vote[] {
   const { tokens, retries, extra } = group;
-  const ids = items.flatMap(({ token }) => (token ? [token.id] : []));
+  const ids = items.flatMap(({ token, place }) => (token ? [placed(token.id, place)] : []));
   const fingerprints = tokens.againAll(ids, false, state, extra);
-  const calls = call ? items.map(({ key }) => itemToken(call.token, key)) : [];
+  const calls = call
+    ? items.map(({ key, place }) => placed(itemToken(call.token, key), place))
+    : [];
   const denials = call?.isUnnamed
     ? retries.findAll(calls, state)
     : retries.againAll(calls, call?.isFirst, state, extra);
   const room = { bytes: roomOf(attempt, group) };
   return items.map((item, i) => {
-    const [fingerprint, denial, token] = [fingerprints[i], denials[i], calls[i]];
+    const [fingerprint, denial, token] = [fingerprints[i], denials[i], calls[i]?.token];
     if (fingerprint) return repeated(item, fingerprint, group);
     if (denial) return readVote(new ByteReader(denial));
     const vote = obstacle(item, group) ?? evaluated(item, room, group);
@@ -50,6 +59,10 @@ export function ballot(
     }
     return vote;
   });
+}
+
+function placed(token: RetryToken, { table, hash }: StoragePlace): PlacedToken {
+  return { token, table, hash };
 }
 
 /** A request that has taken effect before costs as much as a read of its items, so that the vote has the size. */
