@@ -14,9 +14,9 @@ export type ControllerRequest =
   | { readonly kind: 'query'; readonly number: ConfigNumber }
   /**
    * The map as soon as its number is above `after`. Any replica or node that has such a map answers. After a long wait, the answer
-   * is `unavailable`.
+   * is `unavailable`. With `durable`, which is sent from level 3 on, a replica answers only when it would also start with such a map.
    */
-  | { readonly kind: 'watch'; readonly after: ConfigNumber };
+  | { readonly kind: 'watch'; readonly after: ConfigNumber; readonly durable?: true };
 
 export type ControllerReply =
   | { readonly kind: 'outcome'; readonly outcome: ControllerOutcome }

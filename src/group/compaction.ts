@@ -78,6 +78,15 @@ export class Compaction {
     if (this.#options.limits.storedLogBytesMax < Number.POSITIVE_INFINITY) this.#unpin();
   }
 
+  /** Flushes what is applied now. Resolves with false if that is not possible at present. */
+  async flushApplied(): Promise<boolean> {
+    const { state } = this.#options;
+    const { appliedIndex } = state;
+    await this.#flushing;
+    if (state.durableIndex < appliedIndex && this.#canFlush) await this.#flush();
+    return state.durableIndex >= appliedIndex;
+  }
+
   /** Flushes everything that is applied without pauses, since the node waits for it when it stops. */
   async flushAll(): Promise<void> {
     this.#isStopping = true;

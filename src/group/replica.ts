@@ -499,6 +499,11 @@ export class Replica {
     return this.#compaction.flushAll();
   }
 
+  /** The same for a replica that goes on running. Resolves with whether it has succeeded. */
+  flushApplied(): Promise<boolean> {
+    return this.#compaction.flushApplied();
+  }
+
   /** The entry that the replica could not apply. Undefined if it works, or stopped for another reason. */
   get unappliable(): EntryName | undefined {
     const entry = this.#applying;

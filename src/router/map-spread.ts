@@ -5,13 +5,13 @@ import type { ClusterClient } from './cluster-client.ts';
 const WAIT_MS_MAX = 3_000;
 const PAUSE_MS = 50;
 
-/** Waits until every node has this map or a newer one. Resolves with the nodes that have not said so in time. */
+/** Waits until every node has this map or a newer one, on its disk if it stores maps. Resolves with the nodes that have not said so in time. */
 export async function nodesWithout(
   map: ClusterMap,
   { cluster, clock }: ClusterClient,
 ): Promise<NodeName[]> {
   const end = clock.monotonic() + WAIT_MS_MAX;
-  const request = { kind: 'watch', after: map.number - 1 } as const;
+  const request = { kind: 'watch', after: map.number - 1, durable: true } as const;
   const missing = map.nodes.map(async ({ name }) => {
     for (let leftMs = WAIT_MS_MAX; leftMs > 0; leftMs = Math.floor(end - clock.monotonic())) {
       if ((await cluster.askController(name, request, leftMs)).kind === 'map') return [];

@@ -1,70 +1,8 @@
 import { expect, test } from 'vitest';
-import {
-  type Credentials,
-  type KeyRequest,
-  MasterKeys,
-  openSession,
-  Refusal,
-  signedHeaders,
-} from '../../src/auth/index.ts';
-import { NAMED_POLICIES } from '../../src/cli/named-policies.ts';
+import { type Credentials, openSession } from '../../src/auth/index.ts';
 import { NEWEST_LEVEL } from '../../src/item/index.ts';
-import type { Node } from '../../src/node/index.ts';
-import { ClusterClient } from '../../src/router/index.ts';
-import { authenticationOf } from '../../src/server/authentication.ts';
-import { SimRandom, type World } from '../../src/sim/index.ts';
 import { createTable, formedWorld, makeWorld, routerOf } from '../support/world.ts';
-
-const [OLD, NEW] = ['ab'.repeat(32), 'cd'.repeat(32)];
-const policy = NAMED_POLICIES.get('read-write') as string;
-const UNKNOWN = 'UnrecognizedClientException';
-const mastersOf = (...lines: string[]) => MasterKeys.parse(lines.join('\n')) as MasterKeys;
-
-/** The authentication of the process that runs on a machine now. */
-function on(world: World, name: string) {
-  const { node, process } = world.machine(name);
-  if (!process) throw new Error(`${name} does not run`);
-  const { clock } = process;
-  const file = { keys: mastersOf(OLD) };
-  const client = new ClusterClient(
-    node as Node,
-    clock,
-    new SimRandom(1, `${name} ${world.time.now}`),
-  );
-  const { authenticator, keys } = authenticationOf(file, client, { warn: () => {} });
-  const run = (request: KeyRequest) => world.settle(keys.run(request));
-  return {
-    file,
-    keys,
-    run,
-    create: async (key: string) =>
-      (await run({ kind: 'create', name: key, policy })).credentials as Credentials,
-    rotate: async (key: string, graceSeconds: number) =>
-      (await run({ kind: 'rotate', name: key, graceSeconds })).credentials as Credentials,
-    /** Resolves with the name of the caller, or with that of the error. */
-    who(credentials: Credentials): Promise<string> {
-      return world.settle(this.identify(credentials));
-    },
-    async identify(credentials: Credentials): Promise<string> {
-      const [method, body] = ['POST', new Uint8Array()];
-      const headers = signedHeaders(
-        { method, url: new URL('http://node'), headers: {}, body },
-        credentials,
-        clock.wall(),
-      );
-      const request = {
-        method,
-        path: '/',
-        query: '',
-        sentBody: body,
-        headerValues: (one: string) => headers[one],
-      };
-      const verdict =
-        authenticator.identify(request) ?? (await authenticator.identifyLater(request));
-      return verdict instanceof Refusal ? verdict.error : verdict.name;
-    },
-  };
-}
+import { mastersOf, NEW, OLD, on, policy, UNKNOWN } from './simulated-node.ts';
 
 async function cluster(nodes = 3) {
   const world = await formedWorld(1, { nodes });
@@ -222,4 +160,19 @@ test('[V5] there are no keys while a node does not know them', async () => {
   await world.until(() => world.map?.level === 2);
   const { reason } = await on(world, 'n1').run({ kind: 'create', name: 'app', policy });
   expect(reason).toContain('need a cluster of level 3');
+});
+
+test('[A7] a node that has confirmed a revocation knows of it after a loss of power', async () => {
+  const { world, n1 } = await cluster(6);
+  const key = await n1.create('app');
+  await world.run(500);
+  for (const machine of world.machines) machine.diskLatencyMs = [20, 40];
+  expect(await n1.run({ kind: 'revoke', name: 'app' })).toMatchObject({ unreached: [] });
+  const names = world.machines.map(({ name }) => name);
+  world.powerOff(...names);
+  for (const name of names) {
+    await world.start(name);
+    expect(await on(world, name).who(key), name).toBe('InternalServerError');
+    world.kill(name);
+  }
 });

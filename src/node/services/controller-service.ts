@@ -45,6 +45,10 @@ export class ControllerService {
     const held = this.#replicas.controller;
     const map = this.#map;
     const after = request.kind === 'watch' ? request.after : 0;
+    if (held && request.kind === 'watch' && request.durable) {
+      void this.#durableMap(held, after).then(reply);
+      return;
+    }
     const isAnyMap = request.kind === 'watch' || (request.kind === 'map' && !request.consistent);
     if (isAnyMap && map && map.number > after) {
       reply({ kind: 'map', map });
@@ -119,6 +123,18 @@ export class ControllerService {
         break;
       }
     }
+  }
+
+  /** A replica applies an entry as soon as a majority has it. Its own disk may then still have a key that was revoked (A7). */
+  async #durableMap(
+    { replica, machine }: NonNullable<HeldController['controller']>,
+    after: number,
+  ): Promise<ControllerReply> {
+    const map = this.#map;
+    const isApplied = map && Math.min(map.number, machine.map.number) > after;
+    return isApplied && (await replica.flushApplied())
+      ? { kind: 'map', map }
+      : { kind: 'unavailable' };
   }
 
   /** The changes since the map that another node knows. */

@@ -1,0 +1,63 @@
+import {
+  type Credentials,
+  type KeyRequest,
+  MasterKeys,
+  Refusal,
+  signedHeaders,
+} from '../../src/auth/index.ts';
+import { NAMED_POLICIES } from '../../src/cli/named-policies.ts';
+import type { Node } from '../../src/node/index.ts';
+import { ClusterClient } from '../../src/router/index.ts';
+import { authenticationOf } from '../../src/server/authentication.ts';
+import { SimRandom, type World } from '../../src/sim/index.ts';
+
+export const [OLD, NEW] = ['ab'.repeat(32), 'cd'.repeat(32)];
+export const policy = NAMED_POLICIES.get('read-write') as string;
+export const UNKNOWN = 'UnrecognizedClientException';
+export const mastersOf = (...lines: string[]) => MasterKeys.parse(lines.join('\n')) as MasterKeys;
+
+/** The authentication of the process that runs on a machine now. */
+export function on(world: World, name: string) {
+  const { node, process } = world.machine(name);
+  if (!process) throw new Error(`${name} does not run`);
+  const { clock } = process;
+  const file = { keys: mastersOf(OLD) };
+  const client = new ClusterClient(
+    node as Node,
+    clock,
+    new SimRandom(1, `${name} ${world.time.now}`),
+  );
+  const { authenticator, keys } = authenticationOf(file, client, { warn: () => {} });
+  const run = (request: KeyRequest) => world.settle(keys.run(request));
+  return {
+    file,
+    keys,
+    run,
+    create: async (key: string) =>
+      (await run({ kind: 'create', name: key, policy })).credentials as Credentials,
+    rotate: async (key: string, graceSeconds: number) =>
+      (await run({ kind: 'rotate', name: key, graceSeconds })).credentials as Credentials,
+    /** Resolves with the name of the caller, or with that of the error. */
+    who(credentials: Credentials): Promise<string> {
+      return world.settle(this.identify(credentials));
+    },
+    async identify(credentials: Credentials): Promise<string> {
+      const [method, body] = ['POST', new Uint8Array()];
+      const headers = signedHeaders(
+        { method, url: new URL('http://node'), headers: {}, body },
+        credentials,
+        clock.wall(),
+      );
+      const request = {
+        method,
+        path: '/',
+        query: '',
+        sentBody: body,
+        headerValues: (one: string) => headers[one],
+      };
+      const verdict =
+        authenticator.identify(request) ?? (await authenticator.identifyLater(request));
+      return verdict instanceof Refusal ? verdict.error : verdict.name;
+    },
+  };
+}
