@@ -14,7 +14,7 @@ export type ControllerRequest =
   | { readonly kind: 'query'; readonly number: ConfigNumber }
   /**
    * The map as soon as its number is above `after`. Any replica or node that has such a map answers. After a long wait, the answer
-   * is `unavailable`. With `durable`, which is sent from level 3 on, a replica answers only when it would also start with such a map.
+   * is `unavailable`. With `durable`, which is sent from level 3 on, a node answers only when no restart can bring back older keys.
    */
   | { readonly kind: 'watch'; readonly after: ConfigNumber; readonly durable?: true };
 

@@ -339,6 +339,10 @@ export class Node {
     return { name: identity.name, incarnation: identity.incarnation, http, peer, zone };
   }
 
+  get hasOldKeys(): boolean {
+    return this.#map.number < (this.#replicas.roster.confirmed ?? 0);
+  }
+
   learnMap(map: ClusterMap): void {
     if (map.number <= this.#map.number) return;
     const { buggify = NEVER, clock } = this.#options;

@@ -18,6 +18,8 @@ export interface Cluster {
   readonly isStopped?: boolean;
   /** The newest map that this node has seen. */
   readonly map: ClusterMap;
+  /** Before its restart, the node has confirmed newer keys than those of {@link map} (A7). */
+  readonly hasOldKeys?: boolean;
   /** Takes a map that came with a reply, if it is newer. */
   learnMap(map: ClusterMap): void;
   /** The highest level that a node supports; undefined if there is no connection to it. */

@@ -12,7 +12,8 @@ export function authenticationOf(
 ): Authentication & { readonly keys: KeyCommands } {
   const { clock, cluster } = client;
   const masters = () => file.keys;
-  const ring = new KeyRing({ keys: () => cluster.map.keys, masters, warn });
+  const keys = () => (cluster.hasOldKeys ? undefined : cluster.map.keys);
+  const ring = new KeyRing({ keys, masters, warn });
   const map = new MapCheck(clock, () => client.refreshMap());
   return {
     authenticator: new Authenticator(ring, map, clock, authRegion),

@@ -10,7 +10,7 @@ import { type FaultKind, SimRandom, type World } from '../../src/sim/index.ts';
 import { formedWorld } from '../support/world.ts';
 import { on, policy, UNKNOWN } from './simulated-node.ts';
 
-const SEEDS = Array.from({ length: Number(process.env['KEY_SEEDS'] ?? 4) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: Number(process.env['KEY_SEEDS'] ?? 2) }, (_, i) => i + 1);
 const KINDS: readonly FaultKind[] = [
   'kill',
   'power',

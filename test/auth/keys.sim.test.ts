@@ -176,3 +176,22 @@ test('[A7] a node that has confirmed a revocation knows of it after a loss of po
     world.kill(name);
   }
 });
+
+test('[A7] a node that has confirmed a revocation does not get the key back from one that has not', async () => {
+  const { world, n1 } = await cluster(6);
+  const key = await n1.create('app');
+  await world.stop('n3');
+  expect(await n1.run({ kind: 'revoke', name: 'app' })).toMatchObject({ unreached: ['n3'] });
+  world.powerOff(...world.others('n3'));
+  for (const name of ['n3', 'n6']) await world.start(name);
+  await world.until(() => world.machine('n6').node?.map.keys?.length === 1);
+  expect(await on(world, 'n6').who(key)).toBe('InternalServerError');
+});
+
+test('[A7] a revocation through a node whose disk hangs ends, and names that node', async () => {
+  const { world, n1 } = await cluster(6);
+  await n1.create('app');
+  world.machine('n6').stallDisk(3_600_000);
+  const answer = await on(world, 'n6').run({ kind: 'revoke', name: 'app' });
+  expect(answer).toMatchObject({ outcome: 'done', unreached: ['n6'] });
+});

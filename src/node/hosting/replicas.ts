@@ -244,17 +244,14 @@ export class Replicas {
     const changed = [...new Set(ids)].filter((id) => !isSame(this.#groups.get(id), known.get(id)));
     const areNodesSame = isSame(before.nodes, map.nodes) && isSame(before.removed, map.removed);
     if (changed.length === 0 && areNodesSame) return true;
-    const { disk, clock, buggify, fatal } = this.#options.host;
+    const { clock, buggify, fatal } = this.#options.host;
     // The roster is durable before replicas are created or deleted, so that the node finds them after a restart without the controller.
     // Newer maps wait for their turn.
     this.#changing = this.#changing
       .then(async () => {
         const roster = this.#roster;
         if (buggify('node: a map is late on the disk')) await wait(clock, LATE_MS);
-        if (this.#written !== roster && !this.#isUncertain) {
-          await this.#whenRoom(() => writeRoster(disk, roster));
-          this.#written = roster;
-        }
+        await this.#write(roster);
         for (const id of changed) {
           // If the node is stopping, the roster may not have been written.
           if (this.#closed) return;
@@ -265,8 +262,25 @@ export class Replicas {
     return true;
   }
 
+  /** Stores the number of a map as `Roster.confirmed`. Resolves with whether it is on the disk. */
+  async confirm({ number }: ClusterMap): Promise<boolean> {
+    const { fatal } = this.#options.host;
+    if (number > (this.#roster.confirmed ?? 0))
+      this.#roster = { ...this.#roster, confirmed: number };
+    this.#changing = this.#changing.then(() => this.#write(this.#roster)).catch(fatal);
+    await this.#changing;
+    return !this.#closed && (this.#written?.confirmed ?? 0) >= number;
+  }
+
+  async #write(roster: Roster): Promise<void> {
+    if (this.#written === roster || this.#isUncertain) return;
+    await this.#whenRoom(() => writeRoster(this.#options.host.disk, roster));
+    this.#written = roster;
+  }
+
   #take(roster: Roster): void {
-    this.#roster = roster;
+    // A roster that is made from a map lacks `confirmed`, which stays as it is.
+    this.#roster = { ...this.#roster, ...roster };
     this.#groups.clear();
     this.#moving.clear();
     for (const group of roster.groups) {

@@ -25,6 +25,8 @@ export interface Roster {
   readonly nodes: readonly MemberRecord[];
   readonly removed: readonly RemovedNode[];
   readonly groups: readonly GroupRecord[];
+  /** The newest map with which this node has confirmed a change of keys. It uses the keys of no older one (A7). */
+  readonly confirmed?: ConfigNumber;
 }
 
 export const EMPTY_ROSTER: Roster = { number: 0, nodes: [], removed: [], groups: [] };

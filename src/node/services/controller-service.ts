@@ -23,7 +23,7 @@ interface Watcher {
 }
 
 /** The part of `Replicas` that is needed here. */
-export type HeldController = Pick<Replicas, 'controller' | 'nodeOf'>;
+export type HeldController = Pick<Replicas, 'controller' | 'nodeOf' | 'confirm'>;
 
 /** Answers requests to the controller's replica on this node. Any node answers requests for a map that need not be the newest. */
 export class ControllerService {
@@ -45,8 +45,8 @@ export class ControllerService {
     const held = this.#replicas.controller;
     const map = this.#map;
     const after = request.kind === 'watch' ? request.after : 0;
-    if (held && request.kind === 'watch' && request.durable) {
-      void this.#durableMap(held, after).then(reply);
+    if (request.kind === 'watch' && request.durable) {
+      void this.#durableMap(after).then(reply);
       return;
     }
     const isAnyMap = request.kind === 'watch' || (request.kind === 'map' && !request.consistent);
@@ -125,14 +125,17 @@ export class ControllerService {
     }
   }
 
-  /** A replica applies an entry as soon as a majority has it. Its own disk may then still have a key that was revoked (A7). */
-  async #durableMap(
-    { replica, machine }: NonNullable<HeldController['controller']>,
-    after: number,
-  ): Promise<ControllerReply> {
+  /**
+   * Answers when no restart can bring back older keys (A7). A replica applies an entry as soon as a majority has it, so that its own disk
+   * may be behind. It is flushed first, or the node would start with no keys that it may use.
+   */
+  async #durableMap(after: number): Promise<ControllerReply> {
+    const held = this.#replicas.controller;
     const map = this.#map;
-    const isApplied = map && Math.min(map.number, machine.map.number) > after;
-    return isApplied && (await replica.flushApplied())
+    if (!map || map.number <= after) return { kind: 'unavailable' };
+    const isStored =
+      !held || (held.machine.map.number >= map.number && (await held.replica.flushApplied()));
+    return isStored && (await this.#replicas.confirm(map))
       ? { kind: 'map', map }
       : { kind: 'unavailable' };
   }

@@ -59,6 +59,7 @@ export class ControllerHost implements Service {
       {
         controller: { replica, machine: this.machine },
         nodeOf: (_, id) => CONTROLLERS[id - 1],
+        confirm: async () => false,
       },
       clock,
     );
