@@ -72,3 +72,23 @@ groups:
         annotations:
           summary: The certificate "{{ $labels.certificate }}" of {{ $labels.instance }} has less than 14 days left.
           description: Replace its file, which the node reads again by itself.
+
+      - alert: FlotillaAuditLogBehind
+        # A log can lose records and recover between two scrapes.
+        expr: flotilla_audit_behind == 1 or increase(flotilla_audit_lost_records_total[5m]) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The audit log of {{ $labels.instance }} cannot be written, is behind, or has lost records.
+          description: Check the disk of --audit-log. With --audit-strict, the node refuses requests meanwhile.
+
+      - alert: FlotillaOverloaded
+        # The wait is longer than the window, so that a single burst raises no alert.
+        expr: rate(flotilla_http_overload_refusals_total[2m]) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is overloaded and refuses {{ $value | humanize }} requests a second.'
+          description: Spread the clients over all nodes, limit the rates of their keys, or add nodes.

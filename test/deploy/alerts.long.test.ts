@@ -2,9 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { nodeMetrics } from '../../src/http/index.ts';
-import { exposition } from '../../src/http/metric.ts';
+import { auditMetrics, HttpCounters, nodeMetrics } from '../../src/http/index.ts';
+import { exposition, type Metric } from '../../src/http/metric.ts';
+import { ScriptedLog } from '../audit/scripted-log.ts';
 import { makeSmallFileSystem } from '../engine/small-file-system.ts';
+import { post, RawClient, startTestServer } from '../http/helpers.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from '../process/processes.ts';
 import { createTable, formedWorld, put } from '../support/world.ts';
 import { isInstalled, run } from './programs.ts';
@@ -30,6 +32,18 @@ async function watchedWorld() {
   };
   await pass(0.5);
   return { world, recording, pass };
+}
+
+/** A part of the node n1, to which something happens before each scrape. */
+function watchedPart(metrics: () => readonly Metric[]) {
+  const recording = new Recording();
+  const pass = async (minutes: number, happen?: () => Promise<void>) => {
+    for (let i = 0; i < scrapesIn(minutes); i++) {
+      await happen?.();
+      recording.add(new Map([['n1', await exposition(metrics())]]));
+    }
+  };
+  return { recording, pass };
 }
 
 describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
@@ -82,6 +96,66 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     else world.machine('n3').diskLatencyMs = [150, 250];
     await pass(6);
     recording.expectAlerts('SlowDisk n3');
+  });
+
+  test.each(['full', 'stalled'] as const)('name an audit log whose disk stays %s', async (disk) => {
+    const scripted = new ScriptedLog(10_000);
+    const { recording, pass } = watchedPart(() => auditMetrics(scripted.log));
+    const record = () => {
+      scripted.log.record({ event: 'request'.repeat(100) });
+      return scripted.tick();
+    };
+    await pass(2, record);
+    scripted.disk = disk;
+    await pass(0.5, record);
+    recording.expectAlerts();
+    await pass(2, record);
+    expect(scripted.log.lost).toBe(0);
+    recording.expectAlerts('AuditLogBehind n1');
+  });
+
+  test('name an audit log that has lost records between two scrapes', async () => {
+    const scripted = new ScriptedLog(1_000);
+    const { recording, pass } = watchedPart(() => auditMetrics(scripted.log));
+    await pass(1);
+    for (let i = 0; i < 100; i++) scripted.log.record({ event: 'request' });
+    await scripted.mend();
+    await pass(2);
+    recording.expectAlerts('AuditLogBehind n1');
+  });
+
+  test('name a node that keeps refusing requests, but not one that refuses a burst', async () => {
+    const counters = new HttpCounters();
+    const held: (() => void)[] = [];
+    let isStuck = true;
+    const server = await startTestServer({
+      counters,
+      limits: { pipelineRequests: 30_000, pipelineBytes: 2 ** 30 },
+      handle: async () => {
+        if (isStuck) await new Promise<void>((release) => held.push(release));
+        return { status: 200, body: new Uint8Array(), error: undefined };
+      },
+    });
+    onTestFinished(() => {
+      isStuck = false;
+      for (const release of held) release();
+      return server.close();
+    });
+    // The rest of a burst may be refused later, and must not be spread over the minutes of the recording.
+    let metrics = counters.metrics();
+    const overload = async (requests: number) => {
+      const before = counters.overloadRefusals;
+      new RawClient(server.port).send(post('GetItem', '{}').repeat(requests));
+      await until('the node refuses', () => counters.overloadRefusals > before);
+      metrics = counters.metrics();
+    };
+    const { recording, pass } = watchedPart(() => metrics);
+    await pass(1);
+    await overload(20_000);
+    await pass(6);
+    recording.expectAlerts();
+    await pass(4, () => overload(3_000));
+    recording.expectAlerts('Overloaded n1');
   });
 
   test('and the dashboard work on a real node, whose certificate ends and whose disk fills', async (context) => {
