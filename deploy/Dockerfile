@@ -19,6 +19,8 @@ RUN chmod 755 /opt/flotilla/dist/cli/main.js \
   && ln -s /opt/flotilla/dist/cli/main.js /usr/local/bin/flotilla \
   && install -d -o 10001 -g 10001 -m 700 /var/lib/flotilla
 
+# With `throw`, a request with a header of the name __proto__ would end the process.
+ENV NODE_OPTIONS=--disable-proto=delete
 # The node writes only to this volume, so that the root file system can be read-only.
 ENV FLOTILLA_DATA=/var/lib/flotilla
 VOLUME /var/lib/flotilla
