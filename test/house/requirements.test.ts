@@ -53,3 +53,7 @@ test('[SEC-P1] each package has a fixed version and a hash, and none may run a s
     if (hasInstallScript && os.includes('linux')) expect(allowScripts[name], path).toBe(false);
   }
 });
+
+test('[SEC-P1] npm is told to take no release that is younger than a week', () => {
+  expect(read('.npmrc').split('\n')).toContain('min-release-age=7');
+});
