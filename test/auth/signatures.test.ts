@@ -164,6 +164,15 @@ describe.each([true, false])('with the fast path: %s', (fastPath) => {
     expect(await send(request, (await signed()).headers)).toContain('Found both');
   });
 
+  test('[A6] [A3] a query that is presigned without a body, as by boto3, takes neither parameters nor a body', async () => {
+    const request = await signerOf(APP).presign(
+      { ...requestOf('DescribeTable'), query: { TableName: 'tab' }, body: '' },
+      { ...at(0), unhoistableHeaders: new Set(['x-amz-target']) },
+    );
+    expect(await send(request)).toMatch(/^400 .*SerializationException/);
+    expect(await send({ ...request, body: '{"TableName":"tab"}' })).toMatch(MISMATCH);
+  });
+
   test('[A7] a session is bound to its key, its policy and its end', async () => {
     const admin = keyOf('admin');
     const status = { ...LIST, method: 'GET', path: '/_flotilla/status', body: undefined };
