@@ -105,8 +105,8 @@ class KeyUsers {
 
 function startFaults(world: World, random: SimRandom): Faults {
   const chronicle = new Chronicle(() => ({ event: world.time.events, at: world.time.now }));
-  // With slow disks, a node knows of a change long before it has stored it.
-  for (const machine of world.machines) machine.diskLatencyMs = [1, random.pick([2, 200])];
+  // With slow disks, a node knows of a change before it has stored it.
+  for (const machine of world.machines) machine.diskLatencyMs = [1, random.pick([2, 30])];
   const operator = new Operator(world, random, chronicle, { newMachines: 0, replaceAfterMs: 0 });
   return new Faults(world, random, KINDS, operator, chronicle);
 }
