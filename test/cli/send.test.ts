@@ -15,13 +15,14 @@ type Reply = readonly [status: number, headers?: http.OutgoingHttpHeaders, body?
 /** A proxy with a reply for each path. It answers other paths with their request. */
 async function proxy(replies: Record<string, Reply> = {}, tls?: https.ServerOptions) {
   const seen: http.IncomingHttpHeaders[] = [];
-  const listener: http.RequestListener = async (request, response) => {
+  const answer = async (request: http.IncomingMessage, response: http.ServerResponse) => {
     const { method, url = '' } = request;
     seen.push(request.headers);
     const echo = `${method} ${url} ${await text(request)}`.trim();
     const [status, headers, body] = replies[url] ?? [200, {}, echo];
     response.writeHead(status, headers).end(body);
   };
+  const listener: http.RequestListener = (request, response) => void answer(request, response);
   const server = tls ? https.createServer(tls, listener) : http.createServer(listener);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
