@@ -2,18 +2,23 @@ import type { Caller } from '../policy/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { canonicalRequest, type SignedRequest } from './canonical-request.ts';
 import { type Claim, readSigned } from './claim.ts';
+import { HEX_DIGITS } from './digest.ts';
 import type { Identity, KeyRing } from './key-ring.ts';
 import type { MapCheck } from './map-check.ts';
+import { PlainCheck } from './plain-check.ts';
 import { EXPIRED, invalid, MISMATCH, Refusal, UNDECIDED, UNKNOWN_KEY } from './refusal.ts';
 import { SignerCache } from './signer-cache.ts';
-import { isSame, isSameSignature, SIGNATURE_LENGTH, SigningKey } from './signing-key.ts';
+import { isSame, SigningKey } from './signing-key.ts';
 import { timeOf, timeRefusal } from './signing-time.ts';
 
 /** Everything for checking a signature that is the same in all requests of a client. */
 interface Signer {
+  readonly name: string;
   readonly claim: Claim;
   readonly identity: Identity | Refusal;
   readonly key: SigningKey;
+  /** It is made for the first plain request, and is false if there can be none. */
+  plainCheck: PlainCheck | false | undefined;
 }
 
 const BASIC = 'Basic ';
@@ -28,9 +33,6 @@ export class Authenticator {
   readonly #region: string | undefined;
   /** Signers whose signatures were right, by `signerName`. Making one costs several times as much as checking a signature. */
   readonly #signers = new SignerCache<Signer>();
-  /** The time of the latest request. Most requests have the same one. */
-  #time = '';
-  #timeMs = Number.NaN;
 
   /** Without a `region`, signatures may name any. */
   constructor(ring: KeyRing, map: MapCheck, clock: Clock, region?: string) {
@@ -68,10 +70,11 @@ export class Authenticator {
     const header = request.headerValues('authorization') ?? '';
     if (takesPassword && header.startsWith(BASIC)) return this.#byPassword(header, now);
     const name = signerName(header, request);
-    const known = request.query === '' ? this.#signers.get(name) : undefined;
+    const known = request.query === '' ? this.#signers.get(name, request.source) : undefined;
     if (known) {
+      if (isPlainlyProven(request, known, now)) return verdictOn(known.identity, true, now);
       const time = request.headerValues('x-amz-date') ?? '';
-      return this.#verify(request, known, time, header.slice(-SIGNATURE_LENGTH), now);
+      return this.#verify(request, known, time, header.slice(-HEX_DIGITS), now);
     }
     const signed = readSigned(request, this.#region);
     if (signed instanceof Refusal) return signed;
@@ -79,10 +82,10 @@ export class Authenticator {
     const identity = this.#ring.find(claim.keyId, claim.token);
     // An unknown key is checked like a known one (A5).
     const key = new SigningKey(identity instanceof Refusal ? '' : identity.secret, claim.scope);
-    const signer = { claim, identity, key };
+    const signer = { name, claim, identity, key, plainCheck: undefined };
     const verdict = this.#verify(request, signer, time, signature, now);
     if (!(verdict instanceof Refusal) && header.endsWith(`Signature=${signature}`)) {
-      this.#signers.set(name, signer);
+      this.#signers.add(signer);
     }
     return verdict;
   }
@@ -94,15 +97,11 @@ export class Authenticator {
     signature: string,
     now: number,
   ): Verdict {
-    if (time !== this.#time) {
-      this.#time = time;
-      this.#timeMs = timeOf(time);
-    }
     const refusal =
-      timeRefusal(this.#timeMs, claim.lifeMs, now) ?? claimRefusal(request, claim, time);
+      timeRefusal(timeOf(time), claim.lifeMs, now) ?? claimRefusal(request, claim, time);
     if (refusal) return refusal;
-    const expected = key.sign(this.#time, canonicalRequest(request, claim.headers));
-    return verdictOn(identity, isSameSignature(expected, signature), now);
+    const expected = key.sign(time, canonicalRequest(request, claim.headers));
+    return verdictOn(identity, isSame(expected, signature), now);
   }
 
   #byPassword(header: string, now: number): Verdict {
@@ -118,9 +117,19 @@ export class Authenticator {
 
 /** The header Authorization without the signature at its end, and the session token. */
 function signerName(authorization: string, request: SignedRequest): string {
-  const name = authorization.slice(0, -SIGNATURE_LENGTH);
+  const name = authorization.slice(0, -HEX_DIGITS);
   const token = request.headerValues('x-amz-security-token');
   return token === undefined ? name : `${name}\n${token}`;
+}
+
+function isPlainlyProven(
+  { plainHead, sentBody }: SignedRequest,
+  signer: Signer,
+  now: number,
+): boolean {
+  if (plainHead === undefined) return false;
+  signer.plainCheck ??= PlainCheck.of(signer.claim, signer.key, plainHead.places) ?? false;
+  return signer.plainCheck !== false && signer.plainCheck.proves(plainHead, sentBody, now);
 }
 
 /** Why the claim does not cover this request. Undefined if it does. */

@@ -9,6 +9,20 @@ export interface SignedRequest {
   readonly sentBody: Uint8Array;
   /** All values of a header, whose name is in lower case, joined by `,`. They have no spaces at their ends, and no tabs. */
   headerValues(name: string): string | undefined;
+  /** The same object for all requests of a connection. */
+  readonly source?: object;
+  /** Only a `POST /` whose headers are printable ASCII has it. */
+  readonly plainHead?: PlainHead;
+}
+
+/** The bytes of a head, and where the values of the usual headers stand in them. None of these headers was sent twice. */
+export interface PlainHead {
+  readonly view: DataView;
+  readonly start: number;
+  /** The headers by their names in lower case. This is the same for all heads. */
+  readonly places: ReadonlyMap<string, number>;
+  /** Two numbers for each place: the offsets from `start` at which the value begins and ends, or 0 and 0. */
+  readonly spans: readonly number[];
 }
 
 /** The names of the signed headers, with the parts of the canonical request that follow from them alone. */

@@ -7,7 +7,12 @@
  * reaches the map, and so the disk, without encryption (SEC-T2).
  */
 export { Authenticator } from './authenticator.ts';
-export { canonicalRequest, HeaderList, type SignedRequest } from './canonical-request.ts';
+export {
+  canonicalRequest,
+  HeaderList,
+  type PlainHead,
+  type SignedRequest,
+} from './canonical-request.ts';
 export { type KeyAnswer, KeyCommands, type ListedKey } from './key-commands.ts';
 export { type KeyRequest, readKeyRequest } from './key-request.ts';
 export { KeyRing } from './key-ring.ts';

@@ -1,27 +1,29 @@
 const SIGNERS_MAX = 2_048;
 
-/** A bounded map for long names. It compares a name with the latest one first, which is faster than hashing it. */
-export class SignerCache<Signer> {
-  readonly #signers = new Map<string, Signer>();
-  #latestName: string | undefined;
-  #latest: Signer | undefined;
+interface Named {
+  readonly name: string;
+}
 
-  get(name: string): Signer | undefined {
-    if (name !== this.#latestName) {
-      this.#latestName = name;
-      this.#latest = this.#signers.get(name);
-    }
-    return this.#latest;
+/** A bounded map for long names. It compares a name with the latest one of its connection first, which is faster than hashing it. */
+export class SignerCache<Signer extends Named> {
+  readonly #signers = new Map<string, Signer>();
+  #latest = new WeakMap<object, Signer>();
+
+  get(name: string, connection: object = this): Signer | undefined {
+    const latest = this.#latest.get(connection);
+    if (latest !== undefined && latest.name === name) return latest;
+    const signer = this.#signers.get(name);
+    if (signer) this.#latest.set(connection, signer);
+    return signer;
   }
 
-  set(name: string, signer: Signer): void {
+  add(signer: Signer): void {
     if (this.#signers.size === SIGNERS_MAX) this.clear();
-    this.#signers.set(name, signer);
-    this.#latestName = undefined;
+    this.#signers.set(signer.name, signer);
   }
 
   clear(): void {
     this.#signers.clear();
-    this.#latestName = undefined;
+    this.#latest = new WeakMap();
   }
 }

@@ -1,10 +1,10 @@
-import { createHmac, hash } from 'node:crypto';
+import { createHmac } from 'node:crypto';
+import { DIGEST_BYTES, type Digest, digestOf, HEX_DIGITS, writeHex } from './digest.ts';
+import { TIME_LENGTH } from './signing-time.ts';
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256';
 export const SERVICE = 'dynamodb';
 export const TERMINATOR = 'aws4_request';
-/** The length of a signature, and of any SHA-256, in hexadecimal digits. */
-export const SIGNATURE_LENGTH = 64;
 
 /** The members have the names that the AWS SDK for JavaScript gives them. */
 export interface Credentials {
@@ -14,7 +14,6 @@ export interface Credentials {
 }
 
 const BLOCK_BYTES = 64;
-const DIGEST_BYTES = 32;
 const TIME_AT = BLOCK_BYTES + ALGORITHM.length + 1;
 
 /**
@@ -24,25 +23,37 @@ const TIME_AT = BLOCK_BYTES + ALGORITHM.length + 1;
 export class SigningKey {
   readonly #inner: Buffer;
   readonly #outer: Buffer;
-  #time = 'YYYYMMDDTHHMMSSZ';
+  readonly #innerView: DataView;
 
   constructor(secret: string, scope: string) {
     let key: Uint8Array = Buffer.from(`AWS4${secret}`);
     for (const part of scope.split('/')) key = createHmac('sha256', key).update(part).digest();
     const padded = (pad: number) => new Uint8Array(BLOCK_BYTES).map((_, i) => (key[i] ?? 0) ^ pad);
-    const head = Buffer.from(`${ALGORITHM}\n${this.#time}\n${scope}\n`);
-    this.#inner = Buffer.concat([padded(0x36), head, new Uint8Array(SIGNATURE_LENGTH)]);
+    const head = Buffer.from(`${ALGORITHM}\n${' '.repeat(TIME_LENGTH)}\n${scope}\n`);
+    this.#inner = Buffer.concat([padded(0x36), head, new Uint8Array(HEX_DIGITS)]);
+    this.#innerView = new DataView(this.#inner.buffer, this.#inner.byteOffset, this.#inner.length);
     this.#outer = Buffer.concat([padded(0x5c), new Uint8Array(DIGEST_BYTES)]);
   }
 
   /** `time` must have the form `20150830T123600Z`. */
   sign(time: string, canonicalRequest: string): string {
-    const inner = this.#inner;
-    if (time !== this.#time) inner.write(time, TIME_AT, 'latin1');
-    this.#time = time;
-    inner.write(hash('sha256', canonicalRequest), inner.length - SIGNATURE_LENGTH, 'latin1');
-    this.#outer.write(hash('sha256', inner, 'binary'), BLOCK_BYTES, 'latin1');
-    return hash('sha256', this.#outer);
+    this.#inner.write(time, TIME_AT, 'latin1');
+    return Buffer.from(this.#sign(canonicalRequest), 'latin1').toString('hex');
+  }
+
+  /** The same for a time that stands in the head of a request. */
+  signBytes(head: DataView, timeAt: number, canonicalRequest: Uint8Array): Digest {
+    for (let i = 0; i < TIME_LENGTH; i += 4)
+      this.#innerView.setInt32(TIME_AT + i, head.getInt32(timeAt + i));
+    return this.#sign(canonicalRequest);
+  }
+
+  #sign(canonicalRequest: string | Uint8Array): Digest {
+    writeHex(digestOf(canonicalRequest), this.#innerView, this.#inner.length - HEX_DIGITS);
+    const digest = digestOf(this.#inner);
+    const outer = this.#outer;
+    for (let i = 0; i < DIGEST_BYTES; i++) outer[BLOCK_BYTES + i] = digest.charCodeAt(i);
+    return digestOf(outer);
   }
 }
 
@@ -51,18 +62,5 @@ export function isSame(expected: string, sent: string): boolean {
   let difference = expected.length ^ sent.length;
   for (let i = 0; i < expected.length; i++)
     difference |= expected.charCodeAt(i) ^ sent.charCodeAt(i);
-  return difference === 0;
-}
-
-const SIGNATURE_WORDS = SIGNATURE_LENGTH / 4;
-const WORDS = new Int32Array(2 * SIGNATURE_WORDS);
-const BOTH = Buffer.from(WORDS.buffer);
-
-/** The same for signatures, four digits at a time. Characters beyond ASCII become bytes that no signature has. */
-export function isSameSignature(expected: string, sent: string): boolean {
-  if (sent.length !== SIGNATURE_LENGTH || BOTH.write(expected + sent) !== BOTH.length) return false;
-  let difference = 0;
-  for (let i = 0; i < SIGNATURE_WORDS; i++)
-    difference |= (WORDS[i] as number) ^ (WORDS[i + SIGNATURE_WORDS] as number);
   return difference === 0;
 }

@@ -2,6 +2,7 @@ import { incomplete, invalid, type Refusal } from './refusal.ts';
 
 /** The difference between the clocks of client and node that is accepted, in milliseconds (A4). */
 export const SKEW_MS = 15 * 60_000;
+export const TIME_LENGTH = 'YYYYMMDDTHHMMSSZ'.length;
 
 /** Writes milliseconds since the epoch as `20150830T123600Z`. */
 export function timeText(ms: number): string {

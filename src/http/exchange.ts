@@ -1,6 +1,7 @@
+import type { PlainHead } from '../auth/index.ts';
 import type { Caller, Source } from '../policy/index.ts';
 import { acceptsGzip, compressed, wantsCompression } from './compression.ts';
-import { headerIn } from './head-parser.ts';
+import { headerIn, PLACES, viewOf } from './head-parser.ts';
 import type { HeaderName, HttpReply, HttpRequest, Responder } from './request.ts';
 
 /** The connection of an exchange. */
@@ -20,6 +21,8 @@ export class Exchange implements HttpRequest, Responder {
   readonly #owner: ExchangeOwner;
   readonly #head: string;
   readonly #spans: readonly number[];
+  /** Like the body, it lies in a chunk of the socket. */
+  #plainHead: PlainHead | undefined;
   #body: Uint8Array;
   #keepsBody = false;
   #isAnswered = false;
@@ -28,13 +31,14 @@ export class Exchange implements HttpRequest, Responder {
   constructor(
     owner: ExchangeOwner,
     head: string,
-    spans: readonly number[],
+    plainHead: PlainHead,
     body: Uint8Array,
     charge: number,
   ) {
     this.#owner = owner;
     this.#head = head;
-    this.#spans = spans;
+    this.#spans = plainHead.spans;
+    this.#plainHead = plainHead;
     this.#body = body;
     this.charge = charge;
   }
@@ -59,6 +63,12 @@ export class Exchange implements HttpRequest, Responder {
     return this.#body;
   }
 
+  get plainHead(): PlainHead {
+    if (this.#plainHead !== undefined) return this.#plainHead;
+    const view = viewOf(Buffer.from(this.#head, 'latin1'));
+    return { view, start: 0, places: PLACES, spans: this.#spans };
+  }
+
   get source(): Source {
     return this.#owner.source;
   }
@@ -81,6 +91,7 @@ export class Exchange implements HttpRequest, Responder {
    * large.
    */
   releaseBody(): void {
+    this.#plainHead = undefined;
     if (!this.#keepsBody) this.#body = NOTHING;
   }
 

@@ -5,7 +5,7 @@ import { OVERLOADED } from './admission/lane.ts';
 import { busy } from './body.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { Exchange, type ExchangeOwner } from './exchange.ts';
-import { type HeadParser, INCOMPLETE, OTHER } from './head-parser.ts';
+import { type HeadParser, INCOMPLETE, OTHER, viewOf } from './head-parser.ts';
 import { type HttpLimits, REQUEST_OVERHEAD_BYTES } from './limits.ts';
 import { mayAnswerLong } from './long-answers.ts';
 import { PartialRequest } from './partial-request.ts';
@@ -131,6 +131,7 @@ export class FastConnection implements ExchangeOwner {
   /** Takes the requests in the bytes, of which the first is the beginning of a request. */
   #read(bytes: Buffer): void {
     const { parser } = this.#context;
+    const view = viewOf(bytes);
     this.#isParsing = true;
     let at = 0;
     while (at < bytes.length && this.#state === 'reading') {
@@ -138,7 +139,7 @@ export class FastConnection implements ExchangeOwner {
         this.#pause(bytes.subarray(at));
         break;
       }
-      const headLength = parser.parse(bytes, at);
+      const headLength = parser.parse(view, at);
       if (headLength === OTHER) {
         this.#leave(bytes.subarray(at));
         break;
@@ -149,14 +150,14 @@ export class FastConnection implements ExchangeOwner {
         this.#keep(bytes, at, wanted);
         break;
       }
-      this.#begin(bytes, at, at + headLength, end);
+      this.#begin(bytes, view, at, at + headLength, end);
       at = end;
     }
     this.#isParsing = false;
     if (this.#pending.length > 0) this.#flush();
   }
 
-  #begin(bytes: Buffer, start: number, bodyStart: number, end: number): void {
+  #begin(bytes: Buffer, view: DataView, start: number, bodyStart: number, end: number): void {
     const { parser, budget, handler, admission } = this.#context;
     this.#dropPartial();
     this.#isUsed = true;
@@ -169,7 +170,7 @@ export class FastConnection implements ExchangeOwner {
     this.#charged += charge;
     const head = bytes.toString('latin1', start, bodyStart);
     const body = bytes.subarray(bodyStart, end);
-    const exchange = new Exchange(this, head, parser.spans(), body, charge);
+    const exchange = new Exchange(this, head, parser.head(view, start), body, charge);
     this.#pending.push(exchange);
     try {
       if (charge > 0) handler(exchange, exchange);

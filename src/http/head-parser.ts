@@ -1,3 +1,4 @@
+import type { PlainHead } from '../auth/index.ts';
 import { HEADER_NAMES } from './request.ts';
 
 /** The head is plain so far, but not whole. */
@@ -39,7 +40,7 @@ const KEPT: readonly string[] = [
   'x-amz-content-sha256',
   'x-amz-user-agent',
 ];
-const PLACES = new Map(KEPT.map((name, place) => [name, place]));
+export const PLACES = new Map(KEPT.map((name, place) => [name, place]));
 const HOST = KEPT.indexOf('host');
 const CONTENT_LENGTH = KEPT.indexOf('content-length');
 const CONNECTION = KEPT.indexOf('connection');
@@ -106,49 +107,54 @@ export class HeadParser {
     return this.#contentLength;
   }
 
-  /** The offsets of the values in the last head, for {@link headerIn}. */
-  spans(): readonly number[] {
-    return this.#spans.slice();
+  /** The result of the last parse, which must have had the same arguments. */
+  head(view: DataView, start: number): PlainHead {
+    return { view, start, places: PLACES, spans: this.#spans.slice() };
   }
 
   /**
    * Returns the length of the head that begins at `start`, INCOMPLETE, or OTHER as soon as it is
    * not plain.
    */
-  parse(bytes: Uint8Array, start: number): number {
-    const lengthMax = Math.min(bytes.length - start, this.#headerBytesMax);
+  parse(bytes: DataView, start: number): number {
+    const lengthMax = Math.min(bytes.byteLength - start, this.#headerBytesMax);
     const end = start + lengthMax;
     const short = lengthMax === this.#headerBytesMax ? OTHER : INCOMPLETE;
     const spans = this.#spans.fill(0);
     let at = start;
     for (let i = 0; i < REQUEST_LINE.length; i++, at++) {
       if (at === end) return short;
-      if (bytes[at] !== REQUEST_LINE[i]) return OTHER;
+      if (bytes.getUint8(at) !== REQUEST_LINE[i]) return OTHER;
     }
     for (let count = 0; count < HEADERS_MAX; count++) {
       const name = at;
-      while (at < end && NAME_BYTES[bytes[at] as number] === 1) at++;
+      while (at < end && NAME_BYTES[bytes.getUint8(at)] === 1) at++;
       if (at === end) return short;
       const nameEnd = at;
       if (nameEnd === name) {
-        if (bytes[at] !== CR) return OTHER;
+        if (bytes.getUint8(at) !== CR) return OTHER;
         if (++at === end) return short;
-        if (bytes[at] !== LF) return OTHER;
+        if (bytes.getUint8(at) !== LF) return OTHER;
         at++;
         return this.#isPlain(bytes, start) ? at - start : OTHER;
       }
-      if (bytes[at] !== COLON) return OTHER;
+      if (bytes.getUint8(at) !== COLON) return OTHER;
       at++;
-      if (at < end && bytes[at] === SPACE) at++;
+      if (at < end && bytes.getUint8(at) === SPACE) at++;
       const value = at;
-      while (at < end && isPrintable(bytes[at] as number)) at++;
+      while (at + 4 <= end && arePrintable(bytes.getInt32(at, true))) at += 4;
+      while (at < end && isPrintable(bytes.getUint8(at))) at++;
       if (at === end) return short;
       const valueEnd = at;
-      if (bytes[at] !== CR) return OTHER;
+      if (bytes.getUint8(at) !== CR) return OTHER;
       if (++at === end) return short;
-      if (bytes[at] !== LF) return OTHER;
+      if (bytes.getUint8(at) !== LF) return OTHER;
       at++;
-      if (valueEnd === value || bytes[value] === SPACE || bytes[valueEnd - 1] === SPACE) {
+      if (
+        valueEnd === value ||
+        bytes.getUint8(value) === SPACE ||
+        bytes.getUint8(valueEnd - 1) === SPACE
+      ) {
         return OTHER;
       }
       const place = placeOf(bytes, name, nameEnd);
@@ -160,7 +166,7 @@ export class HeadParser {
     return OTHER;
   }
 
-  #isPlain(bytes: Uint8Array, start: number): boolean {
+  #isPlain(bytes: DataView, start: number): boolean {
     const spans = this.#spans;
     if (spans[2 * HOST] === 0) return false;
     const connection = start + (spans[2 * CONNECTION] as number);
@@ -169,10 +175,10 @@ export class HeadParser {
     const length = start + (spans[2 * CONTENT_LENGTH] as number);
     const lengthEnd = start + (spans[2 * CONTENT_LENGTH + 1] as number);
     if (length === start || lengthEnd - length > DIGITS_MAX) return false;
-    if (bytes[length] === ZERO && lengthEnd - length > 1) return false;
+    if (bytes.getUint8(length) === ZERO && lengthEnd - length > 1) return false;
     let value = 0;
     for (let at = length; at < lengthEnd; at++) {
-      const digit = (bytes[at] as number) - ZERO;
+      const digit = bytes.getUint8(at) - ZERO;
       if (digit < 0 || digit > 9) return false;
       value = 10 * value + digit;
     }
@@ -182,7 +188,7 @@ export class HeadParser {
 }
 
 /**
- * The value of a header, whose name is in lower case, from the text of a head and its {@link HeadParser.spans}. The values of several
+ * The value of a header, whose name is in lower case, from the text of a head and its spans. The values of several
  * lines are joined by `,`.
  */
 export function headerIn(head: string, spans: readonly number[], name: string): string | undefined {
@@ -204,7 +210,7 @@ export function headerIn(head: string, spans: readonly number[], name: string): 
 
 const KEEP_ALIVE = ascii('keep-alive');
 
-function placeOf(bytes: Uint8Array, start: number, end: number): number {
+function placeOf(bytes: DataView, start: number, end: number): number {
   const candidates = BY_LENGTH[end - start];
   if (candidates === undefined) return UNKNOWN;
   for (let i = 0; i < candidates.length; i++) {
@@ -215,10 +221,10 @@ function placeOf(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /** Whether the bytes are the name in either case. `name` consists of small letters and hyphens. */
-function isName(bytes: Uint8Array, start: number, end: number, name: Uint8Array): boolean {
+function isName(bytes: DataView, start: number, end: number, name: Uint8Array): boolean {
   if (end - start !== name.length) return false;
   for (let i = 0; i < name.length; i++) {
-    const byte = bytes[start + i] as number;
+    const byte = bytes.getUint8(start + i);
     if (byte !== name[i] && !(byte >= 0x41 && byte <= 0x5a && byte + 0x20 === name[i]))
       return false;
   }
@@ -227,6 +233,15 @@ function isName(bytes: Uint8Array, start: number, end: number, name: Uint8Array)
 
 function isPrintable(byte: number): boolean {
   return byte >= SPACE && byte < DELETE;
+}
+
+/** The same for four bytes. The lowest one that is outside the range gets its highest bit from the subtraction or the addition. */
+function arePrintable(word: number): boolean {
+  return (((word - 0x2020_2020) | (word + 0x0101_0101)) & 0x8080_8080) === 0;
+}
+
+export function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
 }
 
 function byLength(names: readonly KnownName[]): KnownName[][] {

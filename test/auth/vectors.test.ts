@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { canonicalRequest, HeaderList, SigningKey } from '../../src/auth/index.ts';
-import { isSameSignature } from '../../src/auth/signing-key.ts';
+import { isSame } from '../../src/auth/signing-key.ts';
 
 // The example secret, the requests and their signatures are those of AWS's test suite for Signature Version 4.
 const KEY = new SigningKey(
@@ -109,10 +109,8 @@ test.each(Object.entries(VECTORS))(
 test('[A5] every digit of a signature counts', () => {
   for (const [i, digit] of [...VANILLA].entries()) {
     for (const other of ['', 'g', String.fromCharCode(digit.charCodeAt(0) + 256)]) {
-      expect(isSameSignature(VANILLA, VANILLA)).toBe(true);
-      expect(isSameSignature(VANILLA, VANILLA.slice(0, i) + other + VANILLA.slice(i + 1))).toBe(
-        false,
-      );
+      expect(isSame(VANILLA, VANILLA)).toBe(true);
+      expect(isSame(VANILLA, VANILLA.slice(0, i) + other + VANILLA.slice(i + 1))).toBe(false);
     }
   }
 });

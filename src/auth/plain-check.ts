@@ -1,0 +1,141 @@
+import type { PlainHead } from './canonical-request.ts';
+import type { Claim } from './claim.ts';
+import { digestOf, HEX_DIGITS, isHexOf, writeHex } from './digest.ts';
+import type { SigningKey } from './signing-key.ts';
+import { TIME_LENGTH, timeOf, timeRefusal } from './signing-time.ts';
+
+/** The method, the path and the empty query of every plain request. */
+const BEGINNING = 'POST\n/\n';
+/** A longer canonical request is left to the general check. */
+const TEXT_BYTES_MAX = 8 * 1024;
+const TEXT = new DataView(new ArrayBuffer(TEXT_BYTES_MAX));
+/** The beginnings of TEXT by their lengths. */
+const TEXTS = new Map<number, Uint8Array>();
+
+const WORD_BYTES = 8;
+const [ZERO, T, Z] = [0x30, 0x54, 0x5a];
+
+/** A signed header: where the constant text before its value ends, and where the value is found in the spans of a head. */
+interface Line {
+  readonly constantEnd: number;
+  readonly span: number;
+}
+
+/**
+ * Checks further signatures of a known signer on the bytes of the request, at half the cost of building strings. It never refuses: what
+ * it does not prove goes to the general check. That includes values with several spaces in a row, which are not collapsed here.
+ */
+export class PlainCheck {
+  readonly #key: SigningKey;
+  readonly #lifeMs: number;
+  /** The canonical request without the values of the headers and the hash of the body. */
+  readonly #constants: DataView;
+  readonly #lines: readonly Line[];
+  readonly #forbiddenSpans: readonly number[];
+  readonly #timeSpan: number;
+  readonly #authorizationSpan: number;
+  /** The eight digits of the scope's date as one word, and the beginning of that day. */
+  readonly #day: number;
+  readonly #dayMs: number;
+
+  /** Undefined if the claim depends on a header whose place in a head is not known. */
+  static of(claim: Claim, key: SigningKey, places: PlainHead['places']): PlainCheck | undefined {
+    const names = [
+      ...claim.headers.lines.map(({ name }) => name),
+      ...claim.forbidden,
+      'authorization',
+    ];
+    if (!names.every((name) => places.has(name))) return undefined;
+    return new PlainCheck(claim, key, (name) => 2 * (places.get(name) as number));
+  }
+
+  private constructor(claim: Claim, key: SigningKey, spanOf: (name: string) => number) {
+    this.#key = key;
+    this.#lifeMs = claim.lifeMs;
+    let constants = BEGINNING;
+    this.#lines = claim.headers.lines.map(({ name, start }) => {
+      constants += start;
+      return { constantEnd: constants.length, span: spanOf(name) };
+    });
+    this.#constants = viewOf(constants + claim.headers.end);
+    this.#forbiddenSpans = claim.forbidden.map(spanOf);
+    this.#timeSpan = spanOf('x-amz-date');
+    this.#authorizationSpan = spanOf('authorization');
+    this.#day = viewOf(claim.day).getFloat64(0, true);
+    this.#dayMs = timeOf(`${claim.day}T000000Z`);
+  }
+
+  /** The header Authorization must be that of the signer, followed by 64 characters. */
+  proves(head: PlainHead, body: Uint8Array, now: number): boolean {
+    const { view, start, spans } = head;
+    for (const span of this.#forbiddenSpans) if (spans[span] !== 0) return false;
+    const timeAt = start + (spans[this.#timeSpan] as number);
+    if (start + (spans[this.#timeSpan + 1] as number) !== timeAt + TIME_LENGTH) return false;
+    if (timeRefusal(this.#timeIn(view, timeAt), this.#lifeMs, now)) return false;
+    const text = this.#canonicalRequest(head, body);
+    if (text === undefined) return false;
+    const signatureAt = start + (spans[this.#authorizationSpan + 1] as number) - HEX_DIGITS;
+    return isHexOf(this.#key.signBytes(view, timeAt, text), view, signatureAt);
+  }
+
+  /** Reads `20150830T123600Z`. Returns NaN unless it is a time on the day of the scope. */
+  #timeIn(view: DataView, at: number): number {
+    if (view.getFloat64(at, true) !== this.#day) return Number.NaN;
+    if (view.getUint8(at + 8) !== T || view.getUint8(at + 15) !== Z) return Number.NaN;
+    const minutes = 60 * twoDigits(view, at + 9, 24) + twoDigits(view, at + 11, 60);
+    return this.#dayMs + 1_000 * (60 * minutes + twoDigits(view, at + 13, 60));
+  }
+
+  /** The bytes are valid until the next call. */
+  #canonicalRequest({ view, start, spans }: PlainHead, body: Uint8Array): Uint8Array | undefined {
+    const constants = this.#constants;
+    let length = constants.byteLength + HEX_DIGITS;
+    let from = 0;
+    let at = 0;
+    for (const { constantEnd, span } of this.#lines) {
+      const value = start + (spans[span] as number);
+      const valueEnd = start + (spans[span + 1] as number);
+      length += valueEnd - value;
+      if (length > TEXT_BYTES_MAX) return undefined;
+      at = append(at, constants, from, constantEnd);
+      at = append(at, view, value, valueEnd);
+      from = constantEnd;
+    }
+    writeHex(digestOf(body), TEXT, append(at, constants, from, constants.byteLength));
+    let text = TEXTS.get(length);
+    if (text === undefined) {
+      text = new Uint8Array(TEXT.buffer, 0, length);
+      TEXTS.set(length, text);
+    }
+    return text;
+  }
+}
+
+/**
+ * Copies ASCII to TEXT, and returns where it ends there. Floating-point numbers are the widest words that need no allocation. Only a NaN
+ * could lose its bits on the way, and no ASCII reads as one.
+ */
+function append(at: number, source: DataView, start: number, end: number): number {
+  const shift = at - start;
+  const last = end - WORD_BYTES;
+  if (last < start) {
+    for (let i = start; i < end; i++) TEXT.setUint8(i + shift, source.getUint8(i));
+  } else {
+    for (let i = start; i < last; i += WORD_BYTES)
+      TEXT.setFloat64(i + shift, source.getFloat64(i, true), true);
+    TEXT.setFloat64(last + shift, source.getFloat64(last, true), true);
+  }
+  return end + shift;
+}
+
+/** NaN unless the two bytes are a decimal number below the limit. */
+function twoDigits(view: DataView, at: number, limit: number): number {
+  const tens = view.getUint8(at) - ZERO;
+  const ones = view.getUint8(at + 1) - ZERO;
+  const value = 10 * tens + ones;
+  return tens >= 0 && ones >= 0 && ones <= 9 && value < limit ? value : Number.NaN;
+}
+
+function viewOf(text: string): DataView {
+  return new DataView(new TextEncoder().encode(text).buffer);
+}
