@@ -139,8 +139,10 @@ export class Loader implements ConnectionOwner {
     const now = performance.now();
     if (this.#load.pace.kind === 'paced') {
       if (connection.nextAt > now) return;
-      // If the pace cannot be kept, the requests that were left out are not made up for later.
-      connection.nextAt = Math.max(connection.nextAt + this.#periodMs, now);
+      // If the pace cannot be kept, the requests that were left out are not made up for later. The connection keeps its phase: after a
+      // stall, all would otherwise send together from then on, and wait for each other.
+      const periods = Math.floor((now - connection.nextAt) / this.#periodMs);
+      connection.nextAt += Math.max(1, periods) * this.#periodMs;
     }
     const { order, first, count } = this.#load.keys;
     if (order === 'random') {
