@@ -1,0 +1,159 @@
+// The check on bytes against the general one: each request is judged with and without its plain head.
+import { expect, test } from 'vitest';
+import {
+  Authenticator,
+  canonicalRequest,
+  HeaderList,
+  KeyRing,
+  MapCheck,
+  MasterKeys,
+  Refusal,
+  type SignedRequest,
+  SigningKey,
+} from '../../src/auth/index.ts';
+import { Exchange, type ExchangeOwner } from '../../src/http/exchange.ts';
+import { HeadParser, OTHER, viewOf } from '../../src/http/head-parser.ts';
+import { nodeClock } from '../../src/platform/index.ts';
+import { type Request, requestOf, signerOf } from './aws-signer.ts';
+
+const NOW = Date.UTC(2026, 0, 2, 0, 5);
+const MASTERS = MasterKeys.parse('ab'.repeat(32)) as MasterKeys;
+const KEY = MASTERS.oldest.root;
+const PARSER = new HeadParser(16_384, 1_000);
+const CONNECTION = { source: {} } as ExchangeOwner;
+/** A request seldom begins at the beginning of a chunk. */
+const BEFORE = '###';
+
+const clock = { ...nodeClock, wall: () => NOW };
+const map = new MapCheck(clock, async () => []);
+await map.check();
+const ring = new KeyRing({ keys: () => undefined, masters: () => MASTERS, warn: () => {} });
+const authenticator = new Authenticator(ring, map, clock);
+
+function signed(headers = {}): Promise<Request> {
+  return signerOf(KEY).sign(requestOf('Scan', {}, { 'content-length': '2', ...headers }), {
+    signingDate: new Date(NOW),
+  });
+}
+
+function bytesOf({ headers, body }: Request, changed = {}): Buffer {
+  const lines = Object.entries({ ...headers, ...changed }).map((pair) => `${pair.join(': ')}\r\n`);
+  return Buffer.from(`${BEFORE}POST / HTTP/1.1\r\n${lines.join('')}\r\n${body}`, 'latin1');
+}
+
+/** Says which check has accepted the request. Both must come to the same verdict. */
+function judge(bytes: Buffer, hasWaited = false): 'plain' | 'general' | 'refused' | 'not plain' {
+  const start = BEFORE.length;
+  const view = viewOf(Buffer.from(bytes));
+  const end = start + PARSER.parse(view, start);
+  if (end <= start) return 'not plain';
+  const sentBody = bytes.subarray(end);
+  const exchange = new Exchange(
+    CONNECTION,
+    bytes.toString('latin1', start, end),
+    PARSER.head(view, start),
+    sentBody,
+    1,
+  );
+  if (hasWaited) {
+    exchange.releaseBody();
+    new Uint8Array(view.buffer, view.byteOffset, view.byteLength).fill(0);
+  }
+  const asked = new Set<string>();
+  const headerValues = (name: string) => {
+    asked.add(name);
+    return exchange.headerValues(name);
+  };
+  const request: SignedRequest = {
+    method: 'POST',
+    path: '/',
+    query: '',
+    sentBody,
+    source: exchange.source,
+    headerValues,
+  };
+  const expected = authenticator.identify(request);
+  asked.clear();
+  const verdict = authenticator.identify({ ...request, plainHead: exchange.plainHead });
+  expect(verdict, bytes.toString()).toEqual(expected);
+  if (verdict === undefined || verdict instanceof Refusal) return 'refused';
+  return asked.has('host') ? 'general' : 'plain';
+}
+
+test('[A1] values of all lengths are checked on the bytes, also after the request has waited', async () => {
+  for (let length = 1; length <= 26; length++) {
+    const bytes = bytesOf(
+      await signed({ 'amz-sdk-request': 'abcdefghijklmnopqrstuvwxy~'.slice(-length) }),
+    );
+    expect([judge(bytes), judge(bytes, true)]).toEqual(['plain', 'plain']);
+  }
+});
+
+test.each([
+  ['spaces in a row', { 'amz-sdk-request': 'a  b' }],
+  ['an unusual header', { 'x-trace': '1' }],
+  ['a very long value', { 'amz-sdk-request': 'a'.repeat(9_000) }],
+])('[A1] a request with %s is left to the general check', async (_, headers) => {
+  expect(judge(bytesOf(await signed(headers)))).toBe('general');
+});
+
+test('[A2] [A3] [A5] every byte of a signed request counts', async () => {
+  const bytes = bytesOf(await signed());
+  expect(judge(bytes)).toBe('plain');
+  for (let at = BEFORE.length; at < bytes.length; at++) {
+    const changed = Buffer.from(bytes);
+    changed[at] = bytes.readUint8(at) ^ 1;
+    expect(judge(changed), changed.toString()).toMatch(/refused|not plain/);
+    changed[at] = bytes.readUint8(at) ^ 0x20;
+    judge(changed);
+  }
+});
+
+test('[A2] a known signer that signs no target cannot have one added', async () => {
+  const untargeted = { ...requestOf('Scan'), headers: { host: 'node', 'content-length': '2' } };
+  const request = await signerOf(KEY).sign(untargeted, { signingDate: new Date(NOW) });
+  expect(judge(bytesOf(request))).toBe('plain');
+  expect(judge(bytesOf(request, { 'x-amz-target': 'DynamoDB_20120810.Scan' }))).toBe('refused');
+});
+
+test.each([
+  ['20260102T002000Z', 'plain'],
+  ['20260102T002001Z', 'refused'],
+  ['20260101T000500Z', 'refused'],
+  ['20260101T235959Z', 'refused'],
+  ['20260102T000460Z', 'refused'],
+  ['20260102T00050:Z', 'refused'],
+  ['20260102T0005/0Z', 'refused'],
+  ['20260102t000500Z', 'refused'],
+  ['20260102T000500z', 'refused'],
+])('[A4] a right signature of the time %s: %s', async (time, expected) => {
+  const request = await signed();
+  judge(bytesOf(request));
+  const { authorization = '', ...headers }: Request['headers'] = {
+    ...request.headers,
+    'x-amz-date': time,
+  };
+  const text = canonicalRequest(
+    {
+      method: 'POST',
+      path: '/',
+      query: '',
+      sentBody: Buffer.from('{}'),
+      headerValues: (name) => headers[name],
+    },
+    new HeaderList(Object.keys(headers).sort()),
+  );
+  const key = new SigningKey(KEY.secretAccessKey, '20260102/eu-west-1/dynamodb/aws4_request');
+  const changed = { ...headers, authorization: authorization.slice(0, -64) + key.sign(time, text) };
+  expect(judge(bytesOf(request, changed))).toBe(expected);
+});
+
+test('[H1] only printable bytes are plain, at each place of a word', () => {
+  for (let byte = 0; byte < 256; byte++) {
+    for (let at = 1; at <= 8; at++) {
+      const host = `${'~'.repeat(at)}${String.fromCharCode(byte)}   !`;
+      const bytes = bytesOf(requestOf('Scan', {}, { host, 'content-length': '2' }));
+      expect(PARSER.parse(viewOf(bytes), BEFORE.length) === OTHER).toBe(byte < 0x20 || byte > 0x7e);
+    }
+  }
+});
