@@ -4,11 +4,15 @@ import http from 'node:http';
 import { availableParallelism } from 'node:os';
 import type { SoakCluster } from './cluster.ts';
 import type { Keys, Load, Work } from './load/load.ts';
-import type { LoadProcess } from './load/load-process.ts';
+import type { LoadProcess, Run } from './load/load-process.ts';
 import { OPEN_BATCH } from './load/loader.ts';
-import type { Summary } from './load/summary.ts';
-import type { Stage } from './stage.ts';
+import { type Summary, summaryOf } from './load/summary.ts';
+import { type Stage, secondsOf } from './stage.ts';
 import type { Verdicts } from './verdicts.ts';
+
+/** The targets for the served requests at twice the load. */
+export const KEPT_PERCENT = 90;
+export const P99_MS = 2_500;
 
 /** Requests under way that keep three nodes busy, and are too few to be refused. */
 const PEAK_REQUESTS = 1536;
@@ -38,10 +42,13 @@ export function crowdLoad(stage: Stage, work: Work, keys: Keys, perSecond: numbe
   return stage.load(work, keys, { kind: 'open', perSecond, depth }, connections);
 }
 
+export function peakRequestsOf(work: Work): number {
+  return work === 'batch' || work === 'batchGet' ? PEAK_BATCHES : PEAK_REQUESTS;
+}
+
 /** Fewer clients of the same kind, which send as fast as they are served. */
 export function peakLoad(stage: Stage, work: Work, keys: Keys): Load {
-  const requests = work === 'batch' || work === 'batchGet' ? PEAK_BATCHES : PEAK_REQUESTS;
-  const connections = Math.ceil(requests / stage.options.depth);
+  const connections = Math.ceil(peakRequestsOf(work) / stage.options.depth);
   return { ...crowdLoad(stage, work, keys, UNLIMITED), connections };
 }
 
@@ -49,6 +56,13 @@ export function peakLoad(stage: Stage, work: Work, keys: Keys): Load {
 export function offeredOf({ successes, failures, seconds }: Summary): number {
   const answers = Object.entries(failures).filter(([why]) => /^\d{3} /.test(why));
   return answers.reduce((sum, [, count]) => sum + count, successes) / seconds;
+}
+
+/** Ends a load after the given seconds, and returns their summary. */
+export async function measure(run: Run, from: number, seconds: number): Promise<Summary> {
+  await secondsOf(run, from + seconds);
+  await run.stop();
+  return summaryOf(run.seconds.slice(from, from + seconds), run.seconds[from - 1]?.atMs);
 }
 
 /** Asks the nodes in turn for /readyz on new connections, until the returned function gives the verdicts. */

@@ -19,6 +19,7 @@ import { saturation } from './saturation.ts';
 import { shardMove } from './shard-move.ts';
 import { Stage } from './stage.ts';
 import { steady } from './steady.ts';
+import { storm } from './storm.ts';
 import { transactionsUnderFaults } from './transactions/faults.ts';
 import { hotItem } from './transactions/hot-item.ts';
 import { upgrade } from './upgrade.ts';
@@ -32,6 +33,7 @@ const PLAYS: Readonly<Record<Exclude<Scenario, 'transactions'>, (stage: Stage) =
     steady,
     overload,
     saturation,
+    storm,
     reconnect,
     'shard-move': shardMove,
     grow,

@@ -21,6 +21,7 @@ npm run soak -- SCENARIO [options]
   steady      full-speed writes for --minutes 10
   overload    ten times the load that the cluster can bear, then a normal one
   saturation  twice that load, for each --work put,get (or batch, batchGet); in both, a connection has up to --depth 16 requests under way
+  storm       9900 clients of one node try again without backing off, for each --work
   reconnect   2000 clients come back at once after all nodes were restarted
   shard-move  the largest shard, a third of --items 768000 or less, moves to another group under load; --size 4096 makes
               that as much as a shard holds before it splits: 1 GiB
@@ -37,6 +38,7 @@ export const SCENARIOS = [
   'steady',
   'overload',
   'saturation',
+  'storm',
   'reconnect',
   'shard-move',
   'grow',
@@ -56,6 +58,7 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   steady: 100_000,
   overload: 10_000,
   saturation: 10_000,
+  storm: 10_000,
   reconnect: 10_000,
   'shard-move': 768_000,
   grow: 100_000,
@@ -78,6 +81,7 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   steady: 5,
   overload: 20,
   saturation: 10,
+  storm: 10,
   reconnect: 10,
   'shard-move': 10,
   grow: 10,

@@ -8,6 +8,7 @@ import { printPhase, printPhaseHeader, progressOf, type Stage, secondsOf } from 
 import { anonymousMib } from './vitals.ts';
 
 const TIMES = 10;
+const COMPILE_SECONDS = 15;
 const WARM_UP_SECONDS = 2;
 const BEFORE_SECONDS = 10;
 const AFTER_SECONDS = 15;
@@ -27,6 +28,8 @@ export async function overload(stage: Stage): Promise<void> {
   const random = { order: 'random', first: 0, count } as const;
   const crowd = new LoadProcess('load generator of the overload');
   separateCores(stage, crowd);
+  // Nodes that still compile their code would seem to have half of their capacity.
+  await (await stage.play('warming up', peakLoad(stage, 'mix', random), COMPILE_SECONDS)).stop();
   const capacity = await stage.capacityOf(stage.load('put', random, { kind: 'full' }));
   const pace = { kind: 'paced', perSecond: options.share * capacity } as const;
   const normal = stage.load('mix', random, pace);

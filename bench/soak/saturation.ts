@@ -1,7 +1,16 @@
-import { crowdLoad, offeredOf, peakLoad, separateCores, watchHealth } from './crowd.ts';
+import {
+  crowdLoad,
+  KEPT_PERCENT,
+  measure,
+  offeredOf,
+  P99_MS,
+  peakLoad,
+  separateCores,
+  watchHealth,
+} from './crowd.ts';
 import type { Run } from './load/load-process.ts';
 import { BATCH_ITEMS } from './load/request-maker.ts';
-import { notRetryable, type Summary, summaryOf } from './load/summary.ts';
+import { notRetryable, summaryOf } from './load/summary.ts';
 import { printPhase, printPhaseHeader, type Stage, secondsOf } from './stage.ts';
 
 const TIMES = 2;
@@ -9,8 +18,6 @@ const WARM_UP_SECONDS = 8;
 const ONSET_SECONDS_MAX = 18;
 /** The time after the first refusal in which all nodes get rid of their late requests. */
 const SETTLE_SECONDS = 4;
-const KEPT_PERCENT = 90;
-const P99_MS = 2_500;
 
 /**
  * Sends twice as many writes as the cluster can serve, and then twice as many reads. The peak is measured before and after, since the
@@ -59,11 +66,4 @@ async function onsetOf(run: Run): Promise<number> {
   while (!isRefused() && run.seconds.length < ONSET_SECONDS_MAX)
     await secondsOf(run, run.seconds.length + 1);
   return run.seconds.length;
-}
-
-/** Ends a load after the given seconds, and returns their summary. */
-async function measure(run: Run, from: number, seconds: number): Promise<Summary> {
-  await secondsOf(run, from + seconds);
-  await run.stop();
-  return summaryOf(run.seconds.slice(from, from + seconds), run.seconds[from - 1]?.atMs);
 }

@@ -70,6 +70,7 @@ type Pending = Pick<Exchange, 'charge' | 'reply' | 'header'>;
 
 /** Stands for every request that an overloaded node refuses, so that nothing is allocated for it. */
 const REFUSED: Pending = { charge: 0, reply: OVERLOADED, header: () => undefined };
+const isRefused = (one: Pending) => one === REFUSED;
 
 /** One connection on the fast path. */
 export class FastConnection implements ExchangeOwner {
@@ -95,6 +96,8 @@ export class FastConnection implements ExchangeOwner {
   #isUsed = false;
   #isParsing = false;
   #isFlushScheduled = false;
+  /** All pending requests were refused, and the admission decides when the client is told. */
+  #isHeld = false;
   #movedAt: number;
 
   readonly #onData = (chunk: Buffer) => this.#take(chunk);
@@ -154,7 +157,18 @@ export class FastConnection implements ExchangeOwner {
       at = end;
     }
     this.#isParsing = false;
-    if (this.#pending.length > 0) this.#flush();
+    if (this.#pending.length === 0) return;
+    if (this.#pending.every(isRefused)) this.#paceRefusals();
+    else this.#flush();
+  }
+
+  #paceRefusals(): void {
+    if (this.#isHeld) return;
+    this.#isHeld = true;
+    this.#context.admission.refusals.pace(() => {
+      this.#isHeld = false;
+      this.#flush();
+    });
   }
 
   #begin(bytes: Buffer, view: DataView, start: number, bodyStart: number, end: number): void {
@@ -288,7 +302,7 @@ export class FastConnection implements ExchangeOwner {
   #write(count: number, isLast: boolean): void {
     const { budget, renderer } = this.#context;
     const socket = this.#socket;
-    if (!isLast && this.#pending.every((one) => one === REFUSED)) {
+    if (!isLast && this.#pending.every(isRefused)) {
       this.#pending.length = 0;
       socket.write(renderer.renderRepeated(OVERLOADED, count));
       return;

@@ -104,6 +104,7 @@ export class HttpListener {
   readonly #server: Server;
   /** Listeners on further addresses. They give the connections that they accept to the server. */
   readonly #others: NetServer[] = [];
+  #admission: Admission | undefined;
   #fastPath: FastPath | undefined;
   #standardPath: StandardPath | undefined;
 
@@ -136,6 +137,7 @@ export class HttpListener {
     this.#server.on('error', (error) => log('listener failed', { error }));
     const budget = new ByteBudget(this.#limits.inFlightBytes);
     const admission = new Admission(within(budget, handler(address)), this.#options.counters);
+    this.#admission = admission;
     const parts = {
       limits: this.#limits,
       budget,
@@ -196,6 +198,7 @@ export class HttpListener {
 
   async #close(): Promise<void> {
     this.#leave();
+    this.#admission?.close();
     // Requests that are in the sockets already are read first. Connections without any are dropped.
     for (let turns = 0; turns < READING_TURNS; turns++) {
       await new Promise((resolve) => setImmediate(resolve));

@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Admission } from '../../src/http/admission/admission.ts';
 import { BURST_REQUESTS, OVERLOADED } from '../../src/http/admission/lane.ts';
+import { Refusals, STEP_REFUSALS } from '../../src/http/admission/refusals.ts';
 import { UNDER_WAY_REQUESTS } from '../../src/http/admission/under-way.ts';
 import { HttpCounters, type HttpRequest, type Responder } from '../../src/http/index.ts';
 import { until } from '../process/processes.ts';
@@ -17,6 +18,11 @@ class Node {
   refused = 0;
   isStuck = false;
   isBusy = true;
+  /** The time that it takes to read a request and write any answer. */
+  readMs = 0;
+  /** So many clients send their next request as soon as they have an answer. */
+  clients = 0;
+  #unanswered = 0;
   readonly stuck: Responder[] = [];
   readonly latencies: number[] = [];
   readonly counters = new HttpCounters();
@@ -53,9 +59,14 @@ class Node {
       ...other,
     };
     const responder: Responder = {
-      respond: (reply) =>
-        reply === OVERLOADED ? this.refused++ : this.latencies.push(this.now - since),
+      respond: (reply) => {
+        this.#unanswered--;
+        if (reply === OVERLOADED) this.refused++;
+        else this.latencies.push(this.now - since);
+      },
     };
+    this.#unanswered += count;
+    this.now += count * this.readMs;
     for (let i = 0; i < count; i++) this.admission.handle(request as HttpRequest, responder);
   }
 
@@ -65,7 +76,7 @@ class Node {
     for (let sent = 0; this.now < from + ms; ) {
       const began = this.now;
       const owed = Math.floor(((began - from) * perSecond) / 1000) - sent;
-      this.send(owed);
+      this.send(Math.max(owed, this.clients - this.#unanswered));
       sent += owed;
       const due = this.#calls.filter(({ at }) => at <= this.now);
       this.#calls = this.#calls.filter(({ at }) => at > this.now);
@@ -112,6 +123,50 @@ test.each([
   },
 );
 
+test('[H6] clients that try again at once leave the processor to those that are served', () => {
+  const node = Object.assign(new Node(0.48), { readMs: 0.02, clients: 5_000 });
+  node.run(5_000);
+  node.latencies.length = 0;
+  node.run(5_000);
+  expect(node.refused).toBeGreaterThan(0);
+  expect(node.latencies.length).toBeGreaterThan((0.9 * 5_000) / 0.5);
+});
+
+test('[H6] an overload after a stall ends, if the node could serve its clients before', () => {
+  const node = Object.assign(new Node(0.1), { clients: 6_000 });
+  node.run(1_000);
+  expect(node.refused).toBe(0);
+  node.now += 1_200;
+  node.run(5_000);
+  const { refused } = node;
+  expect(refused).toBeGreaterThan(0);
+  node.run(2_000);
+  expect(node.refused).toBe(refused);
+});
+
+test('[H6] [S4] few refusals leave at once, all within a second, and the held ones are bounded in bytes', () => {
+  const node = new Node(0);
+  let sent = 0;
+  const refuse = (count: number, bytes?: number) => {
+    for (let i = 0; i < count; i++) node.admission.refusals.pace(() => sent++, bytes);
+  };
+  refuse(10_000);
+  expect(sent).toBe(STEP_REFUSALS);
+  node.run(1_060);
+  expect(sent).toBe(10_000);
+  refuse(1_000, 15 * 2 ** 20);
+  expect(sent).toBe(11_000 - 4);
+});
+
+test('[H5] a listener that closes refuses what has waited for a second', () => {
+  const node = new Node(3);
+  node.send(2_000);
+  node.admission.close();
+  node.run(1_100);
+  expect(node.latencies.length).toBeGreaterThan(300);
+  expect(node.latencies.length + node.refused).toBe(2_000);
+});
+
 test('[H6] requests without answers hold up others for two seconds, and batches only their kind', () => {
   const node = new Node(0);
   node.isStuck = true;
@@ -130,7 +185,7 @@ test('[H6] requests without answers hold up others for two seconds, and batches 
 test('[H6] [S4] the queue is bounded in bytes, and health and administration pass it', () => {
   const node = new Node(30);
   node.send(5_000, 'PutItem', { body: new Uint8Array(32 * 1024 - 1) });
-  expect(node.refused).toBe(5_000 - BURST_REQUESTS - 2);
+  expect(node.counters.overloadRefusals).toBe(5_000 - BURST_REQUESTS - 2);
   node.send(1, '', { method: 'GET', path: '/readyz' });
   node.send(1, '', { path: '/_flotilla/commands' });
   expect(node.latencies.length).toBe(3);
@@ -213,12 +268,20 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
   );
   for (const text of await Promise.all(texts))
     expect(text.match(/#ThrottlingException/g)).toHaveLength(3);
+  // Beyond those that leave at once, refusals are held, and each client still gets its own.
+  const many = Array.from({ length: 3 * STEP_REFUSALS }, () => new RawClient(server.port));
+  const pace = vi.spyOn(Refusals.prototype, 'pace');
+  onTestFinished(() => pace.mockRestore());
+  const refusals = many.map((client) => client.send(post('GetItem', '{}') + last).untilClosed());
+  for (const text of await Promise.all(refusals))
+    expect(text).toMatch(/#ThrottlingException.*200 OK/s);
+  expect(pace).toHaveBeenCalledTimes(many.length);
   release();
   const answers = answersIn(await crowd.untilClosed()).slice(0, -1);
   expect(answers.length).toBe(bodies.length);
   const others = answers.filter(({ body }, i) => body !== bodies[i]);
   expect(others.every(({ body }) => body.includes('#ThrottlingException'))).toBe(true);
-  expect(others.length + 6).toBe(counters.overloadRefusals);
+  expect(others.length + 6 + many.length).toBe(counters.overloadRefusals);
 });
 
 test('[H2] a malformed request ends its connection after earlier answers, and later ones do nothing', async () => {

@@ -1,10 +1,10 @@
-import { performance } from 'node:perf_hooks';
-import type { Clock } from '../../ports/index.ts';
 import type { HttpCounters } from '../counters.ts';
 import { LARGE_BYTES } from '../large-requests.ts';
-import type { HttpRequest, RequestHandler } from '../request.ts';
+import type { HttpRequest, RequestHandler, Responder } from '../request.ts';
 import { ADMIN_PREFIX } from '../routes.ts';
+import { EVENT_LOOP, type EventLoop } from './event-loop.ts';
 import { BURST_REQUESTS, Lane, OVERLOADED } from './lane.ts';
+import { Refusals } from './refusals.ts';
 import { COHORT_MS, UnderWay } from './under-way.ts';
 
 /** The time for which new requests begin in one turn of the event loop, and waiting ones at its end. */
@@ -18,20 +18,6 @@ const ACCEPTING_MS = 100;
 /** The bytes of a body that cause roughly the work of one small request. */
 const UNIT_BYTES = { batchReads: 64, batchWrites: 256, others: 2048 };
 
-export interface EventLoop extends Pick<Clock, 'monotonic' | 'wall' | 'endOfTurn'> {
-  after(delayMs: number, callback: () => void): void;
-  /** The time for which the loop has had nothing to do since the start. */
-  idleMs(): number;
-}
-
-const EVENT_LOOP: EventLoop = {
-  monotonic: () => performance.now(),
-  wall: () => Date.now(),
-  endOfTurn: (callback) => void setImmediate(callback),
-  after: (delayMs, callback) => void setTimeout(callback, delayMs).unref(),
-  idleMs: () => performance.nodeTiming.idleTime,
-};
-
 /**
  * Decides when a request of the API begins, before its signature or its body is looked at (H6).
  *
@@ -41,6 +27,7 @@ const EVENT_LOOP: EventLoop = {
  * of their own, so that a bulk load does not hold up single requests.
  */
 export class Admission {
+  readonly refusals: Refusals;
   readonly #handler: RequestHandler;
   readonly #loop: EventLoop;
   readonly #batchReads: Lane;
@@ -57,6 +44,7 @@ export class Admission {
   constructor(handler: RequestHandler, counters: HttpCounters, loop = EVENT_LOOP) {
     this.#handler = handler;
     this.#loop = loop;
+    this.refusals = new Refusals(loop);
     const lane = (unitBytes: number) =>
       new Lane(handler, counters, new UnderWay(unitBytes, () => loop.idleMs(), this.#wake), loop);
     this.#batchReads = lane(UNIT_BYTES.batchReads);
@@ -71,7 +59,7 @@ export class Admission {
     if (!behind && !isOfApi(request)) return this.#handler(request, responder);
     const lane = behind ?? this.#laneOf(request);
     const now = this.#loop.monotonic();
-    if (lane.refuses(now)) return responder.respond(OVERLOADED);
+    if (lane.refuses(now)) return this.#refuse(request, responder);
     // These take turns in LargeRequests.
     if (!behind && request.body.length >= LARGE_BYTES) return this.#handler(request, responder);
     this.#beginTurn(now);
@@ -93,6 +81,15 @@ export class Admission {
     this.#hasAccepted = true;
     this.#acceptingSince ??= now;
     this.#beginTurn(now);
+  }
+
+  /** From now on, requests wait only as long as in an overload, so that all are answered before the listener gives up (H5). */
+  close(): void {
+    for (const lane of this.#lanes) lane.close();
+  }
+
+  #refuse({ body }: HttpRequest, responder: Responder): void {
+    this.refusals.pace(() => responder.respond(OVERLOADED), body.length);
   }
 
   #laneOf(request: HttpRequest): Lane {

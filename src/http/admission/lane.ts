@@ -10,6 +10,8 @@ import type { UnderWay } from './under-way.ts';
 export const BURST_REQUESTS = 2048;
 /** More are an overload if the first has waited for this long. In an overload, none waits longer. */
 const LATE_MS = 1_000;
+/** In an overload, the queue still takes what the node serves in this time. Otherwise clients that it can serve would keep it overloaded. */
+const PLANNED_MS = 800;
 /** A wait of this length is an overload, however few requests wait. */
 const WAIT_MS_MAX = 8_000;
 /** The overload is over when nothing was refused for this long. */
@@ -41,6 +43,7 @@ export class Lane {
   #length = 0;
   #bytes = 0;
   #overloadedUntil = 0;
+  #waitMsMax = WAIT_MS_MAX;
 
   constructor(
     handler: RequestHandler,
@@ -66,7 +69,9 @@ export class Lane {
   /** Whether a request that arrives now must be answered with {@link OVERLOADED}. It is counted if so. */
   refuses(now: number): boolean {
     const isLate = now - (this.#first?.since ?? now) >= LATE_MS;
-    const isFull = this.#length >= BURST_REQUESTS && (isLate || now < this.#overloadedUntil);
+    const wouldBeLate =
+      now < this.#overloadedUntil && this.#length >= this.#underWay.answersWithin(PLANNED_MS);
+    const isFull = this.#length >= BURST_REQUESTS && (isLate || wouldBeLate);
     if (!isFull && this.#bytes < WAITING_BYTES_MAX) return false;
     this.#countRefusal(now);
     return true;
@@ -100,7 +105,7 @@ export class Lane {
     if (first === undefined) return false;
     const { request, responder, since, wallSince, next } = first;
     const isTooLate =
-      now - since >= (now < this.#overloadedUntil ? LATE_MS : WAIT_MS_MAX) ||
+      now - since >= (now < this.#overloadedUntil ? LATE_MS : this.#waitMsMax) ||
       this.#clock.wall() - wallSince >= WAIT_MS_MAX;
     if (!isTooLate && !this.#hasRoom(now)) return false;
     this.#first = next;
@@ -117,6 +122,10 @@ export class Lane {
       this.#begin(request, responder, now);
     }
     return true;
+  }
+
+  close(): void {
+    this.#waitMsMax = LATE_MS;
   }
 
   #hasRoom(now: number): boolean {

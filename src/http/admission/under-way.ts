@@ -29,8 +29,9 @@ export class UnderWay {
   /** Oldest first. */
   readonly #cohorts: Cohort[] = [];
   /** The measurement of the pace that is going on, and the limit that the last one gave. */
-  #period = { since: 0, idleMs: 0, answered: 0 };
+  #period = { since: 0, idleMs: 0, answered: 0, requests: 0 };
   #paced = UNDER_WAY_REQUESTS;
+  #requestsPerMs = 0;
 
   /** A request counts once more for each `unitBytes` of its body. */
   constructor(unitBytes: number, idleMs: () => number, onAnswer: () => void) {
@@ -48,9 +49,15 @@ export class UnderWay {
     return weight < (isOverloaded ? this.#paced : UNDER_WAY_REQUESTS);
   }
 
+  /** The requests that are answered in this time, at the recent pace. */
+  answersWithin(ms: number): number {
+    return this.#requestsPerMs * ms;
+  }
+
   #measure(now: number): void {
-    const { since, idleMs, answered } = this.#period;
-    this.#period = { since: now, idleMs: this.#idleMs(), answered: 0 };
+    const { since, idleMs, answered, requests } = this.#period;
+    this.#period = { since: now, idleMs: this.#idleMs(), answered: 0, requests: 0 };
+    this.#requestsPerMs = (this.#requestsPerMs + requests / (now - since)) / 2;
     // A node that is mostly idle waits for others, and fewer requests would not make them faster.
     const isIdle = this.#period.idleMs - idleMs > (now - since) * IDLE_SHARE;
     const fitting = isIdle ? 2 * this.#paced : (answered * PACE_MS) / (now - since);
@@ -70,6 +77,7 @@ export class UnderWay {
       respond: (reply: HttpReply) => {
         cohort.weight -= weight;
         this.#period.answered += weight;
+        this.#period.requests++;
         this.#onAnswer();
         responder.respond(reply);
       },

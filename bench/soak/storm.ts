@@ -1,0 +1,45 @@
+import { sleep } from '../proc.ts';
+import type { SoakNode } from './cluster.ts';
+import { KEPT_PERCENT, measure, P99_MS, peakRequestsOf, separateCores } from './crowd.ts';
+import { BATCH_ITEMS } from './load/request-maker.ts';
+import { notRetryable } from './load/summary.ts';
+import { printPhase, printPhaseHeader, type Stage } from './stage.ts';
+
+/** A node accepts 10 000 connections. */
+const CLIENTS = 9_900;
+const WARM_UP_SECONDS = 10;
+const SETTLE_SECONDS = 5;
+/** After such a stop, the queue counts as an overload even if it was served in time before. */
+const STOP_MS = 1_200;
+
+/**
+ * One node has as many clients as it accepts. Like SDKs, they have one request each under way. Unlike SDKs, they do not back
+ * off, so that their retries alone could keep up the overload.
+ */
+export async function storm(stage: Stage): Promise<void> {
+  const { cluster, options, verdicts } = stage;
+  await stage.fill(0, options.items + BATCH_ITEMS);
+  const keys = { order: 'random', first: 0, count: options.items } as const;
+  const node = cluster.nodes[0] as SoakNode;
+  separateCores(stage);
+  for (const work of options.works) {
+    const clients = (count: number) => stage.load(work, keys, { kind: 'full' }, count, [node.port]);
+    const peak = async (from: number) =>
+      measure(await stage.play('peak', clients(peakRequestsOf(work)), from), from, options.seconds);
+    const before = await peak(WARM_UP_SECONDS);
+    const crowd = await stage.play('crowd', clients(CLIENTS), SETTLE_SECONDS);
+    process.kill(cluster.pidOf(node), 'SIGSTOP');
+    await sleep(STOP_MS);
+    process.kill(cluster.pidOf(node), 'SIGCONT');
+    const during = await measure(crowd, crowd.seconds.length + SETTLE_SECONDS, options.seconds);
+    const after = await peak(SETTLE_SECONDS);
+    printPhaseHeader();
+    printPhase(`${work}: peak before`, before);
+    printPhase(`${work}: ${CLIENTS} clients`, during);
+    printPhase(`${work}: peak after`, after);
+    const kept = Math.floor((200 * during.perSecond) / (before.perSecond + after.perSecond));
+    verdicts.atLeast(`${work}: served, of the mean of both peaks`, kept, KEPT_PERCENT, '%');
+    verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
+    verdicts.atMost(`${work}: errors that are not to retry`, notRetryable(during.failures), 0, '');
+  }
+}
