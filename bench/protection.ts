@@ -22,6 +22,7 @@ const CONNECTIONS = 66;
 const KEYS = 5_000;
 const VALUE_BYTES = 256;
 const COLUMN = 40;
+const WARM_UP_SECONDS = 8;
 const TableName = 'bench';
 /** As long as an invocation id, but not one, so that a write that is sent again is carried out again. */
 const NO_ID = '-'.repeat(36);
@@ -73,7 +74,7 @@ for (const [work, requestOf] of Object.entries(WORKS)) {
     );
     writeFileSync(fileOf(i), requests.join(''));
     // The first load warms the code up.
-    await load(i, 2 * seconds);
+    await load(i, WARM_UP_SECONDS);
   }
   const figures = clusters.map((): Figures[] => []);
   for (let round = 0; round < rounds; round++) {

@@ -23,7 +23,7 @@ interface Signer {
 
 const BASIC = 'Basic ';
 
-type Verdict = Caller | Refusal;
+export type Verdict = Caller | Refusal;
 
 /** Checks signatures. */
 export class Authenticator {

@@ -6,7 +6,7 @@
  * Promised: a caller is returned only if the holder of a valid secret has signed the operation and the body (A1 to A7). No secret
  * reaches the map, and so the disk, without encryption (SEC-T2).
  */
-export { Authenticator } from './authenticator.ts';
+export { Authenticator, type Verdict } from './authenticator.ts';
 export {
   canonicalRequest,
   HeaderList,

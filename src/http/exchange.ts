@@ -1,14 +1,16 @@
-import type { PlainHead } from '../auth/index.ts';
+import type { PlainHead, Verdict } from '../auth/index.ts';
 import type { Caller, Source } from '../policy/index.ts';
 import { acceptsGzip, compressed, wantsCompression } from './compression.ts';
 import { headerIn, PLACES, viewOf } from './head-parser.ts';
-import type { HeaderName, HttpReply, HttpRequest, Responder } from './request.ts';
+import type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 
 /** The connection of an exchange. */
 export interface ExchangeOwner {
   readonly source: Source;
   /** Called when the exchange has its reply in the form in which it is sent. */
   answered(exchange: Exchange): void;
+  /** Called if the handler has thrown, so that no answer may come. */
+  failed(error: unknown): void;
 }
 
 const NOTHING = new Uint8Array();
@@ -18,6 +20,7 @@ export class Exchange implements HttpRequest, Responder {
   /** Bytes that are taken from the budget until the answer is written. */
   readonly charge: number;
   caller: Caller | undefined;
+  verdict: Verdict | undefined;
   readonly #owner: ExchangeOwner;
   readonly #head: string;
   readonly #spans: readonly number[];
@@ -86,11 +89,14 @@ export class Exchange implements HttpRequest, Responder {
     return headerIn(this.#head, this.#spans, name);
   }
 
-  /**
-   * Must be called when the handler has returned, since the chunk that the body lies in may be
-   * large.
-   */
-  releaseBody(): void {
+  /** Calls the handler. Afterwards the exchange lets go of its chunk, which may be large, and of its verdict, which may become wrong. */
+  begin(handler: RequestHandler): void {
+    try {
+      handler(this, this);
+    } catch (error) {
+      this.#owner.failed(error);
+    }
+    this.verdict = undefined;
     this.#plainHead = undefined;
     if (!this.#keepsBody) this.#body = NOTHING;
   }

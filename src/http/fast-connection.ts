@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Source } from '../policy/index.ts';
 import type { Admission } from './admission/admission.ts';
 import { OVERLOADED } from './admission/lane.ts';
+import type { Arrivals } from './arrivals.ts';
 import { busy } from './body.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { Exchange, type ExchangeOwner } from './exchange.ts';
@@ -11,7 +12,7 @@ import { mayAnswerLong } from './long-answers.ts';
 import { PartialRequest } from './partial-request.ts';
 import { refusalOf } from './refusal.ts';
 import { isRenderedWhole, type ReplyRenderer } from './reply-writer.ts';
-import type { HttpReply, RequestHandler } from './request.ts';
+import type { HttpReply } from './request.ts';
 import { sourceOf } from './source.ts';
 
 /** Everything that the connections of the fast path share. */
@@ -21,7 +22,7 @@ export interface FastPathContext {
   readonly admission: Admission;
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
-  readonly handler: RequestHandler;
+  readonly arrivals: Arrivals;
   /**
    * The time in milliseconds, in steps of the sweep. It is rounded up, so that no time limit ends
    * too early. It does not advance while this process stalls, so that a stall is not counted
@@ -172,7 +173,7 @@ export class FastConnection implements ExchangeOwner {
   }
 
   #begin(bytes: Buffer, view: DataView, start: number, bodyStart: number, end: number): void {
-    const { parser, budget, handler, admission } = this.#context;
+    const { parser, budget, arrivals, admission } = this.#context;
     this.#dropPartial();
     this.#isUsed = true;
     if (admission.refuses()) {
@@ -186,14 +187,13 @@ export class FastConnection implements ExchangeOwner {
     const body = bytes.subarray(bodyStart, end);
     const exchange = new Exchange(this, head, parser.head(view, start), body, charge);
     this.#pending.push(exchange);
-    try {
-      if (charge > 0) handler(exchange, exchange);
-      else exchange.respond(busy());
-    } catch (error) {
-      this.#context.failed('request failed', error);
-      this.drop();
-    }
-    exchange.releaseBody();
+    if (charge > 0) arrivals.add(exchange);
+    else exchange.begin((_, responder) => responder.respond(busy()));
+  }
+
+  failed(error: unknown): void {
+    this.#context.failed('request failed', error);
+    this.drop();
   }
 
   /** Whether more requests would be more than one connection may hold (H2). */

@@ -1,17 +1,19 @@
 import type { Socket } from 'node:net';
+import type { Authenticator } from '../auth/index.ts';
 import type { Admission } from './admission/admission.ts';
+import { Arrivals } from './arrivals.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { FastConnection, type FastPathContext } from './fast-connection.ts';
 import { HeadParser } from './head-parser.ts';
 import type { HttpLimits } from './limits.ts';
 import { refusalText } from './refusal.ts';
 import { ReplyRenderer } from './reply-writer.ts';
-import type { HttpReply, RequestHandler } from './request.ts';
+import type { HttpReply } from './request.ts';
 
 export interface FastPathOptions {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
-  readonly handler: RequestHandler;
+  readonly authenticator: Authenticator | undefined;
   readonly admission: Admission;
   readonly nextId: () => string;
   readonly failed: (event: string, error: unknown) => void;
@@ -32,7 +34,7 @@ const SWEEP_MS_MAX = 1000;
 export class FastPath implements FastPathContext {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
-  readonly handler: RequestHandler;
+  readonly arrivals: Arrivals;
   readonly admission: Admission;
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
@@ -47,12 +49,12 @@ export class FastPath implements FastPathContext {
   #isClosing = false;
 
   constructor(options: FastPathOptions) {
-    const { limits, budget, handler, nextId } = options;
+    const { limits, budget, admission, authenticator, nextId } = options;
     this.#options = options;
     this.limits = limits;
     this.budget = budget;
-    this.handler = handler;
-    this.admission = options.admission;
+    this.arrivals = new Arrivals(admission, authenticator);
+    this.admission = admission;
     this.parser = new HeadParser(limits.headerBytes, limits.bodyBytes);
     this.renderer = new ReplyRenderer(nextId, limits.keepAliveTimeoutMs, new Date());
     const shortest = Math.min(
@@ -103,6 +105,7 @@ export class FastPath implements FastPathContext {
     if (this.#isReading) return;
     this.#isReading = true;
     setImmediate(() => {
+      this.arrivals.begin();
       this.#isReading = false;
       const answered = this.#answered;
       this.#answered = [];

@@ -1,5 +1,5 @@
-import { type Authenticator, Refusal } from '../auth/index.ts';
-import { type Caller, mayAdminister } from '../policy/index.ts';
+import { type Authenticator, Refusal, type Verdict } from '../auth/index.ts';
+import { mayAdminister } from '../policy/index.ts';
 import { errorReply } from './replies.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 
@@ -46,7 +46,7 @@ export function guarded(
   if (!authentication) return () => refuse(NO_MASTER_KEY);
   const { authenticator } = authentication;
 
-  const decide = (request: HttpRequest, verdict: Caller | Refusal) => {
+  const decide = (request: HttpRequest, verdict: Verdict) => {
     if (verdict instanceof Refusal) return refuse(verdict);
     request.caller = verdict;
     if (action === undefined || mayAdminister(verdict, action, request.source))
@@ -59,7 +59,7 @@ export function guarded(
     return decide(request, await authenticator.identifyLater(request, takesPassword));
   };
   return (request) => {
-    const verdict = authenticator.identify(request, takesPassword);
+    const verdict = request.verdict ?? authenticator.identify(request, takesPassword);
     return verdict === undefined ? decideLater(request) : decide(request, verdict);
   };
 }

@@ -1,4 +1,4 @@
-import type { SignedRequest } from '../auth/index.ts';
+import type { SignedRequest, Verdict } from '../auth/index.ts';
 import type { Trail } from '../dynamodb/index.ts';
 import type { Caller, Source } from '../policy/index.ts';
 
@@ -39,6 +39,8 @@ export interface HttpRequest extends SignedRequest {
   keepBody(): void;
   /** The same object for all requests of a connection. */
   readonly source: Source;
+  /** The result of a check of the signature that was made a moment ago, without a wait in between. */
+  readonly verdict?: Verdict | undefined;
   /** Set when the signature was checked. */
   caller: Caller | undefined;
 }

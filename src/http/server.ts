@@ -14,6 +14,7 @@ import { HttpCounters } from './counters.ts';
 import { type DispatcherOptions, dispatcher, type HttpLog } from './dispatcher.ts';
 import { Entrance, type ListenerTls } from './entrance.ts';
 import { FastPath } from './fast-path.ts';
+import type { Authentication } from './guard.ts';
 import { Health } from './health.ts';
 import { DEFAULT_LIMITS, type HttpLimits } from './limits.ts';
 import { Origins } from './origins.ts';
@@ -82,6 +83,7 @@ export interface HttpListenerOptions {
   readonly tls?: ListenerTls | undefined;
   readonly counters: HttpCounters;
   readonly log: HttpLog;
+  readonly authentication?: Authentication | undefined;
   /** Makes the handler for the address that was taken. */
   readonly handler: (address: string) => RequestHandler;
 }
@@ -132,7 +134,7 @@ export class HttpListener {
   }
 
   async start(): Promise<HttpServer> {
-    const { random, log, handler, tls } = this.#options;
+    const { random, log, handler, tls, authentication } = this.#options;
     const address = await listen(this.#server, this.#options.address);
     this.#server.on('error', (error) => log('listener failed', { error }));
     const budget = new ByteBudget(this.#limits.inFlightBytes);
@@ -143,6 +145,7 @@ export class HttpListener {
       budget,
       admission,
       handler: admission.handle,
+      authenticator: authentication?.isRequired ? authentication.authenticator : undefined,
       nextId: requestIds(random),
       failed: (event: string, error: unknown) => log(event, { error }),
     };

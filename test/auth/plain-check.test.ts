@@ -56,7 +56,7 @@ function judge(bytes: Buffer, hasWaited = false): 'plain' | 'general' | 'refused
     1,
   );
   if (hasWaited) {
-    exchange.releaseBody();
+    exchange.begin(() => {});
     new Uint8Array(view.buffer, view.byteOffset, view.byteLength).fill(0);
   }
   const asked = new Set<string>();

@@ -113,7 +113,7 @@ export class Admission {
     const needsTurn = goesOnAccepting || this.#advance(now);
     this.#isInTurn = false;
     if (needsTurn) this.#beginTurn(this.#loop.monotonic());
-    else if (this.#hasWaiting()) this.#wakeLater();
+    else if (this.hasWaiting()) this.#wakeLater();
   };
 
   /** Serves the lanes in turn. Returns whether the time has run out. */
@@ -126,12 +126,12 @@ export class Admission {
     return true;
   }
 
-  #hasWaiting(): boolean {
+  hasWaiting(): boolean {
     return this.#lanes.some((lane) => lane.length > 0);
   }
 
   readonly #wake = () => {
-    if (!this.#isInTurn && this.#hasWaiting()) this.#beginTurn(this.#loop.monotonic());
+    if (!this.#isInTurn && this.hasWaiting()) this.#beginTurn(this.#loop.monotonic());
   };
 
   /** Time alone also makes room, and makes requests late. */
