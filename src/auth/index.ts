@@ -5,6 +5,9 @@
  * Assumed: all nodes have the same master keys, and clocks differ by less than 15 minutes.
  * Promised: a caller is returned only if the holder of a valid secret has signed the operation and the body (A1 to A7). No secret
  * reaches the map, and so the disk, without encryption (SEC-T2).
+ *
+ * Most requests come from a known signer in a plain form, and plain-check.ts proves them on their bytes. Only the general check in
+ * authenticator.ts refuses.
  */
 export { Authenticator, type Verdict } from './authenticator.ts';
 export {

@@ -15,11 +15,21 @@ const TEXTS = new Map<number, Uint8Array>();
 const WORD_BYTES = 8;
 const [ZERO, T, Z] = [0x30, 0x54, 0x5a];
 
-/** A signed header: where the constant text before its value ends, and where the value is found in the spans of a head. */
+/** A constant part of the canonical request, and where it was last written in TEXT. */
+interface Constant {
+  readonly bytes: DataView;
+  readonly length: number;
+  at: number;
+}
+
+/** The constant before the value of a signed header, and where the value is found in the spans of a head. */
 interface Line {
-  readonly constantEnd: number;
+  readonly before: Constant;
   readonly span: number;
 }
+
+/** The check whose last canonical request is whole in TEXT. Its constants need not be written again, unless they move. */
+let lastWriter: PlainCheck | undefined;
 
 /**
  * Checks further signatures of a known signer on the bytes of the request, at half the cost of building strings. It never refuses: what
@@ -28,9 +38,9 @@ interface Line {
 export class PlainCheck {
   readonly #key: SigningKey;
   readonly #lifeMs: number;
-  /** The canonical request without the values of the headers and the hash of the body. */
-  readonly #constants: DataView;
   readonly #lines: readonly Line[];
+  /** The constant before the hash of the body. */
+  readonly #end: Constant;
   readonly #forbiddenSpans: readonly number[];
   readonly #timeSpan: number;
   readonly #authorizationSpan: number;
@@ -52,16 +62,15 @@ export class PlainCheck {
   private constructor(claim: Claim, key: SigningKey, spanOf: (name: string) => number) {
     this.#key = key;
     this.#lifeMs = claim.lifeMs;
-    let constants = BEGINNING;
-    this.#lines = claim.headers.lines.map(({ name, start }) => {
-      constants += start;
-      return { constantEnd: constants.length, span: spanOf(name) };
-    });
-    this.#constants = viewOf(constants + claim.headers.end);
+    this.#lines = claim.headers.lines.map(({ name, start }, i) => ({
+      before: constantOf(i === 0 ? BEGINNING + start : start),
+      span: spanOf(name),
+    }));
+    this.#end = constantOf(claim.headers.end);
     this.#forbiddenSpans = claim.forbidden.map(spanOf);
     this.#timeSpan = spanOf('x-amz-date');
     this.#authorizationSpan = spanOf('authorization');
-    this.#day = viewOf(claim.day).getFloat64(0, true);
+    this.#day = constantOf(claim.day).bytes.getFloat64(0, true);
     this.#dayMs = timeOf(`${claim.day}T000000Z`);
   }
 
@@ -88,20 +97,19 @@ export class PlainCheck {
 
   /** The bytes are valid until the next call. */
   #canonicalRequest({ view, start, spans }: PlainHead, body: Uint8Array): Uint8Array | undefined {
-    const constants = this.#constants;
-    let length = constants.byteLength + HEX_DIGITS;
-    let from = 0;
+    const isKept = lastWriter === this;
+    lastWriter = undefined;
+    const tail = this.#end.length + HEX_DIGITS;
     let at = 0;
-    for (const { constantEnd, span } of this.#lines) {
+    for (const { before, span } of this.#lines) {
       const value = start + (spans[span] as number);
       const valueEnd = start + (spans[span + 1] as number);
-      length += valueEnd - value;
-      if (length > TEXT_BYTES_MAX) return undefined;
-      at = append(at, constants, from, constantEnd);
-      at = append(at, view, value, valueEnd);
-      from = constantEnd;
+      if (at + before.length + valueEnd - value + tail > TEXT_BYTES_MAX) return undefined;
+      at = append(appendConstant(at, before, isKept), view, value, valueEnd);
     }
-    writeHex(digestOf(body), TEXT, append(at, constants, from, constants.byteLength));
+    writeHex(digestOf(body), TEXT, appendConstant(at, this.#end, isKept));
+    lastWriter = this;
+    const length = at + tail;
     let text = TEXTS.get(length);
     if (text === undefined) {
       text = new Uint8Array(TEXT.buffer, 0, length);
@@ -109,6 +117,12 @@ export class PlainCheck {
     }
     return text;
   }
+}
+
+function appendConstant(at: number, constant: Constant, isKept: boolean): number {
+  if (isKept && constant.at === at) return at + constant.length;
+  constant.at = at;
+  return append(at, constant.bytes, 0, constant.length);
 }
 
 /**
@@ -136,6 +150,10 @@ function twoDigits(view: DataView, at: number, limit: number): number {
   return tens >= 0 && ones >= 0 && ones <= 9 && value < limit ? value : Number.NaN;
 }
 
-function viewOf(text: string): DataView {
-  return new DataView(new TextEncoder().encode(text).buffer);
+function constantOf(text: string): Constant {
+  return {
+    bytes: new DataView(new TextEncoder().encode(text).buffer),
+    length: text.length,
+    at: -1,
+  };
 }

@@ -1,5 +1,5 @@
 // The check on bytes against the general one: each request is judged with and without its plain head.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   Authenticator,
   canonicalRequest,
@@ -11,8 +11,13 @@ import {
   type SignedRequest,
   SigningKey,
 } from '../../src/auth/index.ts';
+import { Admission } from '../../src/http/admission/admission.ts';
+import { EVENT_LOOP } from '../../src/http/admission/event-loop.ts';
+import { Arrivals } from '../../src/http/arrivals.ts';
+import { HttpCounters } from '../../src/http/counters.ts';
 import { Exchange, type ExchangeOwner } from '../../src/http/exchange.ts';
 import { HeadParser, OTHER, viewOf } from '../../src/http/head-parser.ts';
+import type { RequestHandler } from '../../src/http/request.ts';
 import { nodeClock } from '../../src/platform/index.ts';
 import { type Request, requestOf, signerOf } from './aws-signer.ts';
 
@@ -41,24 +46,25 @@ function bytesOf({ headers, body }: Request, changed = {}): Buffer {
   return Buffer.from(`${BEFORE}POST / HTTP/1.1\r\n${lines.join('')}\r\n${body}`, 'latin1');
 }
 
+function exchangeOf(bytes: Buffer): Exchange | undefined {
+  const start = BEFORE.length;
+  const view = viewOf(bytes);
+  const end = start + PARSER.parse(view, start);
+  if (end <= start) return undefined;
+  const head = bytes.toString('latin1', start, end);
+  return new Exchange(CONNECTION, head, PARSER.head(view, start), bytes.subarray(end), 1);
+}
+
 /** Says which check has accepted the request. Both must come to the same verdict. */
 function judge(bytes: Buffer, hasWaited = false): 'plain' | 'general' | 'refused' | 'not plain' {
-  const start = BEFORE.length;
-  const view = viewOf(Buffer.from(bytes));
-  const end = start + PARSER.parse(view, start);
-  if (end <= start) return 'not plain';
-  const sentBody = bytes.subarray(end);
-  const exchange = new Exchange(
-    CONNECTION,
-    bytes.toString('latin1', start, end),
-    PARSER.head(view, start),
-    sentBody,
-    1,
-  );
+  const chunk = Buffer.from(bytes);
+  const exchange = exchangeOf(chunk);
+  if (!exchange) return 'not plain';
   if (hasWaited) {
-    exchange.begin(() => {});
-    new Uint8Array(view.buffer, view.byteOffset, view.byteLength).fill(0);
+    exchange.begin((request) => request.keepBody());
+    chunk.fill(0);
   }
+  const { sentBody } = exchange;
   const asked = new Set<string>();
   const headerValues = (name: string) => {
     asked.add(name);
@@ -87,6 +93,41 @@ test('[A1] values of all lengths are checked on the bytes, also after the reques
     );
     expect([judge(bytes), judge(bytes, true)]).toEqual(['plain', 'plain']);
   }
+});
+
+test('[A1] signers that take turns on one connection do not disturb each other', async () => {
+  const headers = [{}, { origin: 'a' }, { origin: 'a'.repeat(9_000), 'content-type': 'b' }];
+  const requests = (await Promise.all(headers.map(signed))).map((one) => bytesOf(one));
+  for (const i of [0, 1, 0, 1, 1, 2, 1, 2, 0])
+    expect(judge(requests[i] as Buffer)).toBe(i === 2 ? 'general' : 'plain');
+});
+
+test('[A7] [H6] a request that has to wait loses its verdict, and those behind it get none', async () => {
+  const counters = new HttpCounters();
+  const verdicts: unknown[] = [];
+  const ends: (() => void)[] = [];
+  let now = 0;
+  const loop = {
+    ...EVENT_LOOP,
+    monotonic: () => now,
+    endOfTurn: (end: () => void) => ends.push(end),
+  };
+  // Each request uses up the time of its turn.
+  const handler: RequestHandler = ({ verdict }) => {
+    verdicts.push(verdict);
+    now += 100;
+  };
+  const arrivals = new Arrivals(new Admission(handler, counters, loop), authenticator);
+  const identify = vi.spyOn(authenticator, 'identify');
+  onTestFinished(() => identify.mockRestore());
+  const bytes = bytesOf(await signed());
+  for (const count of [2, 1]) {
+    for (let i = 0; i < count; i++) arrivals.add(exchangeOf(bytes) as Exchange);
+    arrivals.begin();
+  }
+  for (const end of ends) end();
+  expect(identify).toHaveBeenCalledTimes(2);
+  expect(verdicts).toMatchObject([{ name: 'root' }, undefined, undefined]);
 });
 
 test.each([
