@@ -56,7 +56,8 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   restart: 1_000_000,
   idle: 10_000,
   steady: 100_000,
-  overload: 10_000,
+  // With fewer, all items would stay in the memtables, and only the time after the overload would have flushes.
+  overload: 30_000,
   saturation: 10_000,
   storm: 10_000,
   reconnect: 10_000,
@@ -71,7 +72,11 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
 };
 
 const VALUE_BYTES = 256;
-const OTHER_VALUE_BYTES: Partial<Record<Scenario, number>> = { away: 8192, 'large-items': 400_000 };
+const OTHER_VALUE_BYTES: Partial<Record<Scenario, number>> = {
+  away: 8192,
+  overload: 2048,
+  'large-items': 400_000,
+};
 
 /** The length of one phase of a scenario, in seconds: before, during or after the event that it is about. */
 const SECONDS: Readonly<Record<Scenario, number>> = {
