@@ -17,8 +17,9 @@ export async function fetchStatus(endpoint: string, page: StatusPage = {}): Prom
     endpoint,
     `/_flotilla/status${query.size > 0 ? `?${query}` : ''}`,
   );
-  if (status >= 300) fail(`${endpoint} answers ${status}: ${text}`);
-  return complete(JSON.parse(text) as ClusterStatus);
+  const answer = answerIn<ClusterStatus>(text);
+  if (status >= 300 || !answer.nodes) fail(`${endpoint} answers ${status}: ${text}`);
+  return complete(answer as ClusterStatus);
 }
 
 /** Adds what a node of the first released build does not report, because during an upgrade any node may be asked. */
@@ -49,16 +50,16 @@ export async function answerTo<Answer extends CommandAnswer>(
   document?: object,
 ): Promise<Answer> {
   const { status, text } = await ask(endpoint, path, document);
-  const answer = answerIn(text);
+  const answer = answerIn<Answer>(text);
   const { outcome, reason } = answer;
   if (outcome === 'done') return answer as Answer;
   return fail(outcome ? `${outcome}: ${reason}` : `${endpoint} answers ${status}: ${text}`);
 }
 
 /** Returns an empty answer if the text is not that of a node that knows these commands. */
-function answerIn(text: string): Partial<CommandAnswer> {
+function answerIn<Answer>(text: string): Partial<Answer> {
   try {
-    return (JSON.parse(text) as Partial<CommandAnswer> | null) ?? {};
+    return (JSON.parse(text) as Partial<Answer> | null) ?? {};
   } catch {
     return {};
   }

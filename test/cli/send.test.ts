@@ -129,3 +129,10 @@ test('the master key and the authority are read once for a command', async () =>
   await send(url);
   expect(seen.map(secretsIn)).toEqual([['authorization'], ['authorization']]);
 });
+
+test('an answer that is no status ends the command with one line', async () => {
+  const { url } = await proxy({ '/_flotilla/status': [204] });
+  const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+  await expect(fetchStatus(url.origin)).rejects.toThrow('process.exit');
+  expect(printed.mock.calls.join()).toContain('answers 204');
+});
