@@ -12,9 +12,17 @@ export function authenticationOf(
 ): Authentication & { readonly keys: KeyCommands } {
   const { clock, cluster } = client;
   const masters = () => file.keys;
-  const keys = () => (cluster.hasOldKeys ? undefined : cluster.map.keys);
+  // A map that the controller has called the newest counts even if the node once confirmed a later one, which a restore has undone.
+  let vouchedFrom = Number.POSITIVE_INFINITY;
+  const refresh = async () => {
+    const newest = await client.refreshMap();
+    if (newest) vouchedFrom = Math.min(vouchedFrom, newest.number);
+    return newest;
+  };
+  const keys = () =>
+    cluster.map.number < vouchedFrom && cluster.hasOldKeys ? undefined : cluster.map.keys;
   const ring = new KeyRing({ keys, masters, warn });
-  const map = new MapCheck(clock, () => client.refreshMap());
+  const map = new MapCheck(clock, refresh);
   return {
     authenticator: new Authenticator(ring, map, clock, authRegion),
     isRequired: auth,

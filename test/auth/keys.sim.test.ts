@@ -195,3 +195,20 @@ test('[A7] a revocation through a node whose disk hangs ends, and names that nod
   const answer = await on(world, 'n6').run({ kind: 'revoke', name: 'app' });
   expect(answer).toMatchObject({ outcome: 'done', unreached: ['n6'] });
 });
+
+test('[A7] a node whose backup is newer than those of the controller serves the restored keys', async () => {
+  const { world, n1 } = await cluster(6);
+  const key = await n1.create('app');
+  await world.run(500);
+  const older = world.others('n6').map((name) => ({ name, backup: world.machine(name).backup() }));
+  for (const name of ['a', 'b', 'c']) await n1.create(name);
+  world.powerOff(...world.machines.map(({ name }) => name));
+  for (const { name, backup } of [...older, { name: 'n6', backup: world.machine('n6').backup() }]) {
+    backup.disk.lose('witness');
+    world.machine(name).restore(backup);
+  }
+  await world.start();
+  await world.run(3_000);
+  expect(world.machine('n6').node?.hasOldKeys).toBe(true);
+  expect(await on(world, 'n6').who(key)).toBe('app');
+});
