@@ -33,13 +33,10 @@ const ON_ITEMS = /(Items?|Statement|Transaction)$/;
 /** Any other text in its place may be a secret that was put there by mistake. */
 const KEY_ID = /Credential=((?:FLOT|ROOT)[0-9A-F]{16})[/%]/;
 
-const BEHIND = {
-  ...errorReply(
-    'ThrottlingException',
-    'The audit log of this node cannot be written. Nothing was done: try again.',
-  ),
-  error: 'ThrottlingException',
-};
+const BEHIND = errorReply(
+  'ThrottlingException',
+  'The audit log of this node cannot be written. Nothing was done: try again.',
+);
 
 /** Records requests when they are answered (SEC-O1). No message of an error is recorded, since it may quote an item (SEC-T3). */
 export function audited(

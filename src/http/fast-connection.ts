@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Source } from '../policy/index.ts';
 import type { Admission } from './admission/admission.ts';
 import { OVERLOADED } from './admission/lane.ts';
+import { isThrottling } from './admission/refusals.ts';
 import type { Arrivals } from './arrivals.ts';
 import { busy } from './body.ts';
 import type { ByteBudget } from './byte-budget.ts';
@@ -71,7 +72,9 @@ type Pending = Pick<Exchange, 'charge' | 'reply' | 'header'>;
 
 /** Stands for every request that an overloaded node refuses, so that nothing is allocated for it. */
 const REFUSED: Pending = { charge: 0, reply: OVERLOADED, header: () => undefined };
-const isRefused = (one: Pending) => one === REFUSED;
+const BUSY: Pending = { ...REFUSED, reply: busy() };
+
+const isThrottled = ({ reply }: Pending) => reply !== undefined && isThrottling(reply);
 
 /** One connection on the fast path. */
 export class FastConnection implements ExchangeOwner {
@@ -158,18 +161,7 @@ export class FastConnection implements ExchangeOwner {
       at = end;
     }
     this.#isParsing = false;
-    if (this.#pending.length === 0) return;
-    if (this.#pending.every(isRefused)) this.#paceRefusals();
-    else this.#flush();
-  }
-
-  #paceRefusals(): void {
-    if (this.#isHeld) return;
-    this.#isHeld = true;
-    this.#context.admission.refusals.pace(() => {
-      this.#isHeld = false;
-      this.#flush();
-    });
+    if (this.#pending.length > 0) this.#flush();
   }
 
   #begin(bytes: Buffer, view: DataView, start: number, bodyStart: number, end: number): void {
@@ -180,15 +172,17 @@ export class FastConnection implements ExchangeOwner {
       this.#pending.push(REFUSED);
       return;
     }
-    const bytesNeeded = REQUEST_OVERHEAD_BYTES + end - start;
-    const charge = budget.take(bytesNeeded) ? bytesNeeded : 0;
+    const charge = REQUEST_OVERHEAD_BYTES + end - start;
+    if (!budget.take(charge)) {
+      this.#pending.push(BUSY);
+      return;
+    }
     this.#charged += charge;
     const head = bytes.toString('latin1', start, bodyStart);
     const body = bytes.subarray(bodyStart, end);
     const exchange = new Exchange(this, head, parser.head(view, start), body, charge);
     this.#pending.push(exchange);
-    if (charge > 0) arrivals.add(exchange);
-    else exchange.begin((_, responder) => responder.respond(busy()));
+    arrivals.add(exchange);
   }
 
   failed(error: unknown): void {
@@ -275,8 +269,28 @@ export class FastConnection implements ExchangeOwner {
     if (this.#state !== 'gone') this.#flush();
   }
 
-  /** Writes the answers that are ready at the head of the queue. */
   #flush(): void {
+    if (this.#pending.length > 0 && this.#pending.every(isThrottled)) this.#hold();
+    else this.#writeReady();
+  }
+
+  /** Only the replies are kept meanwhile, so that refused requests take nothing of the budget. */
+  #hold(): void {
+    const pending = this.#pending;
+    for (const [i, { charge, reply }] of pending.entries())
+      if (charge > 0) pending[i] = { ...REFUSED, reply };
+    this.#context.budget.give(this.#charged);
+    this.#charged = 0;
+    if (this.#isHeld) return;
+    this.#isHeld = true;
+    this.#context.admission.refusals.pace(() => {
+      this.#isHeld = false;
+      this.#writeReady();
+    });
+  }
+
+  /** Writes the answers that are ready at the head of the queue. */
+  #writeReady(): void {
     const pending = this.#pending;
     let count = 0;
     while (count < pending.length && pending[count]?.reply !== undefined) count++;
@@ -302,7 +316,7 @@ export class FastConnection implements ExchangeOwner {
   #write(count: number, isLast: boolean): void {
     const { budget, renderer } = this.#context;
     const socket = this.#socket;
-    if (!isLast && this.#pending.every(isRefused)) {
+    if (!isLast && this.#pending.every((one) => one === REFUSED)) {
       this.#pending.length = 0;
       socket.write(renderer.renderRepeated(OVERLOADED, count));
       return;

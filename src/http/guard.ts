@@ -41,7 +41,7 @@ export function guarded(
     const status = action === undefined || error === 'InternalServerError' ? undefined : 403;
     // Only refusals of the API are counted, as those of an unknown operation.
     const operation = action === undefined ? '' : undefined;
-    return { ...errorReply(error, message, status), operation, error };
+    return { ...errorReply(error, message, status), operation };
   };
   if (!authentication) return () => refuse(NO_MASTER_KEY);
   const { authenticator } = authentication;

@@ -33,6 +33,7 @@ export class LargeRequests {
   /** The listener's budget of memory bounds the queue, since it counts each request until it is answered. */
   readonly #queue: Waiting[] = [];
   #bytes = 0;
+  #isPaused = false;
 
   constructor(handle: Handle, clock: Clock) {
     this.#handle = handle;
@@ -41,13 +42,23 @@ export class LargeRequests {
 
   handle(request: ApiRequest): Promise<ApiResponse> {
     if (request.body.length < LARGE_BYTES) return this.#handle(request);
-    if (this.#bytes < UNDER_WAY_BYTES) return this.#begin(request);
+    if (this.#hasRoom()) return this.#begin(request);
     const since = this.#clock.monotonic();
     if (since - (this.#queue[0]?.since ?? since) >= LATE_MS) return Promise.resolve(refusal());
     // The body lies in the memory of its socket (E8).
     const kept = { ...request, body: new Uint8Array(request.body) };
     const wallSince = this.#clock.wall();
     return new Promise((resolve) => this.#queue.push({ request: kept, since, wallSince, resolve }));
+  }
+
+  /** No large request begins during a pause, so that the turns of the event loop become short (H6). */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.#next();
+  }
+
+  #hasRoom(): boolean {
+    return !this.#isPaused && this.#bytes < UNDER_WAY_BYTES;
   }
 
   #begin(request: ApiRequest): Promise<ApiResponse> {
@@ -65,7 +76,7 @@ export class LargeRequests {
 
   #next(): void {
     const now = this.#clock.monotonic();
-    while (this.#bytes < UNDER_WAY_BYTES) {
+    while (this.#hasRoom()) {
       const first = this.#queue.shift();
       if (!first) return;
       const waitedMs = Math.max(now - first.since, this.#clock.wall() - first.wallSince);

@@ -11,7 +11,7 @@ export const JSON_TYPE = 'application/x-amz-json-1.0';
  */
 export function errorReply(name: ErrorName, message: string, status?: number): HttpReply {
   const response = errorResponse(new ApiError(name, message));
-  return { status: status ?? response.status, body: response.body };
+  return { status: status ?? response.status, body: response.body, error: name };
 }
 
 export function jsonReply(status: number, document: unknown): HttpReply {

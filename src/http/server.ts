@@ -44,6 +44,8 @@ export interface HttpServerOptions
   /** Likewise. The default is a node that is always ready. */
   readonly health?: Health;
   readonly audit?: Audit | undefined;
+  /** Lets queues behind `handle` pause while the listener accepts a crowd of connections. */
+  readonly onAccepting?: Admission['onAccepting'];
 }
 
 export interface HttpServer {
@@ -83,6 +85,7 @@ export interface HttpListenerOptions {
   readonly tls?: ListenerTls | undefined;
   readonly counters: HttpCounters;
   readonly log: HttpLog;
+  readonly onAccepting?: Admission['onAccepting'];
   readonly authentication?: Authentication | undefined;
   /** Makes the handler for the address that was taken. */
   readonly handler: (address: string) => RequestHandler;
@@ -139,12 +142,14 @@ export class HttpListener {
     this.#server.on('error', (error) => log('listener failed', { error }));
     const budget = new ByteBudget(this.#limits.inFlightBytes);
     const admission = new Admission(within(budget, handler(address)), this.#options.counters);
+    admission.onAccepting = this.#options.onAccepting;
     this.#admission = admission;
     const parts = {
       limits: this.#limits,
       budget,
       admission,
       handler: admission.handle,
+      refusals: admission.refusals,
       authenticator: authentication?.isRequired ? authentication.authenticator : undefined,
       nextId: requestIds(random),
       failed: (event: string, error: unknown) => log(event, { error }),

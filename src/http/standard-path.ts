@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { isThrottling, type Refusals } from './admission/refusals.ts';
 import { type BodyResult, busy, readBody, refused } from './body.ts';
 import { type ByteBudget, ByteLease } from './byte-budget.ts';
 import { acceptsGzip, compressed, wantsCompression } from './compression.ts';
@@ -15,6 +16,7 @@ export interface StandardPathOptions {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
   readonly handler: RequestHandler;
+  readonly refusals: Refusals;
   readonly nextId: () => string;
   readonly failed: (event: string, error: unknown) => void;
 }
@@ -80,7 +82,7 @@ export class StandardPath {
     response: ServerResponse,
     lease: ByteLease,
   ): Promise<void> {
-    const { handler, nextId } = this.#options;
+    const { handler, refusals, nextId } = this.#options;
     const connection = this.#connectionOf(message.socket);
     const place = connection.started++;
     const result = await this.#bodyOf(message, lease);
@@ -97,6 +99,8 @@ export class StandardPath {
     }
     const request = requestOf(message, result, connection);
     let reply = await new Promise<HttpReply>((respond) => handler(request, { respond }));
+    if (isThrottling(reply))
+      await new Promise<void>((send) => refusals.pace(send, request.body.length));
     if (wantsCompression(reply) && acceptsGzip(request.header('accept-encoding'))) {
       reply = await compressed(reply);
     }

@@ -63,6 +63,7 @@ export async function startListeners(
     tls: tls?.api,
     corsOrigins: options.corsOrigins,
     handle: withKeyRates((request) => large.handle(request), nodeClock),
+    onAccepting: (isAccepting) => large.setPaused(isAccepting),
     administration: options.admin === undefined ? administration : undefined,
   });
   if (options.httpAlso !== undefined) await listenAlso(api, options.httpAlso, options.notice);

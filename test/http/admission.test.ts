@@ -58,12 +58,14 @@ class Node {
       source: {},
       ...other,
     };
+    const answer = (isRefused: boolean) => {
+      this.#unanswered--;
+      if (isRefused) this.refused++;
+      else this.latencies.push(this.now - since);
+    };
     const responder: Responder = {
-      respond: (reply) => {
-        this.#unanswered--;
-        if (reply === OVERLOADED) this.refused++;
-        else this.latencies.push(this.now - since);
-      },
+      respond: (reply) =>
+        reply === OVERLOADED ? this.admission.refusals.pace(() => answer(true)) : answer(false),
     };
     this.#unanswered += count;
     this.now += count * this.readMs;
@@ -113,7 +115,7 @@ test.each([
     node.run(5_000, times * capacity);
     expect(node.latencies.length).toBeGreaterThanOrEqual(0.99 * 5 * capacity);
     expect(Math.max(...node.latencies)).toBeLessThan(1_100);
-    node.run(2_000);
+    node.run(2_200);
     const { refused } = node;
     expect(node.counters.overloadRefusals).toBe(refused);
     node.run(5_000, capacity / 2);
@@ -162,7 +164,7 @@ test('[H5] a listener that closes refuses what has waited for a second', () => {
   const node = new Node(3);
   node.send(2_000);
   node.admission.close();
-  node.run(1_100);
+  node.run(2_100);
   expect(node.latencies.length).toBeGreaterThan(300);
   expect(node.latencies.length + node.refused).toBe(2_000);
 });
@@ -218,20 +220,69 @@ test.each([
   expect([node.latencies.length, node.refused]).toEqual([2, 3]);
 });
 
-test('[H6] new connections go first, but not for ever', () => {
+test.each([
+  [1, 250],
+  [10, 45],
+])('[H6] new connections go first, but not for ever, in turns of %d ms', (turnMs, calm) => {
   const node = new Node(5);
   const crowd = (count: number) => {
     for (let i = 0; i < count; i++) {
       node.admission.accepted();
       node.send(1);
+      node.now += turnMs - 1;
       node.run(1);
     }
   };
-  crowd(90);
-  expect(node.latencies.length).toBe(0);
+  const told: boolean[] = [];
+  node.admission.onAccepting = (isAccepting) => told.push(isAccepting);
+  crowd(calm);
+  expect([node.latencies.length, told]).toEqual([0, [true]]);
   crowd(20);
-  expect(node.latencies.length).toBe(5);
+  expect([node.latencies.length, told]).toEqual([5, [true, false, true]]);
 });
+
+test.each([
+  ['ThrottlingException', true],
+  ['ThrottlingException', false],
+  ['ProvisionedThroughputExceededException', true],
+] as const)('[H6] [Z5] a %s of the API is paced, too; fast path: %s', async (error, fastPath) => {
+  const held = holdRefusals();
+  const server = await startTestServer({
+    fastPath,
+    handle: async () => ({ ...OK, status: 400, error }),
+  });
+  onTestFinished(() => server.close());
+  const client = new RawClient(server.port).send(post('GetItem', '{}'));
+  await until('the answer is held', () => held.length === 1);
+  held[0]?.();
+  expect(await client.until(isAnswered)).toContain('HTTP/1.1 400');
+});
+
+test('[H6] [B2] held refusals take nothing of the budget, and those for the budget are paced', async () => {
+  const held = holdRefusals();
+  const handle = vi.fn(async () => ({ ...OVERLOADED, error: 'ThrottlingException' as const }));
+  const server = await startTestServer({ handle, limits: { inFlightBytes: 6_000 } });
+  onTestFinished(() => server.close());
+  const clients: RawClient[] = [];
+  for (const bytes of [1_000, 1_000, 3_000]) {
+    clients.push(new RawClient(server.port).send(post('PutItem', 'x'.repeat(bytes))));
+    await until('the answer is held', () => held.length === clients.length);
+  }
+  expect(handle).toHaveBeenCalledTimes(2);
+  for (const send of held) send();
+  for (const client of clients)
+    expect(await client.until(isAnswered)).toContain('#ThrottlingException');
+});
+
+/** Holds every refusal until the test sends it. */
+function holdRefusals(): (() => void)[] {
+  const held: (() => void)[] = [];
+  const pace = vi
+    .spyOn(Refusals.prototype, 'pace')
+    .mockImplementation((send) => void held.push(send));
+  onTestFinished(() => pace.mockRestore());
+  return held;
+}
 
 test('[H6] [H2] both ways in refuse unread, and each waiting request gets its own answer in order', async () => {
   // Time stands still, so that only the bytes of the queue decide.

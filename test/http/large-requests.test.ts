@@ -26,7 +26,7 @@ function node(monotonic = () => Date.now()) {
       if (error === 'ThrottlingException') refused.push(number);
     });
   };
-  return { begun, ends, refused, send };
+  return { large, begun, ends, refused, send };
 }
 
 test('[S4] [E8] large requests take turns in their order, and small ones pass them', async () => {
@@ -59,4 +59,14 @@ test('[S1] [F18] a large request that waited while the machine was suspended nev
   vi.setSystemTime(Date.now() + 600_000);
   await vi.advanceTimersByTimeAsync(1_000);
   expect([begun, refused]).toEqual([[1, 2], [3]]);
+});
+
+test('[H6] only small requests begin while a crowd of connections is accepted', () => {
+  const { large, begun, send } = node();
+  large.setPaused(true);
+  send(1);
+  send(2, 100);
+  expect(begun).toEqual([2]);
+  large.setPaused(false);
+  expect(begun).toEqual([2, 1]);
 });

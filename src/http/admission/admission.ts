@@ -1,6 +1,6 @@
 import type { HttpCounters } from '../counters.ts';
 import { LARGE_BYTES } from '../large-requests.ts';
-import type { HttpRequest, RequestHandler, Responder } from '../request.ts';
+import type { HttpRequest, RequestHandler } from '../request.ts';
 import { ADMIN_PREFIX } from '../routes.ts';
 import { EVENT_LOOP, type EventLoop } from './event-loop.ts';
 import { BURST_REQUESTS, Lane, OVERLOADED } from './lane.ts';
@@ -11,9 +11,12 @@ import { COHORT_MS, UnderWay } from './under-way.ts';
 const SLICE_MS = 25;
 /**
  * Node.js accepts one connection in each turn, so that a health check could wait for minutes behind
- * a crowd of new clients. Turns that accept one begin no requests, for at most this long in a row.
+ * a crowd of new clients. Turns that accept one begin no requests, for this long in a row.
  */
 const ACCEPTING_MS = 100;
+/** They go on until so many connections are accepted, but not beyond the maximum, since turns are long until earlier work has ended. */
+const ACCEPTED_MIN = 256;
+const ACCEPTING_MS_MAX = 500;
 
 /** The bytes of a body that cause roughly the work of one small request. */
 const UNIT_BYTES = { batchReads: 64, batchWrites: 256, others: 2048 };
@@ -28,6 +31,8 @@ const UNIT_BYTES = { batchReads: 64, batchWrites: 256, others: 2048 };
  */
 export class Admission {
   readonly refusals: Refusals;
+  /** Is told when turns begin and cease to be kept free for new connections. */
+  onAccepting: ((isAccepting: boolean) => void) | undefined;
   readonly #handler: RequestHandler;
   readonly #loop: EventLoop;
   readonly #batchReads: Lane;
@@ -39,6 +44,7 @@ export class Admission {
   #turnBeganAt = 0;
   #hasAccepted = false;
   #acceptingSince: number | undefined;
+  #acceptedInRow = 0;
   #hasTimer = false;
 
   constructor(handler: RequestHandler, counters: HttpCounters, loop = EVENT_LOOP) {
@@ -59,7 +65,7 @@ export class Admission {
     if (!behind && !isOfApi(request)) return this.#handler(request, responder);
     const lane = behind ?? this.#laneOf(request);
     const now = this.#loop.monotonic();
-    if (lane.refuses(now)) return this.#refuse(request, responder);
+    if (lane.refuses(now)) return responder.respond(OVERLOADED);
     // These take turns in LargeRequests.
     if (!behind && request.body.length >= LARGE_BYTES) return this.#handler(request, responder);
     this.#beginTurn(now);
@@ -80,16 +86,13 @@ export class Admission {
     const now = this.#loop.monotonic();
     this.#hasAccepted = true;
     this.#acceptingSince ??= now;
+    if (this.#acceptedInRow++ === 0) this.onAccepting?.(true);
     this.#beginTurn(now);
   }
 
   /** From now on, requests wait only as long as in an overload, so that all are answered before the listener gives up (H5). */
   close(): void {
     for (const lane of this.#lanes) lane.close();
-  }
-
-  #refuse({ body }: HttpRequest, responder: Responder): void {
-    this.refusals.pace(() => responder.respond(OVERLOADED), body.length);
   }
 
   #laneOf(request: HttpRequest): Lane {
@@ -107,9 +110,14 @@ export class Admission {
 
   readonly #endTurn = () => {
     const now = this.#loop.monotonic();
-    const goesOnAccepting = this.#hasAccepted && now - (this.#acceptingSince ?? now) < ACCEPTING_MS;
+    const acceptingMs = this.#acceptedInRow < ACCEPTED_MIN ? ACCEPTING_MS_MAX : ACCEPTING_MS;
+    const goesOnAccepting = this.#hasAccepted && now - (this.#acceptingSince ?? now) < acceptingMs;
     this.#hasAccepted = false;
-    if (!goesOnAccepting) this.#acceptingSince = undefined;
+    if (!goesOnAccepting && this.#acceptedInRow > 0) {
+      this.#acceptingSince = undefined;
+      this.#acceptedInRow = 0;
+      this.onAccepting?.(false);
+    }
     const needsTurn = goesOnAccepting || this.#advance(now);
     this.#isInTurn = false;
     if (needsTurn) this.#beginTurn(this.#loop.monotonic());

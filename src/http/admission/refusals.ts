@@ -1,4 +1,5 @@
 import { REQUEST_OVERHEAD_BYTES } from '../limits.ts';
+import type { HttpReply } from '../request.ts';
 import type { EventLoop } from './event-loop.ts';
 
 /** So many refusals leave in each step without waiting: 2000 a second, which take about a twentieth of a core. */
@@ -14,8 +15,13 @@ interface Held {
   readonly bytes: number;
 }
 
+/** Whether the reply tells its client to slow down, because of an overload or a rate. */
+export function isThrottling({ error }: HttpReply): boolean {
+  return error === 'ThrottlingException' || error === 'ProvisionedThroughputExceededException';
+}
+
 /**
- * Paces the refusals of an overloaded node (H6). Reading and refusing a request costs half as much as serving a small one. Clients that
+ * Paces the replies that throttle clients (H6). Reading and refusing a request costs half as much as serving a small one. Clients that
  * try again at once would take all of the processor, and so keep up the overload. While its refusal is held, a client sends nothing.
  */
 export class Refusals {
