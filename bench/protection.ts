@@ -1,5 +1,5 @@
 /**
- * `npx tsx bench/protection.ts [--seconds 2] [--rounds 9] [--data DIR] [--port N]` measures what authentication and TLS cost. Four
+ * `npx tsx bench/protection.ts [--seconds 2] [--rounds 9] [--only reads] [--data DIR] [--port N]` measures what authentication and TLS cost. Four
  * clusters of three nodes get the same signed requests in turn. It needs wrk.
  */
 import { writeFileSync } from 'node:fs';
@@ -44,6 +44,7 @@ const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '2' },
     rounds: { type: 'string', default: '9' },
+    only: { type: 'string', default: '' },
     data: { type: 'string', default: tmpdir() },
     port: { type: 'string', default: '9600' },
   },
@@ -67,6 +68,7 @@ for (const [i, subject] of SUBJECTS.entries())
   clusters.push(await clusterOf(subject, port + 10 * i));
 
 for (const [work, requestOf] of Object.entries(WORKS)) {
+  if (!work.includes(values.only)) continue;
   for (const [i, { access }] of clusters.entries()) {
     const requests = Array.from(
       { length: KEYS },
@@ -78,8 +80,8 @@ for (const [work, requestOf] of Object.entries(WORKS)) {
   }
   const figures = clusters.map((): Figures[] => []);
   for (let round = 0; round < rounds; round++) {
-    const order = round % 2 === 0 ? [...clusters.keys()] : [...clusters.keys()].reverse();
-    for (const i of order) figures[i]?.push(await load(i, seconds));
+    // The order is never reversed, since a cluster that had the last load, too, would be faster: the first second after a rest is slow.
+    for (const i of clusters.keys()) figures[i]?.push(await load(i, seconds));
   }
   row([work], ['a second', 'p99 ms', 'failed', 'x'], COLUMN);
   for (const [i, all] of figures.entries()) {
