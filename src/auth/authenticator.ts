@@ -5,18 +5,16 @@ import { type Claim, readSigned } from './claim.ts';
 import { HEX_DIGITS } from './digest.ts';
 import type { Identity, KeyRing } from './key-ring.ts';
 import type { MapCheck } from './map-check.ts';
-import { PlainCheck } from './plain-check.ts';
+import { type KnownSigner, PlainCheck } from './plain-check.ts';
 import { EXPIRED, invalid, MISMATCH, Refusal, UNDECIDED, UNKNOWN_KEY } from './refusal.ts';
 import { SignerCache } from './signer-cache.ts';
 import { isSame, SigningKey } from './signing-key.ts';
 import { timeOf, timeRefusal } from './signing-time.ts';
 
 /** Everything for checking a signature that is the same in all requests of a client. */
-interface Signer {
+interface Signer extends KnownSigner {
   readonly name: string;
-  readonly claim: Claim;
   readonly identity: Identity | Refusal;
-  readonly key: SigningKey;
   /** It is made for the first plain request, and is false if there can be none. */
   plainCheck: PlainCheck | false | undefined;
 }
@@ -33,6 +31,8 @@ export class Authenticator {
   readonly #region: string | undefined;
   /** Signers whose signatures were right, by `signerName`. Making one costs several times as much as checking a signature. */
   readonly #signers = new SignerCache<Signer>();
+  /** The signer of the last request that was proven on its bytes. The next one often has the same. */
+  #latest: Signer | undefined;
 
   /** Without a `region`, signatures may name any. */
   constructor(ring: KeyRing, map: MapCheck, clock: Clock, region?: string) {
@@ -53,6 +53,17 @@ export class Authenticator {
     return verdict instanceof Refusal || this.#map.admit(now) ? verdict : undefined;
   }
 
+  /** Does the same for requests that have come together and take no password. It reads the clock and the keys only once. */
+  identifyAll(requests: readonly (SignedRequest & { verdict: Verdict | undefined })[]): void {
+    const now = this.#clock.wall();
+    if (requests.length === 0 || !this.#map.admit(now)) return;
+    this.#updateKeys();
+    for (const request of requests) {
+      const verdict = this.#byLatestSigner(request, now) ?? this.#byHeaders(request, false, now);
+      if (verdict !== UNKNOWN_KEY) request.verdict = verdict;
+    }
+  }
+
   /** The body of the request must stay valid until the promise is settled. */
   async identifyLater(request: SignedRequest, takesPassword = false): Promise<Verdict> {
     if (!this.#map.admit(this.#clock.wall())) {
@@ -66,13 +77,34 @@ export class Authenticator {
   }
 
   #judge(request: SignedRequest, takesPassword: boolean, now: number): Verdict {
-    if (this.#ring.update()) this.#signers.clear();
+    this.#updateKeys();
+    return this.#byLatestSigner(request, now) ?? this.#byHeaders(request, takesPassword, now);
+  }
+
+  #updateKeys(): void {
+    if (!this.#ring.update()) return;
+    this.#signers.clear();
+    this.#latest = undefined;
+  }
+
+  #byLatestSigner({ plainHead, sentBody }: SignedRequest, now: number): Verdict | undefined {
+    const signer = this.#latest;
+    const check = signer?.plainCheck;
+    if (!plainHead || !check) return undefined;
+    const isProven = check.isNamedBy(plainHead) && check.proves(plainHead, sentBody, now);
+    return isProven ? verdictOn(signer.identity, true, now) : undefined;
+  }
+
+  #byHeaders(request: SignedRequest, takesPassword: boolean, now: number): Verdict {
     const header = request.headerValues('authorization') ?? '';
     if (takesPassword && header.startsWith(BASIC)) return this.#byPassword(header, now);
     const name = signerName(header, request);
     const known = request.query === '' ? this.#signers.get(name, request.source) : undefined;
     if (known) {
-      if (isPlainlyProven(request, known, now)) return verdictOn(known.identity, true, now);
+      if (known !== this.#latest && isPlainlyProven(request, known, now)) {
+        this.#latest = known;
+        return verdictOn(known.identity, true, now);
+      }
       const time = request.headerValues('x-amz-date') ?? '';
       return this.#verify(request, known, time, header.slice(-HEX_DIGITS), now);
     }
@@ -82,7 +114,8 @@ export class Authenticator {
     const identity = this.#ring.find(claim.keyId, claim.token);
     // An unknown key is checked like a known one (A5).
     const key = new SigningKey(identity instanceof Refusal ? '' : identity.secret, claim.scope);
-    const signer = { name, claim, identity, key, plainCheck: undefined };
+    const credential = header.slice(0, -HEX_DIGITS);
+    const signer = { name, credential, claim, identity, key, plainCheck: undefined };
     const verdict = this.#verify(request, signer, time, signature, now);
     if (!(verdict instanceof Refusal) && header.endsWith(`Signature=${signature}`)) {
       this.#signers.add(signer);
@@ -128,7 +161,7 @@ function isPlainlyProven(
   now: number,
 ): boolean {
   if (plainHead === undefined) return false;
-  signer.plainCheck ??= PlainCheck.of(signer.claim, signer.key, plainHead.places) ?? false;
+  signer.plainCheck ??= PlainCheck.of(signer, plainHead.places) ?? false;
   return signer.plainCheck !== false && signer.plainCheck.proves(plainHead, sentBody, now);
 }
 

@@ -15,7 +15,14 @@ const TEXTS = new Map<number, Uint8Array>();
 const WORD_BYTES = 8;
 const [ZERO, T, Z] = [0x30, 0x54, 0x5a];
 
-/** A constant part of the canonical request, and where it was last written in TEXT. */
+export interface KnownSigner {
+  /** The header Authorization without the signature at its end. */
+  readonly credential: string;
+  readonly claim: Claim;
+  readonly key: SigningKey;
+}
+
+/** A text that is the same in all requests of a signer, and where it was last written in TEXT. */
 interface Constant {
   readonly bytes: DataView;
   readonly length: number;
@@ -38,6 +45,10 @@ let lastWriter: PlainCheck | undefined;
  */
 export class PlainCheck {
   readonly #key: SigningKey;
+  /** The header Authorization without the signature, and the session token. */
+  readonly #credential: Constant;
+  readonly #token: Constant;
+  readonly #tokenSpan: number;
   readonly #lifeMs: number;
   readonly #lines: readonly Line[];
   /** The constant before the hash of the body. */
@@ -50,18 +61,22 @@ export class PlainCheck {
   readonly #dayMs: number;
 
   /** Undefined if the claim depends on a header whose place in a head is not known. */
-  static of(claim: Claim, key: SigningKey, places: PlainHead['places']): PlainCheck | undefined {
+  static of(signer: KnownSigner, places: PlainHead['places']): PlainCheck | undefined {
+    const { claim } = signer;
     const names = [
       ...claim.headers.lines.map(({ name }) => name),
       ...claim.forbidden,
       'authorization',
     ];
     if (!names.every((name) => places.has(name))) return undefined;
-    return new PlainCheck(claim, key, (name) => 2 * (places.get(name) as number));
+    return new PlainCheck(signer, (name) => 2 * (places.get(name) as number));
   }
 
-  private constructor(claim: Claim, key: SigningKey, spanOf: (name: string) => number) {
+  private constructor({ credential, claim, key }: KnownSigner, spanOf: (name: string) => number) {
     this.#key = key;
+    this.#credential = constantOf(credential);
+    this.#token = constantOf(claim.token ?? '');
+    this.#tokenSpan = spanOf('x-amz-security-token');
     this.#lifeMs = claim.lifeMs;
     this.#lines = claim.headers.lines.map(({ name, start }, i) => ({
       before: constantOf(i === 0 ? BEGINNING + start : start),
@@ -75,7 +90,15 @@ export class PlainCheck {
     this.#dayMs = timeOf(`${claim.day}T000000Z`);
   }
 
-  /** The header Authorization must be that of the signer, followed by 64 characters. */
+  /** Whether the request names this signer. */
+  isNamedBy(head: PlainHead): boolean {
+    return (
+      hasValue(head, this.#authorizationSpan, this.#credential, HEX_DIGITS) &&
+      hasValue(head, this.#tokenSpan, this.#token, 0)
+    );
+  }
+
+  /** The request must name this signer. */
   proves(head: PlainHead, body: Uint8Array, now: number): boolean {
     const { view, start, spans } = head;
     for (const span of this.#forbiddenSpans) if (spans[span] !== 0) return false;
@@ -118,6 +141,22 @@ export class PlainCheck {
     }
     return text;
   }
+}
+
+/** Whether a header consists of the text and `more` bytes. It compares words as in {@link append}, and knows no text shorter than one. */
+function hasValue(
+  { view, start, spans }: PlainHead,
+  span: number,
+  { bytes, length }: Constant,
+  more: number,
+): boolean {
+  const value = start + (spans[span] as number);
+  if (start + (spans[span + 1] as number) !== value + length + more) return false;
+  const last = length - WORD_BYTES;
+  if (last < 0) return length === 0;
+  for (let i = 0; i < last; i += WORD_BYTES)
+    if (view.getFloat64(value + i, true) !== bytes.getFloat64(i, true)) return false;
+  return view.getFloat64(value + last, true) === bytes.getFloat64(last, true);
 }
 
 function appendConstant(at: number, constant: Constant, isKept: boolean): number {

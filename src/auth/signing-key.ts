@@ -1,5 +1,13 @@
 import { createHmac } from 'node:crypto';
-import { DIGEST_BYTES, type Digest, digestOf, HEX_DIGITS, writeHex } from './digest.ts';
+import {
+  DIGEST_BYTES,
+  type Digest,
+  digestOf,
+  HEX_DIGITS,
+  hexOf,
+  writeBytes,
+  writeHex,
+} from './digest.ts';
 import { TIME_LENGTH } from './signing-time.ts';
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256';
@@ -24,6 +32,7 @@ export class SigningKey {
   readonly #inner: Buffer;
   readonly #outer: Buffer;
   readonly #innerView: DataView;
+  readonly #outerView: DataView;
 
   constructor(secret: string, scope: string) {
     let key: Uint8Array = Buffer.from(`AWS4${secret}`);
@@ -33,12 +42,13 @@ export class SigningKey {
     this.#inner = Buffer.concat([padded(0x36), head, new Uint8Array(HEX_DIGITS)]);
     this.#innerView = new DataView(this.#inner.buffer, this.#inner.byteOffset, this.#inner.length);
     this.#outer = Buffer.concat([padded(0x5c), new Uint8Array(DIGEST_BYTES)]);
+    this.#outerView = new DataView(this.#outer.buffer, this.#outer.byteOffset, this.#outer.length);
   }
 
   /** `time` must have the form `20150830T123600Z`. */
   sign(time: string, canonicalRequest: string): string {
     this.#inner.write(time, TIME_AT, 'latin1');
-    return Buffer.from(this.#sign(canonicalRequest), 'latin1').toString('hex');
+    return hexOf(this.#sign(canonicalRequest));
   }
 
   /** The same for a time that stands in the head of a request. */
@@ -50,10 +60,8 @@ export class SigningKey {
 
   #sign(canonicalRequest: string | Uint8Array): Digest {
     writeHex(digestOf(canonicalRequest), this.#innerView, this.#inner.length - HEX_DIGITS);
-    const digest = digestOf(this.#inner);
-    const outer = this.#outer;
-    for (let i = 0; i < DIGEST_BYTES; i++) outer[BLOCK_BYTES + i] = digest.charCodeAt(i);
-    return digestOf(outer);
+    writeBytes(digestOf(this.#inner), this.#outerView, BLOCK_BYTES);
+    return digestOf(this.#outer);
   }
 }
 

@@ -37,7 +37,7 @@ export class Arrivals {
 
 function identifyAll(exchanges: readonly Exchange[], authenticator: Authenticator): void {
   try {
-    for (const exchange of exchanges) exchange.verdict = authenticator.identify(exchange);
+    authenticator.identifyAll(exchanges);
   } catch {
     // A request without a verdict is checked when it begins. The dispatcher then answers and logs the failure.
   }

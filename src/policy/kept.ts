@@ -13,6 +13,8 @@ export class Kept<Rights> {
   readonly #policies = new Map<string, Map<string, readonly Statement[]>>();
   /** A key or a table that has changed is another object, so that nothing here is ever out of date. */
   #rights = new WeakMap<Caller, WeakMap<object, Map<string, Rights>>>();
+  /** The rights that were asked for last. Comparing two objects is faster than two lookups. */
+  #latest: { caller: Caller; table: object; rights: Map<string, Rights> } | undefined;
   #size = 0;
 
   statements(text: string, kind: PolicyKind, name: string): readonly Statement[] {
@@ -29,7 +31,11 @@ export class Kept<Rights> {
   }
 
   get(caller: Caller, table: object, key: string): Rights | undefined {
-    return this.#rights.get(caller)?.get(table)?.get(key);
+    const latest = this.#latest;
+    if (latest?.caller === caller && latest.table === table) return latest.rights.get(key);
+    const rights = this.#rights.get(caller)?.get(table);
+    this.#latest = rights && { caller, table, rights };
+    return rights?.get(key);
   }
 
   set(caller: Caller, table: object, key: string, rights: Rights): void {
@@ -44,6 +50,7 @@ export class Kept<Rights> {
     if (this.#size <= SIZE_MAX) return;
     this.#size = size;
     this.#policies.clear();
+    this.#latest = undefined;
     this.#rights = new WeakMap();
   }
 }

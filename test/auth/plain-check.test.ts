@@ -7,6 +7,7 @@ import {
   KeyRing,
   MapCheck,
   MasterKeys,
+  openSession,
   Refusal,
   type SignedRequest,
   SigningKey,
@@ -32,7 +33,8 @@ const BEFORE = '###';
 const clock = { ...nodeClock, wall: () => NOW };
 const map = new MapCheck(clock, async () => []);
 await map.check();
-const ring = new KeyRing({ keys: () => undefined, masters: () => MASTERS, warn: () => {} });
+let masters = MASTERS;
+const ring = new KeyRing({ keys: () => undefined, masters: () => masters, warn: () => {} });
 const authenticator = new Authenticator(ring, map, clock);
 
 function signed(headers = {}): Promise<Request> {
@@ -102,6 +104,24 @@ test('[A1] signers that take turns on one connection do not disturb each other',
     expect(judge(requests[i] as Buffer)).toBe(i === 2 ? 'general' : 'plain');
 });
 
+test('[A7] the latest signer stands neither for a session of its key, nor after the key is gone', async () => {
+  const request = requestOf('Scan', {}, { 'content-length': '2' });
+  const session = openSession(KEY, { expiresAt: NOW + 1_000, policy: undefined });
+  const other = openSession(KEY, { expiresAt: NOW + 2_000, policy: undefined });
+  const by = async (key: typeof KEY) =>
+    bytesOf(await signerOf(key).sign(request, { signingDate: new Date(NOW) }));
+  expect(judge(await by(session))).toBe('plain');
+  expect(judge(await by({ ...session, sessionToken: other.sessionToken }))).toBe('refused');
+  for (const key of [other, KEY]) expect(judge(await by(key))).toBe('plain');
+  masters = MasterKeys.parse('cd'.repeat(32)) as MasterKeys;
+  onTestFinished(() => {
+    masters = MASTERS;
+  });
+  const exchange = exchangeOf(await by(KEY)) as Exchange;
+  authenticator.identifyAll([exchange]);
+  expect(exchange.verdict).toBeUndefined();
+});
+
 test('[A7] [H6] a request that has to wait loses its verdict, and those behind it get none', async () => {
   const counters = new HttpCounters();
   const verdicts: unknown[] = [];
@@ -118,7 +138,7 @@ test('[A7] [H6] a request that has to wait loses its verdict, and those behind i
     now += 100;
   };
   const arrivals = new Arrivals(new Admission(handler, counters, loop), authenticator);
-  const identify = vi.spyOn(authenticator, 'identify');
+  const identify = vi.spyOn(authenticator, 'identifyAll');
   onTestFinished(() => identify.mockRestore());
   const bytes = bytesOf(await signed());
   for (const count of [2, 1]) {
@@ -126,7 +146,7 @@ test('[A7] [H6] a request that has to wait loses its verdict, and those behind i
     arrivals.begin();
   }
   for (const end of ends) end();
-  expect(identify).toHaveBeenCalledTimes(2);
+  expect(identify).toHaveBeenCalledTimes(1);
   expect(verdicts).toMatchObject([{ name: 'root' }, undefined, undefined]);
 });
 
