@@ -228,6 +228,7 @@ test.each([
   const crowd = (count: number) => {
     for (let i = 0; i < count; i++) {
       node.admission.accepted();
+      node.counters.connections++;
       node.send(1);
       node.now += turnMs - 1;
       node.run(1);
@@ -239,6 +240,17 @@ test.each([
   expect([node.latencies.length, told]).toEqual([0, [true]]);
   crowd(20);
   expect([node.latencies.length, told]).toEqual([5, [true, false, true]]);
+});
+
+test('[H6] a few clients that connect again and again do not hold up the others', () => {
+  const node = new Node(0);
+  for (let i = 0; i < 320; i++) {
+    node.admission.accepted();
+    node.send(1);
+    node.run(1);
+  }
+  expect(node.latencies.length).toBe(320);
+  expect(Math.max(...node.latencies)).toBeLessThan(32);
 });
 
 test.each([

@@ -14,9 +14,11 @@ const SLICE_MS = 25;
  * a crowd of new clients. Turns that accept one begin no requests, for this long in a row.
  */
 const ACCEPTING_MS = 100;
-/** They go on until so many connections are accepted, but not beyond the maximum, since turns are long until earlier work has ended. */
+/** The pause lasts until so many connections are accepted, but not beyond the maximum, since turns are long until earlier work has ended. */
 const ACCEPTED_MIN = 256;
 const ACCEPTING_MS_MAX = 500;
+/** The pause ends after so many connections if most have only replaced others, since a few clients can go on with that for ever. */
+const REPLACING_MAX = 32;
 
 /** The bytes of a body that cause roughly the work of one small request. */
 const UNIT_BYTES = { batchReads: 64, batchWrites: 256, others: 2048 };
@@ -31,9 +33,10 @@ const UNIT_BYTES = { batchReads: 64, batchWrites: 256, others: 2048 };
  */
 export class Admission {
   readonly refusals: Refusals;
-  /** Is told when turns begin and cease to be kept free for new connections. */
+  /** Called with true when requests pause for new connections, and with false when they go on. */
   onAccepting: ((isAccepting: boolean) => void) | undefined;
   readonly #handler: RequestHandler;
+  readonly #counters: HttpCounters;
   readonly #loop: EventLoop;
   readonly #batchReads: Lane;
   readonly #batchWrites: Lane;
@@ -45,10 +48,12 @@ export class Admission {
   #hasAccepted = false;
   #acceptingSince: number | undefined;
   #acceptedInRow = 0;
+  #connectionsBefore = 0;
   #hasTimer = false;
 
   constructor(handler: RequestHandler, counters: HttpCounters, loop = EVENT_LOOP) {
     this.#handler = handler;
+    this.#counters = counters;
     this.#loop = loop;
     this.refusals = new Refusals(loop);
     const lane = (unitBytes: number) =>
@@ -86,7 +91,10 @@ export class Admission {
     const now = this.#loop.monotonic();
     this.#hasAccepted = true;
     this.#acceptingSince ??= now;
-    if (this.#acceptedInRow++ === 0) this.onAccepting?.(true);
+    if (this.#acceptedInRow++ === 0) {
+      this.#connectionsBefore = this.#counters.connections;
+      this.onAccepting?.(true);
+    }
     this.#beginTurn(now);
   }
 
@@ -110,8 +118,7 @@ export class Admission {
 
   readonly #endTurn = () => {
     const now = this.#loop.monotonic();
-    const acceptingMs = this.#acceptedInRow < ACCEPTED_MIN ? ACCEPTING_MS_MAX : ACCEPTING_MS;
-    const goesOnAccepting = this.#hasAccepted && now - (this.#acceptingSince ?? now) < acceptingMs;
+    const goesOnAccepting = this.#hasAccepted && this.#mayGoOnAccepting(now);
     this.#hasAccepted = false;
     if (!goesOnAccepting && this.#acceptedInRow > 0) {
       this.#acceptingSince = undefined;
@@ -123,6 +130,16 @@ export class Admission {
     if (needsTurn) this.#beginTurn(this.#loop.monotonic());
     else if (this.hasWaiting()) this.#wakeLater();
   };
+
+  #mayGoOnAccepting(now: number): boolean {
+    const accepted = this.#acceptedInRow;
+    const growth = this.#counters.connections - this.#connectionsBefore;
+    if (accepted >= REPLACING_MAX && 2 * growth < accepted) return false;
+    return (
+      now - (this.#acceptingSince ?? now) <
+      (accepted < ACCEPTED_MIN ? ACCEPTING_MS_MAX : ACCEPTING_MS)
+    );
+  }
 
   /** Serves the lanes in turn. Returns whether the time has run out. */
   #advance(from: number): boolean {
