@@ -4,15 +4,15 @@ import http from 'node:http';
 import { availableParallelism } from 'node:os';
 import type { SoakCluster } from './cluster.ts';
 import type { Keys, Load, Work } from './load/load.ts';
-import type { LoadProcess, Run } from './load/load-process.ts';
+import type { LoadProcess } from './load/load-process.ts';
 import { OPEN_BATCH } from './load/loader.ts';
-import { type Summary, summaryOf } from './load/summary.ts';
-import { type Stage, secondsOf } from './stage.ts';
+import { notRetryable, type Summary } from './load/summary.ts';
+import type { Stage } from './stage.ts';
 import type { Verdicts } from './verdicts.ts';
 
 /** The targets for the served requests at twice the load. */
-export const KEPT_PERCENT = 90;
-export const P99_MS = 2_500;
+const KEPT_PERCENT = 90;
+const P99_MS = 2_500;
 
 /** Requests under way that keep three nodes busy, and are too few to be refused. */
 const PEAK_REQUESTS = 1536;
@@ -58,11 +58,16 @@ export function offeredOf({ successes, failures, seconds }: Summary): number {
   return answers.reduce((sum, [, count]) => sum + count, successes) / seconds;
 }
 
-/** Ends a load after the given seconds, and returns their summary. */
-export async function measure(run: Run, from: number, seconds: number): Promise<Summary> {
-  await secondsOf(run, from + seconds);
-  await run.stop();
-  return summaryOf(run.seconds.slice(from, from + seconds), run.seconds[from - 1]?.atMs);
+/** Gives the verdicts on the requests that were served in an overload, against the peaks before and after it. */
+export function judgeServed(
+  verdicts: Verdicts,
+  work: Work,
+  { before, during, after }: Record<'before' | 'during' | 'after', Summary>,
+): void {
+  const kept = Math.floor((200 * during.perSecond) / (before.perSecond + after.perSecond));
+  verdicts.atLeast(`${work}: served, of the mean of both peaks`, kept, KEPT_PERCENT, '%');
+  verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
+  verdicts.atMost(`${work}: errors that are not to retry`, notRetryable(during.failures), 0, '');
 }
 
 /** Asks the nodes in turn for /readyz on new connections, until the returned function gives the verdicts. */

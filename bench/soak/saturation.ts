@@ -1,17 +1,15 @@
 import {
   crowdLoad,
-  KEPT_PERCENT,
-  measure,
+  judgeServed,
   offeredOf,
-  P99_MS,
   peakLoad,
   separateCores,
   watchHealth,
 } from './crowd.ts';
 import type { Run } from './load/load-process.ts';
 import { BATCH_ITEMS } from './load/request-maker.ts';
-import { notRetryable, summaryOf } from './load/summary.ts';
-import { printPhase, printPhaseHeader, type Stage, secondsOf } from './stage.ts';
+import { summaryOf } from './load/summary.ts';
+import { measure, printPhase, printPhaseHeader, type Stage, secondsOf } from './stage.ts';
 
 const TIMES = 2;
 const WARM_UP_SECONDS = 8;
@@ -49,12 +47,9 @@ export async function saturation(stage: Stage): Promise<void> {
     printPhase(`${work}: the same with its onset`, summaryOf(crowd.seconds));
     printPhase(`${work}: peak after`, { ...after, unsent: 0 });
     const offered = Math.round((100 * offeredOf(during)) / before.perSecond);
-    const kept = Math.floor((200 * during.perSecond) / (before.perSecond + after.perSecond));
     const refused = [before, after].flatMap(({ failures }) => Object.keys(failures));
     verdicts.atLeast(`${work}: offered, of the peak before`, offered, 95 * TIMES, '%');
-    verdicts.atLeast(`${work}: served, of the mean of both peaks`, kept, KEPT_PERCENT, '%');
-    verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
-    verdicts.atMost(`${work}: errors that are not to retry`, notRetryable(during.failures), 0, '');
+    judgeServed(verdicts, work, { before, during, after });
     verdicts.atMost(`${work}: kinds of errors at the peak`, refused.length, 0, '');
   }
   await judgeHealth(verdicts);

@@ -88,12 +88,8 @@ export class Stage {
 
   /** Measures how many requests a second the cluster serves when all connections send as fast as they can. */
   async capacityOf(load: Load): Promise<number> {
-    const run = await this.play('capacity', load, WARM_UP_SECONDS + CAPACITY_SECONDS);
-    await run.stop();
-    const { perSecond } = summaryOf(
-      run.seconds.slice(WARM_UP_SECONDS, WARM_UP_SECONDS + CAPACITY_SECONDS),
-      run.seconds[WARM_UP_SECONDS - 1]?.atMs,
-    );
+    const run = await this.play('capacity', load, WARM_UP_SECONDS);
+    const { perSecond } = await measure(run, WARM_UP_SECONDS, CAPACITY_SECONDS);
     console.log(`capacity of ${load.connections} connections: ${perSecond.toFixed(0)} requests/s`);
     return perSecond;
   }
@@ -102,6 +98,13 @@ export class Stage {
 /** Resolves when the load has run for this many seconds in all. */
 export async function secondsOf(run: Run, count: number): Promise<void> {
   while (run.seconds.length < count) await new Promise((resolve) => setTimeout(resolve, 20));
+}
+
+/** Ends a load after the given seconds, and returns their summary. */
+export async function measure(run: Run, from: number, seconds: number): Promise<Summary> {
+  await secondsOf(run, from + seconds);
+  await run.stop();
+  return summaryOf(run.seconds.slice(from, from + seconds), run.seconds[from - 1]?.atMs);
 }
 
 /** Prints one line to stderr. */

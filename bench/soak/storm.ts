@@ -1,9 +1,8 @@
 import { sleep } from '../proc.ts';
 import type { SoakNode } from './cluster.ts';
-import { KEPT_PERCENT, measure, P99_MS, peakRequestsOf, separateCores } from './crowd.ts';
+import { judgeServed, peakRequestsOf, separateCores } from './crowd.ts';
 import { BATCH_ITEMS } from './load/request-maker.ts';
-import { notRetryable } from './load/summary.ts';
-import { printPhase, printPhaseHeader, type Stage } from './stage.ts';
+import { measure, printPhase, printPhaseHeader, type Stage } from './stage.ts';
 
 /** A node accepts 10 000 connections. */
 const CLIENTS = 9_900;
@@ -37,9 +36,6 @@ export async function storm(stage: Stage): Promise<void> {
     printPhase(`${work}: peak before`, before);
     printPhase(`${work}: ${CLIENTS} clients`, during);
     printPhase(`${work}: peak after`, after);
-    const kept = Math.floor((200 * during.perSecond) / (before.perSecond + after.perSecond));
-    verdicts.atLeast(`${work}: served, of the mean of both peaks`, kept, KEPT_PERCENT, '%');
-    verdicts.atMost(`${work}: p99 of the served`, during.p99, P99_MS, 'ms');
-    verdicts.atMost(`${work}: errors that are not to retry`, notRetryable(during.failures), 0, '');
+    judgeServed(verdicts, work, { before, during, after });
   }
 }
