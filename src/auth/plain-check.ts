@@ -1,3 +1,4 @@
+import { dataViewOf } from '../bytes/index.ts';
 import type { PlainHead } from './canonical-request.ts';
 import type { Claim } from './claim.ts';
 import { digestOf, HEX_DIGITS, isHexOf, writeHex } from './digest.ts';
@@ -192,7 +193,7 @@ function twoDigits(view: DataView, at: number, limit: number): number {
 
 function constantOf(text: string): Constant {
   return {
-    bytes: new DataView(new TextEncoder().encode(text).buffer),
+    bytes: dataViewOf(new TextEncoder().encode(text)),
     length: text.length,
     at: -1,
   };

@@ -1,4 +1,5 @@
 import { createHmac } from 'node:crypto';
+import { dataViewOf } from '../bytes/index.ts';
 import {
   DIGEST_BYTES,
   type Digest,
@@ -40,9 +41,9 @@ export class SigningKey {
     const padded = (pad: number) => new Uint8Array(BLOCK_BYTES).map((_, i) => (key[i] ?? 0) ^ pad);
     const head = Buffer.from(`${ALGORITHM}\n${' '.repeat(TIME_LENGTH)}\n${scope}\n`);
     this.#inner = Buffer.concat([padded(0x36), head, new Uint8Array(HEX_DIGITS)]);
-    this.#innerView = new DataView(this.#inner.buffer, this.#inner.byteOffset, this.#inner.length);
+    this.#innerView = dataViewOf(this.#inner);
     this.#outer = Buffer.concat([padded(0x5c), new Uint8Array(DIGEST_BYTES)]);
-    this.#outerView = new DataView(this.#outer.buffer, this.#outer.byteOffset, this.#outer.length);
+    this.#outerView = dataViewOf(this.#outer);
   }
 
   /** `time` must have the form `20150830T123600Z`. */

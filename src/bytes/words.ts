@@ -28,3 +28,8 @@ export function writeU64(target: Uint8Array, at: number, value: number): void {
 export function readU64(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at) * 0x1_0000_0000 + readU32(bytes, at + 4);
 }
+
+/** A view of exactly these bytes, which may be a part of a larger buffer. */
+export function dataViewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}

@@ -1,3 +1,4 @@
+import { dataViewOf } from '../bytes/index.ts';
 import type { Write } from './engine.ts';
 
 /**
@@ -25,7 +26,7 @@ export function pack(target: Uint8Array, view: DataView, at: number, { key, valu
 
 /** Returns the writes. Keys and values are views of `bytes`. */
 export function* unpacked(bytes: Uint8Array): Generator<Write> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = dataViewOf(bytes);
   for (let at = 0; at < bytes.length; ) {
     const keyAt = at + PACKED_HEADER_BYTES;
     const valueAt = keyAt + view.getUint16(at, true);

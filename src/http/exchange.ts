@@ -1,7 +1,8 @@
 import type { PlainHead, Verdict } from '../auth/index.ts';
+import { dataViewOf } from '../bytes/index.ts';
 import type { Caller, Source } from '../policy/index.ts';
 import { acceptsGzip, compressed, wantsCompression } from './compression.ts';
-import { headerIn, PLACES, viewOf } from './head-parser.ts';
+import { headerIn, PLACES } from './head-parser.ts';
 import type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 
 /** The connection of an exchange. */
@@ -68,7 +69,7 @@ export class Exchange implements HttpRequest, Responder {
 
   get plainHead(): PlainHead {
     if (this.#plainHead !== undefined) return this.#plainHead;
-    const view = viewOf(Buffer.from(this.#head, 'latin1'));
+    const view = dataViewOf(Buffer.from(this.#head, 'latin1'));
     return { view, start: 0, places: PLACES, spans: this.#spans };
   }
 
@@ -89,7 +90,7 @@ export class Exchange implements HttpRequest, Responder {
     return headerIn(this.#head, this.#spans, name);
   }
 
-  /** Calls the handler. Afterwards the exchange lets go of its chunk, which may be large, and of its verdict, which may become wrong. */
+  /** Calls the handler. Afterwards the chunk is released, since it may be large, and the verdict is cleared, since the key may be revoked. */
   begin(handler: RequestHandler): void {
     try {
       handler(this, this);

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { dataViewOf } from '../bytes/index.ts';
 import type { Source } from '../policy/index.ts';
 import type { Admission } from './admission/admission.ts';
 import { OVERLOADED } from './admission/lane.ts';
@@ -7,7 +8,7 @@ import type { Arrivals } from './arrivals.ts';
 import { busy } from './body.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { Exchange, type ExchangeOwner } from './exchange.ts';
-import { type HeadParser, INCOMPLETE, OTHER, viewOf } from './head-parser.ts';
+import { type HeadParser, INCOMPLETE, OTHER } from './head-parser.ts';
 import { type HttpLimits, REQUEST_OVERHEAD_BYTES } from './limits.ts';
 import { mayAnswerLong } from './long-answers.ts';
 import { PartialRequest } from './partial-request.ts';
@@ -138,7 +139,7 @@ export class FastConnection implements ExchangeOwner {
   /** Takes the requests in the bytes, of which the first is the beginning of a request. */
   #read(bytes: Buffer): void {
     const { parser } = this.#context;
-    const view = viewOf(bytes);
+    const view = dataViewOf(bytes);
     this.#isParsing = true;
     let at = 0;
     while (at < bytes.length && this.#state === 'reading') {

@@ -240,10 +240,6 @@ function arePrintable(word: number): boolean {
   return (((word - 0x2020_2020) | (word + 0x0101_0101)) & 0x8080_8080) === 0;
 }
 
-export function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
-}
-
 function byLength(names: readonly KnownName[]): KnownName[][] {
   const longest = Math.max(...names.map(({ bytes }) => bytes.length));
   return Array.from({ length: longest + 1 }, (_, length) =>

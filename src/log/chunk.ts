@@ -1,4 +1,4 @@
-import { copyBytes, crc32c } from '../bytes/index.ts';
+import { copyBytes, crc32c, dataViewOf } from '../bytes/index.ts';
 import {
   aligned,
   BATCH_HEADER_BYTES,
@@ -45,7 +45,7 @@ export class Chunk {
 
   constructor(bytes: Uint8Array, base: number, seed: number) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#view = dataViewOf(bytes);
     this.base = base;
     this.#seed = seed;
   }

@@ -26,7 +26,7 @@ const RETRY = 'InternalServerError';
 const STEPS = 200;
 const STEP_MS = 200;
 
-/** What the operator knows about a secret that it was given. */
+/** The state of a secret, as far as the answers to the commands show it. */
 interface Secret {
   readonly name: string;
   readonly credentials: Credentials;
@@ -36,7 +36,7 @@ interface Secret {
   endedOn?: readonly string[];
 }
 
-/** Changes keys and uses them through any node. Nobody waits for an answer, since its node may die. */
+/** Changes keys and uses them through any node. Answers are not awaited, since their nodes may crash. */
 class KeyUsers {
   readonly secrets: Secret[] = [];
   readonly wrong: string[] = [];

@@ -1,4 +1,5 @@
 // The check on bytes against the general one: each request is judged with and without its plain head.
+
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   Authenticator,
@@ -12,12 +13,13 @@ import {
   type SignedRequest,
   SigningKey,
 } from '../../src/auth/index.ts';
+import { dataViewOf } from '../../src/bytes/index.ts';
 import { Admission } from '../../src/http/admission/admission.ts';
 import { EVENT_LOOP } from '../../src/http/admission/event-loop.ts';
 import { Arrivals } from '../../src/http/arrivals.ts';
 import { HttpCounters } from '../../src/http/counters.ts';
 import { Exchange, type ExchangeOwner } from '../../src/http/exchange.ts';
-import { HeadParser, OTHER, viewOf } from '../../src/http/head-parser.ts';
+import { HeadParser, OTHER } from '../../src/http/head-parser.ts';
 import type { RequestHandler } from '../../src/http/request.ts';
 import { nodeClock } from '../../src/platform/index.ts';
 import { type Request, requestOf, signerOf } from './aws-signer.ts';
@@ -50,7 +52,7 @@ function bytesOf({ headers, body }: Request, changed = {}): Buffer {
 
 function exchangeOf(bytes: Buffer): Exchange | undefined {
   const start = BEFORE.length;
-  const view = viewOf(bytes);
+  const view = dataViewOf(bytes);
   const end = start + PARSER.parse(view, start);
   if (end <= start) return undefined;
   const head = bytes.toString('latin1', start, end);
@@ -214,7 +216,9 @@ test('[H1] only printable bytes are plain, at each place of a word', () => {
     for (let at = 1; at <= 8; at++) {
       const host = `${'~'.repeat(at)}${String.fromCharCode(byte)}   !`;
       const bytes = bytesOf(requestOf('Scan', {}, { host, 'content-length': '2' }));
-      expect(PARSER.parse(viewOf(bytes), BEFORE.length) === OTHER).toBe(byte < 0x20 || byte > 0x7e);
+      expect(PARSER.parse(dataViewOf(bytes), BEFORE.length) === OTHER).toBe(
+        byte < 0x20 || byte > 0x7e,
+      );
     }
   }
 });
