@@ -3,6 +3,7 @@
  * measures their parts. Then it measures what remembering the requests of clients costs (S1): 20 000 writes a second to one group, for
  * longer than answers are remembered, so that generations come and go. The time is session time.
  */
+
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
 import { mix128, state128 } from '../src/bytes/index.ts';
@@ -11,11 +12,11 @@ import {
   encodeKeyValue,
   encodeStoredItem,
   makeItemKey,
-  NEWEST_LEVEL,
   type StorageKeyParts,
   splitStorageKey,
   storageKey,
 } from '../src/item/index.ts';
+import { NEWEST_LEVEL } from '../src/levels/index.ts';
 import { countIn, countOut, itemHash, noContents } from '../src/store/contents.ts';
 import { DataMachine, encodeCommand } from '../src/store/index.ts';
 import { Retries } from '../src/store/retries.ts';

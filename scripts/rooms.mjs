@@ -6,10 +6,12 @@ import { pathToFileURL } from 'node:url';
 
 /** A room may import the rooms named here, and whatever those may import. Type imports count. */
 const DIRECTLY = {
+  invariant: [],
+  levels: [],
   ports: [],
-  bytes: [],
-  raft: [],
-  item: ['bytes'],
+  bytes: ['invariant'],
+  raft: ['invariant'],
+  item: ['bytes', 'levels'],
   engine: ['ports', 'bytes'],
   log: ['ports', 'bytes'],
   monitor: ['ports', 'bytes'],

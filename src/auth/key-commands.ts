@@ -5,14 +5,12 @@ import type {
   NodeName,
   SealedSecret,
 } from '../controller/index.ts';
-import type { Level } from '../item/index.ts';
+import { levelFor, supports } from '../levels/index.ts';
 import { type ClusterClient, ControllerClient, nodesWithout } from '../router/index.ts';
 import type { KeyRequest } from './key-request.ts';
 import { type MasterKey, type MasterKeys, randomBytes, SECRET_BYTES } from './master-keys.ts';
 import type { Credentials } from './signing-key.ts';
 
-/** From this level on, the map has keys. */
-const KEYS: Level = 3;
 const SECRETS_MAX = 4;
 
 export interface KeyAnswer {
@@ -65,8 +63,10 @@ export class KeyCommands {
   async run(request: KeyRequest): Promise<KeyAnswer> {
     const before = await this.#client.refreshMap();
     if (!before) return UNAVAILABLE;
-    if (before.level < KEYS)
-      return refused(`keys need a cluster of level ${KEYS}: see flotilla status`);
+    if (!supports(before.level, 'access-keys'))
+      return refused(
+        `keys need a cluster of level ${levelFor('access-keys')}: see flotilla status`,
+      );
     const answer = await this.#change(request, before.keys ?? []);
     if (answer.outcome !== 'done') return answer;
     const after = await this.#client.refreshMap();

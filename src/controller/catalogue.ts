@@ -1,4 +1,5 @@
-import { FIRST_LEVEL } from '../item/index.ts';
+import { InvariantError } from '../invariant/index.ts';
+import { supports } from '../levels/index.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command, ControllerOutcome } from './command.ts';
 import { deleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
@@ -64,7 +65,7 @@ export function deleteTable(
     return { outcome: { kind: 'busy', table } };
   }
   if (table.spec.deletionProtection) return { outcome: { kind: 'protected', table } };
-  const next = deleted(table, deletion, map.level > FIRST_LEVEL);
+  const next = deleted(table, deletion, supports(map.level, 'moves-of-deleted-tables'));
   const entries = lookupOf(map.tables).indexesOf(id);
   return {
     outcome: { kind: 'deleting', table: next },
@@ -209,7 +210,9 @@ export function successors(shards: readonly ShardRecord[]): ShardRecord[] {
     }
     const other = shards.find(({ id }) => id === becomes.other);
     if (!other)
-      throw new Error(`shard ${shard.id} merges with ${becomes.other}, which is not there`);
+      throw new InvariantError(
+        `shard ${shard.id} merges with ${becomes.other}, which is not there`,
+      );
     if (other.hashStart < shard.hashStart) return [];
     return {
       ...from,

@@ -1,5 +1,6 @@
 import { utf8, utf8Text } from '../bytes/index.ts';
-import type { Level } from '../item/index.ts';
+import { InvariantError } from '../invariant/index.ts';
+import type { Level } from '../levels/index.ts';
 import type {
   GlobalIndexSpec,
   GroupId,
@@ -259,7 +260,7 @@ export function decodeControllerCommand(data: Uint8Array): ControllerCommand {
   const { version, ...command } = JSON.parse(utf8Text(data)) as ControllerCommand & {
     version: number;
   };
-  if (version !== APPLY_VERSION) throw new Error(`controller apply-version ${version}`);
+  if (version !== APPLY_VERSION) throw new InvariantError(`controller apply-version ${version}`);
   return command;
 }
 

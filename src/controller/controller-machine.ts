@@ -1,6 +1,6 @@
 import { ByteWriter, crc32c, utf8, utf8Text } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
-import { FIRST_LEVEL, type Level } from '../item/index.ts';
+import { FIRST_LEVEL, type Level, supports } from '../levels/index.ts';
 import { deleteKey, putKey } from './access-keys.ts';
 import { Answers } from './answers.ts';
 import { join, leave, moveShard, shardMoved } from './assignment.ts';
@@ -158,7 +158,7 @@ export class ControllerMachine {
     );
     this.#hasGroupRecords = true;
     const { digest, clusterId, level, nodes, removed } = after;
-    const newer = level > FIRST_LEVEL ? { level } : {};
+    const newer = supports(level, 'level-records') ? { level } : {};
     const head: Head = { ...ids, map: { number, digest, clusterId, ...newer, nodes, removed } };
     return [
       { key: HEAD_KEY, value: json(head) },

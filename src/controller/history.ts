@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, startsWith, utf8, utf8Text } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
-import type { Level } from '../item/index.ts';
+import { InvariantError } from '../invariant/index.ts';
+import { supports } from '../levels/index.ts';
 import {
   type ConfigurationChanges,
   configurationChanges,
@@ -13,8 +14,6 @@ import type { ClusterMap, ConfigNumber, Configuration } from './types.ts';
 export const HISTORY_LENGTH = 1_000;
 export const HISTORY_BYTES = 16 * 2 ** 20;
 
-/** From this level on, a record has only what has changed since the one before. Replicas of lower levels must have the same records. */
-const CHANGES: Level = 2;
 /** A complete record follows when the changes since the last one are longer than that one, and longer than this. */
 const CHANGES_BYTES_MIN = 64 * 1024;
 
@@ -70,7 +69,7 @@ export class History {
     const changes = configurationChanges(before, after, this.#newest);
     if (!changes) return [];
     const isComplete =
-      after.level < CHANGES ||
+      !supports(after.level, 'map-deltas') ||
       this.#kept.size === 0 ||
       this.#changesBytes > Math.max(this.#completeBytes, CHANGES_BYTES_MIN);
     const value = utf8(JSON.stringify(isComplete ? configurationOf(after) : changes));
@@ -132,6 +131,6 @@ export class History {
 
 function read<Value>(number: ConfigNumber, state: Reader): Value {
   const value = state.get(keyOf(number));
-  if (!value) throw new Error(`configuration ${number} is not in the state`);
+  if (!value) throw new InvariantError(`configuration ${number} is not in the state`);
   return JSON.parse(utf8Text(value)) as Value;
 }

@@ -1,5 +1,5 @@
 import { MalformedError } from '../bytes/index.ts';
-import { FIRST_LEVEL, type Level } from '../item/index.ts';
+import { FIRST_LEVEL, type Level } from '../levels/index.ts';
 import { type RecordChanges, recordChanges, withRecordChanges } from './records.ts';
 import { withTableChanges } from './table-lookup.ts';
 import type {

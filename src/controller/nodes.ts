@@ -1,4 +1,4 @@
-import type { Level } from '../item/index.ts';
+import { supports } from '../levels/index.ts';
 import { assigned } from './assignment.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
@@ -21,9 +21,6 @@ import {
  */
 const LOST_MAPS = 1_000;
 
-/** From this level on, a node may change to an address that the map still has for another node. */
-const SWAPS: Level = 2;
-
 export function addNode({ map }: ControllerState, { node }: Command<'add-node'>): Change {
   const { name, incarnation, http, peer, zone } = node;
   if (map.removed.some((gone) => gone.incarnation === incarnation)) {
@@ -38,7 +35,7 @@ export function addNode({ map }: ControllerState, { node }: Command<'add-node'>)
   }
   const twin = map.nodes.find((other) => other.name !== name && other.peer === peer);
   // If two nodes have swapped their addresses, one of them must report it first, and the other one follows (F16).
-  const mayBeMoving = known !== undefined && map.level >= SWAPS;
+  const mayBeMoving = known !== undefined && supports(map.level, 'address-swaps');
   if (twin && !mayBeMoving)
     return refused(`node ${twin.name} of the cluster has the address ${peer}`);
   if (!known) {

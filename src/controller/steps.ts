@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { assigned } from './assignment.ts';
 import { type Change, type ControllerState, DONE } from './change.ts';
 import type { Command } from './command.ts';
@@ -66,7 +67,8 @@ function taken(state: ControllerState, step: Step): Change {
   const { map } = state;
   if (step.kind === 'new-group') return withNewGroup(state, step.nodes);
   const group = map.groups.find(({ id }) => id === step.group);
-  if (!group) throw new Error(`step ${JSON.stringify(step)} is for a group that is not there`);
+  if (!group)
+    throw new InvariantError(`step ${JSON.stringify(step)} is for a group that is not there`);
   switch (step.kind) {
     case 'replace':
       return replaced(state, group, step.from, step.to);
@@ -118,6 +120,6 @@ export function stateAfter(
 
 function nodeOf({ nodes }: ClusterMap, name: NodeName): MemberRecord {
   const node = nodes.find((other) => other.name === name);
-  if (!node) throw new Error(`there is no node ${name} for a replica`);
+  if (!node) throw new InvariantError(`there is no node ${name} for a replica`);
   return node;
 }

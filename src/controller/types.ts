@@ -1,4 +1,5 @@
-import type { KeyType, Level, SecondaryIndex } from '../item/index.ts';
+import type { KeyType, SecondaryIndex } from '../item/index.ts';
+import type { Level } from '../levels/index.ts';
 
 /** The number of a state of the controller's map. It increases by one with every change (MIT 6.5840 lab 5: `Num`). */
 export type ConfigNumber = number;

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '../item/index.ts';
+import { supports } from '../levels/index.ts';
 import { stepsToBalance } from './balance.ts';
 import { findShard } from './catalogue.ts';
 import type { Command } from './command.ts';
@@ -99,7 +99,8 @@ export function tablesToWeigh(
   const joined = groups.filter((group) => group.joined);
   const mergeable = lookup.largerThan(shardsOfNewTable(groups));
   // The first released build reports no sums. Otherwise a group has no leader, and nothing moves without its weights.
-  if (joined.some(({ id }) => !sums.has(id))) return level > FIRST_LEVEL ? mergeable : undefined;
+  if (joined.some(({ id }) => !sums.has(id)))
+    return supports(level, 'partial-merges') ? mergeable : undefined;
   const loads = joined.map(
     ({ id }) => LEAST * lookup.shardsAt(id) + shareOf(sums.get(id) ?? NOTHING, thresholds),
   );

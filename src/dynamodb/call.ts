@@ -1,4 +1,4 @@
-import type { Caller, Effort, Source } from '../policy/index.ts';
+import type { Caller, DynamoDbAction, Effort, Source } from '../policy/index.ts';
 import type { Database } from '../router/index.ts';
 import type { Trail } from './access/trail.ts';
 
@@ -11,10 +11,24 @@ export interface ApiContext {
   readonly isAudited?: boolean;
 }
 
+/** The rights that an operation needs. */
+export interface Access {
+  /**
+   * The resource of an operation on the account is `*`, and handle.ts asks for the right. An operation on tables calls `authorize` for
+   * each table or item, before it uses anything of the table.
+   */
+  readonly scope: 'account' | 'tables';
+  /** If there are several, each member of the request needs the one that fits it. */
+  readonly actions: readonly [DynamoDbAction, ...DynamoDbAction[]];
+  /** The value of `dynamodb:EnclosingOperation`. */
+  readonly enclosing?: string;
+}
+
 /** One request of the API: everything that its operation gets beside the parameters in the body. */
 export interface Call extends Omit<ApiContext, 'isAudited'> {
   /** The name of the operation, such as `PutItem`. */
   readonly operation: string;
+  readonly access: Access;
   /**
    * The body as it was sent. It is empty as soon as the operation has returned its promise: it lies
    * in a chunk of the socket, which may be large and must not stay in memory until the answer is

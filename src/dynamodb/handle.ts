@@ -1,11 +1,10 @@
 import { Effort } from '../policy/index.ts';
 import { authorizeAccount } from './access/authorize.ts';
-import { ACCESS, isChanging } from './access/rows.ts';
 import { Trail } from './access/trail.ts';
 import type { ApiContext, Call } from './call.ts';
 import { JsonBody } from './encode/body.ts';
 import { ApiError, CancellationError, ERRORS, type ErrorName, notBuilt } from './errors.ts';
-import { OPERATIONS } from './operations.ts';
+import { OPERATIONS, type OperationTraits, SERVICES } from './operations.ts';
 
 /** A request as HTTP brings it. */
 export interface ApiRequest
@@ -30,34 +29,29 @@ export interface ApiResponse {
   readonly trail?: Trail | undefined;
 }
 
-const SERVICES = ['DynamoDB_20120810.', 'DynamoDBStreams_20120810.'];
-
-/**
- * Operations by their target; clients ask for those of DynamoDB Streams under the name of that
- * service.
- */
+/** The operations by their targets. */
 const BY_TARGET = new Map(
-  OPERATIONS.flatMap(({ name, operation }) => {
-    const row = ACCESS.get(name);
-    const mayChange = (row?.actions ?? [name]).some(isChanging);
-    const entry = { name, operation, row, mayChange, ...responsesOf(name) };
-    return SERVICES.map((service) => [service + name, entry] as const);
+  OPERATIONS.flatMap((entry) => {
+    const found = { ...entry, ...responsesOf(entry.name) };
+    return SERVICES.map((service) => [[service, entry.name].join('.'), found] as const);
   }),
 );
 
 const UNKNOWN = {
-  name: '',
-  operation: undefined,
-  row: undefined,
+  service: SERVICES[0],
   mayChange: false,
+  admission: 'control',
+  hasLongResponse: false,
+  name: '',
+  access: undefined,
+  operation: undefined,
   ...responsesOf(''),
-};
+} as const;
 
-/** The operation that an X-Amz-Target names, and whether it can change something. The name is empty if there is none. */
-export function operationOf(target: string | undefined): {
-  readonly name: string;
-  readonly mayChange: boolean;
-} {
+/** The operation that an X-Amz-Target names. The name is empty if there is none. */
+export function operationOf(
+  target: string | undefined,
+): OperationTraits & { readonly name: string } {
   return BY_TARGET.get(target ?? '') ?? UNKNOWN;
 }
 
@@ -85,13 +79,14 @@ function respond(
   trail: Trail | undefined,
 ): Promise<ApiResponse> {
   const { target, body, invocationId, attempt, caller, source } = request;
-  const { name, operation, row, success, failure } = BY_TARGET.get(target ?? '') ?? UNKNOWN;
+  const { name, operation, access, success, failure } = BY_TARGET.get(target ?? '') ?? UNKNOWN;
   try {
-    if (name === UNKNOWN.name) throw new ApiError('UnknownOperationException', 'Unknown operation');
+    if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
     const { database, address } = context;
     const call = {
       operation: name,
+      access,
       body,
       invocationId,
       attempt,
@@ -102,7 +97,7 @@ function respond(
       database,
       address,
     };
-    if (row?.scope !== 'tables') authorizeAccount(call, row);
+    if (access.scope === 'account') authorizeAccount(call);
     const answer = operation.answer(call);
     call.body = RELEASED;
     return answer.then(success, failure);

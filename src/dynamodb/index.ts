@@ -14,12 +14,11 @@
  * http/, and JSON depth, expression length, operators and nesting here.
  */
 
-export { isChanging } from './access/rows.ts';
 export type { Trail } from './access/trail.ts';
 export { ACCOUNT, REGION, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';
 export { ApiError, ERRORS, type ErrorName } from './errors.ts';
 export { type ApiRequest, type ApiResponse, errorResponse, handle, operationOf } from './handle.ts';
 export { withKeyRates } from './key-rates.ts';
-export { OPERATIONS, type OperationState } from './operations.ts';
+export { isChanging, OPERATIONS, type OperationState, type OperationTraits } from './operations.ts';
 export { throttled } from './throttled-database.ts';

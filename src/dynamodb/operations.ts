@@ -1,4 +1,10 @@
-import { absentFeatures } from './operations/absent-features.ts';
+import type { DynamoDbAction } from '../policy/index.ts';
+import type { Access } from './call.ts';
+import {
+  ABSENT_FROM_ACCOUNT,
+  ABSENT_FROM_TABLES,
+  ABSENT_STREAMS,
+} from './operations/absent-features.ts';
 import { batchExecuteStatement } from './operations/batch-execute-statement.ts';
 import { batchGetItem } from './operations/batch-get-item.ts';
 import { batchWriteItem } from './operations/batch-write-item.ts';
@@ -36,60 +42,126 @@ import { updateTable } from './operations/update-table.ts';
  */
 export type OperationState = 'built' | 'empty' | 'later';
 
-interface OperationEntry {
+/** What the layers around an operation need to know about it, before its body is read. */
+export interface OperationTraits {
+  /** The prefix of its X-Amz-Target in AWS's SDKs. Flotilla accepts both prefixes for every operation. */
+  readonly service: (typeof SERVICES)[number];
+  /** Whether it can change something. For statements of PartiQL, only parsing tells whether one does. */
+  readonly mayChange: boolean;
+  /** The class under which it is admitted. Operations of the class `control` concern tables and the account, and all others items. */
+  readonly admission: 'single' | 'batch-read' | 'batch-write' | 'control';
+  /** Whether its response may have 1 MB or more. */
+  readonly hasLongResponse: boolean;
+}
+
+export interface OperationEntry extends OperationTraits {
   readonly name: string;
   readonly state: OperationState;
   readonly notes: string;
+  readonly access: Access;
   /** Undefined if, and only if, the state is `later`. */
   readonly operation: Operation | undefined;
 }
 
+export const SERVICES = ['DynamoDB_20120810', 'DynamoDBStreams_20120810'] as const;
+
+/** The traits and rights of an operation. Unless they say otherwise, its only action has its own name. */
+type Kind = OperationTraits & Pick<Access, 'scope'> & Partial<Access>;
+
+const DESCRIBE: Kind = {
+  service: 'DynamoDB_20120810',
+  scope: 'tables',
+  mayChange: false,
+  admission: 'control',
+  hasLongResponse: false,
+};
+const MANAGE: Kind = { ...DESCRIBE, mayChange: true };
+const ACCOUNT: Kind = { ...DESCRIBE, scope: 'account' };
+const STREAMS: Kind = { ...ACCOUNT, service: 'DynamoDBStreams_20120810' };
+const READ: Kind = { ...DESCRIBE, admission: 'single' };
+const READ_MANY: Kind = { ...READ, hasLongResponse: true };
+const WRITE: Kind = { ...READ, mayChange: true };
+const STATEMENTS: Kind = {
+  ...WRITE,
+  hasLongResponse: true,
+  actions: ['PartiQLSelect', 'PartiQLInsert', 'PartiQLUpdate', 'PartiQLDelete'],
+};
+
 const LEGACY = 'Legacy parameters are translated into expressions.';
 const PARTIQL = 'PartiQL, as described below.';
 
-function built(operation: Operation, notes = ''): OperationEntry {
-  return { name: operation.name, state: 'built', notes, operation };
+function entry(
+  name: string,
+  state: OperationState,
+  { scope, actions = [name as DynamoDbAction], enclosing, ...traits }: Kind,
+  operation?: Operation,
+  notes = '',
+): OperationEntry {
+  const access = { scope, actions, ...(enclosing && { enclosing }) };
+  return { ...traits, name, state, notes, access, operation };
 }
 
-function later(name: string): OperationEntry {
-  return { name, state: 'later', notes: '', operation: undefined };
+function built(operation: Operation, kind: Kind, notes?: string): OperationEntry {
+  return entry(operation.name, 'built', kind, operation, notes);
+}
+
+function transaction(operation: Operation, kind: Kind, notes?: string): OperationEntry {
+  return built(operation, { ...kind, enclosing: operation.name }, notes);
+}
+
+function empty(operations: readonly Operation[], kind: Kind): OperationEntry[] {
+  return operations.map((operation) => entry(operation.name, 'empty', kind, operation));
+}
+
+function later(name: string, kind = MANAGE): OperationEntry {
+  return entry(name, 'later', kind);
 }
 
 /**
- * Every operation that DynamoDB has, whether Flotilla has it or not. A new one needs a file in
- * operations/, a row here and one in access/rows.ts. Requests, metrics, random tests and
- * docs/compatibility.md follow from this table.
+ * Every operation that DynamoDB has, whether Flotilla has it or not. A new one needs a file in operations/ and a row here. Requests,
+ * rights, admission, the audit log, metrics, random tests and docs/compatibility.md follow from this table.
  */
 export const OPERATIONS: readonly OperationEntry[] = [
-  built(batchExecuteStatement, PARTIQL),
-  built(batchGetItem),
-  built(batchWriteItem),
-  built(createTable),
-  built(deleteItem, LEGACY),
-  built(deleteResourcePolicy),
-  built(deleteTable),
-  built(describeEndpoints, 'Names the node that was asked.'),
-  built(describeLimits, "AWS's default quotas; none is enforced."),
-  built(describeTable),
-  built(executeStatement, PARTIQL),
-  built(executeTransaction, PARTIQL),
-  built(getItem, LEGACY),
-  built(getResourcePolicy),
-  built(listTables),
-  built(listTagsOfResource),
-  built(putItem, LEGACY),
-  built(putResourcePolicy, 'For tables. It has an effect only with [authentication](policies.md).'),
-  built(query, LEGACY),
-  built(scan, LEGACY),
-  built(tagResource),
-  built(transactGetItems),
-  built(transactWriteItems),
-  built(untagResource),
-  built(updateItem, LEGACY),
-  built(updateTable),
-  ...absentFeatures.map(
-    (operation): OperationEntry => ({ name: operation.name, state: 'empty', notes: '', operation }),
+  built(batchExecuteStatement, STATEMENTS, PARTIQL),
+  built(batchGetItem, { ...READ_MANY, admission: 'batch-read' }),
+  built(batchWriteItem, { ...WRITE, admission: 'batch-write' }),
+  built(createTable, MANAGE),
+  built(deleteItem, WRITE, LEGACY),
+  built(deleteResourcePolicy, MANAGE),
+  built(deleteTable, MANAGE),
+  built(describeEndpoints, ACCOUNT, 'Names the node that was asked.'),
+  built(describeLimits, ACCOUNT, "AWS's default quotas; none is enforced."),
+  built(describeTable, DESCRIBE),
+  built(executeStatement, STATEMENTS, PARTIQL),
+  transaction(executeTransaction, STATEMENTS, PARTIQL),
+  built(getItem, READ, LEGACY),
+  built(getResourcePolicy, DESCRIBE),
+  built(listTables, ACCOUNT),
+  built(listTagsOfResource, DESCRIBE),
+  built(putItem, WRITE, LEGACY),
+  built(
+    putResourcePolicy,
+    MANAGE,
+    'For tables. It has an effect only with [authentication](policies.md).',
   ),
+  built(query, READ_MANY, LEGACY),
+  built(scan, READ_MANY, LEGACY),
+  built(tagResource, MANAGE),
+  transaction(transactGetItems, { ...READ_MANY, actions: ['GetItem'] }),
+  transaction(transactWriteItems, {
+    ...WRITE,
+    actions: ['PutItem', 'UpdateItem', 'DeleteItem', 'ConditionCheckItem'],
+  }),
+  built(untagResource, MANAGE),
+  built(updateItem, WRITE, LEGACY),
+  built(updateTable, MANAGE),
+  ...empty(ABSENT_FROM_ACCOUNT, ACCOUNT),
+  ...empty(ABSENT_FROM_TABLES, DESCRIBE),
+  ...empty(ABSENT_STREAMS, STREAMS),
+  later('GetRecords', { ...STREAMS, admission: 'single', hasLongResponse: true }),
+  later('GetShardIterator', STREAMS),
+  later('SearchVectors', READ_MANY),
+  later('StartBulkPutItems', WRITE),
   ...[
     'CancelBulkOperation',
     'CreateBackup',
@@ -98,13 +170,9 @@ export const OPERATIONS: readonly OperationEntry[] = [
     'DisableKinesisStreamingDestination',
     'EnableKinesisStreamingDestination',
     'ExportTableToPointInTime',
-    'GetRecords',
-    'GetShardIterator',
     'ImportTable',
     'RestoreTableFromBackup',
     'RestoreTableToPointInTime',
-    'SearchVectors',
-    'StartBulkPutItems',
     'UpdateContinuousBackups',
     'UpdateContributorInsights',
     'UpdateGlobalTable',
@@ -112,5 +180,16 @@ export const OPERATIONS: readonly OperationEntry[] = [
     'UpdateKinesisStreamingDestination',
     'UpdateTableReplicaAutoScaling',
     'UpdateTimeToLive',
-  ].map(later),
+  ].map((name) => later(name)),
 ];
+
+const READING_ACTIONS: ReadonlySet<string> = new Set([
+  ...OPERATIONS.flatMap(({ mayChange, access }) => (mayChange ? [] : access.actions)),
+  'ConditionCheckItem',
+  'PartiQLSelect',
+]);
+
+/** Whether an action changes something. Any action does that is not known to read only. */
+export function isChanging(action: string): boolean {
+  return !READING_ACTIONS.has(action);
+}

@@ -1,4 +1,5 @@
 import { allocateBytes } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 
 /** A chunk has at most 1 MiB, so that an address has 12 bits for the chunk and 20 bits for the offset. */
 const OFFSET_BITS = 20;
@@ -60,7 +61,7 @@ export class Arena {
   allocate(length: number): number {
     if (length === 0) return 0;
     if (this.#position + length > this.#chunk.length) {
-      if (this.#chunks.length === CHUNKS_MAX) throw new Error('the arena is full');
+      if (this.#chunks.length === CHUNKS_MAX) throw new InvariantError('the arena is full');
       const usual = Math.min(CHUNK_BYTES_MAX, Math.max(CHUNK_BYTES_MIN, this.#bytes));
       const pool = usual === CHUNK_BYTES_MAX && length <= usual ? this.#pool : undefined;
       this.#chunk = pool?.take() ?? new Uint8Array(Math.max(length, usual));

@@ -1,4 +1,5 @@
 import { concatBytes } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { Pace } from '../ports/index.ts';
 import type { Engine, Write } from './engine.ts';
 import { pack, packedBytes, unpacked } from './packed.ts';
@@ -164,7 +165,8 @@ function* writesOf(engine: Engine, replica: number, { parts }: FlushSeal): Itera
     const end = first + pieces;
     const part = pieceKeys(replica, first, end).map((key) => {
       const piece = engine.get(key);
-      if (!piece) throw new Error(`replica ${replica}: a piece of a sealed flush is missing`);
+      if (!piece)
+        throw new InvariantError(`replica ${replica}: a piece of a sealed flush is missing`);
       return piece;
     });
     yield* unpacked(concatBytes(part));

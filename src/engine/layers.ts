@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import type { Cursor, Engine, Reader, StateRange } from './engine.ts';
 import { type Memtable, NOW } from './memtable.ts';
 import { MergedCursor } from './merged-cursor.ts';
@@ -47,7 +48,7 @@ export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number
   const snapshot = engine.snapshot();
   let open = true;
   const check = () => {
-    if (!open) throw new Error('the view is closed');
+    if (!open) throw new InvariantError('the view is closed');
   };
   return {
     appliedIndex,

@@ -1,4 +1,5 @@
 import { compareBytes, concatBytes, copyBytes, toHex } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { DiskError } from '../ports/index.ts';
 import {
   type Commit,
@@ -162,7 +163,7 @@ export class MemoryEngine implements Engine {
   #stored(key: Uint8Array): Uint8Array {
     this.#checkRecord(key);
     const stored = this.#visible.tree.get(key);
-    if (!stored) throw new Error('there is nothing under the key of a stored commit');
+    if (!stored) throw new InvariantError('there is nothing under the key of a stored commit');
     return stored;
   }
 
@@ -251,7 +252,7 @@ export class MemoryEngine implements Engine {
   }
 
   #check(): void {
-    if (this.#state === 'closed') throw new Error('the engine is closed');
+    if (this.#state === 'closed') throw new InvariantError('the engine is closed');
     if (this.#failure) throw this.#failure;
   }
 }
@@ -293,7 +294,7 @@ class MemorySnapshot implements EngineSnapshot {
 
   #opened(): Tree {
     this.#check();
-    if (!this.#tree) throw new Error('the snapshot is closed');
+    if (!this.#tree) throw new InvariantError('the snapshot is closed');
     return this.#tree;
   }
 }
@@ -307,7 +308,7 @@ function copied(writes: Iterable<Write>): Write[] {
       throw new RangeError(`a key has ${key.length} bytes; 1 to ${MAX_KEY_BYTES} are allowed`);
     }
     if (previous && compareBytes(previous, key) >= 0) {
-      throw new Error('writes of a commit must ascend by their keys');
+      throw new InvariantError('writes of a commit must ascend by their keys');
     }
     previous = key.slice();
     copies.push({ key: previous, value: value?.slice() });

@@ -1,3 +1,5 @@
+import { InvariantError } from '../invariant/index.ts';
+
 /**
  * While applying pauses, at most this part of the reserve may wait to be applied, since the effects of the entries must fit into
  * the rest.
@@ -95,5 +97,5 @@ export class MemtableBudget {
 }
 
 function belowZero(of: string, sum: number, change: number): Error {
-  return new Error(`${of} of all replicas take ${sum} bytes after a change by ${change}`);
+  return new InvariantError(`${of} of all replicas take ${sum} bytes after a change by ${change}`);
 }

@@ -1,4 +1,5 @@
 import { hash32 } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { Arena, type ChunkPool, doubled } from './arena.ts';
 import type { Write } from './engine.ts';
 import { KeyOrder, NOWHERE } from './key-order.ts';
@@ -72,13 +73,13 @@ export class Memtable {
 
   /** Adds a user. It must call `release` later. */
   retain(): void {
-    if (this.#users === 0) throw new Error('the memtable is gone');
+    if (this.#users === 0) throw new InvariantError('the memtable is gone');
     this.#users++;
   }
 
   /** Removes a user. After the last one, nothing may be read any more. */
   release(): void {
-    if (this.#users === 0) throw new Error('the memtable is gone');
+    if (this.#users === 0) throw new InvariantError('the memtable is gone');
     if (--this.#users === 0) this.#arena.release();
   }
 
@@ -112,7 +113,7 @@ export class Memtable {
 
   unpin(epoch: number): void {
     const at = this.#pins.indexOf(epoch);
-    if (at < 0) throw new Error(`epoch ${epoch} is not pinned`);
+    if (at < 0) throw new InvariantError(`epoch ${epoch} is not pinned`);
     this.#pins.splice(at, 1);
     this.#newestPin = this.#pins.at(-1) ?? 0;
   }

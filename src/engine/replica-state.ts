@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { type Disk, DiskError, type Pace } from '../ports/index.ts';
 import type { ChunkPool } from './arena.ts';
 import { DeletedKeys } from './deleted-keys.ts';
@@ -286,10 +287,13 @@ export class ReplicaState implements Reader {
    */
   apply(index: number, term: number, writes: readonly Write[]): void {
     this.#assertUsable();
-    if (this.#installing) throw new Error(`replica ${this.replica}: apply during an install`);
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: apply during an install`);
     if (index !== this.#appliedIndex + 1 || term < this.#appliedTerm) {
       const applied = `{${this.#appliedIndex}, ${this.#appliedTerm}}`;
-      throw new Error(`replica ${this.replica}: apply {${index}, ${term}} after ${applied}`);
+      throw new InvariantError(
+        `replica ${this.replica}: apply {${index}, ${term}} after ${applied}`,
+      );
     }
     this.#assertKeys(writes);
     for (const { key, value } of writes) {
@@ -325,7 +329,8 @@ export class ReplicaState implements Reader {
     pace,
   }: FlushOptions = {}): Promise<void> {
     this.#assertUsable();
-    if (this.#installing) throw new Error(`replica ${this.replica}: flush during an install`);
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: flush during an install`);
     this.#flushing ??= this.#flush(extra, logDurable, pace).finally(() => {
       this.#flushing = undefined;
     });
@@ -345,7 +350,8 @@ export class ReplicaState implements Reader {
     pace?: Pace,
   ): Promise<{ index: number; term: number }> {
     this.#assertUsable();
-    if (this.#installing) throw new Error(`replica ${this.replica}: two installs at a time`);
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: two installs at a time`);
     this.#installing = true;
     try {
       // A flush that completes after the switch would bring the old space back.
@@ -355,7 +361,9 @@ export class ReplicaState implements Reader {
         const { index, term } = await fillSpace(this.#engine, space, disk, path, pace);
         if (index < this.#appliedIndex) {
           const applied = this.#appliedIndex;
-          throw new Error(`replica ${this.replica}: a snapshot up to ${index} after ${applied}`);
+          throw new InvariantError(
+            `replica ${this.replica}: a snapshot up to ${index} after ${applied}`,
+          );
         }
         const record = { space, index, term };
         const removal = this.#parted.removal();
@@ -394,7 +402,8 @@ export class ReplicaState implements Reader {
   /** Forgets the replica. `ReplicaStates.deleteSpaces` deletes its data later. The object must not be used afterwards. */
   async remove(): Promise<void> {
     this.#assertUsable();
-    if (this.#installing) throw new Error(`replica ${this.replica}: remove during an install`);
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: remove during an install`);
     this.#removed = true;
     await this.#flushing?.catch(() => {});
     this.#count(0);
@@ -475,6 +484,6 @@ export class ReplicaState implements Reader {
   }
 
   #assertUsable(): void {
-    if (this.#removed) throw new Error(`replica ${this.replica} was removed`);
+    if (this.#removed) throw new InvariantError(`replica ${this.replica} was removed`);
   }
 }

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { DiskError } from '../ports/index.ts';
 import { ChunkPool } from './arena.ts';
 import { DiskReserve } from './disk-reserve.ts';
@@ -115,7 +116,7 @@ export class ReplicaStates implements SharedStates {
    * Rejects with DiskError if there is no room for the record of a new replica.
    */
   async open(replica: number, options: ReplicaStateOptions = {}): Promise<ReplicaState> {
-    if (this.#opened.has(replica)) throw new Error(`replica ${replica} is open already`);
+    if (this.#opened.has(replica)) throw new InvariantError(`replica ${replica} is open already`);
     this.#opened.set(replica, undefined);
     try {
       const sizes = { ...this.#options, ...options };
@@ -181,7 +182,7 @@ export class ReplicaStates implements SharedStates {
   recordDurable(replica: number, record: StateRecord): void {
     const before = this.#records.get(replica)?.index ?? 0;
     if (record.index < before) {
-      throw new Error(`replica ${replica}: a flush up to ${record.index} after ${before}`);
+      throw new InvariantError(`replica ${replica}: a flush up to ${record.index} after ${before}`);
     }
     this.#records.set(replica, record);
   }

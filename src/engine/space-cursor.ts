@@ -1,4 +1,5 @@
 import { afterKey } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { Cursor, Pair, Range, Reader } from './engine.ts';
 import { SPACE_BYTES } from './space.ts';
 
@@ -32,11 +33,11 @@ export class SpaceCursor {
   /** The value at the present key. Must be called before `advance`. */
   value(): Uint8Array {
     const pair = this.#pair;
-    if (!pair) throw new Error('the range is at its end');
+    if (!pair) throw new InvariantError('the range is at its end');
     this.#isNeeded = true;
     if (this.#hasValues || this.#range.keysOnly) return pair.value;
     const value = this.#reader.get(pair.key);
-    if (!value) throw new Error('a key of the range has no value');
+    if (!value) throw new InvariantError('a key of the range has no value');
     return value;
   }
 

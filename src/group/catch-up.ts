@@ -1,4 +1,5 @@
 import type { ReplicaState } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import {
   type EntriesWanted,
   entryBytes,
@@ -150,6 +151,8 @@ export class CatchUp {
     const { appliedIndex, appliedTerm } = state;
     if (appliedIndex === index && appliedTerm === term) return;
     const got = `{${appliedIndex}, ${appliedTerm}}`;
-    throw new Error(`replica ${id}: the snapshot {${index}, ${term}} turned out to be ${got}`);
+    throw new InvariantError(
+      `replica ${id}: the snapshot {${index}, ${term}} turned out to be ${got}`,
+    );
   }
 }

@@ -1,5 +1,6 @@
 import { utf8 } from '../bytes/index.ts';
 import type { ReplicaState, Write } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { wait } from '../ports/index.ts';
 import type { Index, Raft, ReplicaId, Term } from '../raft/index.ts';
 import { flushPace } from './flush-pace.ts';
@@ -245,7 +246,7 @@ export class Compaction {
   #termAt(index: Index): Term {
     const { raft, id } = this.#options;
     const term = raft.termAt(index);
-    if (term === undefined) throw new Error(`no term at ${index} of replica ${id}`);
+    if (term === undefined) throw new InvariantError(`no term at ${index} of replica ${id}`);
     return term;
   }
 }

@@ -1,4 +1,5 @@
 import type { ReplicaState } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { LogHardState, LogPosition } from '../log/index.ts';
 import type { Entry, ReplicaId, StoredLog } from '../raft/index.ts';
 import type { RecoveredLog } from './recovered-log.ts';
@@ -40,13 +41,13 @@ export function reconcile(
 ): Reconciled {
   const applied = { index: state.appliedIndex, term: state.appliedTerm };
   if (!recovered && applied.index > 0 && !isQuarantined) {
-    throw new Error(
+    throw new InvariantError(
       `replica ${replica}: the engine ends at ${applied.index}, and the log knows nothing of it: its votes are lost`,
     );
   }
   const { hardState, compacted, base, terms, entries } = recovered ?? NOTHING;
   if (applied.index < compacted.index) {
-    throw new Error(
+    throw new InvariantError(
       `replica ${replica}: the engine ends at ${applied.index}, the log begins after ${compacted.index}: ` +
         'what lies between is lost on this node',
     );

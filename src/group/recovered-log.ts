@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import type {
   LogEntry,
   LogHardState,
@@ -35,7 +36,8 @@ export async function readRecovered(
   const entries: LogEntry[] = [];
   for (let next = index + 1; next <= last; ) {
     const read = await log.read(replica, next, last + 1, READ_BYTES);
-    if (read.length === 0) throw new Error(`replica ${replica}: the log does not hold ${next}`);
+    if (read.length === 0)
+      throw new InvariantError(`replica ${replica}: the log does not hold ${next}`);
     for (const entry of read) entries.push(entry);
     next += read.length;
   }

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { type Clock, type Pace, type PaceLimits, paceOf } from '../ports/index.ts';
 
 /** The rate of each step: making, fetching and installing. It is higher than the rate of a node's writes, so that replicas catch up. */
@@ -68,7 +69,9 @@ export class SnapshotWork {
   offered(bytes: number): void {
     this.#offeredBytes += bytes;
     if (this.#offeredBytes < 0) {
-      throw new Error(`${this.#offeredBytes} bytes of snapshots are offered after ${bytes}`);
+      throw new InvariantError(
+        `${this.#offeredBytes} bytes of snapshots are offered after ${bytes}`,
+      );
     }
   }
 

@@ -28,8 +28,6 @@ const REFUSALS: ReadonlySet<string | undefined> = new Set<ErrorName>([
   'UnrecognizedClientException',
 ]);
 
-const ON_ITEMS = /(Items?|Statement|Transaction)$/;
-
 /** Any other text in its place may be a secret that was put there by mistake. */
 const KEY_ID = /Credential=((?:FLOT|ROOT)[0-9A-F]{16})[/%]/;
 
@@ -48,11 +46,11 @@ export function audited(
   const nextId = requestIds(random);
   return (request, responder) => {
     const administration = administrationOf(request);
-    const { name, mayChange } = operationOf(
+    const { name, mayChange, admission } = operationOf(
       administration || request.method !== 'POST' ? undefined : targetOf(request),
     );
     const isInScope =
-      scope === 'all' ? name !== '' : mayChange && (scope === 'writes' || !ON_ITEMS.test(name));
+      scope === 'all' ? name !== '' : mayChange && (scope === 'writes' || admission === 'control');
     if (isStrict && isInScope && log.isBehind) {
       counters.answered({ ...BEHIND, operation: name }, 0);
       responder.respond(BEHIND);

@@ -1,3 +1,5 @@
+import { InvariantError } from '../invariant/index.ts';
+
 /**
  * Counts the bytes of requests and answers that are held in memory, over all connections (H2, B2).
  * They are counted as they arrive. A declared length costs nothing, so that no client can take the
@@ -37,7 +39,8 @@ export class ByteBudget {
 
   give(bytes: number): void {
     this.#used -= bytes;
-    if (this.#used < 0) throw new Error(`${-this.#used} bytes more were given back than taken`);
+    if (this.#used < 0)
+      throw new InvariantError(`${-this.#used} bytes more were given back than taken`);
   }
 }
 

@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import { InvariantError } from '../invariant/index.ts';
 import { type Answer, type Authentication, guarded } from './guard.ts';
 import { malformed } from './handlers/commands.ts';
 import { root } from './handlers/health.ts';
@@ -133,15 +134,8 @@ function withoutRoute(
 function failed(error: unknown, options: DispatcherOptions): HttpReply {
   options.counters.failures++;
   options.log('request failed', { error });
-  if (isBrokenInvariant(error)) options.onFatal(error);
+  if (error instanceof InvariantError) options.onFatal(error);
   return errorReply('InternalServerError', 'The request could not be processed: try again');
-}
-
-/**
- * Assertions throw a plain Error. A TypeError or the like is a fault in handling this one request.
- */
-function isBrokenInvariant(error: unknown): boolean {
-  return error instanceof Error && error.name === 'Error';
 }
 
 const NOTHING_HERE = errorReply(

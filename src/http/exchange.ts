@@ -1,5 +1,6 @@
 import type { PlainHead, Verdict } from '../auth/index.ts';
 import { dataViewOf } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { Caller, Source } from '../policy/index.ts';
 import { acceptsGzip, compressed, wantsCompression } from './compression.ts';
 import { headerIn, PLACES } from './head-parser.ts';
@@ -108,7 +109,7 @@ export class Exchange implements HttpRequest, Responder {
   }
 
   respond(reply: HttpReply): void {
-    if (this.#isAnswered) throw new Error('a request was answered twice');
+    if (this.#isAnswered) throw new InvariantError('a request was answered twice');
     this.#isAnswered = true;
     if (wantsCompression(reply) && acceptsGzip(this.header('accept-encoding'))) {
       compressed(reply).then(

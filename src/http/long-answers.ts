@@ -1,11 +1,9 @@
-/** Operations whose answers may have 1 MB or more. */
-const LONG =
-  /\.(Scan|Query|BatchGetItem|ExecuteStatement|BatchExecuteStatement|TransactGetItems|ExecuteTransaction)$/;
+import { operationOf } from '../dynamodb/index.ts';
 
 /**
  * Whether the answer to a request may be long. Of these, a connection gets only one at a time: a client that sends many and reads nothing
  * would fill the memory before the first answer is counted (H2). `target` is the header X-Amz-Target.
  */
 export function mayAnswerLong(target: string | string[] | undefined): boolean {
-  return typeof target === 'string' && LONG.test(target);
+  return typeof target === 'string' && operationOf(target).hasLongResponse;
 }

@@ -65,10 +65,8 @@ export const EXPOSITION_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
  * take numbers that were counted elsewhere.
  */
 export async function exposition(metrics: readonly Metric[]): Promise<string> {
-  // To load it at the start would delay every node. A plain Error would be taken for a broken invariant.
-  const { AggregatorRegistry } = await import('prom-client').catch((cause: unknown) => {
-    throw new TypeError('prom-client could not be loaded', { cause });
-  });
+  // To load it at the start would delay every node.
+  const { AggregatorRegistry } = await import('prom-client');
   let text = '';
   for (const { samples, ...head } of metrics) {
     const textFrom = (at: number) => {

@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, MalformedError } from '../bytes/index.ts';
+import type { Level } from '../levels/index.ts';
 import { readCondition, writeCondition } from './codec-expression.ts';
 import { readWriteOperation, writeWriteOperation } from './codec-operation.ts';
 import type { Condition } from './expression.ts';
-import type { Level } from './level.ts';
 import type { StoredItem, WriteOperation } from './operation.ts';
 import { runWrite, type WriteResult } from './write.ts';
 

@@ -82,7 +82,6 @@ export {
   successor,
   tableEnd,
 } from './key.ts';
-export { FIRST_LEVEL, type Level, NEWEST_LEVEL } from './level.ts';
 export {
   addNumbers,
   compareNumbers,

@@ -7,6 +7,7 @@ import {
   utf8Text,
   writeU32,
 } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { decodeOrderedNumber, encodeOrderedNumber } from './ordered-number.ts';
 import type { AttributeValue, KeyType } from './value.ts';
 
@@ -59,7 +60,7 @@ export function encodeKeyValue(value: AttributeValue): Uint8Array {
     case 'B':
       return value.value;
     default:
-      throw new Error(`a key value cannot be of type ${value.type}`);
+      throw new InvariantError(`a key value cannot be of type ${value.type}`);
   }
 }
 

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { type Decimal, formatDecimal, lastExponent, scanDecimal, trimmed } from './decimal.ts';
 
 /**
@@ -99,7 +100,7 @@ export function compareNumbers(a: string, b: string): number {
 /** Returns the decimal of a canonical text. Throws for any other text. */
 export function decimalOf(canonical: string): Decimal {
   const decimal = scanDecimal(canonical);
-  if (!decimal) throw new Error(`not a canonical number: ${canonical}`);
+  if (!decimal) throw new InvariantError(`not a canonical number: ${canonical}`);
   return decimal;
 }
 

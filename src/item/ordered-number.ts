@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { formatDecimal, trimmed } from './decimal.ts';
 import { decimalOf } from './number.ts';
 
@@ -57,5 +58,5 @@ export function decodeOrderedNumber(bytes: Uint8Array): string {
 }
 
 function malformed(bytes: Uint8Array): Error {
-  return new Error(`not an ordered number: ${bytes.join(' ')}`);
+  return new InvariantError(`not an ordered number: ${bytes.join(' ')}`);
 }

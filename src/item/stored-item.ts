@@ -1,4 +1,5 @@
 import { utf8, utf8Into, utf8Text } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
 import { MAX_VALUE_LEVELS } from './compare.ts';
 import type { StoredItem } from './operation.ts';
@@ -240,6 +241,6 @@ class StoredItemReader {
 
   /** The message has the position and not the content, since messages are written to logs, and items may be confidential. */
   #damaged(): Error {
-    return new Error(`a stored item is damaged at ${this.#at} of ${this.#text.length}`);
+    return new InvariantError(`a stored item is damaged at ${this.#at} of ${this.#text.length}`);
   }
 }

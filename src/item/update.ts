@@ -1,6 +1,6 @@
+import { type Level, NEWEST_LEVEL, supports } from '../levels/index.ts';
 import { MAX_VALUE_LEVELS } from './compare.ts';
 import type { Path, SetValue, Update, UpdateAction } from './expression.ts';
-import { FIRST_LEVEL, type Level, NEWEST_LEVEL } from './level.ts';
 import { addNumbers, subtractNumbers } from './number.ts';
 import type { KeyAttributes } from './operation.ts';
 import { makePathTree, type PathTree, positions, valueAt } from './path.ts';
@@ -29,7 +29,7 @@ export function applyUpdate(
     return { ok: true, item: undefined };
   const changes: [Path, Change][] = [];
   // Each action may copy the largest attribute. The released build makes all copies first, and may find another error meanwhile (V3).
-  const endsEarly = level > FIRST_LEVEL && update.length > 2;
+  const endsEarly = supports(level, 'bounded-updates') && update.length > 2;
   let bytes = 0;
   for (const action of update) {
     // If there is no item, DynamoDB ignores all paths to remove, also invalid ones.

@@ -1,6 +1,6 @@
 import { equalBytes } from '../bytes/index.ts';
+import type { Level } from '../levels/index.ts';
 import { evaluateCondition } from './evaluate.ts';
-import type { Level } from './level.ts';
 import type { StoredItem, UpdateOperation, WriteOperation, WriteOutcome } from './operation.ts';
 import { decodeStoredItem, encodeAttributeMap, encodeStoredItem } from './stored-item.ts';
 import { applyUpdate, touched } from './update.ts';

@@ -33,7 +33,7 @@ export class IndexFeeder {
   readonly #clock: Clock;
   readonly #sender: EntrySender;
   readonly #refreshMap: () => Promise<unknown>;
-  readonly #fatal: JobContext['fatal'];
+  readonly #failed: JobContext['failed'];
   readonly #tasks: OnePerKey<GroupId>;
   readonly #maps: OnePerKey<'map'>;
 
@@ -42,7 +42,7 @@ export class IndexFeeder {
     this.#clock = context.clock;
     this.#sender = new EntrySender(context.client, PATIENCE_MS);
     this.#refreshMap = () => context.client.refreshMap();
-    this.#fatal = context.fatal;
+    this.#failed = context.failed;
     this.#tasks = new OnePerKey(context);
     this.#maps = new OnePerKey(context);
     node.onPendingChange(() => this.run());
@@ -85,7 +85,7 @@ export class IndexFeeder {
     const entries = changes.flatMap((change) => change.entries ?? []);
     const { taken, isExpired, late } = await sending.send(entries, group.newestSettings());
     // The answers of slow indexes count as well.
-    late?.then(() => forget(group, changes, taken)).catch(this.#fatal);
+    late?.then(() => forget(group, changes, taken)).catch(this.#failed);
     return { left: await forget(group, changes, taken), isExpired, readMs };
   }
 }

@@ -13,6 +13,9 @@ export interface JobContext {
   readonly buggify: Buggify;
   /** Tells an operator something, in one line. */
   readonly notice: (message: string) => void;
-  /** Called with an error that no job handles. It ends the process. */
-  readonly fatal: (error: unknown) => void;
+  /**
+   * Called with an error that no job handles. A broken invariant or a failure of the node's own storage ends the process. Any other error
+   * is reported to the operator, and the job tries again.
+   */
+  readonly failed: (error: unknown) => void;
 }

@@ -8,7 +8,7 @@ import type {
   Thresholds,
   Weights,
 } from '../controller/index.ts';
-import type { Level } from '../item/index.ts';
+import type { Level } from '../levels/index.ts';
 import type {
   Attempt,
   Contents,

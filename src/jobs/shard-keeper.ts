@@ -7,6 +7,7 @@ import {
   successors,
   type Table,
 } from '../controller/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { ControllerClient } from '../router/index.ts';
 import { type DataCommand, encodeCommand, type Shard } from '../store/index.ts';
 import type { JobContext } from './job-context.ts';
@@ -122,7 +123,7 @@ export class ShardKeeper {
       return { kind: 'split-shard', shard, epoch, at, into, keys, config };
     }
     const other = table.shards.find(({ id }) => id === becomes?.other);
-    if (!becomes || !other) throw new Error(`shard ${shard} is to become nothing`);
+    if (!becomes || !other) throw new InvariantError(`shard ${shard} is to become nothing`);
     const [own, others] = [
       { shard, epoch },
       { shard: other.id, epoch: other.epoch },

@@ -6,6 +6,7 @@ import {
   type ShardRecord,
   type Table,
 } from '../controller/index.ts';
+import { supports } from '../levels/index.ts';
 import { type Buggify, type Clock, type Pace, paceOf, wait } from '../ports/index.ts';
 import type { ClusterClient, ControllerClient } from '../router/index.ts';
 import {
@@ -14,7 +15,6 @@ import {
   decodeShardPart,
   encodeCommand,
   encodeShardPart,
-  INDEXES,
   isSameContents,
   type Shard,
 } from '../store/index.ts';
@@ -217,7 +217,7 @@ export class ShardMover {
     { id: shard, epoch, group: source }: ShardRecord,
     group: LedGroup,
   ): Promise<boolean> {
-    if (group.level < INDEXES) return true;
+    if (!supports(group.level, 'indexes')) return true;
     for (let after: Uint8Array = FIRST; ; ) {
       const reply = await this.#client.askLeader({
         kind: 'changes',

@@ -5,11 +5,11 @@ import {
   type ShardRecord,
   type Table,
 } from '../controller/index.ts';
+import { supports } from '../levels/index.ts';
 import { type Buggify, type Clock, type PaceLimits, paceOf, wait } from '../ports/index.ts';
 import {
   type DataCommand,
   encodeCommand,
-  INDEXES,
   isIncomplete,
   type PurgeShardCommand,
   type Shard,
@@ -124,7 +124,7 @@ export class ShardSteps {
 
   /** Deletes a copy of a shard that is not complete. */
   async discard(group: LedGroup, shard: ShardId, epoch: number, config: number): Promise<boolean> {
-    const isCopy = group.level >= INDEXES ? true : undefined;
+    const isCopy = supports(group.level, 'indexes') ? true : undefined;
     return this.#purge(group, { kind: 'purge-shard', shard, epoch, config, isCopy }, isIncomplete);
   }
 

@@ -1,6 +1,7 @@
 import { recordChanges, type Table, THRESHOLDS, type Thresholds } from '../controller/index.ts';
 import { type ClusterClient, ControllerClient } from '../router/index.ts';
 import { AddressKeeper } from './address-keeper.ts';
+import { type FailureOptions, failureHandler } from './failures.ts';
 import { IndexFeeder } from './index-feeder.ts';
 import { IndexFiller } from './index-filler.ts';
 import type { JobContext } from './job-context.ts';
@@ -39,7 +40,7 @@ const JOBS: readonly (new (node: LocalNode, context: JobContext) => Job)[] = [
   LevelKeeper,
 ];
 
-export interface JobOptions extends Pick<JobContext, 'notice' | 'fatal'> {
+export interface JobOptions extends FailureOptions {
   /** The sizes and loads at which shards are split and merged, if they differ from the defaults. */
   readonly resharding?: Partial<Thresholds> | undefined;
 }
@@ -48,7 +49,7 @@ export interface JobOptions extends Pick<JobContext, 'notice' | 'fatal'> {
 export function startJobs(
   node: LocalNode,
   client: ClusterClient,
-  { resharding, notice, fatal }: JobOptions,
+  { resharding, ...options }: JobOptions,
 ): void {
   const context: JobContext = {
     client,
@@ -56,8 +57,8 @@ export function startJobs(
     clock: client.clock,
     buggify: client.buggify,
     thresholds: { ...THRESHOLDS, ...resharding },
-    notice,
-    fatal,
+    notice: options.notice,
+    failed: failureHandler(options),
   };
   const jobs = JOBS.map((Job) => new Job(node, context));
   let known: readonly Table[] = [];

@@ -1,4 +1,5 @@
 import { copyBytes, crc32c, dataViewOf } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import {
   aligned,
   BATCH_HEADER_BYTES,
@@ -145,7 +146,9 @@ export class Chunk {
       const start = at + ENTRY_HEADER_BYTES;
       at = start + this.#view.getUint32(at + 1);
       if (kind === undefined || at + this.base > record.end) {
-        throw new Error(`log record of replica ${record.replica} is malformed at entry ${index}`);
+        throw new InvariantError(
+          `log record of replica ${record.replica} is malformed at entry ${index}`,
+        );
       }
       if (index < from) continue;
       entries.push({

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import type { BatchWriter, Placed } from './batch-writer.ts';
 import { REMOVE, RESET, type RecordPlace, TRIM, VOID } from './format.ts';
 import type { LiveIndex, LiveReplica } from './live-index.ts';
@@ -64,7 +65,7 @@ export class WrittenRecords {
   ): void {
     for (let left = entries.length; left > 0; ) {
       const placed = this.#placed[this.#next++];
-      if (!placed) throw new Error(`${left} entries have no record`);
+      if (!placed) throw new InvariantError(`${left} entries have no record`);
       const { first, count, term, offset, length } = placed;
       use(first, count, term, { segment: this.#segment, offset: this.#offset + offset, length });
       left -= count;

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import type { Disk } from '../ports/index.ts';
 import { parseSegmentFile, type SegmentName, segmentFile } from './format.ts';
 import type { LiveIndex } from './live-index.ts';
@@ -120,7 +121,7 @@ class Recovery {
         }
         this.#noticeHole(offset === 0 && this.#suspect ? this.#suspect : suspect, later.sequence);
         batch = await reader.batch(later.offset);
-        if (!batch) throw new Error(`${reader.path} changes while it is read`);
+        if (!batch) throw new InvariantError(`${reader.path} changes while it is read`);
       }
       for (const record of batch.records) this.#replay.apply(batch.chunk, record, name);
       this.#sequence = batch.sequence + 1;

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import type { Chunk, LogRecord } from './chunk.ts';
 import {
   CARRY,
@@ -52,7 +53,7 @@ export class Replay {
         live.last = chunk.number(record);
         return;
       default:
-        throw new Error(`log record of unknown kind ${kind} for replica ${replica}`);
+        throw new InvariantError(`log record of unknown kind ${kind} for replica ${replica}`);
     }
   }
 

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { DiskError, type Random } from '../ports/index.ts';
 import type { SegmentName } from './format.ts';
 import type { OpenSegment, SegmentFiles } from './segments.ts';
@@ -45,7 +46,7 @@ export class SegmentSupply {
 
   take(): OpenSegment {
     const spare = this.#spares.shift();
-    if (!spare) throw new Error('no spare segment');
+    if (!spare) throw new InvariantError('no spare segment');
     return spare;
   }
 

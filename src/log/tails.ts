@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { ENTRY_HEADER_BYTES, HARD_STATE_BYTES, RECORD_HEADER_BYTES } from './format.ts';
 import type { LogAppend, LogEntry } from './types.ts';
 
@@ -21,7 +22,9 @@ export class Tails {
     let bytes = 0;
     if (step.reset) {
       if (step.reset.index < tail.compacted) {
-        throw new Error(`replica ${replica}: reset to ${step.reset.index} < ${tail.compacted}`);
+        throw new InvariantError(
+          `replica ${replica}: reset to ${step.reset.index} < ${tail.compacted}`,
+        );
       }
       tail.compacted = step.reset.index;
       tail.last = step.reset.index;
@@ -37,7 +40,7 @@ export class Tails {
     const tail = this.#tail(replica);
     if (index <= tail.compacted) return false;
     if (index > tail.last) {
-      throw new Error(`replica ${replica}: trim to ${index} > last index ${tail.last}`);
+      throw new InvariantError(`replica ${replica}: trim to ${index} > last index ${tail.last}`);
     }
     tail.compacted = index;
     return true;
@@ -63,14 +66,14 @@ function addEntries(replica: number, tail: Tail, entries: readonly LogEntry[]): 
   if (!first) return 0;
   if (first.index <= tail.compacted || first.index > tail.last + 1) {
     const range = `${tail.compacted + 1} to ${tail.last + 1}`;
-    throw new Error(`replica ${replica}: entry ${first.index} is outside ${range}`);
+    throw new InvariantError(`replica ${replica}: entry ${first.index} is outside ${range}`);
   }
   let { index, term } = first;
   let bytes = RECORD_HEADER_BYTES;
   for (const entry of entries) {
     if (entry.index !== index || entry.term < term) {
       const found = `{${entry.index}, ${entry.term}}`;
-      throw new Error(`replica ${replica}: entry ${found} after {${index - 1}, ${term}}`);
+      throw new InvariantError(`replica ${replica}: entry ${found} after {${index - 1}, ${term}}`);
     }
     if (entry.term !== term) bytes += RECORD_HEADER_BYTES;
     bytes += ENTRY_HEADER_BYTES + entry.data.length;

@@ -1,3 +1,4 @@
+import { InvariantError } from '../invariant/index.ts';
 import { type Buggify, DiskError, NEVER } from '../ports/index.ts';
 import { BatchWriter } from './batch-writer.ts';
 import { type Carried, carriedBytes, readCarried, stillLive } from './carry.ts';
@@ -337,7 +338,7 @@ export class WriteAheadLog {
 
   #enqueue(queued: Queued): void {
     if (this.#state !== 'open') {
-      if (this.#state === 'closing') throw new Error('the log is closing');
+      if (this.#state === 'closing') throw new InvariantError('the log is closing');
       return; // The log has failed. What is not durable now never will be, and no `done` is called (L1).
     }
     this.#queue.push(queued);
@@ -384,7 +385,7 @@ export class WriteAheadLog {
     let bytes = this.#live.size * (RANGE_BYTES + HARD_STATE_BYTES) + carriedBytes(this.#carrying);
     for (const queued of this.#writing ?? []) bytes += queued.bytes;
     if (aligned(BATCH_HEADER_BYTES + bytes) > this.#active.capacity) {
-      throw new Error(`a batch of ${bytes} bytes does not fit into a segment`);
+      throw new InvariantError(`a batch of ${bytes} bytes does not fit into a segment`);
     }
     this.#write(bytes, true);
     this.#tend();

@@ -11,7 +11,7 @@ import {
 } from '../controller/index.ts';
 import { damageText, openReplicaStates, type ReplicaStates } from '../engine/index.ts';
 import type { Replica } from '../group/index.ts';
-import type { Level } from '../item/index.ts';
+import type { Level } from '../levels/index.ts';
 import type { WriteAheadLog } from '../log/index.ts';
 import type { Monitor } from '../monitor/index.ts';
 import { NEVER, wait } from '../ports/index.ts';

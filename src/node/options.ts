@@ -1,7 +1,7 @@
 import type { GroupId } from '../controller/index.ts';
 import type { Engine } from '../engine/index.ts';
 import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
-import type { Level } from '../item/index.ts';
+import type { Level } from '../levels/index.ts';
 import type { Monitor } from '../monitor/index.ts';
 import type { Buggify, Clock, Disk, Network, Random } from '../ports/index.ts';
 import type { Message } from '../raft/index.ts';
@@ -86,7 +86,7 @@ export interface NodeOptions {
    */
   readonly refuse: (reason: string) => void;
   /**
-   * Called when a replica has met a broken invariant and has stopped alone (V7). The node goes on and tells the operator in any case. A
+   * Called when a replica has met a broken invariant and has stopped alone (V7), or a job has failed. The node goes on and tells the operator in any case. A
    * simulation can end the run here.
    */
   readonly onBroken?: (error: unknown) => void;

@@ -1,6 +1,6 @@
 /**
  * raft/: the consensus core of one replica. It has no input or output, no promises, no clock and no randomness of its own. Events
- * go in as method calls, and `ready()` returns what has to be done. It imports nothing.
+ * go in as method calls, and `ready()` returns what has to be done. It imports only invariant/.
  *
  * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (the Raft paper); Ongaro, "Consensus:
  * Bridging Theory and Practice" (the thesis); and etcd's raft, which divides the work in the same way.

@@ -5,7 +5,7 @@ import type {
   GroupId,
   NodeName,
 } from '../controller/index.ts';
-import type { Level } from '../item/index.ts';
+import type { Level } from '../levels/index.ts';
 import type { GroupReply, GroupRequest } from '../store/index.ts';
 
 /**

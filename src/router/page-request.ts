@@ -1,4 +1,5 @@
 import type { ClusterMap, Table } from '../controller/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { PageOperation } from '../item/index.ts';
 import type { GroupReply } from '../store/index.ts';
 import type { Attempts } from './attempts.ts';
@@ -41,7 +42,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
   judge(reply: GroupReply, attempts: Attempts): Verdict<PagePart | Failure> {
     this.#read.hear(reply, attempts);
     if (reply.kind !== 'page') return judgeRefusal(reply);
-    if (!this.#piece) throw new Error('a page that was not asked for was answered');
+    if (!this.#piece) throw new InvariantError('a page that was not asked for was answered');
     const { from, to } = this.#piece;
     return { kind: 'answer', answer: { kind: 'part', page: reply.page, from, to } };
   }

@@ -1,4 +1,5 @@
 import type { GroupId } from '../controller/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { WriteOutcome } from '../item/index.ts';
 import { decodeResult, type SessionTag } from '../store/index.ts';
 import type { GroupSession, GroupSessions } from './group-session.ts';
@@ -91,7 +92,7 @@ export class PendingWrite implements SessionTag {
     this.#asked.learn(result.sessionTime, this.#begunAt);
     switch (result.kind) {
       case 'done':
-        if (!result.outcome) throw new Error('a write was answered without an outcome');
+        if (!result.outcome) throw new InvariantError('a write was answered without an outcome');
         return { kind: 'done', outcome: result.outcome, sessionTime: result.sessionTime };
       case 'expired': {
         const isOver = this.#deadline > 0 && result.sessionTime > this.#deadline;
@@ -106,9 +107,11 @@ export class PendingWrite implements SessionTag {
       case 'locked':
       case 'too-heavy':
       case 'voted':
-        throw new Error(`a write was answered with ${result.kind}`);
+        throw new InvariantError(`a write was answered with ${result.kind}`);
       case 'answered':
-        throw new Error(`command ${this.#sequence} of router ${this.router} was never answered`);
+        throw new InvariantError(
+          `command ${this.#sequence} of router ${this.router} was never answered`,
+        );
     }
   }
 

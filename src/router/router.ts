@@ -11,16 +11,17 @@ import {
   type TableSpec,
   type Tag,
 } from '../controller/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type {
   ItemKey,
-  Level,
   PageOperation,
   PageOutcome,
   WriteOperation,
   WriteOutcome,
 } from '../item/index.ts';
+import { type Feature, levelFor, supports } from '../levels/index.ts';
 import type { HotKeys } from '../monitor/index.ts';
-import { type ClientAttempt, type GroupReply, INDEXES, TRANSACTIONS } from '../store/index.ts';
+import type { ClientAttempt, GroupReply } from '../store/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
 import { GroupSessions } from './group-session.ts';
@@ -50,11 +51,6 @@ import type {
   TransactionOutcome,
 } from './types.ts';
 import { WriteRequest } from './write-request.ts';
-
-/** From this level on, the controller can change the settings and the tags of a table. */
-const ALTERS: Level = 2;
-/** From this level on, tables can have policies. */
-const POLICIES: Level = 3;
 
 /** The whole database, on top of all groups. */
 export class Router implements Database {
@@ -137,7 +133,7 @@ export class Router implements Database {
 
   #coordinated<T>(use: (coordinator: Coordinator) => Promise<T>): Promise<T | OldNodes> {
     if (this.#coordinator) return use(this.#coordinator);
-    return this.#oldNodes(TRANSACTIONS).then<T | OldNodes>((old) => {
+    return this.#oldNodes('transactions').then<T | OldNodes>((old) => {
       if (old) return old;
       this.#coordinator ??= new Coordinator(this.#memory);
       return use(this.#coordinator);
@@ -147,8 +143,8 @@ export class Router implements Database {
   async createTable(spec: TableSpec): Promise<CreateTableOutcome> {
     const hasIndexes = spec.localIndexes ?? spec.globalIndexes;
     const old =
-      (spec.policy && (await this.#oldNodes(POLICIES))) ??
-      (hasIndexes && (await this.#oldNodes(INDEXES)));
+      (spec.policy && (await this.#oldNodes('table-policies'))) ??
+      (hasIndexes && (await this.#oldNodes('indexes')));
     if (old) return old;
     const outcome = await this.#controller.command({
       kind: 'create-table',
@@ -158,7 +154,7 @@ export class Router implements Database {
     });
     if (!outcome) return UNAVAILABLE;
     if (outcome.kind === 'created' || outcome.kind === 'exists') return outcome;
-    throw new Error(`create-table was answered with ${outcome.kind}`);
+    throw new InvariantError(`create-table was answered with ${outcome.kind}`);
   }
 
   async deleteTable(table: Table): Promise<DeleteTableOutcome> {
@@ -173,7 +169,7 @@ export class Router implements Database {
       case 'no-table':
         return NO_TABLE;
       default:
-        throw new Error(`delete-table was answered with ${outcome.kind}`);
+        throw new InvariantError(`delete-table was answered with ${outcome.kind}`);
     }
   }
 
@@ -202,13 +198,13 @@ export class Router implements Database {
   }
 
   async #alter(name: string, command: ControllerCommand): Promise<AlterTableOutcome> {
-    const old = await this.#oldNodes(ALTERS);
+    const old = await this.#oldNodes('table-changes');
     if (old) return old;
     const outcome = await this.#controller.command(command);
     if (!outcome) return UNAVAILABLE;
     if (outcome.kind === 'no-table') return NO_TABLE;
     if (outcome.kind !== 'done' && outcome.kind !== 'refused') {
-      throw new Error(`${command.kind} was answered with ${outcome.kind}`);
+      throw new InvariantError(`${command.kind} was answered with ${outcome.kind}`);
     }
     const altered = await this.describeTable(name);
     if ('message' in altered) return altered;
@@ -220,14 +216,14 @@ export class Router implements Database {
     set: readonly Tag[],
     remove: readonly string[],
   ): Promise<TagTableOutcome> {
-    const old = await this.#oldNodes(ALTERS);
+    const old = await this.#oldNodes('table-changes');
     if (old) return old;
     const command = { kind: 'tag-table', request: this.#uuid(), table, set, remove } as const;
     const outcome = await this.#controller.command(command);
     if (!outcome) return UNAVAILABLE;
     if (outcome.kind === 'done' || outcome.kind === 'refused') return outcome;
     if (outcome.kind === 'no-table') return NO_TABLE;
-    throw new Error(`tag-table was answered with ${outcome.kind}`);
+    throw new InvariantError(`tag-table was answered with ${outcome.kind}`);
   }
 
   async setPolicy(
@@ -235,7 +231,7 @@ export class Router implements Database {
     text: string | undefined,
     expected: string | undefined,
   ): Promise<SetPolicyOutcome> {
-    const old = await this.#oldNodes(POLICIES);
+    const old = await this.#oldNodes('table-policies');
     if (old) return old;
     const { clock, random } = this.#client;
     // DynamoDB's revisions are times. The random digits keep those of different nodes apart.
@@ -300,7 +296,7 @@ export class Router implements Database {
     wanted: number,
   ): Promise<number> {
     const [first] = this.#client.routing.routes(id);
-    if (!first || this.#client.cluster.map.level < INDEXES) return wanted;
+    if (!first || !supports(this.#client.cluster.map.level, 'indexes')) return wanted;
     const { group } = first.shard;
     const request = { kind: 'take-units', group, table: id, use, rate, wanted } as const;
     const attempts = this.#client.begin();
@@ -319,7 +315,8 @@ export class Router implements Database {
    * Waits until the cluster has the level, because a new cluster gets it a moment after it was
    * formed. Resolves with the nodes that do not support it if that takes too long.
    */
-  async #oldNodes(level: Level): Promise<OldNodes | undefined> {
+  async #oldNodes(feature: Feature): Promise<OldNodes | undefined> {
+    const level = levelFor(feature);
     const { cluster } = this.#client;
     const attempts = this.#client.begin();
     while (cluster.map.level < level) {

@@ -5,6 +5,7 @@ import {
   type ShardRecord,
   type Table,
 } from '../controller/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { ItemKey } from '../item/index.ts';
 import type { GroupReply } from '../store/index.ts';
 import type { Attempts } from './attempts.ts';
@@ -91,7 +92,7 @@ export function judgeRefusal(reply: GroupReply | Unknown): Verdict<Failure> {
     case 'unknown':
       return AGAIN;
     default:
-      throw new Error(`a replica answered another question, with ${reply.kind}`);
+      throw new InvariantError(`a replica answered another question, with ${reply.kind}`);
   }
 }
 

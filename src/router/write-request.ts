@@ -1,11 +1,8 @@
 import type { ClusterMap, GroupId, NodeName, ShardRecord, Table } from '../controller/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { type ItemKey, storageKey, type WriteOperation, type WriteOutcome } from '../item/index.ts';
-import {
-  type ClientAttempt,
-  encodeCommand,
-  FIRST_ATTEMPTS,
-  type GroupReply,
-} from '../store/index.ts';
+import { supports } from '../levels/index.ts';
+import { type ClientAttempt, encodeCommand, type GroupReply } from '../store/index.ts';
 import { type Attempts, LOCK_PATIENCE_MS } from './attempts.ts';
 import { PendingWrite } from './pending-write.ts';
 import { AGAIN, AT_ONCE, type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
@@ -70,7 +67,8 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
 
   judge(reply: GroupReply, attempts: Attempts): Verdict<WriteOutcome | Failure> {
     const pending = this.#pending;
-    if (!pending) throw new Error(`a write that was not sent was answered with ${reply.kind}`);
+    if (!pending)
+      throw new InvariantError(`a write that was not sent was answered with ${reply.kind}`);
     this.#memory.client.leaders.learn(this.#group, reply, attempts);
     switch (reply.kind) {
       case 'result':
@@ -123,7 +121,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
 
   /** Whether every node that may receive the command can read that it is a first attempt. */
   get #knowsFirstAttempts(): boolean {
-    return this.#memory.client.routing.map.level >= FIRST_ATTEMPTS;
+    return supports(this.#memory.client.routing.map.level, 'first-attempts');
   }
 
   #judgeResult(

@@ -1,12 +1,9 @@
 import { toHex } from '../bytes/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../controller/index.ts';
-import type { Level } from '../item/index.ts';
+import { supports } from '../levels/index.ts';
 import { type ClusterStatus, forgetNodes, type Node, type StatusPage } from '../node/index.ts';
 import type { Random } from '../ports/index.ts';
 import type { ControllerClient } from '../router/index.ts';
-
-/** From this level on, every node knows the command. */
-const UNDRAINS: Level = 2;
 
 /**
  * The commands of operators, which any node takes. Each gets a token, so that the controller
@@ -29,7 +26,7 @@ export class Administration {
   }
 
   async request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {
-    if (request.kind === 'undrain-node' && this.#node.map.level < UNDRAINS) {
+    if (request.kind === 'undrain-node' && !supports(this.#node.map.level, 'undrain')) {
       return { kind: 'refused', reason: 'some nodes of the cluster have a build without it' };
     }
     return this.#controller.command({ ...request, request: this.#newToken() });

@@ -1,7 +1,7 @@
 import type { Thresholds } from '../controller/index.ts';
 import { MemoryDisk, MemoryEngine } from '../engine/index.ts';
 import type { EntryName } from '../group/index.ts';
-import { FIRST_LEVEL, type Level } from '../item/index.ts';
+import { FIRST_LEVEL, type Level } from '../levels/index.ts';
 import type { Node, NodeLimits, PeerAddress } from '../node/index.ts';
 import { type Buggify, NEVER, type Random } from '../ports/index.ts';
 import type { Router } from '../router/index.ts';

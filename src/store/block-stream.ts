@@ -1,4 +1,5 @@
 import type { Write } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 
 /**
  * The size of a block. Anything larger gets a block of its own. The limit is 2^16, because a position has 16 bits for it. With what the
@@ -47,7 +48,7 @@ export class BlockStream {
       this.#closed += 1;
       this.#openLength = 0;
       if (this.#open.length > blockBytes) this.#open = new Uint8Array(0);
-      if (this.#closed === BLOCKS_MAX) throw new Error('a generation of retries is full');
+      if (this.#closed === BLOCKS_MAX) throw new InvariantError('a generation of retries is full');
     }
     const needed = this.#openLength + length;
     if (needed > this.#open.length) {

@@ -1,4 +1,5 @@
 import type { Write } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { changeKey } from './keys.ts';
 
 /**
@@ -47,7 +48,7 @@ export class ChangeLog {
     const { move } = readers;
     if (move === undefined) return;
     if (sequence <= move) {
-      throw new Error(`change ${sequence} of shard ${id} comes after change ${move}`);
+      throw new InvariantError(`change ${sequence} of shard ${id} comes after change ${move}`);
     }
     writes.push({ key: changeKey(id, sequence), value: key });
     const lengthMax = Math.max(this.#limits.min, this.#limits.perItem * items);

@@ -1,4 +1,5 @@
 import { type ByteReader, type ByteWriter, type Hash64, hash64 } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import { sortKeyIn, storagePlace } from '../item/index.ts';
 import { checksumIn, sizeIn } from './stored-value.ts';
 
@@ -60,7 +61,9 @@ export function isCounted({ items, bytes }: Contents): boolean {
 /** Throws if an item was taken out that was never counted (V7). */
 export function assertCounted(contents: Contents): void {
   if (isCounted(contents)) return;
-  throw new Error(`more was taken out of a shard than was in it: ${contentsText(contents)}`);
+  throw new InvariantError(
+    `more was taken out of a shard than was in it: ${contentsText(contents)}`,
+  );
 }
 
 /** The contents of the union of two sets without a common item. */

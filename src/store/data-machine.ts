@@ -1,13 +1,12 @@
 import { ByteWriter, mix128, state128 } from '../bytes/index.ts';
 import { type Reader, SLICE_DELETED_MAX, type Write } from '../engine/index.ts';
 import {
-  FIRST_LEVEL,
-  type Level,
   type PageOutcome,
   type StoragePlace,
   type StoredItem,
   storagePlace,
 } from '../item/index.ts';
+import { type Level, levelFor, supports } from '../levels/index.ts';
 import type { Applied } from './commands/command-kind.ts';
 import { decodeCommand, readsRanges } from './commands/envelope.ts';
 import { type Contents, countIn, isCounted, itemHashIn, noContents } from './contents.ts';
@@ -33,7 +32,6 @@ import type { MoveCursor } from './sections/sections.ts';
 import type { ShardPart } from './sections/shard-part.ts';
 import { encodeShard, type Shard, type ShardRange, type Shards } from './shards.ts';
 import { decodeStoredValue } from './stored-value.ts';
-import { TRANSACTIONS } from './transactions/attempt.ts';
 import type { LedgerView } from './transactions/ledger.ts';
 import {
   type ItemVersions,
@@ -295,8 +293,8 @@ export class DataMachine {
       .varint(retries.count)
       .varint(retries.bytes)
       .varint(shards.config);
-    const version = level > FIRST_LEVEL ? DIGEST_VERSION : FIRST_DIGEST_VERSION;
-    if (level > FIRST_LEVEL) {
+    const version = supports(level, 'level-records') ? DIGEST_VERSION : FIRST_DIGEST_VERSION;
+    if (supports(level, 'level-records')) {
       for (const word of shards.digest()) writer.u32(word);
       writer.varint(level).varint(ledger.bytes).varint(ledger.lockCount).varint(tokens.count);
     } else {
@@ -325,7 +323,7 @@ export class DataMachine {
     const before = Math.floor(group.sessions.time / DIGEST_INTERVAL_MS);
     group.sessions.advanceTime(sessionTime);
     group.retries.advance(group.sessions.time, group.level, group.extra);
-    group.tokens.advance(group.sessions.time, TRANSACTIONS, group.extra);
+    group.tokens.advance(group.sessions.time, levelFor('transactions'), group.extra);
     group.index = state.appliedIndex + 1;
     // This looks for records in the state, which does not have those of this command yet.
     group.removed.advance(group.sessions.time, state, group.extra);

@@ -1,6 +1,6 @@
 import { ByteReader } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
-import { FIRST_LEVEL, type Level } from '../item/index.ts';
+import { FIRST_LEVEL, type Level, supports } from '../levels/index.ts';
 import { ChangeLog, type ChangeLogLimits } from './change-log.ts';
 import { LEVEL_KEY } from './keys.ts';
 import { PendingChanges } from './pending-changes.ts';
@@ -74,7 +74,9 @@ export class GroupState {
       ...this.retries.cacheWrites(persisted),
       ...this.ledger.cacheWrites(persisted),
       ...this.tokens.cacheWrites(persisted),
-      ...(this.level > FIRST_LEVEL ? [{ key: LEVEL_KEY, value: Uint8Array.of(this.level) }] : []),
+      ...(supports(this.level, 'level-records')
+        ? [{ key: LEVEL_KEY, value: Uint8Array.of(this.level) }]
+        : []),
     ];
   }
 }

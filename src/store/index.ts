@@ -14,7 +14,6 @@
  * with a shard. `transactions/` has the locks and votes of transactions.
  */
 
-export { INDEXES } from './commands/configure-shard.ts';
 export {
   applicable,
   decodeCommand,
@@ -57,12 +56,7 @@ export {
 } from './protocol.ts';
 export { ENTRIES_MAX } from './removed-entries.ts';
 export { RETRY_WINDOW_MS } from './retries.ts';
-export {
-  type ClientAttempt,
-  FIRST_ATTEMPTS,
-  RETRY_TOKEN_BYTES,
-  type RetryToken,
-} from './retry-token.ts';
+export { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart, type ShardPart } from './sections/shard-part.ts';
 export { DEADLINE_AHEAD_MAX_MS, type SessionTag } from './sessions.ts';
@@ -74,7 +68,6 @@ export {
   isSameAttempt,
   TOO_LARGE,
   TRANSACTION_BYTES_MAX,
-  TRANSACTIONS,
 } from './transactions/attempt.ts';
 export type { LedgerView } from './transactions/ledger.ts';
 export type { ItemVersion, ItemVersions, WantedItems } from './transactions/reads.ts';

@@ -1,5 +1,6 @@
 import { afterKey } from '../bytes/index.ts';
 import type { Reader } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import {
   decodeStoredItem,
   encodeAttributeMap,
@@ -97,5 +98,5 @@ export class PageReader {
 function itemOf({ key, value }: { key: Uint8Array; value: Uint8Array }, state: Reader): Uint8Array {
   const item = state.get(itemKey(value));
   if (item) return item;
-  throw new Error(`an index entry of ${key.length} bytes has no item`);
+  throw new InvariantError(`an index entry of ${key.length} bytes has no item`);
 }

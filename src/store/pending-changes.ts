@@ -1,5 +1,6 @@
 import { afterKey, ByteReader, ByteWriter, readU64, toHex } from '../bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX, type Write } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 
 import { isStorable, PENDING_RANGE, pendingKey, pendingRange, storageKeyOf } from './keys.ts';
 
@@ -126,7 +127,7 @@ export class PendingChanges {
     for (const { id } of this.#ids.values()) {
       if (left-- > 0) continue;
       const value = state.get(id);
-      if (!value) throw new Error('a change for global indexes is not in the engine');
+      if (!value) throw new InvariantError('a change for global indexes is not in the engine');
       const version = readU64(id, id.length - VERSION_BYTES);
       yield { id, item: changedItem(id), version, indexes: readIndexes(value) };
     }

@@ -6,6 +6,7 @@ import {
   SLICE_DELETED_MAX,
   type StateRange,
 } from '../engine/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 
 /** The ranges that a command will read one after the other, until it has found so many keys. */
 export interface PlannedReads {
@@ -76,7 +77,7 @@ export class ReadAhead implements Reader {
           return beyond?.next();
         }
         const value = asked.keysOnly ? NO_VALUE : this.get(key);
-        if (!value) throw new Error('a key that was read ahead is gone');
+        if (!value) throw new InvariantError('a key that was read ahead is gone');
         return { key, value };
       },
       close: () => beyond?.close(),

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, equalBytes, MalformedError, readU32 } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
-import { FIRST_LEVEL, type Level, type StoragePlace } from '../item/index.ts';
+import type { StoragePlace } from '../item/index.ts';
+import { FIRST_LEVEL, type Level, supports } from '../levels/index.ts';
 import { BLOCK_BYTES } from './block-stream.ts';
 import { RETRY_KEYS, type RetryKeys } from './keys.ts';
 import {
@@ -9,7 +10,7 @@ import {
   type RetryEntry,
   RetryGeneration,
 } from './retry-generation.ts';
-import { FIRST_ATTEMPTS, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
+import { RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
 
 /**
  * How long answers are remembered. The rules depend on the level of the group, and times are milliseconds of session time.
@@ -43,13 +44,6 @@ const RULES: Rules = {
   bytesMax: 32 * 1024 * 1024,
   windowMinMs: 60_000,
 };
-/** From this level on, the rules are {@link RULES} and an answer that is given again is kept longer. */
-const RENEWED = FIRST_ATTEMPTS;
-/**
- * From this level on, an answer is only found for its own table and partition, for which the caller was authorized (Z3). The token alone
- * does not prove them, since its hash is not cryptographic.
- */
-const BY_PLACE: Level = 3;
 
 /** One kind of remembered answers: where they are, and for how long. */
 export interface RetryKind {
@@ -133,7 +127,7 @@ export class Retries {
     writes: Write[],
     place?: StoragePlace,
   ): Uint8Array | undefined {
-    if (this.#level < RENEWED) return this.find(token, state);
+    if (!supports(this.#level, 'first-attempts')) return this.find(token, state);
     return this.#renew(this.#find(token, state, WITHOUT_KIND, place), isFirst, writes);
   }
 
@@ -168,7 +162,7 @@ export class Retries {
 
   /** `isFirst` says that the outcome is that of a first attempt. The bytes are copied. */
   remember(entry: RetryEntry, writes: Write[], isFirst: boolean | undefined): void {
-    if (this.#level < RENEWED) {
+    if (!supports(this.#level, 'first-attempts')) {
       this.#add(entry, writes);
       return;
     }
@@ -201,11 +195,12 @@ export class Retries {
   }
 
   get #rules(): Rules {
-    return this.#level < RENEWED ? AT_FIRST_LEVEL : this.#kind.rules;
+    return supports(this.#level, 'first-attempts') ? this.#kind.rules : AT_FIRST_LEVEL;
   }
 
   #find(token: RetryToken, state: Reader, last: number, place?: StoragePlace): Found | undefined {
-    const within = this.#level < BY_PLACE ? undefined : place;
+    // The caller was authorized for this table and partition (Z3). The token alone does not prove them, since its hash is not cryptographic.
+    const within = supports(this.#level, 'scoped-retry-tokens') ? place : undefined;
     const tag = readU32(token, 0);
     for (let i = this.#generations.length - 1; i >= 0; i--) {
       const generation = this.#generations[i] as RetryGeneration;

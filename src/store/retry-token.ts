@@ -1,14 +1,9 @@
-import type { Level } from '../item/index.ts';
-
 /**
  * Identifies one request of a client, however often the client sends it and through which router (S1). It is a hash of 128 bits over the
  * request and the id that the client gave it.
  */
 export type RetryToken = Uint8Array;
 export const RETRY_TOKEN_BYTES = 16;
-
-/** From this level on, a command says whether it is a first attempt. */
-export const FIRST_ATTEMPTS: Level = 2;
 
 /** One attempt of a client to send a request. */
 export interface ClientAttempt {

@@ -1,4 +1,5 @@
 import { allocateBytes, crc32c, readU32, readU64, writeU32, writeU64 } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
 import type { StoredItem } from '../item/index.ts';
 
 /**
@@ -22,7 +23,7 @@ export function encodeStoredValue(item: StoredItem, version: number): Uint8Array
 /** Throws if the checksum does not match, so that damaged data is never served. The JSON is a view of `value`. */
 export function decodeStoredValue(value: Uint8Array): StoredItem {
   if (value.length < HEADER_BYTES || checksumIn(value) !== crc32c(value, 0, 4)) {
-    throw new Error(`a stored item of ${value.length} bytes fails its checksum`);
+    throw new InvariantError(`a stored item of ${value.length} bytes fails its checksum`);
   }
   return { json: value.subarray(HEADER_BYTES), size: readU32(value, 4) };
 }

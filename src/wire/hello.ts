@@ -1,5 +1,5 @@
 import { MalformedError, utf8Text } from '../bytes/index.ts';
-import { FIRST_LEVEL, type Level } from '../item/index.ts';
+import { FIRST_LEVEL, type Level } from '../levels/index.ts';
 import type { ReplicaId } from '../raft/index.ts';
 
 /** The purpose of a connection: `main` for everything, or `bulk` for large data that the dialing node requests. */

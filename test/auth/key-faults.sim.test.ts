@@ -1,7 +1,8 @@
 // KEY_SEEDS=200 runs more worlds.
+
 import { expect, test } from 'vitest';
 import type { Credentials, KeyRequest } from '../../src/auth/index.ts';
-import { NEWEST_LEVEL } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { Chronicle } from '../../src/sim/chronicle.ts';
 import { Faults } from '../../src/sim/faults/faults.ts';
 import { Operator } from '../../src/sim/faults/operator.ts';

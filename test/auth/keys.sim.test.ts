@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Credentials, openSession } from '../../src/auth/index.ts';
-import { NEWEST_LEVEL } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { createTable, formedWorld, makeWorld, routerOf } from '../support/world.ts';
 import { mastersOf, NEW, OLD, on, policy, UNKNOWN } from './simulated-node.ts';
 

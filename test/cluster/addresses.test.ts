@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Machine, World } from '../../src/sim/index.ts';
 import { Workload } from '../support/workload.ts';

@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { lookupOf } from '../../src/controller/index.ts';
-import { NEWEST_LEVEL } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import type { ClusterStatus, Node } from '../../src/node/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { encodeCommand } from '../../src/store/index.ts';

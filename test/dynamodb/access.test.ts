@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
-import { ACCESS } from '../../src/dynamodb/access/rows.ts';
 import { OPERATIONS } from '../../src/dynamodb/index.ts';
+import { DYNAMODB_ACTIONS } from '../../src/policy/actions.ts';
 import { allow, arn, callerWith, deny, EVERYTHING, policy, variable } from '../support/policies.ts';
 import { bodyFor, keyOf, type Request, TABLE, usesOf } from './access-requests.ts';
 import { S, TestApi, tableOf } from './helpers.ts';
@@ -38,9 +38,10 @@ const OPEN = {
   'ForAllValues:StringEquals': { 'dynamodb:Attributes': ['pk', 'sk', 'open', 'spare'] },
 };
 
-test('[Z1] every operation has a row, and is refused without a right whether or not its table exists', async () => {
+test('[Z1] every operation has known actions, and is refused without a right whether or not its table exists', async () => {
   const names = OPERATIONS.filter(({ operation }) => operation).map(({ name }) => name);
-  expect([...ACCESS.keys()].sort()).toEqual(names.sort());
+  const actions = OPERATIONS.flatMap(({ operation, access }) => (operation ? access.actions : []));
+  expect(DYNAMODB_ACTIONS).toEqual(expect.arrayContaining(actions));
   become(allow('*', 'other'));
   for (const table of ['tab', 'missing']) {
     const onItems = new Map(all(table, 'ann', 'open'));

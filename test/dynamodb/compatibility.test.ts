@@ -2,22 +2,17 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import * as sdk from '@aws-sdk/client-dynamodb';
 import { describe, expect, test } from 'vitest';
 import { OPERATIONS } from '../../src/dynamodb/index.ts';
+import { withTable } from '../support/generated.ts';
 import { N, S, TestApi, tableOf } from './helpers.ts';
 
 const DOCUMENT = 'docs/compatibility.md';
 
 /** Operations of DynamoDB Streams, for which there is another SDK. */
-const STREAMS = ['DescribeStream', 'GetRecords', 'GetShardIterator', 'ListStreams'];
+const STREAMS = OPERATIONS.filter(({ service }) => service.includes('Streams')).map(
+  ({ name }) => name,
+);
 
 const SORTED = [...OPERATIONS].sort((a, b) => (a.name < b.name ? -1 : 1));
-
-/** Replaces the part `name` of the document, which stands between two comments. */
-function withTable(document: string, name: string, rows: readonly (readonly string[])[]): string {
-  const [before = '', rest = ''] = document.split(new RegExp(`(?<=<!-- ${name}: .*-->\\n)`));
-  const after = rest.slice(rest.indexOf(`<!-- /${name} -->`));
-  const lines = rows.map((cells) => `| ${cells.join(' | ')} |\n`);
-  return `${before}\n${lines.join('')}\n${after}`;
-}
 
 const operations = SORTED.map(({ name, state, notes }) => [name, state, notes]);
 

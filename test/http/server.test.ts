@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { crc32, gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Origins } from '../../src/http/origins.ts';
+import { InvariantError } from '../../src/invariant/index.ts';
 import {
   answersIn,
   isAnswered,
@@ -325,7 +326,11 @@ describe('[O2] errors of the node', () => {
     });
     expect(server.events).toHaveLength(1);
     expect(server.fatal).toEqual([]);
-    thrown = new Error('commit moved back');
+    // Node.js reports failures of files and sockets like this.
+    thrown = Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
+    expect((await send(post('ListTables', '{}'))).head).toContain('500');
+    expect(server.fatal).toEqual([]);
+    thrown = new InvariantError('commit moved back');
     await send(post('ListTables', '{}'));
     expect(server.fatal).toEqual([thrown]);
   });

@@ -6,13 +6,13 @@ import {
   encodeAttributeMap,
   encodeStoredItem,
   evaluateCondition,
-  NEWEST_LEVEL,
   runWrite,
   type StoredItem,
   sizeOfItem,
   type UpdateAction,
   type WriteOperation,
 } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { denseCondition, denseItem, denseUpdate, runs } from './arbitraries.ts';
 import { constant, item, jsonOf } from './build.ts';
 

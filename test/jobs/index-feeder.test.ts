@@ -88,10 +88,10 @@ async function feederOf(indexes: readonly SecondaryIndex[]) {
       return true;
     },
   } as never as LedGroup;
-  const fatal = (error: unknown) => {
+  const failed = (error: unknown) => {
     throw error;
   };
-  const context = { client, clock, buggify: NEVER, fatal } as never as JobContext;
+  const context = { client, clock, buggify: NEVER, failed } as never as JobContext;
   const node = { led: () => [group], onPendingChange: () => {} } as never as LocalNode;
   const feeder = new IndexFeeder(node, context);
 

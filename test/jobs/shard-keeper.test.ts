@@ -55,10 +55,10 @@ async function keeperOf(status: 'CREATING' | 'ACTIVE' | 'DELETING', answers = tr
       told.push(command);
     },
   } as never as ControllerClient;
-  const fatal = (error: unknown) => {
+  const failed = (error: unknown) => {
     throw error;
   };
-  const context = { controller, clock, buggify: NEVER, fatal } as never as JobContext;
+  const context = { controller, clock, buggify: NEVER, failed } as never as JobContext;
   const node = { map: mapOf(1, [table]), led: () => [group] } as never as LocalNode;
   const keeper = new ShardKeeper(node, context);
   return { keeper, replica, record, told, proposed, now };

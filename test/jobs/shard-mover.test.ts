@@ -45,7 +45,7 @@ test('[K1] a group takes over the changes for indexes once, then tells the contr
     clock: waitingClock(0).clock,
     buggify: NEVER,
     notice: () => {},
-    fatal: (error: unknown) => {
+    failed: (error: unknown) => {
       throw error;
     },
   } as never as JobContext;

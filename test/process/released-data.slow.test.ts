@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { ENDS, itemsOf, type Kept, shardsOf, unpack } from '../fixtures/kept.ts';
 import type { Item } from '../fixtures/writer.ts';
 import { RELEASED } from '../support/released.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { DynamoDBClient, GetItemCommand, PutItemCommand } from '@aws-sdk/client-dynamodb';
 import { afterEach, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { releasedTree } from '../support/released.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
 

@@ -28,7 +28,6 @@ import {
   indexEntryKey,
   indexProblem,
   indexUnits,
-  NEWEST_LEVEL,
   PageCollector,
   type PageOperation,
   type Projection,
@@ -42,6 +41,7 @@ import {
   type WriteOperation,
   type WriteOutcome,
 } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import type {
   AlterTableOutcome,
   ClientAttempt,

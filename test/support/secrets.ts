@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Credentials } from '../../src/auth/index.ts';
-import { NEWEST_LEVEL } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { PROGRAM, until } from '../process/processes.ts';
 
 async function flotilla(...args: readonly string[]): Promise<string> {

@@ -15,7 +15,6 @@ import { tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { isTableName } from '../decode/table-name.ts';
 import { ApiError } from '../errors.ts';
-import { ACCESS, type AccessRow } from './rows.ts';
 
 /** The parts of a table on which rights depend. */
 export type Guarded = Pick<TableSpec, 'name' | 'tags' | 'policy'>;
@@ -39,9 +38,9 @@ export function authorize(
   if (verdict !== 'allowed') throw denial(call, caller, action, arnOf(table.name, index), verdict);
 }
 
-/** The same for an operation on a table itself, with the action of its row. */
+/** The same for an operation on a table itself, with the action that operations.ts declares. */
 export function authorizeTable(call: Call, table: Guarded, facts: Facts = {}): void {
-  const [action] = rowOf(call).actions;
+  const [action] = call.access.actions;
   // Otherwise a policy that denies everything to everybody would stay for ever.
   const overrides =
     (action === 'GetResourcePolicy' || action === 'DeleteResourcePolicy') &&
@@ -53,19 +52,19 @@ export function authorizeTable(call: Call, table: Guarded, facts: Facts = {}): v
 /** Only a caller who might use a table of this name is told that there is none. */
 export function authorizeMissing(call: Call, name: string, index?: string): void {
   const table = { name, tags: [] };
-  const { actions } = rowOf(call);
+  const { actions } = call.access;
   if (actions.length === 1) authorize(call, actions[0], table, undefined, index);
   else if (actions.some((action) => isAllowed(call, action, table, index)))
     call.trail?.note(arnOf(name, index));
   else authorize(call, actions[0], table, undefined, index);
 }
 
-/** Decides about an operation that is not one on tables. `row` is undefined if it has none. */
-export function authorizeAccount(call: Call, row: AccessRow | undefined): void {
+/** Decides about an operation that is not one on tables. */
+export function authorizeAccount(call: Call): void {
   const { caller, source, operation } = call;
   call.trail?.note('*', operation);
   if (caller === undefined) return;
-  const rights = row ? rightsOf(caller, `dynamodb:${operation}`, '*') : 'not-allowed-by-key';
+  const rights = rightsOf(caller, `dynamodb:${operation}`, '*');
   const verdict = typeof rights === 'string' ? rights : rights({ source });
   if (verdict !== 'allowed') throw denial(call, caller, operation, '*', verdict);
 }
@@ -82,12 +81,6 @@ export function isAllowed(
   return (typeof rights === 'string' ? rights : decide(call, rights, table)) === 'allowed';
 }
 
-function rowOf({ operation }: Call): AccessRow {
-  const row = ACCESS.get(operation);
-  if (!row) throw new Error(`the operation ${operation} has no row of access`);
-  return row;
-}
-
 /** Each partition key is decided by itself, so that one which is allowed never carries others with it (Z2). */
 function decide(
   call: Call,
@@ -99,7 +92,7 @@ function decide(
   const facts: Facts = {
     source: call.source,
     resourceTags: table.tags,
-    enclosingOperation: rowOf(call).enclosing,
+    enclosingOperation: call.access.enclosing,
     ...given,
   };
   if (leadingKeys === undefined || leadingKeys === EVERY || leadingKeys.length <= 1)

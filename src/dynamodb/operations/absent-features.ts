@@ -63,7 +63,7 @@ function nothingBy(
 const globalTableNotFound = (named: string) =>
   `Global table not found: Global table with name: '${named}' does not exist.`;
 
-export const absentFeatures: readonly Operation[] = [
+export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
   emptyList(
     'ListBackups',
     'BackupSummaries',
@@ -78,37 +78,6 @@ export const absentFeatures: readonly Operation[] = [
   emptyList('ListExports', 'ExportSummaries', 'TableArn MaxResults NextToken'),
   emptyList('ListGlobalTables', 'GlobalTables', 'ExclusiveStartGlobalTableName Limit RegionName'),
   emptyList('ListImports', 'ImportSummaryList', 'TableArn PageSize NextToken'),
-  emptyList('ListStreams', 'Streams', 'TableName Limit ExclusiveStartStreamArn'),
-
-  unusedByTable(
-    'DescribeContinuousBackups',
-    () => ({
-      ContinuousBackupsDescription: {
-        ContinuousBackupsStatus: 'ENABLED',
-        PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: 'DISABLED' },
-      },
-    }),
-    (error, tableName) => {
-      if (!(error instanceof ApiError) || error.name !== 'ResourceNotFoundException') throw error;
-      throw new ApiError('TableNotFoundException', `Table not found: ${tableName}`);
-    },
-  ),
-  unusedByTable(
-    'DescribeContributorInsights',
-    (name) => ({ TableName: name, ContributorInsightsStatus: 'DISABLED' }),
-    rethrow,
-    ofIndex,
-  ),
-  unusedByTable('DescribeKinesisStreamingDestination', (name) => ({
-    TableName: name,
-    KinesisDataStreamDestinations: [],
-  })),
-  unusedByTable('DescribeTableReplicaAutoScaling', (name) => ({
-    TableAutoScalingDescription: { TableName: name, TableStatus: 'ACTIVE', Replicas: [] },
-  })),
-  unusedByTable('DescribeTimeToLive', () => ({
-    TimeToLiveDescription: { TimeToLiveStatus: 'DISABLED' },
-  })),
 
   nothingBy(
     'DescribeBackup',
@@ -146,6 +115,42 @@ export const absentFeatures: readonly Operation[] = [
     'ImportNotFoundException',
     (arn) => `Import not found: ${arn}`,
   ),
+];
+
+export const ABSENT_FROM_TABLES: readonly Operation[] = [
+  unusedByTable(
+    'DescribeContinuousBackups',
+    () => ({
+      ContinuousBackupsDescription: {
+        ContinuousBackupsStatus: 'ENABLED',
+        PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: 'DISABLED' },
+      },
+    }),
+    (error, tableName) => {
+      if (!(error instanceof ApiError) || error.name !== 'ResourceNotFoundException') throw error;
+      throw new ApiError('TableNotFoundException', `Table not found: ${tableName}`);
+    },
+  ),
+  unusedByTable(
+    'DescribeContributorInsights',
+    (name) => ({ TableName: name, ContributorInsightsStatus: 'DISABLED' }),
+    rethrow,
+    ofIndex,
+  ),
+  unusedByTable('DescribeKinesisStreamingDestination', (name) => ({
+    TableName: name,
+    KinesisDataStreamDestinations: [],
+  })),
+  unusedByTable('DescribeTableReplicaAutoScaling', (name) => ({
+    TableAutoScalingDescription: { TableName: name, TableStatus: 'ACTIVE', Replicas: [] },
+  })),
+  unusedByTable('DescribeTimeToLive', () => ({
+    TimeToLiveDescription: { TimeToLiveStatus: 'DISABLED' },
+  })),
+];
+
+export const ABSENT_STREAMS: readonly Operation[] = [
+  emptyList('ListStreams', 'Streams', 'TableName Limit ExclusiveStartStreamArn'),
   nothingBy(
     'DescribeStream',
     'StreamArn',

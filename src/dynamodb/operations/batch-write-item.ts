@@ -1,4 +1,5 @@
 import type { Table } from '../../controller/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import {
   attributeMapText,
   encodeStoredItem,
@@ -165,7 +166,7 @@ async function run(
         // The table got an index after the items were checked.
         throw validationError(outcome.message);
       default:
-        throw new Error(`an unconditional write came to ${outcome?.kind}`);
+        throw new InvariantError(`an unconditional write came to ${outcome?.kind}`);
     }
   });
   refuseIfAllFailed(writes.length, failures);

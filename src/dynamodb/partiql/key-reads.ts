@@ -1,5 +1,6 @@
 import { compareBytes, toHex } from '../../bytes/index.ts';
 import type { KeyAttribute } from '../../controller/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import type { AttributeValue, Condition } from '../../item/index.ts';
 import { validationError } from '../errors.ts';
 import { type PlannedFilter, refuseKeyFilter } from '../plan/filter.ts';
@@ -71,7 +72,7 @@ function identityOf(value: AttributeValue): string {
 
 function readOf({ partition, sort, filter }: Alternative, source: Source): KeyRead {
   const { partitionKey, sortKey } = keyOf(source);
-  if (partition === undefined) throw new Error('an alternative without partition key');
+  if (partition === undefined) throw new InvariantError('an alternative without partition key');
   requireKeyType(partitionKey, partition);
   if (sortKey) for (const value of sort?.values ?? []) requireKeyType(sortKey, value);
   const planned = filterOf(allOf(filter));

@@ -1,4 +1,5 @@
 import { mix128, state128, utf8, writeU32 } from '../../bytes/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import type { ClientAttempt, RetryToken } from '../../router/index.ts';
 import type { Call } from '../call.ts';
 
@@ -21,7 +22,8 @@ const FIRST = /^0\/|(^|; ?)attempt=1(;|$)/;
 export function attemptOf(call: Call): ClientAttempt | undefined {
   const { invocationId, attempt, operation, body } = call;
   if (invocationId === undefined || !ID.test(invocationId)) return undefined;
-  if (body.length === 0) throw new Error(`the body of a ${operation} is needed after its release`);
+  if (body.length === 0)
+    throw new InvariantError(`the body of a ${operation} is needed after its release`);
   const state = state128();
   mix128(state, utf8(invocationId));
   mix128(state, utf8(operation));

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import type { Transaction } from 'lmdb';
+import { InvariantError } from '../../invariant/index.ts';
 import { DiskError } from '../../ports/index.ts';
 import {
   type Commit,
@@ -358,7 +359,7 @@ export class LmdbEngine implements Engine {
   }
 
   #check(): void {
-    if (!this.#open) throw new Error('the engine is closed');
+    if (!this.#open) throw new InvariantError('the engine is closed');
   }
 }
 
@@ -389,6 +390,6 @@ class LmdbSnapshot implements EngineSnapshot {
   }
 
   #check(): void {
-    if (!this.#open) throw new Error('the snapshot is closed');
+    if (!this.#open) throw new InvariantError('the snapshot is closed');
   }
 }

@@ -1,3 +1,4 @@
+import { InvariantError } from '../../invariant/index.ts';
 import type { Write } from '../engine.ts';
 import { MAX_KEY_BYTES } from '../limits.ts';
 import { PACKED_HEADER_BYTES, pack, packedBytes } from '../packed.ts';
@@ -42,7 +43,7 @@ export class WriteBuffers {
     if (buffer.byteLength !== BUFFER_BYTES) return;
     // Two commits would be packed into the same buffer.
     if (this.#free.length === this.#made) {
-      throw new Error(`a buffer comes back, and all ${this.#made} are free`);
+      throw new InvariantError(`a buffer comes back, and all ${this.#made} are free`);
     }
     this.#free.push(buffer);
     this.#whenFree?.();
@@ -81,7 +82,7 @@ export async function packWrites(
         throw new RangeError(`a key has ${key.length} bytes; 1 to ${MAX_KEY_BYTES} are allowed`);
       }
       if (previousLength >= 0 && !ascends(previousChunk, previousAt, previousLength, key)) {
-        throw new Error('writes of a commit must ascend by their keys');
+        throw new InvariantError('writes of a commit must ascend by their keys');
       }
       if (at + length > chunk.length) {
         // The previous key is copied, since its buffer is handed over.

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type MessagePort, Worker } from 'node:worker_threads';
+import { InvariantError } from '../../invariant/index.ts';
 import { PACKED_DELETE, PACKED_HEADER_BYTES, PACKED_ROOM_BYTES } from '../packed.ts';
 import { checksum } from './checksum.ts';
 import { CHECKSUM_BYTES, DATA_FILE, DIGESTS, ENVIRONMENT, RECORDS } from './options.ts';
@@ -208,7 +209,7 @@ function runWriterThread(
       } else if (received.message.kind === 'part') {
         return received.message;
       } else {
-        throw new Error(`${received.message.kind} in the middle of a commit`);
+        throw new InvariantError(`${received.message.kind} in the middle of a commit`);
       }
     }
   };
@@ -274,7 +275,7 @@ function runWriterThread(
     };
     const answer = transaction(() => {
       each(writeChunk);
-      if (part.isAborted) throw new Error('aborted');
+      if (part.isAborted) throw new InvariantError('aborted');
     });
     if (answer.kind === 'failed') each(() => {});
     return answer;
@@ -283,7 +284,7 @@ function runWriterThread(
   /** Returns a stored piece of writes that are to be committed now. */
   const storedPiece = (key: Uint8Array): Uint8Array => {
     const stored = records.getBinaryFast(key);
-    if (!stored) throw new Error('there is nothing under the key of a stored commit');
+    if (!stored) throw new InvariantError('there is nothing under the key of a stored commit');
     // The value is copied, since its memory belongs to the database and is longer than `length`.
     const value = new Uint8Array(stored.length);
     value.set(stored.subarray(0, value.length));
@@ -291,7 +292,7 @@ function runWriterThread(
     const sum = checksumOf(checksumOf(0, key, 0, key.length), value, 0, end);
     if (new DataView(value.buffer).getUint32(end) !== sum) {
       tell({ kind: 'damaged', key, reason: `a record of ${end} bytes fails its checksum` });
-      throw new Error('what was to be committed is damaged');
+      throw new InvariantError('what was to be committed is damaged');
     }
     return value.subarray(0, end);
   };

@@ -1,3 +1,4 @@
+import { operationOf } from '../../dynamodb/index.ts';
 import type { HttpCounters } from '../counters.ts';
 import { LARGE_BYTES } from '../large-requests.ts';
 import type { HttpRequest, RequestHandler } from '../request.ts';
@@ -104,9 +105,9 @@ export class Admission {
   }
 
   #laneOf(request: HttpRequest): Lane {
-    const target = request.header('x-amz-target');
-    if (target === 'DynamoDB_20120810.BatchGetItem') return this.#batchReads;
-    return target === 'DynamoDB_20120810.BatchWriteItem' ? this.#batchWrites : this.#others;
+    const { admission } = operationOf(request.header('x-amz-target'));
+    if (admission === 'batch-read') return this.#batchReads;
+    return admission === 'batch-write' ? this.#batchWrites : this.#others;
   }
 
   #beginTurn(now: number): void {

@@ -1,3 +1,4 @@
+import { InvariantError } from '../../invariant/index.ts';
 import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Administration, AdminService } from '../service.ts';
@@ -38,7 +39,7 @@ async function run(read: OperatorCommand, administration: Administration): Promi
     case 'refused':
       return reply(409, 'refused', outcome.reason);
     default:
-      throw new Error(`${read.kind} was answered with ${outcome.kind}`);
+      throw new InvariantError(`${read.kind} was answered with ${outcome.kind}`);
   }
 }
 

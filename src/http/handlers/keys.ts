@@ -1,4 +1,5 @@
 import { type KeyAnswer, type KeyCommands, readKeyRequest } from '../../auth/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import { jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
@@ -21,7 +22,7 @@ export async function changeKeys(request: HttpRequest, service: AdminService): P
 
 function keysOf({ administration }: AdminService): KeyCommands {
   if (!administration.keys)
-    throw new Error('a node without a master key has let a request for keys pass');
+    throw new InvariantError('a node without a master key has let a request for keys pass');
   return administration.keys;
 }
 

@@ -1,6 +1,6 @@
 import { hash64, utf8 } from '../../bytes/index.ts';
 import type { NodeRecord } from '../../controller/index.ts';
-import type { Level } from '../../item/index.ts';
+import type { Level } from '../../levels/index.ts';
 import type { Random } from '../../ports/index.ts';
 import {
   type Hello,

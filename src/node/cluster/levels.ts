@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, type Level, NEWEST_LEVEL } from '../../item/index.ts';
+import { FIRST_LEVEL, type Level, NEWEST_LEVEL } from '../../levels/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { type Hello, newestLevelOf, type Refusal } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';

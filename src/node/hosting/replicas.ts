@@ -16,6 +16,7 @@ import {
   type ReplicaLimits,
   readRecovered,
 } from '../../group/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import type { RecoveredReplica } from '../../log/index.ts';
 import { DiskError, wait } from '../../ports/index.ts';
 import type { Config, Member, ReplicaId } from '../../raft/index.ts';
@@ -370,7 +371,9 @@ export class Replicas {
     const mine = recordOn(group, self);
     if (!mine || (this.#isUncertain && !recovered.has(mine.replica))) return;
     if (mine.incarnation !== incarnation) {
-      throw new Error(`replica ${mine.replica} belongs to another data directory of ${self}`);
+      throw new InvariantError(
+        `replica ${mine.replica} belongs to another data directory of ${self}`,
+      );
     }
     const machine =
       group.id === CONTROLLER_GROUP

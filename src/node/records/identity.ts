@@ -1,6 +1,6 @@
 import { toHex } from '../../bytes/index.ts';
 import type { NodeRecord } from '../../controller/index.ts';
-import { FIRST_LEVEL, type Level, NEWEST_LEVEL } from '../../item/index.ts';
+import { FIRST_LEVEL, type Level, NEWEST_LEVEL } from '../../levels/index.ts';
 import { type Disk, DiskError, type Random } from '../../ports/index.ts';
 import { foreignNames } from './fresh-volume.ts';
 import {

@@ -1,5 +1,6 @@
 import type { GroupId, NodeName, ShardId } from '../../controller/index.ts';
 import type { ProposalResult, Replica } from '../../group/index.ts';
+import { supports } from '../../levels/index.ts';
 import { type Buggify, type Clock, NEVER } from '../../ports/index.ts';
 import {
   type AppliedState,
@@ -7,7 +8,6 @@ import {
   encodeShardPart,
   type GroupReply,
   type GroupRequest,
-  INDEXES,
   isSamePlace,
   START,
   stampCommand,
@@ -390,6 +390,6 @@ export class DataService {
 
 /** The answer to a proposal that was refused. `full` is the node whose full disk is the reason. */
 function refusal({ machine }: DataReplica, full: NodeName | undefined): GroupReply {
-  if (full === undefined || machine.level < INDEXES) return { kind: 'overloaded' };
+  if (full === undefined || !supports(machine.level, 'indexes')) return { kind: 'overloaded' };
   return { kind: 'disk-full', node: full };
 }

@@ -16,7 +16,7 @@ import {
   type TableId,
   withChanges,
 } from '../../controller/index.ts';
-import { FIRST_LEVEL, type Level } from '../../item/index.ts';
+import { type Level, supports } from '../../levels/index.ts';
 import type { Monitor } from '../../monitor/index.ts';
 import type { Buggify } from '../../ports/index.ts';
 import {
@@ -198,7 +198,8 @@ export class Services {
       return Promise.resolve(this.#served && nodeStatus(this.#served, this.#options, tables));
     }
     // The first released build knows no such list (V2).
-    const write = tables && this.#options.map().level > FIRST_LEVEL ? json(tables) : undefined;
+    const write =
+      tables && supports(this.#options.map().level, 'status-by-table') ? json(tables) : undefined;
     return this.#askFor<NodeStatus>(node, STATUS, STATUS_TIMEOUT_MS, write);
   }
 

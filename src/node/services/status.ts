@@ -11,7 +11,7 @@ import {
   type Weights,
 } from '../../controller/index.ts';
 import type { Replica } from '../../group/index.ts';
-import { FIRST_LEVEL, type Level } from '../../item/index.ts';
+import { FIRST_LEVEL, type Level } from '../../levels/index.ts';
 import type { Monitor, Vitals } from '../../monitor/index.ts';
 import { type Member, voters } from '../../raft/index.ts';
 import type { DiskRoom } from '../hosting/disk-room.ts';

@@ -1,3 +1,4 @@
+import { InvariantError } from '../../invariant/index.ts';
 import { encodeAction, type StoredItem, storageKey } from '../../item/index.ts';
 import { wait } from '../../ports/index.ts';
 import { type Attempt, decisionOf, TOO_LARGE, TRANSACTION_BYTES_MAX } from '../../store/index.ts';
@@ -210,7 +211,7 @@ function foundWithLocks(outcome: TransactionOutcome): ReadTogetherOutcome {
     case 'replayed':
     case 'mismatch':
     case 'in-progress':
-      throw new Error(`a read without a token was answered with ${outcome.kind}`);
+      throw new InvariantError(`a read without a token was answered with ${outcome.kind}`);
     default:
       return outcome;
   }

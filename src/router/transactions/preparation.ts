@@ -1,4 +1,5 @@
 import type { GroupId, NodeName } from '../../controller/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import {
   type Attempt,
   decodeResult,
@@ -111,7 +112,7 @@ export class Preparation implements Question<TransactionItem> {
       case 'sessions-full':
         return this.#fail(OVERLOADED);
       default:
-        throw new Error(`prepare was answered with ${result.kind}`);
+        throw new InvariantError(`prepare was answered with ${result.kind}`);
     }
   }
 

@@ -1,4 +1,5 @@
 import type { GroupId, NodeName } from '../../controller/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import {
@@ -181,7 +182,8 @@ export class Settler {
     }
     const result = decodeResult(reply.result);
     if (result.kind === 'wrong-shard') return STALE;
-    if (result.kind !== 'voted') throw new Error(`settle was answered with ${result.kind}`);
+    if (result.kind !== 'voted')
+      throw new InvariantError(`settle was answered with ${result.kind}`);
     const leader = attempts.asked as NodeName;
     let next = 0;
     for (const step of steps) {

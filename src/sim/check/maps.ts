@@ -6,7 +6,7 @@ import {
   type ReplicaRecord,
   type ShardRecord,
 } from '../../controller/index.ts';
-import { FIRST_LEVEL } from '../../item/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
 const FIRST_HASH = '0000000000000000';

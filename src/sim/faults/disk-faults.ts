@@ -1,5 +1,5 @@
 import { SECTOR_BYTES, type Transfer } from '../../engine/index.ts';
-import { NEWEST_LEVEL } from '../../item/index.ts';
+import { NEWEST_LEVEL } from '../../levels/index.ts';
 import type { Backup, Machine } from '../machine.ts';
 import { canDoWithout } from './operator.ts';
 import { isUp } from './process-faults.ts';

@@ -1,4 +1,4 @@
-import { type Level, NEWEST_LEVEL } from '../../item/index.ts';
+import { type Level, NEWEST_LEVEL } from '../../levels/index.ts';
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
 import { inQuarantine, isEven, misplaced } from '../check/placement.ts';

@@ -1,5 +1,6 @@
 import type { Write } from '../../engine/index.ts';
 import { storagePlace } from '../../item/index.ts';
+import { levelFor } from '../../levels/index.ts';
 import {
   changedItem,
   isChange,
@@ -8,7 +9,6 @@ import {
   writeChanges,
 } from '../pending-changes.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { INDEXES } from './configure-shard.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /**
@@ -23,7 +23,7 @@ export interface AdoptChangesCommand extends ShardEpoch {
 export const adoptChanges: CommandKind<AdoptChangesCommand> = {
   kind: 'adopt-changes',
   code: 14,
-  level: INDEXES,
+  level: levelFor('indexes'),
   usesReserve: () => true,
 
   write(writer, command) {

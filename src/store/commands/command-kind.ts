@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
-import type { Level, WriteOutcome } from '../../item/index.ts';
+import type { WriteOutcome } from '../../item/index.ts';
+import type { Level } from '../../levels/index.ts';
 import type { GroupState } from '../group-state.ts';
 import type { PlannedReads } from '../read-ahead.ts';
 import type { Vote } from '../transactions/vote.ts';

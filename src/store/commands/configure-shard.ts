@@ -1,11 +1,8 @@
-import type { Level } from '../../item/index.ts';
+import { levelFor } from '../../levels/index.ts';
 import { readSettings, type ShardSettings, writeSettings } from '../settings.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows } from './planned.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
-
-/** From this level on, replicas know indexes. */
-export const INDEXES: Level = 2;
 
 /**
  * The shard learns the settings of its table, so that it can apply them without asking the controller (K2). A new shard learns them before
@@ -19,7 +16,7 @@ export interface ConfigureShardCommand extends ShardEpoch {
 export const configureShard: CommandKind<ConfigureShardCommand> = {
   kind: 'configure-shard',
   code: 11,
-  level: INDEXES,
+  level: levelFor('indexes'),
   usesReserve: () => true,
 
   write(writer, command) {

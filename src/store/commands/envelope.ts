@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, MalformedError, writeU64 } from '../../bytes/index.ts';
-import type { Level } from '../../item/index.ts';
+import type { Level } from '../../levels/index.ts';
 import type { CommandKind } from './command-kind.ts';
 import { type DataCommand, kindOf, kindWithCode } from './kinds.ts';
 

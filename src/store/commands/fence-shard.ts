@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '../../item/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 

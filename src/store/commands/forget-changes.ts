@@ -1,7 +1,7 @@
 import type { Write } from '../../engine/index.ts';
+import { levelFor } from '../../levels/index.ts';
 import type { RestOfChange } from '../pending-changes.ts';
 import { type CommandKind, done } from './command-kind.ts';
-import { INDEXES } from './configure-shard.ts';
 
 /** Global indexes have taken in these changes (`PendingChange`), except those that are named. */
 export interface ForgetChangesCommand {
@@ -12,7 +12,7 @@ export interface ForgetChangesCommand {
 export const forgetChanges: CommandKind<ForgetChangesCommand> = {
   kind: 'forget-changes',
   code: 13,
-  level: INDEXES,
+  level: levelFor('indexes'),
   usesReserve: () => true,
 
   write(writer, { changes }) {

@@ -1,3 +1,4 @@
+import { InvariantError } from '../../invariant/index.ts';
 import { adoptChanges } from './adopt-changes.ts';
 import type { CommandKind } from './command-kind.ts';
 import { configureShard } from './configure-shard.ts';
@@ -45,7 +46,8 @@ type AnyKind = CommandKind<DataCommand>;
 const BY_NAME = new Map<string, AnyKind>();
 const BY_CODE: (AnyKind | undefined)[] = [];
 for (const kind of KINDS as readonly unknown[] as readonly AnyKind[]) {
-  if (BY_NAME.has(kind.kind) || BY_CODE[kind.code]) throw new Error(`${kind.kind} is there twice`);
+  if (BY_NAME.has(kind.kind) || BY_CODE[kind.code])
+    throw new InvariantError(`${kind.kind} is there twice`);
   BY_NAME.set(kind.kind, kind);
   BY_CODE[kind.code] = kind;
 }

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '../../item/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import { sumOf } from '../contents.ts';
 import { shardKey } from '../keys.ts';
 import { newerSettings } from '../settings.ts';

@@ -1,10 +1,11 @@
 import type { Reader, Write } from '../../engine/index.ts';
 import { compareHash, decodeAction, readList, storagePlace } from '../../item/index.ts';
+import { levelFor } from '../../levels/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
-import { type Attempt, readAttempt, TRANSACTIONS, writeAttempt } from '../transactions/attempt.ts';
+import { type Attempt, readAttempt, writeAttempt } from '../transactions/attempt.ts';
 import { ballot, type Candidate } from '../transactions/ballot.ts';
 import { commitItem } from '../transactions/commit.ts';
 import { closedRecord, lockName, lockOf } from '../transactions/record.ts';
@@ -54,7 +55,7 @@ const READ_BYTES_MAX = 1024 * 1024;
 export const prepare: CommandKind<PrepareCommand> = {
   kind: 'prepare',
   code: 15,
-  level: TRANSACTIONS,
+  level: levelFor('transactions'),
 
   write(writer, { attempt, floor, deadline, givesUp, token, call, items }) {
     writeAttempt(writer, attempt);

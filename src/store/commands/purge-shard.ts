@@ -1,5 +1,6 @@
 import type { Range, Write } from '../../engine/index.ts';
-import { FIRST_LEVEL, type StoragePlace } from '../../item/index.ts';
+import type { StoragePlace } from '../../item/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { changesAfter, shardKey } from '../keys.ts';
 import { type MoveCursor, SECTION_LIST, START } from '../sections/sections.ts';

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, type Level } from '../../item/index.ts';
+import { FIRST_LEVEL, type Level } from '../../levels/index.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
 /**

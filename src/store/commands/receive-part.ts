@@ -1,5 +1,6 @@
 import type { Write } from '../../engine/index.ts';
-import { FIRST_LEVEL } from '../../item/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import { contentsText, isCounted, isSameContents, noContents } from '../contents.ts';
 import { isStorable } from '../keys.ts';
 import {
@@ -85,7 +86,7 @@ function complete(shard: Shard, end: ShardEnd, isChecked: boolean): void {
       beginPurge(shard);
       return;
     }
-    throw new Error(
+    throw new InvariantError(
       `shard ${shard.id} arrived with ${contentsText(shard)}; it left with ${contentsText(end)}`,
     );
   }

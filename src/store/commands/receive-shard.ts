@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '../../item/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import type { CommandKind } from './command-kind.ts';
 import { addShard, type NewShard, readNewShard, writeNewShard } from './new-shard.ts';
 

@@ -1,14 +1,12 @@
-import type { Level } from '../../item/index.ts';
+import { supports } from '../../levels/index.ts';
 import type { GroupState } from '../group-state.ts';
-
-const CHECKED: Level = 2;
 
 /**
  * From level 2 on, a group looks for other shards in the range of a shard that comes or goes, and has a copy with wrong contents made again
  * (K6).
  */
 export function checksOverlaps({ level }: GroupState): boolean {
-  return level >= CHECKED;
+  return supports(level, 'overlap-checks');
 }
 
 /**
@@ -16,7 +14,7 @@ export function checksOverlaps({ level }: GroupState): boolean {
  * encodes the shard's record for a digest or a flush, and the count may be right again by then.
  */
 export function checksCounts({ level }: GroupState): boolean {
-  return level >= CHECKED;
+  return supports(level, 'count-checks');
 }
 
 /**
@@ -24,5 +22,5 @@ export function checksCounts({ level }: GroupState): boolean {
  * some may be much larger (E9).
  */
 export function splitStepBytes({ level }: GroupState): number {
-  return level >= CHECKED ? 512 * 1024 : Number.POSITIVE_INFINITY;
+  return supports(level, 'bounded-splits') ? 512 * 1024 : Number.POSITIVE_INFINITY;
 }

@@ -1,6 +1,7 @@
 import { type ByteReader, MalformedError } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import { readList, type StoragePlace } from '../../item/index.ts';
+import { levelFor } from '../../levels/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import type { Shard } from '../shards.ts';
@@ -8,7 +9,6 @@ import {
   type ItemId,
   readItemId,
   readPlace,
-  TRANSACTIONS,
   writeItemId,
   writePlace,
 } from '../transactions/attempt.ts';
@@ -44,7 +44,7 @@ const STEPS = ['refuse', 'commit', 'abort', 'close'] as const;
 export const settle: CommandKind<SettleCommand> = {
   kind: 'settle',
   code: 16,
-  level: TRANSACTIONS,
+  level: levelFor('transactions'),
   usesReserve: () => true,
 
   write(writer, { steps, floors }) {

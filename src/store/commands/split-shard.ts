@@ -1,6 +1,7 @@
 import { afterKey } from '../../bytes/index.ts';
 import type { Range, Reader } from '../../engine/index.ts';
-import { FIRST_LEVEL, hashBound, hashFromHex } from '../../item/index.ts';
+import { hashBound, hashFromHex } from '../../item/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import { countIn, differenceOf, itemHashIn, noContents } from '../contents.ts';
 import { itemKey, shardKey, storageKeyOf } from '../keys.ts';
 import type { LowerPart } from '../shards.ts';

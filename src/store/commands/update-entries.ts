@@ -1,6 +1,7 @@
 import { type ByteReader, type ByteWriter, toHex } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import { type StoredItem, storagePlace } from '../../item/index.ts';
+import { levelFor } from '../../levels/index.ts';
 import { assertCounted, countIn, countOut, itemHashIn } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { isStorable, itemKey } from '../keys.ts';
@@ -8,7 +9,6 @@ import { ENTRIES_MAX, type ENTRY_LIFE_MS } from '../removed-entries.ts';
 import { countersOf, type Shard } from '../shards.ts';
 import { encodeStoredValue, versionIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { INDEXES } from './configure-shard.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /** The newest state of an entry of a global index, as far as the sender knows. */
@@ -39,7 +39,7 @@ export interface UpdateEntriesCommand extends ShardEpoch {
 export const updateEntries: CommandKind<UpdateEntriesCommand> = {
   kind: 'update-entries',
   code: 12,
-  level: INDEXES,
+  level: levelFor('indexes'),
   usesReserve: () => true,
 
   write(writer, command) {

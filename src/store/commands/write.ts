@@ -1,12 +1,12 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../bytes/index.ts';
 import type { Write } from '../../engine/index.ts';
 import {
-  FIRST_LEVEL,
   readWriteOperation,
   storagePlace,
   type WriteOperation,
   writeWriteOperation,
 } from '../../item/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { RETRY_TOKEN_BYTES, type RetryToken } from '../retry-token.ts';

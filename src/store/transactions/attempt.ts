@@ -1,8 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../bytes/index.ts';
-import { type Level, readList, type StoragePlace } from '../../item/index.ts';
-
-/** From this level on, replicas know transactions. */
-export const TRANSACTIONS: Level = 2;
+import { readList, type StoragePlace } from '../../item/index.ts';
 
 /** The size of all items that a transaction stores or returns, by DynamoDB's rules, in bytes. */
 export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;

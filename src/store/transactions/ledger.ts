@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, equalBytes } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
+import { InvariantError } from '../../invariant/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { FLOORS_KEY, LEDGER_RANGE, ledgerKey } from '../keys.ts';
 import type { AttemptId, ItemId } from './attempt.ts';
@@ -111,7 +112,8 @@ export class Ledger {
     this.#bytes += recordBytes(record);
     if (!isPrepared(record)) return;
     const { name } = record.lock;
-    if (this.#locks.has(name)) throw new Error(`attempt ${sequence} locks an item that is locked`);
+    if (this.#locks.has(name))
+      throw new InvariantError(`attempt ${sequence} locks an item that is locked`);
     this.#locks.set(name, record);
   }
 

@@ -5,7 +5,7 @@ import {
   type ControllerRequest,
   controllerGroup,
 } from '../../../src/controller/index.ts';
-import { NEWEST_LEVEL } from '../../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../../src/levels/index.ts';
 import { type Cluster, ClusterClient, ControllerClient } from '../../../src/router/index.ts';
 import { SimRandom } from '../../../src/sim/index.ts';
 import { specOf } from '../../support/world.ts';

@@ -4,7 +4,7 @@ import {
   newGroup,
   type Table,
 } from '../../../src/controller/index.ts';
-import { NEWEST_LEVEL } from '../../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../../src/levels/index.ts';
 import { type Cluster, ClusterClient, Router } from '../../../src/router/index.ts';
 import { type SimProcess, SimRandom } from '../../../src/sim/index.ts';
 import type { GroupReply, GroupRequest } from '../../../src/store/index.ts';

@@ -5,7 +5,8 @@ import {
   EMPTY_MAP,
   type Table,
 } from '../../../src/controller/index.ts';
-import { compareHash, hashFromHex, hashToHex, NEWEST_LEVEL } from '../../../src/item/index.ts';
+import { compareHash, hashFromHex, hashToHex } from '../../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../../src/levels/index.ts';
 import { nodeHost } from '../../../src/platform/index.ts';
 import {
   type Cluster,

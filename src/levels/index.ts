@@ -1,0 +1,50 @@
+/**
+ * A level names the formats that all nodes of a cluster can read, and the rules by which replicas apply an entry (V3). The level of a
+ * group is part of its state and is raised by an entry in its log. Replicas of different builds therefore apply the same entry in the
+ * same way.
+ *
+ * Code never compares a level with a number: it asks whether the level {@link supports} a feature. A new format or rule is a row of
+ * {@link FEATURES}, at the newest level if that is not released yet. A release adds at most one level. The table of levels in
+ * docs/operating.md is generated from these rows.
+ */
+export type Level = number;
+
+export const FIRST_LEVEL: Level = 1;
+export const NEWEST_LEVEL: Level = 4;
+
+/** Each feature has its first level and a description for operators. */
+export const FEATURES = {
+  indexes: [2, 'secondary indexes'],
+  transactions: [2, 'transactions'],
+  'table-changes': [2, 'UpdateTable and changes of tags'],
+  'first-attempts': [
+    2,
+    'responses to writes are remembered for 150 s after the last attempt, and a first attempt is always a new request',
+  ],
+  'overlap-checks': [2, 'a shard cannot move into a range that its new group is still deleting'],
+  'count-checks': [2, "a replica stops at the entry that makes a shard's counts negative"],
+  'bounded-splits': [2, 'the steps of a split are bounded in bytes'],
+  'bounded-updates': [2, 'an update fails as soon as its item grows too large'],
+  'level-records': [2, 'snapshots and digests include the level'],
+  'map-deltas': [2, 'maps are stored and sent as differences'],
+  'status-by-table': [2, 'nodes report the shards of single tables'],
+  'moves-of-deleted-tables': [2, 'both groups of a move clean up when its table is deleted'],
+  'partial-merges': [2, 'shards merge while some groups have not reported their sizes'],
+  'address-swaps': [2, 'nodes may swap their addresses'],
+  undrain: [2, '`nodes undrain`'],
+
+  'access-keys': [3, 'access keys'],
+  'table-policies': [3, 'policies of tables'],
+  'scoped-retry-tokens': [3, 'a retry token counts only for its own table and partition'],
+} as const satisfies Record<string, readonly [Level, string]>;
+
+export type Feature = keyof typeof FEATURES;
+
+/** The first level that has the feature. */
+export function levelFor(feature: Feature): Level {
+  return FEATURES[feature][0];
+}
+
+export function supports(level: Level, feature: Feature): boolean {
+  return level >= FEATURES[feature][0];
+}
