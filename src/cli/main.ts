@@ -1,6 +1,10 @@
 #!/usr/bin/env node
 import { CommanderError } from 'commander';
-import { program } from './program.ts';
+import { exitOnSignalsAsInit } from './init-process.ts';
+
+exitOnSignalsAsInit();
+// The commands take a while to load, and a signal may come meanwhile.
+const { program } = await import('./program.ts');
 
 // A command whose output is lost has failed. Nobody reads the reason if the reader of a pipe is gone, as in `flotilla status | head -1`.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

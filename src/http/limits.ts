@@ -31,6 +31,11 @@ export interface HttpLimits {
   readonly tightStallTimeoutMs: number;
   /** How long a refused client may go on sending before its connection is dropped. */
   readonly drainTimeoutMs: number;
+  /**
+   * How long `close` keeps idle connections. A client that uses one meanwhile gets a response with
+   * `Connection: close` instead of a reset.
+   */
+  readonly closeIdleMs: number;
   /** How long `close` waits for answers. */
   readonly closeTimeoutMs: number;
 }
@@ -48,6 +53,7 @@ export const DEFAULT_LIMITS: HttpLimits = {
   stallTimeoutMs: 60_000,
   tightStallTimeoutMs: 2_000,
   drainTimeoutMs: 2_000,
+  closeIdleMs: 500,
   closeTimeoutMs: 5_000,
 };
 

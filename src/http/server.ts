@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:http';
 import {
   type AddressInfo,
   createServer as createNetServer,
-  type Server as NetServer,
+  Server as NetServer,
   type Socket,
 } from 'node:net';
 import type { Random } from '../ports/index.ts';
@@ -58,7 +58,10 @@ export interface HttpServer {
   listenAlso(address: string): Promise<void>;
   /** Goes on as before, but every connection ends with its next answer, so that clients go elsewhere. */
   leave(): void;
-  /** Accepts nothing more, lets answers under way finish for a bounded time, and drops the rest. */
+  /**
+   * Accepts no more connections. Idle ones have a moment for one more request, requests in flight
+   * have a bounded time to finish, and the rest is dropped.
+   */
   close(): Promise<void>;
 }
 
@@ -205,29 +208,45 @@ export class HttpListener {
   }
 
   async #close(): Promise<void> {
+    const { closeIdleMs, closeTimeoutMs } = this.#limits;
     this.#leave();
     this.#admission?.close();
-    // Requests that are in the sockets already are read first. Connections without any are dropped.
-    for (let turns = 0; turns < READING_TURNS; turns++) {
-      await new Promise((resolve) => setImmediate(resolve));
-    }
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(() => {
-        this.#fastPath?.dropAll();
-        this.#server.closeAllConnections();
-      }, this.#limits.closeTimeoutMs);
-      const closed = [this.#server, ...this.#others].map(
-        (server) => new Promise((done) => server.close(done)),
-      );
-      void Promise.all(closed).then(() => {
-        clearTimeout(timer);
-        this.#fastPath?.end();
-        resolve();
-      });
-      this.#options.tls?.acceptor.dropAll();
-      this.#fastPath?.dropIdle();
-      this.#server.closeIdleConnections();
-    });
+    // Connections that wait to be accepted would be reset.
+    await readSockets();
+    // The `close` of node:http would also drop idle connections, on which a request may be on its way.
+    const closed = Promise.all(
+      [this.#server, ...this.#others].map(
+        (server) => new Promise((done) => NetServer.prototype.close.call(server, done)),
+      ),
+    );
+    const timers = [
+      setTimeout(() => void readSockets().then(() => this.#dropIdle()), closeIdleMs),
+      setTimeout(() => this.#dropAll(), closeTimeoutMs),
+    ];
+    await closed;
+    for (const timer of timers) clearTimeout(timer);
+    // This stops the timer with which node:http checks its connections.
+    this.#server.close();
+    this.#fastPath?.end();
+  }
+
+  #dropIdle(): void {
+    this.#options.tls?.acceptor.dropAll();
+    this.#fastPath?.dropIdle();
+    this.#standardPath?.dropIdle();
+  }
+
+  #dropAll(): void {
+    this.#options.tls?.acceptor.dropAll();
+    this.#fastPath?.dropAll();
+    this.#server.closeAllConnections();
+  }
+}
+
+/** Resolves when the event loop has read what is in the sockets now. */
+async function readSockets(): Promise<void> {
+  for (let turns = 0; turns < READING_TURNS; turns++) {
+    await new Promise((resolve) => setImmediate(resolve));
   }
 }
 

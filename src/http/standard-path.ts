@@ -25,10 +25,13 @@ export interface StandardPathOptions {
 export class StandardPath {
   readonly #options: StandardPathOptions;
   readonly #connections = new WeakMap<object, StandardConnection>();
+  readonly #server: Server;
   #isClosing = false;
+  #dropsIdle = false;
 
   constructor(server: Server, options: StandardPathOptions) {
     this.#options = options;
+    this.#server = server;
     server.on('request', (message, response) => this.#begin(message, response));
     server.on('checkContinue', (message, response) => this.#begin(message, response, true));
     server.on('checkExpectation', (message, response) => this.#begin(message, response));
@@ -43,6 +46,12 @@ export class StandardPath {
   /** From now on, a connection ends when its requests are answered. */
   leave(): void {
     this.#isClosing = true;
+  }
+
+  /** Drops the connections that have no request in flight, now and when they come to have none. */
+  dropIdle(): void {
+    this.#dropsIdle = true;
+    this.#server.closeIdleConnections();
   }
 
   #begin(message: IncomingMessage, response: ServerResponse, expectsContinue = false): void {
@@ -68,7 +77,7 @@ export class StandardPath {
       lease.end();
       connection.end(start);
       if (connection.failure !== undefined) this.#endFailed(connection, message.socket);
-      else if (this.#isClosing && connection.open === 0) message.socket.destroySoon();
+      else if (this.#dropsIdle && connection.open === 0) message.socket.destroySoon();
     });
     response.on('error', () => {});
     connection.newest = message;

@@ -71,8 +71,10 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     });
     opened.push(async () => {
       health.leave();
-      for (const listener of listeners) listener.leave();
       const delayMs = health.isWatched ? (options.stopDelayMs ?? 0) : 0;
+      // Without a load balancer, clients would only connect to this node again, and a connection
+      // that is being made when the listener closes is reset.
+      if (delayMs > 0) for (const listener of listeners) listener.leave();
       await Promise.all([node.handOver(), wait(nodeClock, delayMs)]);
     });
     return { http: options.http, node: service.node, stop, reloadTls: async () => tls?.reload() };

@@ -85,6 +85,20 @@ describe.each([true, false])('a listener that closes (fast path: %s)', (fastPath
     await closed;
   });
 
+  test('[H5] refuses new connections, and serves one more request on an idle one', async () => {
+    server = await startTestServer({ fastPath, limits: { closeIdleMs: 60_000 } });
+    const client = connectClient().send(post('ListTables', '{}'));
+    await client.until(isAnswered);
+    client.text = '';
+    const closed = server.close();
+    const isServed = async () =>
+      (await connectClient().send(post('ListTables', '{}')).untilClosed()) !== '';
+    while (await isServed());
+    client.send(post('ListTables', '{}'));
+    expect(await client.untilClosed()).toMatch(/connection: close.*{"TableNames":\[\]}$/is);
+    await closed;
+  });
+
   test.each([
     post('Scan', '{}'),
     post('TransactGetItems', '{}'),

@@ -35,6 +35,8 @@ export async function startTestServer(
     log: (event, fields) => events.push([event, fields]),
     onFatal: (error) => fatal.push(error),
     ...options,
+    // Most tests leave idle connections behind, for which no test should wait.
+    limits: { closeIdleMs: 0, ...options.limits },
   });
   return {
     ...server,
