@@ -4,7 +4,11 @@ import { runSteps } from './steps.mjs';
 const failed = runSteps([
   ['format and lint', 'biome', ['check', '--error-on-warnings', '.']],
   ['import directions', process.execPath, ['scripts/rooms.mjs']],
-  ['promises', 'oxlint', ['--type-aware', '--config', '.oxlintrc.json', 'src', 'test']],
+  [
+    'promises and deprecated APIs',
+    'oxlint',
+    ['--type-aware', '--config', '.oxlintrc.json', 'src', 'test'],
+  ],
   ['types', 'tsc', ['-p', 'tsconfig.json']],
   ['types of the pure rooms', 'tsc', ['-p', 'tsconfig.pure.json']],
   [

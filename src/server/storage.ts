@@ -1,7 +1,13 @@
 import { join } from 'node:path';
 import { type Engine, MemoryDisk, MemoryEngine } from '../engine/index.ts';
 import { openLmdb } from '../engine/lmdb/index.ts';
-import { type NodeLimits, quarantineAll, refuseForeign, StartError } from '../node/index.ts';
+import {
+  foreignNames,
+  type NodeLimits,
+  quarantineAll,
+  refuseForeign,
+  StartError,
+} from '../node/index.ts';
 import {
   type DirectoryLock,
   DirectoryLockedError,
@@ -10,7 +16,7 @@ import {
   makeDirectories,
   nodeDisk,
 } from '../platform/index.ts';
-import type { Disk } from '../ports/index.ts';
+import { type Disk, DiskError } from '../ports/index.ts';
 import type { ServerOptions } from './options.ts';
 import { reasonOf } from './system-errors.ts';
 
@@ -57,8 +63,8 @@ async function openDirectory(
   // Must come before the lock, which leaves files in the directory.
   await refuseForeign(nodeDisk(directory));
   // LMDB would end the process with a segmentation fault.
-  const reason = inaccessible(directory);
-  if (reason) throw new StartError(`can not use the data directory ${directory}: ${reason}`);
+  const reason = inaccessibleIn(directory);
+  if (reason) throw notUsable(directory, reason);
   const lock = await lockDirectory(directory, notice);
   const disk = wrapDisk?.(nodeDisk(directory)) ?? nodeDisk(directory);
   const openEngine = () =>
@@ -72,7 +78,23 @@ async function openDirectory(
   return { disk, lock, limits: {}, openEngine };
 }
 
+/** What the file system has put into a volume, such as root's lost+found, is never opened. */
+function inaccessibleIn(directory: string): string | undefined {
+  return inaccessible(directory, (name) => foreignNames([name]).length > 0);
+}
+
 export function notUsable(directory: string, error: unknown): StartError {
   if (error instanceof StartError) return error;
-  return new StartError(`can not use the data directory ${directory}: ${reasonOf(error)}`);
+  const isDenied = error instanceof DiskError && error.code === 'denied';
+  const reason = (isDenied && ownersOfDenied(directory)) || reasonOf(error);
+  return new StartError(`can not use the data directory ${directory}: ${reason}`);
+}
+
+/** Names the file that was denied, with its owner. Returns undefined if the cause is another one, such as a read-only file system. */
+function ownersOfDenied(directory: string): string | undefined {
+  try {
+    return inaccessibleIn(directory);
+  } catch {
+    return undefined;
+  }
 }

@@ -8,7 +8,7 @@ export function reasonOf(error: unknown): string {
     case 'ENOTFOUND':
       return 'it is not an address of this machine';
     case 'EACCES':
-      return 'permission denied';
+      return 'path' in error ? `permission denied for ${error.path}` : 'permission denied';
     case 'EROFS':
       return 'the file system is read-only';
     case 'ENOTDIR':

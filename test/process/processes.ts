@@ -8,6 +8,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const PROGRAM = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
+/** A call of a deprecated API ends the process, so that a test fails before Node.js removes the API. */
+const STRICT_PROGRAM = [process.execPath, '--throw-deprecation', PROGRAM];
 const POLL_MS = 20;
 
 /** Waits for a condition, and says what it waited for when it does not come true in time. */
@@ -70,7 +72,7 @@ export class FlotillaProcess {
 
   /** `program`: in place of the product's own; it may be sent messages. */
   constructor(args: readonly string[], program?: readonly string[]) {
-    const [command, ...first] = (program ?? [process.execPath, PROGRAM]) as [string, ...string[]];
+    const [command, ...first] = (program ?? STRICT_PROGRAM) as [string, ...string[]];
     this.child = spawn(command, [...first, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', ...(program ? ['ipc' as const] : [])],
     });
