@@ -209,7 +209,6 @@ export class HttpListener {
 
   async #close(): Promise<void> {
     const { closeIdleMs, closeTimeoutMs } = this.#limits;
-    this.#leave();
     this.#admission?.close();
     // Connections that wait to be accepted would be reset.
     await readSockets();
@@ -219,6 +218,8 @@ export class HttpListener {
         (server) => new Promise((done) => NetServer.prototype.close.call(server, done)),
       ),
     );
+    // Not earlier, or clients would connect again just before the listener closes.
+    this.#leave();
     const timers = [
       setTimeout(() => void readSockets().then(() => this.#dropIdle()), closeIdleMs),
       setTimeout(() => this.#dropAll(), closeTimeoutMs),

@@ -44,6 +44,10 @@ const LIMITS: Readonly<Record<keyof HttpLimits, readonly [what: string, beyond: 
     'time that a refused client may go on sending',
     'the connection is closed, perhaps before the client has read the error',
   ],
+  closeIdleMs: [
+    'time that a stopping node gives to idle connections for one more request',
+    'they are closed',
+  ],
   closeTimeoutMs: [
     'time that a stopping node gives to requests under way',
     'their connections are closed',
