@@ -9,6 +9,7 @@ export { DirectoryLockedError } from './lock-within.ts';
 export { nodeNetwork, splitAddress } from './network.ts';
 export { openFiles, openFilesMax } from './open-files.ts';
 export { nodeRandom } from './random.ts';
+export { appendLineSync, readTextFile, readTextFileSync, UNDECODABLE } from './text-file.ts';
 export { TlsAcceptor } from './tls/acceptor.ts';
 export { CLUSTER_URI, certificatesIn, clustersOf, subjectOf } from './tls/certificates.ts';
 export { Credentials, type TlsLog } from './tls/credentials.ts';

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { cpSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import tls from 'node:tls';
@@ -158,7 +158,10 @@ describe('reloading', () => {
       'is not the key of': () => cpSync(other.filesOf('n1').key, files.key),
       'does not exist': () => renameSync(files.cert, `${files.cert}.old`),
       'has expired': () => ours.issue('n1', { days: -0.01 }),
-      'is for the cluster other': () => ours.issue('n1', { cluster: 'other' }),
+      'is for the cluster other': () => {
+        rmSync(ours.filesOf('n1').cert);
+        return ours.issue('n1', { cluster: 'other' });
+      },
     };
     for (const [reason, spoil] of Object.entries(faults)) {
       await spoil();

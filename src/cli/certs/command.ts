@@ -4,6 +4,8 @@ import { nodeName, wholeNumber } from '../arguments.ts';
 import type { CertifiedNode, CreateOptions } from './create.ts';
 
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/;
+/** Clients take such a name for an IPv4 address, and so it is a mistyped one. */
+const NUMERIC = /^\d+(\.\d+)*$/;
 
 export function addCertsCommand(program: Command): void {
   program
@@ -15,7 +17,7 @@ export function addCertsCommand(program: Command): void {
     .option('--dir <dir>', 'directory of the certificates and keys', './flotilla-certs')
     .option(
       '--cluster <name>',
-      "name of the cluster in the certificates (default: the authority's, or a random one)",
+      'name of the cluster in the certificates (default: that of the existing ones, or a random one)',
       nodeName,
     )
     .option('--days <n>', 'how long the certificates of nodes are valid', wholeNumber(1, 3650), 365)
@@ -33,10 +35,15 @@ async function create(nodes: readonly CertifiedNode[], options: CreateOptions): 
   }
 }
 
+/** A certificate has no place for the zone of an IPv6 address. */
+function isHost(host: string): boolean {
+  return isIP(host) ? !host.includes('%') : HOST_NAME.test(host) && !NUMERIC.test(host);
+}
+
 function eachNode(text: string, before: readonly CertifiedNode[] = []): CertifiedNode[] {
   const [name = '', list, ...rest] = text.split('=');
   const hosts = list?.split(',') ?? [];
-  if (rest.length > 0 || !hosts.every((host) => isIP(host) || HOST_NAME.test(host))) {
+  if (rest.length > 0 || !hosts.every(isHost)) {
     throw new InvalidArgumentError('It must be NAME or NAME=HOST,HOST,… without ports.');
   }
   // Some file systems do not tell upper from lower case.

@@ -1,7 +1,13 @@
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { certificatesIn, clustersOf, makeDirectories } from '../../platform/index.ts';
+import {
+  certificatesIn,
+  clustersOf,
+  makeDirectories,
+  readTextFileSync,
+} from '../../platform/index.ts';
+import { clustersIn, usualCluster } from './cluster-names.ts';
 import { hostsOf, issueAuthority, issueNode, type Pair } from './issue.ts';
 
 export interface CertifiedNode {
@@ -30,22 +36,29 @@ export async function createCertificates(
 ): Promise<string[]> {
   const { dir, days } = options;
   for (const { name } of nodes) checkReplaceable(join(dir, `${name}.key`));
-  makeDirectories(dir);
   const ca = join(dir, 'ca');
   const isNew = !existsSync(`${ca}.crt`) && !existsSync(`${ca}.key`);
-  if (isNew) {
-    const pair = await issueAuthority(options.cluster ?? randomBytes(6).toString('hex'));
-    writeFileSync(`${ca}.key`, pair.key, { flag: 'wx', mode: SECRET, flush: true });
-    writeFileSync(`${ca}.crt`, pair.cert, { flag: 'wx', mode: PUBLIC, flush: true });
-  }
-  const authority = readAuthority(ca);
-  const cluster = options.cluster ?? authority.cluster;
-  const lines = [`${ca}.crt: ${isNew ? 'new' : 'existing'} authority, cluster ${cluster}`];
+  const found = isNew ? undefined : readAuthority(ca);
+  const existing = clustersIn(dir);
+  const names = nodes.map(({ name }) => name);
+  for (const name of names) checkSameCluster(join(dir, name), existing.get(name), options.cluster);
+  const isRenewal = names.every((name) => existing.has(name));
+  const usual =
+    options.cluster ??
+    (found && isRenewal ? found.cluster : usualCluster(existing, names, found?.cluster)) ??
+    randomBytes(6).toString('hex');
+
+  makeDirectories(dir);
+  const authority = found ?? (await createAuthority(ca, usual));
+  const clusters = new Set(names.map((name) => existing.get(name) ?? usual));
+  const named = [...clusters].join(' and ');
+  const lines = [`${ca}.crt: ${isNew ? 'new' : 'existing'} authority, cluster ${named}`];
   for (const { name, hosts: given } of nodes) {
     const path = join(dir, name);
+    const cluster = existing.get(name) ?? usual;
     const keepsHosts = given.length === 0 && existsSync(`${path}.crt`);
     const hosts = keepsHosts
-      ? hostsOf(readFileSync(`${path}.crt`, 'utf8'))
+      ? hostsOf(certificatesIn(readTextFileSync(`${path}.crt`), `${path}.crt`)[0])
       : [...new Set([...given, ...LOOPBACK])];
     const { cert, key } = await issueNode(authority, { name, cluster, hosts, days });
     replace(`${path}.key`, key, SECRET);
@@ -56,19 +69,34 @@ export async function createCertificates(
   return lines;
 }
 
+/** `path` is without the extension, here and below. */
+function checkSameCluster(path: string, present?: string, wanted?: string): void {
+  if (present === undefined || wanted === undefined || present === wanted) return;
+  throw new Error(
+    `${path}.crt is for the cluster ${present}, and --cluster ${wanted} would lock that node out: leave the option out, or delete the file first`,
+  );
+}
+
+async function createAuthority(path: string, cluster: string): Promise<Pair> {
+  const pair = await issueAuthority(cluster);
+  writeFileSync(`${path}.key`, pair.key, { flag: 'wx', mode: SECRET, flush: true });
+  writeFileSync(`${path}.crt`, pair.cert, { flag: 'wx', mode: PUBLIC, flush: true });
+  return pair;
+}
+
 /** The master key may lie in the same directory, and a node may have the name of its file. */
 function checkReplaceable(keyFile: string): void {
-  if (!existsSync(keyFile) || readFileSync(keyFile, 'utf8').includes('-----BEGIN ')) return;
+  if (!existsSync(keyFile) || readTextFileSync(keyFile).includes('-----BEGIN ')) return;
   throw new Error(`${keyFile} is not the key of a certificate: move it, or use another --dir`);
 }
 
-/** `path` is without the extension. The certificate may be any one of a bundle. */
+/** The certificate may be any one of a bundle. */
 function readAuthority(path: string): Pair & { readonly cluster: string } {
   const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
   const missing = [certFile, keyFile].find((file) => !existsSync(file));
   if (missing) throw new Error(`${missing} is missing; a new authority needs another --dir`);
-  const key = readFileSync(keyFile, 'utf8');
-  const certificate = certificatesIn(readFileSync(certFile, 'utf8'), certFile).find((one) =>
+  const key = readTextFileSync(keyFile);
+  const certificate = certificatesIn(readTextFileSync(certFile), certFile).find((one) =>
     one.checkPrivateKey(createPrivateKey(key)),
   );
   if (certificate === undefined) throw new Error(`${keyFile} is not the key of ${certFile}`);

@@ -1,6 +1,12 @@
 // The library needs this before it is loaded.
 import 'reflect-metadata';
-import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';
+import {
+  createPrivateKey,
+  KeyObject,
+  randomBytes,
+  webcrypto,
+  type X509Certificate,
+} from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import { CLUSTER_URI } from '../../platform/index.ts';
@@ -20,6 +26,7 @@ export interface NodeSubject {
 }
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+const IPV6_GROUPS = 8;
 const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3650;
 /** Certificates are valid from this long ago, for machines whose clocks are behind. */
@@ -69,7 +76,7 @@ export async function issueNode(authority: Pair, subject: NodeSubject): Promise<
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
       new x509.SubjectAlternativeNameExtension([
-        ...hosts.map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }) as const),
+        ...hosts.map(alternativeName),
         { type: 'url', value: CLUSTER_URI + cluster },
       ]),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
@@ -79,13 +86,29 @@ export async function issueNode(authority: Pair, subject: NodeSubject): Promise<
   return pairOf(certificate, keys);
 }
 
+/** The library misreads short forms of IPv6 addresses, such as `::ffff:10.0.0.1`, so it gets all eight groups. */
+function alternativeName(host: string): x509.JsonGeneralName {
+  if (isIP(host) === 0) return { type: 'dns', value: host };
+  if (isIP(host) === 4) return { type: 'ip', value: host };
+  const [before = [], after = []] = shortForm(host)
+    .split('::')
+    .map((part) => part.split(':').filter((group) => group !== ''));
+  const zeros = Array<string>(IPV6_GROUPS - before.length - after.length).fill('0');
+  return { type: 'ip', value: [...before, ...zeros, ...after].join(':') };
+}
+
+/** An IPv6 address in hexadecimal groups alone, with the longest run of zeros left out. */
+function shortForm(address: string): string {
+  return new URL(`http://[${address}]`).hostname.slice(1, -1);
+}
+
 /** The names and IP addresses in a certificate. */
-export function hostsOf(cert: string): string[] {
-  const extension = new x509.X509Certificate(cert).getExtension(
-    x509.SubjectAlternativeNameExtension,
-  );
-  const names = extension?.names.items ?? [];
-  return names.filter(({ type }) => type === 'dns' || type === 'ip').map(({ value }) => value);
+export function hostsOf(certificate: X509Certificate): string[] {
+  return (certificate.subjectAltName ?? '').split(', ').flatMap((name) => {
+    const host = /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1];
+    if (host === undefined) return [];
+    return isIP(host) === 6 ? shortForm(host) : host;
+  });
 }
 
 function newKeys(): Promise<webcrypto.CryptoKeyPair> {

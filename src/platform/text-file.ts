@@ -1,0 +1,95 @@
+import { appendFileSync, readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+
+// The reader of all files that users bring: configuration, policies, master keys and PEM files.
+// Windows PowerShell writes UTF-16, and other programs add byte order marks and their own line ends.
+
+/** What stands in a text for bytes that are not valid in its encoding, such as a letter in Windows-1252. */
+export const UNDECODABLE = '\ufffd';
+
+interface Encoding {
+  /** The bytes of a code unit. */
+  readonly width: 1 | 2 | 4;
+  readonly isBigEndian: boolean;
+}
+
+const UTF_8: Encoding = { width: 1, isBigEndian: false };
+/** The byte order mark of little-endian UTF-32 begins with that of UTF-16, so UTF-32 is tried first. */
+const WIDE: readonly Encoding[] = [
+  { width: 4, isBigEndian: false },
+  { width: 4, isBigEndian: true },
+  { width: 2, isBigEndian: false },
+  { width: 2, isBigEndian: true },
+];
+const BYTE_ORDER_MARK = 0xfeff;
+const ASCII_MAX = 0x7f;
+const CODE_POINT_MAX = 0x10ffff;
+/** A line of a PEM file or a master key, with one byte for each character. */
+const NARROW_LINE = /[ -~]{64}/;
+
+/** Reads a file as {@link decodeText} does. Rejects with the error of the file system, or with the reason. */
+export async function readTextFile(path: string): Promise<string> {
+  return decodeText(await readFile(path));
+}
+
+/** Like {@link readTextFile}, for code that cannot wait. */
+export function readTextFileSync(path: string): string {
+  return decodeText(readFileSync(path));
+}
+
+/** Adds a line of ASCII to a file, in the encoding that the file has, and makes it durable. */
+export function appendLineSync(path: string, line: string): void {
+  const bytes = readFileSync(path);
+  const { width, isBigEndian } = encodingOf(bytes);
+  const text = `${/[^\n]$/.test(decodeText(bytes)) ? '\n' : ''}${line}\n`;
+  const added = Buffer.alloc(width * text.length);
+  for (let i = 0; i < text.length; i++)
+    added[width * i + (isBigEndian ? width - 1 : 0)] = text.charCodeAt(i);
+  appendFileSync(path, added, { flush: true });
+}
+
+/**
+ * The text of a file in UTF-8, UTF-16 or UTF-32, without byte order marks and with `\n` as line end.
+ * Throws if a part of the file would be lost because it is in another encoding.
+ */
+export function decodeText(bytes: Buffer): string {
+  const encoding = encodingOf(bytes);
+  if (encoding.width > 1 && NARROW_LINE.test(bytes.toString('latin1'))) {
+    throw new Error(
+      `it begins in UTF-${8 * encoding.width} and goes on in UTF-8: save it as UTF-8`,
+    );
+  }
+  // Files that were joined have a mark at the beginning of each part.
+  return decode(bytes, encoding)
+    .replaceAll(/\r\n?/g, '\n')
+    .replaceAll(/^\ufeff/gm, '');
+}
+
+/** Each of these files begins with a byte order mark or a character of ASCII, which tells the encoding. */
+function encodingOf(bytes: Buffer): Encoding {
+  const fits = (encoding: Encoding) => {
+    const first = bytes.length < encoding.width ? 0 : unitAt(bytes, 0, encoding);
+    return first === BYTE_ORDER_MARK || (first > 0 && first <= ASCII_MAX);
+  };
+  return WIDE.find(fits) ?? UTF_8;
+}
+
+function decode(bytes: Buffer, encoding: Encoding): string {
+  const { width } = encoding;
+  if (width === 1) {
+    // PowerShell's `>>` appends UTF-16 to any file. Without its zeros and its mark, that is ASCII again.
+    const narrow = bytes.toString('latin1').replaceAll(/\xff\xfe(?=[^\0]\0)|\0/g, '');
+    return Buffer.from(narrow, 'latin1').toString('utf8');
+  }
+  let text = '';
+  for (let at = 0; at + width <= bytes.length; at += width) {
+    const unit = unitAt(bytes, at, encoding);
+    text += unit > CODE_POINT_MAX ? UNDECODABLE : String.fromCodePoint(unit);
+  }
+  // The way through UTF-8 replaces halves of surrogate pairs.
+  return Buffer.from(text).toString() + (bytes.length % width === 0 ? '' : UNDECODABLE);
+}
+
+function unitAt(bytes: Buffer, at: number, { width, isBigEndian }: Encoding): number {
+  return isBigEndian ? bytes.readUIntBE(at, width) : bytes.readUIntLE(at, width);
+}
