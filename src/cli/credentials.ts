@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import type { Credentials, MasterKeys } from '../auth/index.ts';
 import { fail } from './fail.ts';
+import { readText } from './user-files.ts';
 
 /** The credentials of `root` if the file of the master key is named. Otherwise those in the variables of the AWS SDKs, if any. */
 export async function credentialsOf(
@@ -22,13 +22,4 @@ export async function readMasterKeys(file: string): Promise<MasterKeys> {
   const auth = await import('../auth/index.ts');
   const keys = auth.MasterKeys.parse(readText(file));
   return typeof keys === 'string' ? fail(`${file} is no master key: ${keys}`) : keys;
-}
-
-/** Reads a file without the byte order mark that some editors write. If that fails, the process ends with one line. */
-export function readText(file: string): string {
-  try {
-    return new TextDecoder().decode(readFileSync(file));
-  } catch (error) {
-    return fail(`can not read ${file}: ${(error as Error).message}`);
-  }
 }

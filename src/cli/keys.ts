@@ -7,13 +7,14 @@ import {
   openSession,
   SESSION_POLICY_BYTES_MAX,
 } from '../auth/index.ts';
-import { nodeRandom } from '../platform/index.ts';
+import { appendLineSync, nodeRandom } from '../platform/index.ts';
 import { policyMistake } from '../policy/index.ts';
-import { credentialsOf, readMasterKeys, readText } from './credentials.ts';
+import { credentialsOf, readMasterKeys } from './credentials.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { NAMED_POLICIES } from './named-policies.ts';
 import { table } from './table.ts';
+import { readJsonText } from './user-files.ts';
 
 const PATH = '/_flotilla/keys';
 
@@ -30,13 +31,10 @@ export async function writeMasterKey(
   { add }: { readonly add?: boolean },
 ): Promise<void> {
   if (add) await readMasterKeys(file);
-  const gap = add && !readText(file).endsWith('\n') ? '\n' : '';
+  const key = newMasterKey(nodeRandom);
   try {
-    writeFileSync(file, gap + newMasterKey(nodeRandom), {
-      flag: add ? 'a' : 'wx',
-      mode: 0o600,
-      flush: true,
-    });
+    if (add) appendLineSync(file, key.trimEnd());
+    else writeFileSync(file, key, { flag: 'wx', mode: 0o600, flush: true });
   } catch (error) {
     fail(`can not write ${file}: ${(error as Error).message}`);
   }
@@ -136,7 +134,7 @@ function print(credentials: Credentials, asJson = false): void {
 }
 
 function policyOf(nameOrFile: string): string {
-  const text = NAMED_POLICIES.get(nameOrFile) ?? readText(nameOrFile);
+  const text = NAMED_POLICIES.get(nameOrFile) ?? readJsonText(nameOrFile);
   const mistake = policyMistake(text);
   return mistake === undefined
     ? JSON.stringify(JSON.parse(text))

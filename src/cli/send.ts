@@ -4,7 +4,8 @@ import https from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
 import type { Credentials } from '../auth/index.ts';
-import { credentialsOf, readText } from './credentials.ts';
+import { credentialsOf } from './credentials.ts';
+import { readText } from './user-files.ts';
 
 /** How long a command waits for an answer, in milliseconds. The node that was asked gives up much earlier. */
 const ANSWER_MS_MAX = 30_000;

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { Command, InvalidArgumentError, type Option, type ParseOptionsResult } from 'commander';
 import { parse, TomlError } from 'smol-toml';
+import { readTextFileSync, UNDECODABLE } from '../platform/index.ts';
 import { asking } from './arguments.ts';
 
 const PREFIX = 'FLOTILLA_';
@@ -63,13 +63,16 @@ export class ConfigurableCommand extends Command {
         this.error(`error: ${place} is invalid. It must be ${formOf(option)}.`);
       }
       const text = parts.join(',');
+      if (text.includes(UNDECODABLE)) {
+        this.error(`error: ${place} is not in UTF-8 or UTF-16. Save the file as UTF-8.`);
+      }
       if (text !== '') this.#set(option, text, 'config', place);
     }
   }
 
   #read(file: string): Record<string, unknown> {
     try {
-      return parse(readFileSync(file, 'utf8'));
+      return parse(readTextFileSync(file));
     } catch (error) {
       // The further lines quote the file, which may be one with secrets that was named by mistake.
       const [reason] = (error as Error).message.split('\n');

@@ -1,6 +1,7 @@
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { MasterKeys } from '../auth/index.ts';
 import { StartError } from '../node/index.ts';
+import { readTextFile } from '../platform/index.ts';
 import type { ServerOptions } from './options.ts';
 import { isWithin } from './paths.ts';
 import { reasonOf } from './system-errors.ts';
@@ -70,7 +71,7 @@ export class MasterKeyFile {
 }
 
 async function read(path: string): Promise<MasterKeys | string> {
-  const found = await readFile(path, 'utf8').then((text) => MasterKeys.parse(text), reasonOf);
+  const found = await readTextFile(path).then((text) => MasterKeys.parse(text), reasonOf);
   return typeof found === 'string' ? `the master key ${path} cannot be used: ${found}` : found;
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { program } from '../../src/cli/program.ts';
+import { ENCODINGS } from '../support/encodings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-settings-'));
 const file = join(directory, 'flotilla.toml');
@@ -17,7 +18,11 @@ function commandsOf(command: Command): Command[] {
 }
 
 /** The options that the command would run with. */
-function optionsOf(line: string, environment: Record<string, string> = {}, toml = REQUIRED) {
+function optionsOf(
+  line: string,
+  environment: Record<string, string> = {},
+  toml: string | Buffer = REQUIRED,
+) {
   writeFileSync(file, toml);
   for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
   let options: Record<string, unknown> = {};
@@ -77,6 +82,18 @@ test.each([
   ['zone = west', /^error: can not read .*, line 5: [^\n]*$/],
 ])('the file may not have %j', (line, message) => {
   expect(() => optionsOf(`start --config ${file}`, {}, REQUIRED + line)).toThrow(message);
+});
+
+test.each(ENCODINGS)('the file may be in %s', (_, save) => {
+  const options = optionsOf(`start --config ${file}`, {}, save(`${REQUIRED}zone = "Ålesund"\n`));
+  expect(options).toMatchObject({ node: 'a', zone: 'Ålesund' });
+});
+
+test('a letter in Windows-1252 is refused in a value, and does no harm in a comment', () => {
+  const optionsWith = (line: string) =>
+    optionsOf(`start --config ${file}`, {}, Buffer.from(REQUIRED + line, 'latin1'));
+  expect(optionsWith('# Ålesund')).toMatchObject({ node: 'a' });
+  expect(() => optionsWith('zone = "Ålesund"')).toThrow(/'zone' in .* is not in UTF-8 or UTF-16/);
 });
 
 test('a missing file, a missing option and a wrong variable are named', () => {

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { Duplex } from 'node:stream';
 import tls from 'node:tls';
+import { readTextFile } from '../text-file.ts';
 import { certificatesIn, clustersOf, objectionTo, subjectOf } from './certificates.ts';
 
 /** Paths of PEM files. */
@@ -123,9 +123,9 @@ async function identityOf(files: TlsFiles, present: Identity | undefined): Promi
 }
 
 function textOf(file: string): Promise<string> {
-  return readFile(file, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
+  return readTextFile(file).catch(({ code, message }: NodeJS.ErrnoException) => {
     throw new Error(
-      code === 'ENOENT' ? `${file} does not exist` : `${file} cannot be read: ${code}`,
+      code === 'ENOENT' ? `${file} does not exist` : `${file} cannot be read: ${code ?? message}`,
     );
   });
 }
