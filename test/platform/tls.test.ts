@@ -170,6 +170,7 @@ describe('reloading', () => {
       expect(credentials.identity).toBe(identity);
       writeFileSync(files.ca, ours.ca);
     }
+    rmSync(ours.filesOf('n1').cert);
     await ours.issue('n1');
     await credentials.reload();
     expect(credentials.identity.options.cert).toBe(readFileSync(files.cert, 'utf8'));
