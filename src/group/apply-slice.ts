@@ -4,8 +4,6 @@ import type { Clock } from '../ports/index.ts';
 /** Applying lets the event loop read its sockets after this many milliseconds, or units of `Work`. */
 const SLICE_MS = 5;
 const SLICE_UNITS = 4_000;
-/** The clock is read once in so many units. */
-const LOOK_UNITS = 100;
 
 /** The amount that all replicas of a node together may apply in one turn (E9). */
 export class ApplySlice {
@@ -14,7 +12,6 @@ export class ApplySlice {
   readonly #unitsBefore: number;
   readonly #endsAt: number;
   #steps = 0;
-  #looksAt = LOOK_UNITS;
   #isOver = false;
 
   constructor(clock: Clock, work: Work) {
@@ -31,8 +28,7 @@ export class ApplySlice {
   /** Must be called after each entry, and after each slice of its preparation. Each counts as one more unit. */
   count(): void {
     const units = this.#work.units - this.#unitsBefore + ++this.#steps;
-    if (units < this.#looksAt) return;
-    this.#looksAt = units + LOOK_UNITS;
+    // The clock is read each time, since a condition can take tens of milliseconds in few units.
     this.#isOver = units >= SLICE_UNITS || this.#clock.monotonic() > this.#endsAt;
   }
 }

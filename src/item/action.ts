@@ -4,6 +4,7 @@ import { readCondition, writeCondition } from './codec-expression.ts';
 import { readWriteOperation, writeWriteOperation } from './codec-operation.ts';
 import type { Condition } from './expression.ts';
 import type { StoredItem, WriteOperation } from './operation.ts';
+import type { Meter } from './work.ts';
 import { runWrite, type WriteResult } from './write.ts';
 
 /** The action of a transaction on one item. */
@@ -23,10 +24,17 @@ export function runAction(
   action: Action,
   current: StoredItem | undefined,
   level: Level,
+  meter?: Meter,
 ): WriteResult {
-  if (action.kind !== 'check' && action.kind !== 'get') return runWrite(action, current, level);
+  if (action.kind !== 'check' && action.kind !== 'get')
+    return runWrite(action, current, level, meter);
   if (action.kind === 'check') {
-    const tried = runWrite({ ...action, kind: 'delete', returnValues: 'NONE' }, current, level);
+    const tried = runWrite(
+      { ...action, kind: 'delete', returnValues: 'NONE' },
+      current,
+      level,
+      meter,
+    );
     if (tried.outcome.kind !== 'written') return tried;
   }
   const attributes = action.kind === 'get' ? current?.json : undefined;
@@ -39,13 +47,14 @@ const WRITE = 0;
 const CHECK = 1;
 const GET = 2;
 
-export function encodeAction(action: Action): Uint8Array {
+/** `refersBack`: see `writeCondition`. */
+export function encodeAction(action: Action, refersBack = false): Uint8Array {
   const writer = new ByteWriter(512);
   if (action.kind === 'get') writer.u8(GET);
-  else if (action.kind !== 'check') writeWriteOperation(writer.u8(WRITE), action);
+  else if (action.kind !== 'check') writeWriteOperation(writer.u8(WRITE), action, refersBack);
   else {
     writer.u8(CHECK).boolean(action.returnItemOnConditionFailure);
-    writeCondition(writer, action.condition);
+    writeCondition(writer, action.condition, refersBack);
   }
   return writer.take();
 }

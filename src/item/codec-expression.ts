@@ -1,5 +1,6 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../bytes/index.ts';
-import { readList, readType, readValue, TYPE_TAGS, writeValue } from './codec-value.ts';
+import { RepeatReader, RepeatWriter } from './codec-repeats.ts';
+import { readList, readType, TYPE_TAGS } from './codec-value.ts';
 import { MAX_EXPRESSION_LEVELS } from './evaluate.ts';
 import type {
   Comparator,
@@ -49,216 +50,229 @@ const ACTIONS = [
   'delete',
 ] as const satisfies readonly UpdateAction['kind'][];
 
-const NAME = 0;
-const POSITION = 1;
+/**
+ * `refersBack`: a large name or value that is used again is not copied (codec-repeats.ts). Only nodes that know `work-budget` can
+ * read this.
+ */
+export function writeCondition(writer: ByteWriter, condition: Condition, refersBack = false): void {
+  writeTerm(new RepeatWriter(writer, refersBack), condition, 1);
+}
 
-export function writeCondition(writer: ByteWriter, condition: Condition, level = 1): void {
+function writeTerm(out: RepeatWriter, condition: Condition, level: number): void {
+  const { writer } = out;
   assertLevel(level);
   writer.u8(CONDITIONS.indexOf(condition.kind));
   switch (condition.kind) {
     case 'compare':
       writer.u8(COMPARATORS.indexOf(condition.comparator));
-      writeOperand(writer, condition.left);
-      writeOperand(writer, condition.right);
+      writeOperand(out, condition.left);
+      writeOperand(out, condition.right);
       break;
     case 'between':
-      writeOperand(writer, condition.operand);
-      writeOperand(writer, condition.low);
-      writeOperand(writer, condition.high);
+      writeOperand(out, condition.operand);
+      writeOperand(out, condition.low);
+      writeOperand(out, condition.high);
       break;
     case 'in':
-      writeOperand(writer, condition.operand);
+      writeOperand(out, condition.operand);
       writer.varint(condition.candidates.length);
-      for (const candidate of condition.candidates) writeOperand(writer, candidate);
+      for (const candidate of condition.candidates) writeOperand(out, candidate);
       break;
     case 'attribute_exists':
     case 'attribute_not_exists':
-      writePath(writer, condition.path);
+      writePath(out, condition.path);
       break;
     case 'attribute_type':
-      writePath(writer, condition.path);
+      writePath(out, condition.path);
       writer.u8(TYPE_TAGS[condition.type]);
       break;
     case 'begins_with':
-      writeOperand(writer, condition.operand);
-      writeOperand(writer, condition.prefix);
+      writeOperand(out, condition.operand);
+      writeOperand(out, condition.prefix);
       break;
     case 'contains':
-      writeOperand(writer, condition.operand);
-      writeOperand(writer, condition.member);
+      writeOperand(out, condition.operand);
+      writeOperand(out, condition.member);
       break;
     case 'and':
     case 'or':
       writer.varint(condition.terms.length);
-      for (const term of condition.terms) writeCondition(writer, term, level + 1);
+      for (const term of condition.terms) writeTerm(out, term, level + 1);
       break;
     case 'not':
-      writeCondition(writer, condition.term, level + 1);
+      writeTerm(out, condition.term, level + 1);
       break;
   }
 }
 
 /** Decodes a condition. Throws {@link MalformedError}. */
-export function readCondition(reader: ByteReader, level = 1): Condition {
+export function readCondition(reader: ByteReader): Condition {
+  return readTerm(new RepeatReader(reader), 1);
+}
+
+function readTerm(input: RepeatReader, level: number): Condition {
+  const { reader } = input;
   checkLevel(level);
   const kind = readTag(reader, CONDITIONS);
   switch (kind) {
     case 'compare': {
       const comparator = readTag(reader, COMPARATORS);
-      return { kind, comparator, left: readOperand(reader), right: readOperand(reader) };
+      return { kind, comparator, left: readOperand(input), right: readOperand(input) };
     }
     case 'between': {
-      const operand = readOperand(reader);
-      return { kind, operand, low: readOperand(reader), high: readOperand(reader) };
+      const operand = readOperand(input);
+      return { kind, operand, low: readOperand(input), high: readOperand(input) };
     }
     case 'in': {
-      const operand = readOperand(reader);
-      return { kind, operand, candidates: readList(reader, () => readOperand(reader)) };
+      const operand = readOperand(input);
+      return { kind, operand, candidates: readList(reader, () => readOperand(input)) };
     }
     case 'attribute_exists':
     case 'attribute_not_exists':
-      return { kind, path: readPath(reader) };
+      return { kind, path: readPath(input) };
     case 'attribute_type': {
-      const path = readPath(reader);
+      const path = readPath(input);
       return { kind, path, type: readType(reader) };
     }
     case 'begins_with': {
-      const operand = readOperand(reader);
-      return { kind, operand, prefix: readOperand(reader) };
+      const operand = readOperand(input);
+      return { kind, operand, prefix: readOperand(input) };
     }
     case 'contains': {
-      const operand = readOperand(reader);
-      return { kind, operand, member: readOperand(reader) };
+      const operand = readOperand(input);
+      return { kind, operand, member: readOperand(input) };
     }
     case 'and':
     case 'or':
-      return { kind, terms: readList(reader, () => readCondition(reader, level + 1)) };
+      return { kind, terms: readList(reader, () => readTerm(input, level + 1)) };
     case 'not':
-      return { kind, term: readCondition(reader, level + 1) };
+      return { kind, term: readTerm(input, level + 1) };
   }
 }
 
-export function writeUpdate(writer: ByteWriter, update: Update): void {
+/** `refersBack`: see {@link writeCondition}. */
+export function writeUpdate(writer: ByteWriter, update: Update, refersBack = false): void {
+  const out = new RepeatWriter(writer, refersBack);
   writer.varint(update.length);
   for (const action of update) {
     writer.u8(ACTIONS.indexOf(action.kind));
-    writePath(writer, action.path);
-    if (action.kind === 'set') writeSetValue(writer, action.value, 1);
-    else if (action.kind !== 'remove') writeValue(writer, action.value);
+    writePath(out, action.path);
+    if (action.kind === 'set') writeSetValue(out, action.value, 1);
+    else if (action.kind !== 'remove') out.value(action.value);
   }
 }
 
 /** Decodes an update. Throws {@link MalformedError}. */
 export function readUpdate(reader: ByteReader): Update {
+  const input = new RepeatReader(reader);
   return readList(reader, (): UpdateAction => {
     const kind = readTag(reader, ACTIONS);
-    const path = readPath(reader);
+    const path = readPath(input);
     switch (kind) {
       case 'set':
-        return { kind, path, value: readSetValue(reader, 1) };
+        return { kind, path, value: readSetValue(input, 1) };
       case 'remove':
         return { kind, path };
       case 'add':
       case 'delete':
-        return { kind, path, value: readValue(reader) };
+        return { kind, path, value: input.value() };
     }
   });
 }
 
-export function writeProjection(writer: ByteWriter, projection: Projection): void {
+export function writeProjection(
+  writer: ByteWriter,
+  projection: Projection,
+  refersBack = false,
+): void {
+  const out = new RepeatWriter(writer, refersBack);
   writer.varint(projection.length);
-  for (const path of projection) writePath(writer, path);
+  for (const path of projection) writePath(out, path);
 }
 
 /** Decodes a projection. Throws {@link MalformedError}. */
 export function readProjection(reader: ByteReader): Projection {
-  return readList(reader, () => readPath(reader));
+  const input = new RepeatReader(reader);
+  return readList(reader, () => readPath(input));
 }
 
-function writeSetValue(writer: ByteWriter, value: SetValue, level: number): void {
+function writeSetValue(out: RepeatWriter, value: SetValue, level: number): void {
   assertLevel(level);
-  writer.u8(SET_VALUES.indexOf(value.kind));
+  out.writer.u8(SET_VALUES.indexOf(value.kind));
   switch (value.kind) {
     case 'path':
     case 'size':
-      writePath(writer, value.path);
+      writePath(out, value.path);
       break;
     case 'value':
-      writeValue(writer, value.value);
+      out.value(value.value);
       break;
     case 'if_not_exists':
-      writePath(writer, value.path);
-      writeSetValue(writer, value.otherwise, level + 1);
+      writePath(out, value.path);
+      writeSetValue(out, value.otherwise, level + 1);
       break;
     case 'list_append':
-      writeSetValue(writer, value.first, level + 1);
-      writeSetValue(writer, value.second, level + 1);
+      writeSetValue(out, value.first, level + 1);
+      writeSetValue(out, value.second, level + 1);
       break;
     case 'plus':
     case 'minus':
-      writeSetValue(writer, value.left, level + 1);
-      writeSetValue(writer, value.right, level + 1);
+      writeSetValue(out, value.left, level + 1);
+      writeSetValue(out, value.right, level + 1);
       break;
   }
 }
 
-function readSetValue(reader: ByteReader, level: number): SetValue {
+function readSetValue(input: RepeatReader, level: number): SetValue {
   checkLevel(level);
-  const kind = readTag(reader, SET_VALUES);
+  const kind = readTag(input.reader, SET_VALUES);
   switch (kind) {
     case 'path':
     case 'size':
-      return { kind, path: readPath(reader) };
+      return { kind, path: readPath(input) };
     case 'value':
-      return { kind, value: readValue(reader) };
+      return { kind, value: input.value() };
     case 'if_not_exists': {
-      const path = readPath(reader);
-      return { kind, path, otherwise: readSetValue(reader, level + 1) };
+      const path = readPath(input);
+      return { kind, path, otherwise: readSetValue(input, level + 1) };
     }
     case 'list_append': {
-      const first = readSetValue(reader, level + 1);
-      return { kind, first, second: readSetValue(reader, level + 1) };
+      const first = readSetValue(input, level + 1);
+      return { kind, first, second: readSetValue(input, level + 1) };
     }
     case 'plus':
     case 'minus': {
-      const left = readSetValue(reader, level + 1);
-      return { kind, left, right: readSetValue(reader, level + 1) };
+      const left = readSetValue(input, level + 1);
+      return { kind, left, right: readSetValue(input, level + 1) };
     }
   }
 }
 
 // An operand is encoded like the same operand as the value of a SET action.
-function writeOperand(writer: ByteWriter, operand: Operand): void {
-  writeSetValue(writer, operand, 1);
+function writeOperand(out: RepeatWriter, operand: Operand): void {
+  writeSetValue(out, operand, 1);
 }
 
-function readOperand(reader: ByteReader): Operand {
-  const kind = readTag(reader, SET_VALUES);
+function readOperand(input: RepeatReader): Operand {
+  const kind = readTag(input.reader, SET_VALUES);
   switch (kind) {
     case 'path':
     case 'size':
-      return { kind, path: readPath(reader) };
+      return { kind, path: readPath(input) };
     case 'value':
-      return { kind, value: readValue(reader) };
+      return { kind, value: input.value() };
     default:
       throw new MalformedError(`${kind} as an operand`);
   }
 }
 
-function writePath(writer: ByteWriter, path: Path): void {
-  writer.varint(path.length);
-  for (const step of path) {
-    if (typeof step === 'string') writer.u8(NAME).text(step);
-    else writer.u8(POSITION).varint(step);
-  }
+function writePath(out: RepeatWriter, path: Path): void {
+  out.writer.varint(path.length);
+  for (const step of path) out.step(step);
 }
 
-function readPath(reader: ByteReader): Path {
-  const [name, ...steps] = readList(reader, () => {
-    const tag = reader.u8();
-    if (tag > POSITION) throw new MalformedError(`path step ${tag}`);
-    return tag === NAME ? reader.text() : reader.varint();
-  });
+function readPath(input: RepeatReader): Path {
+  const [name, ...steps] = readList(input.reader, () => input.step());
   if (typeof name !== 'string') throw new MalformedError('a path that begins with no name');
   return [name, ...steps];
 }

@@ -24,8 +24,8 @@ import type {
  *
  *     write operation   kind, u8 · flags, u8 · condition? · fields of the kind
  *     write outcome     kind, u8 · fields of the kind
- *     page operation    flags, u8 · from · to · limit · maxBytes · filter? · projection? · index? · lastKey?
- *     page outcome      items · count · scannedCount · bytesRead · lastKey?
+ *     page operation    flags, u8 · from · to · limit · maxBytes · filter? · projection? · index? · lastKey? · budget?
+ *     page outcome      items · count · scannedCount · bytesRead · lastKey? · fetched? · work?
  *
  * The flags show which of the optional parts exist. Decoded data are views of the bytes that were read.
  */
@@ -60,9 +60,17 @@ const HAS_PROJECTION = 8;
 const HAS_INDEX = 16;
 /** Likewise for a global index. */
 const HAS_LAST_KEY = 32;
-const PAGE_FLAGS = REVERSE | COUNT_ONLY | HAS_FILTER | HAS_PROJECTION | HAS_INDEX | HAS_LAST_KEY;
+/** Only nodes that know `work-budget` are sent a budget. The expressions of such a page may refer back. */
+const HAS_BUDGET = 64;
+const PAGE_FLAGS =
+  REVERSE | COUNT_ONLY | HAS_FILTER | HAS_PROJECTION | HAS_INDEX | HAS_LAST_KEY | HAS_BUDGET;
 
-export function writeWriteOperation(writer: ByteWriter, operation: WriteOperation): void {
+/** `refersBack`: see `writeCondition`. */
+export function writeWriteOperation(
+  writer: ByteWriter,
+  operation: WriteOperation,
+  refersBack = false,
+): void {
   const { condition, returnItemOnConditionFailure, returnValues } = operation;
   writer
     .u8(OPERATIONS.indexOf(operation.kind))
@@ -71,7 +79,7 @@ export function writeWriteOperation(writer: ByteWriter, operation: WriteOperatio
         (returnItemOnConditionFailure ? RETURN_ON_FAILURE : 0) |
         (RETURN_VALUES.indexOf(returnValues) << RETURN_VALUES_SHIFT),
     );
-  if (condition) writeCondition(writer, condition);
+  if (condition) writeCondition(writer, condition, refersBack);
   switch (operation.kind) {
     case 'put':
       writer.varint(operation.item.size).bytes(operation.item.json);
@@ -80,7 +88,7 @@ export function writeWriteOperation(writer: ByteWriter, operation: WriteOperatio
       break;
     case 'update':
       writeAttributeMap(writer, operation.key);
-      writeUpdate(writer, operation.update);
+      writeUpdate(writer, operation.update, refersBack);
       break;
   }
 }
@@ -154,7 +162,8 @@ function writeIndexUnits(writer: ByteWriter, all: readonly IndexUnits[]): void {
 }
 
 export function writePageOperation(writer: ByteWriter, operation: PageOperation): void {
-  const { reverse, countOnly, filter, projection, index, lastKey } = operation;
+  const { reverse, countOnly, filter, projection, index, lastKey, budget } = operation;
+  const hasBudget = budget !== undefined;
   writer
     .u8(
       (reverse ? REVERSE : 0) |
@@ -162,14 +171,15 @@ export function writePageOperation(writer: ByteWriter, operation: PageOperation)
         (filter ? HAS_FILTER : 0) |
         (projection ? HAS_PROJECTION : 0) |
         (index ? HAS_INDEX : 0) |
-        (lastKey ? HAS_LAST_KEY : 0),
+        (lastKey ? HAS_LAST_KEY : 0) |
+        (hasBudget ? HAS_BUDGET : 0),
     )
     .bytes(operation.from)
     .bytes(operation.to)
     .varint(operation.limit)
     .varint(operation.maxBytes);
-  if (filter) writeCondition(writer, filter);
-  if (projection) writeProjection(writer, projection);
+  if (filter) writeCondition(writer, filter, hasBudget);
+  if (projection) writeProjection(writer, projection, hasBudget);
   if (index) {
     writer
       .varint(index.id)
@@ -178,6 +188,7 @@ export function writePageOperation(writer: ByteWriter, operation: PageOperation)
     if (index.attributes) writeProjection(writer, index.attributes);
   }
   if (lastKey) writeProjection(writer, lastKey);
+  if (hasBudget) writer.varint(budget);
 }
 
 /** Decodes a page operation. Throws {@link MalformedError}. */
@@ -195,6 +206,7 @@ export function readPageOperation(reader: ByteReader): PageOperation {
     projection: (flags & HAS_PROJECTION) !== 0 ? readProjection(reader) : undefined,
     ...((flags & HAS_INDEX) !== 0 && { index: readIndexPage(reader) }),
     ...((flags & HAS_LAST_KEY) !== 0 && { lastKey: readProjection(reader) }),
+    ...((flags & HAS_BUDGET) !== 0 && { budget: reader.varint() }),
   };
 }
 
@@ -209,8 +221,14 @@ export function writePageOutcome(writer: ByteWriter, outcome: PageOutcome): void
   for (const item of outcome.items) writer.bytes(item);
   writer.varint(outcome.count).varint(outcome.scannedCount).varint(outcome.bytesRead);
   writeOptional(writer, outcome.lastKey);
-  // Only for an index, which released builds do not know.
-  if (outcome.fetched) writer.varint(outcome.fetched.bytes).varint(outcome.fetched.units);
+  // The first released build knows neither part, and asks for no page that has one.
+  const { fetched, work } = outcome;
+  if (fetched || work) writer.varint(fetched?.bytes ?? 0).varint(fetched?.units ?? 0);
+  if (work)
+    writer
+      .boolean(fetched !== undefined)
+      .varint(work.steps)
+      .boolean(work.isRefused);
 }
 
 /** Decodes the outcome of a page operation, to the end of the reader. Throws {@link MalformedError}. */
@@ -223,7 +241,11 @@ export function readPageOutcome(reader: ByteReader): PageOutcome {
     lastKey: readOptional(reader),
   };
   if (reader.remaining === 0) return outcome;
-  return { ...outcome, fetched: { bytes: reader.varint(), units: reader.varint() } };
+  const fetched = { bytes: reader.varint(), units: reader.varint() };
+  if (reader.remaining === 0) return { ...outcome, fetched };
+  const hasFetched = reader.boolean();
+  const work = { steps: reader.varint(), isRefused: reader.boolean() };
+  return { ...outcome, ...(hasFetched && { fetched }), work };
 }
 
 function readStoredItem(reader: ByteReader): StoredItem {

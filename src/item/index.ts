@@ -42,7 +42,7 @@ export {
   writeValue,
 } from './codec-value.ts';
 export { compareValues, equalValues, MAX_VALUE_LEVELS } from './compare.ts';
-export { countIn, evaluateCondition, MAX_EXPRESSION_LEVELS } from './evaluate.ts';
+export { ConditionEvaluator, countIn, MAX_EXPRESSION_LEVELS } from './evaluate.ts';
 export type {
   Comparator,
   Condition,
@@ -113,8 +113,8 @@ export {
   parseAttributeValue,
   type ValueProblem,
 } from './parse-value.ts';
-export { valueAt } from './path.ts';
-export { project } from './project.ts';
+export { valueAt, valuesAt } from './path.ts';
+export { project, projector } from './project.ts';
 export {
   entryOf,
   type IndexKey,
@@ -144,4 +144,5 @@ export {
 export { compareText, wellFormed } from './text.ts';
 export { applyUpdate, touched, type UpdateResult, WRONG_TYPE } from './update.ts';
 export type { AttributeMap, AttributeType, AttributeValue, Item, KeyType } from './value.ts';
+export { ITEM_STEPS_MAX, type Meter, PAGE_STEPS_MAX, STEPS, tooMuchWork } from './work.ts';
 export { runWrite, type WriteEffect, type WriteResult } from './write.ts';

@@ -85,6 +85,11 @@ export interface PageOperation {
   readonly index?: IndexPage | undefined;
   /** Set if the range has the entries of a global index: `lastKey` has these attributes of the last entry, as JSON. */
   readonly lastKey?: Projection | undefined;
+  /**
+   * Reading stops after the item with which the work reaches this number of steps (work.ts), and the outcome reports the work. Undefined
+   * below the level of `work-budget`: the page ends after `PAGE_STEPS_MAX` steps, and its filter is never refused.
+   */
+  readonly budget?: number | undefined;
 }
 
 /** How a page reads a local secondary index. */
@@ -106,6 +111,12 @@ export interface FetchedItems {
 /** The size that one read unit pays for, in bytes (DynamoDB Developer Guide, "Read and write operations"). */
 export const READ_UNIT_BYTES = 4096;
 
+export interface PageWork {
+  readonly steps: number;
+  /** The filter exceeded `ITEM_STEPS_MAX` on the last item. The client gets a ValidationException instead of the page. */
+  readonly isRefused: boolean;
+}
+
 export interface PageOutcome {
   /** The JSON of each item that passed the filter, after the projection, in order. Empty for `countOnly`. */
   readonly items: readonly Uint8Array[];
@@ -115,6 +126,8 @@ export interface PageOutcome {
   readonly bytesRead: number;
   /** The data that was read from the table because the entries of an index lack it. It is part of `bytesRead`, and each item is charged by itself. */
   readonly fetched?: FetchedItems | undefined;
-  /** Where the page ended: the storage key of the last item that was read, if `limit` or `maxBytes` ended the page. Undefined if the range is complete. */
+  /** Set if the operation has a budget. */
+  readonly work?: PageWork | undefined;
+  /** Where the page ended: the storage key of the last item that was read, if `limit`, `maxBytes` or the budget ended the page. Undefined if the range is complete. */
   readonly lastKey: Uint8Array | undefined;
 }

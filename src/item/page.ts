@@ -1,4 +1,4 @@
-import { evaluateCondition } from './evaluate.ts';
+import { ConditionEvaluator } from './evaluate.ts';
 import {
   type FetchedItems,
   type PageOperation,
@@ -6,10 +6,11 @@ import {
   READ_UNIT_BYTES,
   type StoredItem,
 } from './operation.ts';
-import { project } from './project.ts';
+import { projector } from './project.ts';
 import { sizeOfItem } from './size.ts';
 import { decodeStoredItem, encodeAttributeMap } from './stored-item.ts';
 import type { Item } from './value.ts';
+import { ITEM_STEPS_MAX, PAGE_STEPS_MAX, STEPS } from './work.ts';
 
 /**
  * Collects one page of a Query or Scan. The caller passes each item of the range to `add` in the order of the page, until it
@@ -18,6 +19,12 @@ import type { Item } from './value.ts';
 export class PageCollector {
   readonly #operation: PageOperation;
   readonly #items: Uint8Array[] = [];
+  readonly #filter: ConditionEvaluator | undefined;
+  /** Makes the entry of a local index from its item. */
+  readonly #entryOf: ((item: Item) => Item) | undefined;
+  readonly #returnedOf: ((item: Item) => Item) | undefined;
+  #steps = 0;
+  #isRefused = false;
   #count = 0;
   #scannedCount = 0;
   #bytesRead = 0;
@@ -25,14 +32,25 @@ export class PageCollector {
 
   constructor(operation: PageOperation) {
     if (operation.limit < 1) throw new RangeError(`a page of at most ${operation.limit} items`);
+    const { filter, projection, countOnly, index, budget } = operation;
+    const stepsMax = budget === undefined ? Number.POSITIVE_INFINITY : ITEM_STEPS_MAX;
     this.#operation = operation;
+    this.#filter = filter && new ConditionEvaluator(filter, stepsMax);
+    this.#entryOf = index?.attributes && projector(index.attributes);
+    this.#returnedOf = projection && !countOnly ? projector(projection) : undefined;
+  }
+
+  /** The work so far that `maxBytes` does not bound: that of the filter, and reading items for the entries of a local index. */
+  get steps(): number {
+    return this.#steps;
   }
 
   /** Returns `full` if this was the last item of the page. The range may end at the same item. */
   add(_key: Uint8Array, stored: StoredItem): 'more' | 'full' {
-    const { limit, maxBytes } = this.#operation;
+    const { limit, maxBytes, budget = PAGE_STEPS_MAX } = this.#operation;
     this.#scannedCount += 1;
     this.#take(stored);
+    if (this.#isRefused || this.#steps >= budget) return 'full';
     return this.#scannedCount >= limit || this.#bytesRead >= maxBytes ? 'full' : 'more';
   }
 
@@ -45,27 +63,39 @@ export class PageCollector {
       bytesRead: this.#bytesRead,
       lastKey,
       ...(this.#operation.index?.fetches && { fetched: this.#fetched }),
+      ...(this.#operation.budget !== undefined && {
+        work: { steps: this.#steps, isRefused: this.#isRefused },
+      }),
     };
   }
 
   #take(stored: StoredItem): void {
-    const { filter, projection, countOnly, index } = this.#operation;
-    const returned = countOnly ? undefined : projection;
-    const isParsed = filter || returned || index?.attributes;
+    const returnedOf = this.#returnedOf;
+    const isParsed = this.#filter || returnedOf || this.#entryOf;
     const item = isParsed ? decodeStoredItem(stored.json) : undefined;
     // The filter sees what an index has, and no more.
-    const seen = index?.attributes && item ? project(index.attributes, item) : item;
+    const seen = this.#entryOf && item ? this.#entryOf(item) : item;
     this.#measure(stored, seen);
-    if (filter && !evaluateCondition(filter, seen)) return;
+    if (!this.#passes(seen)) return;
     this.#count += 1;
-    if (countOnly) return;
-    this.#items.push(returned && item ? encodeAttributeMap(project(returned, item)) : stored.json);
+    if (this.#operation.countOnly) return;
+    this.#items.push(returnedOf && item ? encodeAttributeMap(returnedOf(item)) : stored.json);
+  }
+
+  #passes(item: Item | undefined): boolean {
+    if (!this.#filter) return true;
+    const isMet = this.#filter.evaluate(item);
+    this.#steps += this.#filter.steps;
+    this.#isRefused = isMet === undefined;
+    return isMet === true;
   }
 
   /** Adds the size of an item, or that of an index entry and of the item that is fetched for it. */
-  #measure({ size }: StoredItem, seen: Item | undefined): void {
+  #measure({ size, json }: StoredItem, seen: Item | undefined): void {
     const { index } = this.#operation;
     this.#bytesRead += index?.attributes && seen ? sizeOfItem(seen) : size;
+    // An entry is stored as the key of its item, so that the whole item is read even if the page counts only a few of its bytes.
+    if (index?.attributes && !index.fetches) this.#steps += STEPS.fetched * json.length;
     if (!index?.fetches) return;
     this.#bytesRead += size;
     const { bytes, units } = this.#fetched;

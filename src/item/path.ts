@@ -11,6 +11,40 @@ export function valueAt(item: Item, path: Path): AttributeValue | undefined {
   return value;
 }
 
+/**
+ * Prepares {@link valueAt} for many paths, which may overlap, and many items. The function returns the values that exist, each with the
+ * position of its path, in the order of the paths. Its work is bounded by the size of the item and of the result.
+ */
+export function valuesAt(paths: readonly Path[]): (item: Item) => Found[] {
+  const root = makePathTree<number[]>(paths.map((path) => [path, []]));
+  for (const [position, path] of paths.entries()) {
+    let node: PathTree<number[]> | undefined = root;
+    for (const step of path) node = node?.branches.get(step);
+    node?.leaf?.push(position);
+  }
+  return (item) => {
+    const found: Found[] = [];
+    collect(root, { type: 'M', value: item }, found);
+    return found.sort((a, b) => a[0] - b[0]);
+  };
+}
+
+type Found = readonly [position: number, value: AttributeValue];
+
+function collect(
+  { leaf, branches }: PathTree<number[]>,
+  value: AttributeValue,
+  found: Found[],
+): void {
+  for (const position of leaf ?? []) found.push([position, value]);
+  if (value.type !== 'M' && value.type !== 'L') return;
+  const children = value.type === 'M' ? value.value.size : value.value.length;
+  for (const step of children < branches.size ? value.value.keys() : branches.keys()) {
+    const [branch, next] = [branches.get(step), child(value, step)];
+    if (branch && next) collect(branch, next, found);
+  }
+}
+
 function child(value: AttributeValue, step: string | number): AttributeValue | undefined {
   if (typeof step === 'string') return value.type === 'M' ? value.value.get(step) : undefined;
   return value.type === 'L' ? value.value[step] : undefined;

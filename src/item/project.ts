@@ -7,40 +7,78 @@ import type { AttributeMap, AttributeValue, Item } from './value.ts';
  * List elements are packed in ascending order. A path that leads nowhere has no effect.
  */
 export function project(projection: Projection, item: Item): Item {
-  return pickFromMap(makePathTree(projection.map((path) => [path, true])), item);
+  return projector(projection)(item);
 }
 
-type Picked = PathTree<true>;
+/** Prepares {@link project} for many items. The work for each of them is bounded by its size, however many paths there are. */
+export function projector(projection: Projection): (item: Item) => Item {
+  const picked = pickedBy(makePathTree(projection.map((path) => [path, true])), 0);
+  return (item) => pickFromMap(picked, item);
+}
 
-function pick(tree: Picked, value: AttributeValue): AttributeValue | undefined {
-  if (tree.leaf) return value;
+/** A node of the tree of paths. Its branches are prepared when a value first reaches it. */
+interface Picked {
+  readonly tree: PathTree<true>;
+  /** Its position among the branches of its parent. */
+  readonly rank: number;
+  names: Map<string, Picked> | undefined;
+  positions: (readonly [position: number, branch: Picked])[] | undefined;
+}
+
+function pickedBy(tree: PathTree<true>, rank: number): Picked {
+  return { tree, rank, names: undefined, positions: undefined };
+}
+
+function pick(node: Picked, value: AttributeValue): AttributeValue | undefined {
+  if (node.tree.leaf) return value;
   if (value.type === 'M') {
-    const picked = pickFromMap(tree, value.value);
+    const picked = pickFromMap(node, value.value);
     return picked.size > 0 ? { type: 'M', value: picked } : undefined;
   }
   if (value.type === 'L') {
-    const picked = pickFromList(tree, value.value);
+    const picked = pickFromList(node, value.value);
     return picked.length > 0 ? { type: 'L', value: picked } : undefined;
   }
   return undefined;
 }
 
-function pickFromMap(tree: Picked, map: AttributeMap): AttributeMap {
+function pickFromMap(node: Picked, map: AttributeMap): AttributeMap {
+  node.names ??= namesOf(node.tree);
+  const { names } = node;
   const picked = new Map<string, AttributeValue>();
-  for (const [step, branch] of tree.branches) {
-    if (typeof step !== 'string') continue;
-    const value = map.get(step);
+  for (const [name, branch] of names.size > 8 * map.size ? presentIn(map, names) : names) {
+    const value = map.get(name);
     const part = value && pick(branch, value);
-    if (part) picked.set(step, part);
+    if (part) picked.set(name, part);
   }
   return picked;
 }
 
-function pickFromList(tree: Picked, list: readonly AttributeValue[]): readonly AttributeValue[] {
+function namesOf({ branches }: PathTree<true>): Map<string, Picked> {
+  const names = new Map<string, Picked>();
+  for (const [step, branch] of branches) {
+    if (typeof step === 'string') names.set(step, pickedBy(branch, names.size));
+  }
+  return names;
+}
+
+/** The branches for which the map has a value, in the order of the projection. */
+function presentIn(map: AttributeMap, names: ReadonlyMap<string, Picked>): [string, Picked][] {
+  const present: [string, Picked][] = [];
+  for (const name of map.keys()) {
+    const branch = names.get(name);
+    if (branch) present.push([name, branch]);
+  }
+  return present.sort((a, b) => a[1].rank - b[1].rank);
+}
+
+function pickFromList(node: Picked, list: readonly AttributeValue[]): readonly AttributeValue[] {
+  node.positions ??= positions(node.tree).map(([at, branch]) => [at, pickedBy(branch, at)]);
   const picked: AttributeValue[] = [];
-  for (const [position, branch] of positions(tree)) {
+  for (const [position, branch] of node.positions) {
     const value = list[position];
-    const part = value && pick(branch, value);
+    if (!value) break;
+    const part = pick(branch, value);
     if (part) picked.push(part);
   }
   return picked;

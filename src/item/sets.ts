@@ -51,7 +51,27 @@ export function textOrder(type: 'SS' | 'NS'): Order<string> {
   return type === 'SS' ? compareText : compareNumbers;
 }
 
-// Both functions read two sorted lists once, since sets may have about ten thousand members.
+/** Whether the value is a member of the set. */
+export function hasMember(set: SetValueOf, value: AttributeValue): boolean {
+  if (set.type === 'BS') return value.type === 'B' && has(set.value, value.value, compareBytes);
+  if (set.type === 'SS') return value.type === 'S' && has(set.value, value.value, compareText);
+  return value.type === 'N' && has(set.value, value.value, compareNumbers);
+}
+
+function has<T>(sorted: readonly T[], member: T, order: Order<T>): boolean {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const compared = order(sorted[middle] as T, member);
+    if (compared === 0) return true;
+    if (compared < 0) low = middle + 1;
+    else high = middle;
+  }
+  return false;
+}
+
+// Both functions read two sorted lists at most once, since sets may have about a hundred thousand members.
 
 function merge<T>(a: readonly T[], b: readonly T[], order: Order<T>): readonly T[] {
   const merged: T[] = [];
@@ -69,6 +89,8 @@ function merge<T>(a: readonly T[], b: readonly T[], order: Order<T>): readonly T
 }
 
 function without<T>(a: readonly T[], b: readonly T[], order: Order<T>): readonly T[] {
+  // An update may delete one large set from hundreds of small ones.
+  if (b.length > 16 * a.length) return a.filter((member) => !has(b, member, order));
   const left: T[] = [];
   let j = 0;
   for (const member of a) {

@@ -19,6 +19,9 @@ export const MAX_KEY_NAME_BYTES = 255;
 const CONTAINER_BYTES = 3;
 const ELEMENT_BYTES = 1;
 
+/** More than any request can hold, and a small integer for the JavaScript engine. */
+const UNLIMITED = 2 ** 30 - 1;
+
 type Measure = (text: string) => number;
 
 /**
@@ -34,21 +37,23 @@ export function sizeOfAsciiItem(item: Item): number {
   return measureItem(item, unitLength);
 }
 
-/** Whether the item is within {@link MAX_ITEM_BYTES}. Stops at the attribute that exceeds the limit. */
+/** Whether the item is within {@link MAX_ITEM_BYTES}. Stops at the value that exceeds the limit. */
 export function fitsItemLimit(item: Item): boolean {
   // Nearly all items are far below the limit, and counting characters is enough to show this.
-  if (measureItem(item, mostBytes) <= MAX_ITEM_BYTES) return true;
-  let size = 0;
-  for (const [name, value] of item) {
-    size += byteLengthUtf8(name) + sizeOfValue(value);
-    if (size > MAX_ITEM_BYTES) return false;
-  }
-  return true;
+  return (
+    measureItem(item, mostBytes, MAX_ITEM_BYTES) <= MAX_ITEM_BYTES ||
+    measureItem(item, byteLengthUtf8, MAX_ITEM_BYTES) <= MAX_ITEM_BYTES
+  );
 }
 
 /** Returns the size of a value without its name, in bytes. */
 export function sizeOfValue(value: AttributeValue): number {
-  return measureValue(value, byteLengthUtf8);
+  return measureValue(value, byteLengthUtf8, UNLIMITED);
+}
+
+/** Like {@link sizeOfValue}, but counting stops somewhere above `limit`. An update can make a list of hundreds of copies of a large value. */
+export function sizeUpTo(value: AttributeValue, limit: number): number {
+  return measureValue(value, byteLengthUtf8, limit);
 }
 
 function unitLength(text: string): number {
@@ -60,13 +65,16 @@ function mostBytes(text: string): number {
   return 3 * text.length;
 }
 
-function measureItem(item: Item, measure: Measure): number {
+function measureItem(item: Item, measure: Measure, limit = UNLIMITED): number {
   let size = 0;
-  for (const [name, value] of item) size += measure(name) + measureValue(value, measure);
+  for (const [name, value] of item) {
+    size += measure(name) + measureValue(value, measure, limit - size);
+    if (size > limit) break;
+  }
   return size;
 }
 
-function measureValue(value: AttributeValue, measure: Measure): number {
+function measureValue(value: AttributeValue, measure: Measure, limit: number): number {
   switch (value.type) {
     case 'S':
       return measure(value.value);
@@ -85,13 +93,17 @@ function measureValue(value: AttributeValue, measure: Measure): number {
       return value.value.reduce((size, member) => size + member.length, 0);
     case 'L': {
       let size = CONTAINER_BYTES;
-      for (const element of value.value) size += ELEMENT_BYTES + measureValue(element, measure);
+      for (const element of value.value) {
+        size += ELEMENT_BYTES + measureValue(element, measure, limit - size);
+        if (size > limit) break;
+      }
       return size;
     }
     case 'M': {
       let size = CONTAINER_BYTES;
       for (const [name, element] of value.value) {
-        size += ELEMENT_BYTES + measure(name) + measureValue(element, measure);
+        size += ELEMENT_BYTES + measure(name) + measureValue(element, measure, limit - size);
+        if (size > limit) break;
       }
       return size;
     }

@@ -5,13 +5,18 @@
 export function compareText(a: string, b: string): number {
   if (a === b) return 0;
   const shared = Math.min(a.length, b.length);
-  for (let i = 0; i < shared; i++) {
+  let i = 0;
+  while (i + BLOCK <= shared && a.slice(i, i + BLOCK) === b.slice(i, i + BLOCK)) i += BLOCK;
+  for (; i < shared; i++) {
     const unitA = a.charCodeAt(i);
     const unitB = b.charCodeAt(i);
     if (unitA !== unitB) return utf8Rank(unitA) - utf8Rank(unitB);
   }
   return a.length - b.length;
 }
+
+/** A common prefix is passed in blocks of this many units, which the JavaScript engine compares much faster than a loop. */
+const BLOCK = 512;
 
 function utf8Rank(unit: number): number {
   if (unit < 0xd800) return unit;

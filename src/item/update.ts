@@ -6,7 +6,7 @@ import type { KeyAttributes } from './operation.ts';
 import { makePathTree, type PathTree, positions, valueAt } from './path.ts';
 import { project } from './project.ts';
 import { differenceOfSets, isSet, unionOfSets } from './sets.ts';
-import { fitsItemLimit, MAX_ITEM_BYTES, sizeOfValue } from './size.ts';
+import { fitsItemLimit, MAX_ITEM_BYTES, sizeUpTo } from './size.ts';
 import type { AttributeMap, AttributeValue, Item } from './value.ts';
 
 export type UpdateResult =
@@ -36,7 +36,7 @@ export function applyUpdate(
     if (!item && action.kind === 'remove') continue;
     const change = changeOf(action, item ?? NOTHING);
     if (typeof change === 'string') return { ok: false, message: change };
-    if (endsEarly && change?.kind === 'put') bytes += sizeOfValue(change.value);
+    if (endsEarly && change?.kind === 'put') bytes += sizeUpTo(change.value, MAX_ITEM_BYTES);
     if (bytes > MAX_ITEM_BYTES) return { ok: false, message: TOO_LARGE };
     if (change) changes.push([action.path, change]);
   }
@@ -79,7 +79,12 @@ type Message = string;
 
 /** The change at the end of a path. */
 type Change =
-  | { readonly kind: 'put'; readonly value: AttributeValue }
+  | {
+      readonly kind: 'put';
+      readonly value: AttributeValue;
+      /** The lists of which the value consists, each of them once. */
+      readonly parts?: ReadonlySet<AttributeValue>;
+    }
   | { readonly kind: 'remove' };
 
 const REMOVE: Change = { kind: 'remove' };
@@ -101,11 +106,23 @@ function changeOf(action: UpdateAction, before: Item): Change | Message | undefi
   }
 }
 
-function put(value: AttributeValue | Message): Change | Message {
-  return typeof value === 'string' ? value : { kind: 'put', value };
+type List = Extract<AttributeValue, { type: 'L' }>;
+
+/** The result of list_append. Its elements are copied once, however deeply the calls are nested. */
+interface Appended {
+  readonly type: 'appended';
+  readonly lists: readonly List[];
+  readonly length: number;
 }
 
-function setValue(expression: SetValue, before: Item): AttributeValue | Message {
+function put(value: AttributeValue | Appended | Message): Change | Message {
+  if (typeof value === 'string') return value;
+  if (value.type !== 'appended') return { kind: 'put', value };
+  const elements = ([] as AttributeValue[]).concat(...value.lists.map((list) => list.value));
+  return { kind: 'put', value: { type: 'L', value: elements }, parts: new Set(value.lists) };
+}
+
+function setValue(expression: SetValue, before: Item): AttributeValue | Appended | Message {
   switch (expression.kind) {
     case 'value':
       return expression.value;
@@ -120,10 +137,7 @@ function setValue(expression: SetValue, before: Item): AttributeValue | Message 
       if (typeof first === 'string') return first;
       const second = setValue(expression.second, before);
       if (typeof second === 'string') return second;
-      if (first.type !== 'L' || second.type !== 'L') return WRONG_TYPE;
-      // Nested calls of list_append could double a list at every level. No item can hold more than this.
-      if (first.value.length + second.value.length > MAX_ITEM_BYTES) return TOO_LARGE;
-      return { type: 'L', value: [...first.value, ...second.value] };
+      return append(asAppended(first), asAppended(second));
     }
     case 'plus':
     case 'minus': {
@@ -136,10 +150,23 @@ function setValue(expression: SetValue, before: Item): AttributeValue | Message 
   }
 }
 
+function asAppended(value: AttributeValue | Appended): Appended | undefined {
+  if (value.type === 'L') return { type: 'appended', lists: [value], length: value.value.length };
+  return value.type === 'appended' ? value : undefined;
+}
+
+function append(first: Appended | undefined, second: Appended | undefined): Appended | Message {
+  if (!first || !second) return WRONG_TYPE;
+  const length = first.length + second.length;
+  // Nested calls of list_append could double a list at every level. No item can hold more than this.
+  if (length > MAX_ITEM_BYTES) return TOO_LARGE;
+  return { type: 'appended', lists: [...first.lists, ...second.lists], length };
+}
+
 function arithmetic(
   kind: 'plus' | 'minus',
-  left: AttributeValue,
-  right: AttributeValue,
+  left: AttributeValue | Appended,
+  right: AttributeValue | Appended,
 ): AttributeValue | Message {
   if (left.type !== 'N' || right.type !== 'N') return WRONG_TYPE;
   const combine = kind === 'plus' ? addNumbers : subtractNumbers;
@@ -178,8 +205,11 @@ function changeValue(
   level: number,
 ): AttributeValue | Message {
   if (changes.leaf?.kind === 'put') {
-    const { value: replacement } = changes.leaf;
-    return levelsFit(replacement, level) ? replacement : TOO_DEEP;
+    const { value: replacement, parts } = changes.leaf;
+    const fits = parts
+      ? [...parts].every((part) => levelsFit(part, level))
+      : levelsFit(replacement, level);
+    return fits ? replacement : TOO_DEEP;
   }
   if (value?.type === 'M') {
     const changed = changeMap(changes, value.value, level + 1);

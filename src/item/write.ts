@@ -1,10 +1,13 @@
 import { equalBytes } from '../bytes/index.ts';
 import type { Level } from '../levels/index.ts';
-import { evaluateCondition } from './evaluate.ts';
+import { supports } from '../levels/index.ts';
+import { ConditionEvaluator } from './evaluate.ts';
+import type { Condition } from './expression.ts';
 import type { StoredItem, UpdateOperation, WriteOperation, WriteOutcome } from './operation.ts';
 import { decodeStoredItem, encodeAttributeMap, encodeStoredItem } from './stored-item.ts';
 import { applyUpdate, touched } from './update.ts';
 import type { Item } from './value.ts';
+import { ITEM_STEPS_MAX, type Meter, tooMuchWork } from './work.ts';
 
 /** The effect of a write on the stored item. */
 export type WriteEffect =
@@ -20,17 +23,22 @@ export interface WriteResult {
 /**
  * Executes one write on the item as it is stored now. The function is pure, and its outcome depends only on its arguments and the
  * level of the group. Therefore, every replica has the same result, whatever its build is (V3). The current item is parsed only if
- * a condition or an update reads it.
+ * a condition or an update reads it. The work of the condition is added to `meter`.
  */
 export function runWrite(
   operation: WriteOperation,
   current: StoredItem | undefined,
   level: Level,
+  meter?: Meter,
 ): WriteResult {
   const { condition } = operation;
   const needsItem = condition !== undefined || operation.kind === 'update';
   const before = needsItem && current ? decodeStoredItem(current.json) : undefined;
-  if (condition && !evaluateCondition(condition, before)) {
+  const isMet = condition ? meets(condition, before, level, meter) : true;
+  if (isMet === undefined) {
+    return { outcome: { kind: 'invalid', message: tooMuchWork('condition') }, effect: undefined };
+  }
+  if (!isMet) {
     return {
       outcome: {
         kind: 'condition-failed',
@@ -48,6 +56,20 @@ export function runWrite(
     case 'update':
       return runUpdate(operation, current, before, level);
   }
+}
+
+/** Undefined: the condition exceeds the budget (S7). */
+function meets(
+  condition: Condition,
+  item: Item | undefined,
+  level: Level,
+  meter: Meter | undefined,
+): boolean | undefined {
+  const stepsMax = supports(level, 'work-budget') ? ITEM_STEPS_MAX : Number.POSITIVE_INFINITY;
+  const evaluator = new ConditionEvaluator(condition, stepsMax);
+  const isMet = evaluator.evaluate(item);
+  if (meter) meter.steps += evaluator.steps;
+  return isMet;
 }
 
 function runUpdate(

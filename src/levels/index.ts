@@ -36,6 +36,11 @@ export const FEATURES = {
   'access-keys': [3, 'access keys'],
   'table-policies': [3, 'policies of tables'],
   'scoped-retry-tokens': [3, 'a retry token counts only for its own table and partition'],
+
+  'work-budget': [
+    4,
+    'conditions, filters and pages have a budget of work, and a value that an expression repeats is sent once',
+  ],
 } as const satisfies Record<string, readonly [Level, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -78,6 +78,7 @@ export function afterPiece(operation: PageOperation, part: PagePart): PageOperat
     to: operation.reverse ? from : operation.to,
     limit: operation.limit - page.scannedCount,
     maxBytes: operation.maxBytes - page.bytesRead,
+    budget: operation.budget && operation.budget - (page.work?.steps ?? 0),
   };
   return compareBytes(rest.from, rest.to) < 0 ? rest : undefined;
 }
@@ -92,6 +93,7 @@ export function joinPages(pages: readonly PageOutcome[]): PageOutcome {
     bytes: sum((page) => page.fetched?.bytes ?? 0),
     units: sum((page) => page.fetched?.units ?? 0),
   };
+  const work = pages.at(-1)?.work;
   return {
     items: pages.flatMap(({ items }) => items),
     count: sum(({ count }) => count),
@@ -99,6 +101,7 @@ export function joinPages(pages: readonly PageOutcome[]): PageOutcome {
     bytesRead: sum(({ bytesRead }) => bytesRead),
     lastKey: pages.at(-1)?.lastKey,
     ...(fetched.units > 0 && { fetched }),
+    ...(work && { work: { ...work, steps: sum((page) => page.work?.steps ?? 0) } }),
   };
 }
 

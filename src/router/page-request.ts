@@ -1,6 +1,7 @@
 import type { ClusterMap, Table } from '../controller/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import type { PageOperation } from '../item/index.ts';
+import { supports } from '../levels/index.ts';
 import type { GroupReply } from '../store/index.ts';
 import type { Attempts } from './attempts.ts';
 import { firstPiece, onlyHash, type PagePart, type Piece } from './page-parts.ts';
@@ -34,7 +35,9 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     const read = this.#read;
     read.turnTo(route.shard, onlyHash(from, to), attempts);
     const { group, consistent } = read;
-    const query = { shard: id, epoch, operation: { ...this.#operation, from, to } };
+    const hasBudget = supports(this.#memory.client.routing.map.level, 'work-budget');
+    const budget = hasBudget ? this.#operation.budget : undefined;
+    const query = { shard: id, epoch, operation: { ...this.#operation, from, to, budget } };
     const request = { kind: 'page', group, query, consistent } as const;
     return this.#memory.client.sendTo(read.replica, request, attempts);
   }

@@ -114,6 +114,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
       epoch: shard.epoch,
       retry: retry?.token,
       isFirst: retry?.isFirst && this.#knowsFirstAttempts ? true : undefined,
+      refersBack: supports(this.#memory.client.routing.map.level, 'work-budget'),
       key: this.#keyBytes,
       operation: this.#operation,
     });

@@ -6,6 +6,7 @@ import {
   type Item,
   indexProblem,
   indexUnits,
+  type Meter,
   runAction,
   type SecondaryIndex,
   type StoragePlace,
@@ -58,9 +59,9 @@ export class ItemChange {
   }
 
   /** Runs the action on the item as it is now, and keeps its effect. Changes nothing. */
-  evaluate(action: Action, { level }: GroupState): WriteOutcome {
+  evaluate(action: Action, { level }: GroupState, meter?: Meter): WriteOutcome {
     const current = this.#value && decodeStoredValue(this.#value);
-    const { outcome, effect } = runAction(action, current, level);
+    const { outcome, effect } = runAction(action, current, level, meter);
     const indexed = effect && this.#indexedWith(effect);
     const message = indexed && newProblem(indexed);
     if (message !== undefined) return { kind: 'invalid', message };

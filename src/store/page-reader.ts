@@ -18,6 +18,8 @@ import { decodeStoredValue } from './stored-value.ts';
 // slice may have 400 KB.
 const SLICE_ITEMS = 200;
 const SLICE_BYTES = 128 * 1024;
+/** A slice also ends after this much work of a filter (item/work.ts). */
+const SLICE_STEPS = 1024 * 1024;
 /** To pass a deleted key costs a tenth of an item, or less. */
 const DELETED_PER_ITEM = 10;
 /**
@@ -54,6 +56,7 @@ export class PageReader {
     const cursor = state.range(range);
     try {
       let bytes = 0;
+      const stepsMax = this.#collector.steps + SLICE_STEPS;
       for (let items = 0; items < this.#sliceItems && bytes < SLICE_BYTES; items++) {
         const pair = cursor.next();
         if (!pair) {
@@ -64,8 +67,10 @@ export class PageReader {
         if (this.#collector.add(key, item) === 'full') {
           return this.#collector.finish(this.#placeOf(key, pair.value, item));
         }
-        bytes += item.size;
+        // The JSON of many small values is several times as long as their size.
+        bytes += item.json.length;
         this.#continueAfter(pair.key);
+        if (this.#collector.steps >= stepsMax) break;
       }
       return 'more';
     } finally {

@@ -1,5 +1,7 @@
 import {
   type AttributeValue,
+  type Condition,
+  ConditionEvaluator,
   type Item,
   type Operand,
   type Path,
@@ -54,4 +56,9 @@ export function jsonOf(bytes: Uint8Array | undefined): unknown {
 
 export function textOf(stored: StoredItem): string {
   return new TextDecoder().decode(stored.json);
+}
+
+/** Evaluates a condition without a budget. */
+export function evaluateCondition(condition: Condition, on: Item | undefined): boolean | undefined {
+  return new ConditionEvaluator(condition, Number.POSITIVE_INFINITY).evaluate(on);
 }

@@ -4,11 +4,10 @@ import {
   type Comparator,
   type Condition,
   equalValues,
-  evaluateCondition,
   MAX_EXPRESSION_LEVELS,
   type Operand,
 } from '../../src/item/index.ts';
-import { includesBytes, includesText } from '../../src/item/search.ts';
+import { includesEach, includesText, textOfBytes } from '../../src/item/search.ts';
 import {
   condition as anyCondition,
   item as anyItem,
@@ -17,7 +16,7 @@ import {
   denseValue,
   runs,
 } from './arbitraries.ts';
-import { at, constant, item, path, sizeOfPath, value } from './build.ts';
+import { at, constant, evaluateCondition, item, path, sizeOfPath, value } from './build.ts';
 import { naivelyMeets } from './naive.ts';
 
 const sample = item({
@@ -40,7 +39,7 @@ function compare(left: Operand, comparator: Comparator, right: Operand): Conditi
   return { kind: 'compare', comparator, left, right };
 }
 
-function meets(condition: Condition): boolean {
+function meets(condition: Condition): boolean | undefined {
   return evaluateCondition(condition, sample);
 }
 
@@ -261,6 +260,9 @@ describe('properties', () => {
 });
 
 describe('search', () => {
+  const includesBytes = (bytes: Uint8Array, part: Uint8Array) =>
+    includesEach(textOfBytes(bytes), [textOfBytes(part)])[0];
+
   test('[J2] a search in 400 KB takes linear time whatever is searched', () => {
     const long = 'a'.repeat(400_000);
     for (const part of [

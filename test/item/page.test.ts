@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import {
   type Condition,
   encodeStoredItem,
-  evaluateCondition,
   PageCollector,
   type PageOperation,
   type PageOutcome,
@@ -11,7 +10,7 @@ import {
   type StoredItem,
 } from '../../src/item/index.ts';
 import { projection as anyProjection, denseCondition, denseItem, runs } from './arbitraries.ts';
-import { at, constant, item, jsonOf } from './build.ts';
+import { at, constant, evaluateCondition, item, jsonOf } from './build.ts';
 
 const everything: PageOperation = {
   from: new Uint8Array(0),

@@ -5,7 +5,6 @@ import {
   type Condition,
   encodeAttributeMap,
   encodeStoredItem,
-  evaluateCondition,
   runWrite,
   type StoredItem,
   sizeOfItem,
@@ -14,7 +13,7 @@ import {
 } from '../../src/item/index.ts';
 import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { denseCondition, denseItem, denseUpdate, runs } from './arbitraries.ts';
-import { constant, item, jsonOf } from './build.ts';
+import { constant, evaluateCondition, item, jsonOf } from './build.ts';
 
 const KEY = { pk: { S: 'key' } };
 const old = { ...KEY, a: { N: '1' } };

@@ -106,6 +106,26 @@ describe('an attempt in one group', () => {
     expect(replica.machine.ledger.lockCount).toBe(0);
   });
 
+  test.each([
+    [3, 'committed,committed,committed'],
+    [4, 'too-heavy'],
+  ])(
+    '[S7] [V3] at level %i, three expensive conditions in one entry are %s',
+    async (level, expected) => {
+      const replica = await group();
+      replica.apply(0, { kind: 'raise-level', level });
+      const text = (value: string) => ({ kind: 'value', value: { type: 'S', value } }) as const;
+      const term = {
+        kind: 'contains',
+        operand: text('a'.repeat(700_000)),
+        member: text('b'.repeat(300)),
+      } as const;
+      const check: Action = { ...EXISTS, condition: { kind: 'not', term } };
+      expect(said(replica.apply(0, whole(1, { a: check, b: check, c: check })))).toBe(expected);
+      expect(said(replica.apply(0, whole(2, { a: check })))).toBe('committed');
+    },
+  );
+
   test('[T1] a condition that fails refuses all items for good', async () => {
     const replica = await group();
     const command = part(1, { ...adding('a'), b: EXISTS });

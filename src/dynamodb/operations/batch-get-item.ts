@@ -1,11 +1,5 @@
 import type { Table } from '../../controller/index.ts';
-import {
-  attributeMapText,
-  type Item,
-  type Parsed,
-  type Projection,
-  type StoredItem,
-} from '../../item/index.ts';
+import { attributeMapText, type Item, type Parsed, type StoredItem } from '../../item/index.ts';
 import type { Failure } from '../../router/index.ts';
 import { authorizeGet } from '../access/items.ts';
 import type { Call } from '../call.ts';
@@ -23,7 +17,7 @@ import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { type PlannedProjection, planProjection } from '../plan/projection.ts';
 import { withTables } from '../plan/table.ts';
 import { Sketch } from '../validate/violations.ts';
-import { returnedItem } from './get-item.ts';
+import { returnedItems } from './get-item.ts';
 import { operation } from './operation.ts';
 import { expressionNames, returnConsumedCapacity } from './parameters.ts';
 
@@ -78,7 +72,7 @@ interface Read extends Member {
   readonly tableName: string;
   readonly attributes: Item;
   readonly consistent: boolean;
-  readonly projection: Projection | undefined;
+  readonly shown: (item: StoredItem) => Uint8Array;
 }
 
 export const batchGetItem = operation('BatchGetItem', input, async (parameters, call) => {
@@ -99,12 +93,12 @@ export const batchGetItem = operation('BatchGetItem', input, async (parameters, 
     for (const [tableName, { keys, planned }] of plans) {
       const table = tables.get(tableName) as Table;
       for (const key of keys) authorizeGet(call, 'BatchGetItem', table, key, planned.projection);
+      const shown = returnedItems(planned.projection);
       refuseNestedKeys(table, planned.nestedHeads);
       const consistent = requests.get(tableName)?.ConsistentRead ?? false;
       for (const attributes of keys) {
         const key = keyOfKey(table, attributes);
-        const { projection } = planned;
-        reads.push({ table, key, tableName, attributes, consistent, projection });
+        reads.push({ table, key, tableName, attributes, consistent, shown });
       }
     }
     refuseDuplicates(reads);
@@ -163,7 +157,7 @@ async function run(
       return;
     }
     capacity.add(read.tableName, readUnits(item?.size ?? 0, read.consistent));
-    if (item) found.get(read.tableName)?.push(returnedItem(item, read.projection));
+    if (item) found.get(read.tableName)?.push(read.shown(item));
   });
 
   const responses = new JsonBody();

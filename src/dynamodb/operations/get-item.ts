@@ -2,7 +2,7 @@ import {
   decodeStoredItem,
   encodeAttributeMap,
   type Projection,
-  project,
+  projector,
   type StoredItem,
 } from '../../item/index.ts';
 import type { Failure, Found } from '../../router/index.ts';
@@ -54,6 +54,18 @@ export const getItem = operation('GetItem', input, (parameters, call) => {
 
 /** The JSON to send. Without a projection these are the bytes as they are stored (E4). */
 export function returnedItem(item: StoredItem, projection: Projection | undefined): Uint8Array {
-  if (projection === undefined) return item.json;
-  return encodeAttributeMap(project(projection, decodeStoredItem(item.json)));
+  return returnedItems(projection)(item);
+}
+
+/** Prepares {@link returnedItem} for many items. */
+export function returnedItems(
+  projection: Projection | undefined,
+): (item: StoredItem) => Uint8Array {
+  if (projection === undefined) return jsonOf;
+  const project = projector(projection);
+  return ({ json }) => encodeAttributeMap(project(decodeStoredItem(json)));
+}
+
+function jsonOf({ json }: StoredItem): Uint8Array {
+  return json;
 }

@@ -3,7 +3,7 @@ import {
   decodeStoredItem,
   encodeAttributeMap,
   type Projection,
-  valueAt,
+  valuesAt,
 } from '../../item/index.ts';
 import type { Column } from './syntax.ts';
 
@@ -21,7 +21,7 @@ export function withColumns(
   columns: readonly Column[] | undefined,
 ): readonly Uint8Array[] {
   if (!columns?.some(({ path }) => path.length > 1)) return items;
-  return items.map((json) => projectedItem(json, columns));
+  return items.map(columnsOf(columns));
 }
 
 /** The columns of one item. */
@@ -29,12 +29,16 @@ export function projectedItem(
   json: Uint8Array,
   columns: readonly Column[] | undefined,
 ): Uint8Array {
-  if (columns === undefined) return json;
-  const item = decodeStoredItem(json);
-  const attributes = new Map<string, AttributeValue>();
-  for (const { path, name } of columns) {
-    const value = valueAt(item, path);
-    if (value) attributes.set(name, value);
-  }
-  return encodeAttributeMap(attributes);
+  return columns === undefined ? json : columnsOf(columns)(json);
+}
+
+function columnsOf(columns: readonly Column[]): (json: Uint8Array) => Uint8Array {
+  const valuesIn = valuesAt(columns.map(({ path }) => path));
+  return (json) => {
+    const attributes = new Map<string, AttributeValue>();
+    for (const [position, value] of valuesIn(decodeStoredItem(json))) {
+      attributes.set((columns[position] as Column).name, value);
+    }
+    return encodeAttributeMap(attributes);
+  };
 }

@@ -1,5 +1,5 @@
 import { compareBytes } from '../../bytes/index.ts';
-import type { Item, Projection } from '../../item/index.ts';
+import { type Item, PAGE_STEPS_MAX, type Projection } from '../../item/index.ts';
 import type { Call } from '../call.ts';
 import { type Cost, readUnits, sumOfCosts } from '../encode/capacity.ts';
 import type { PlannedFilter } from '../plan/filter.ts';
@@ -56,8 +56,8 @@ interface QueryPlan {
 }
 
 /**
- * Reads one page of several ranges, one after the other. It ends at the limit, with 1 MB, or after
- * a number of ranges. Each range costs a read of its own. Rejects with an ApiError.
+ * Reads one page of several ranges, one after the other. It ends at the limit, with 1 MB, when its
+ * budget of work is used up, or after a number of ranges. Each range costs a read of its own. Rejects with an ApiError.
  */
 export async function queryPage(
   call: Call,
@@ -70,8 +70,9 @@ export async function queryPage(
   let next: Position = start;
   let scanned = 0;
   let bytes = 0;
+  let steps = 0;
   while (next.read < reads.length && pages.length < READS_OF_PAGE) {
-    if (scanned >= limit || bytes >= PAGE_BYTES_MAX) break;
+    if (scanned >= limit || bytes >= PAGE_BYTES_MAX || steps >= PAGE_STEPS_MAX) break;
     const { range, filter, hasSortCondition } = reads[next.read] as KeyRead;
     const rest = (after: Item | undefined): KeyRange =>
       after ? restOfQuery(source, range, hasSortCondition, after, reverse) : range;
@@ -84,10 +85,12 @@ export async function queryPage(
       limit: limit - scanned,
       consistent,
       bytesBefore: bytes,
+      stepsBefore: steps,
     });
     pages.push(page);
     scanned += page.scannedCount;
     bytes += page.bytesRead;
+    steps += page.steps;
     // A page may end with the last key that its range can have.
     const hasMore = page.lastKey !== undefined && !isEmpty(rest(page.lastKey));
     next = hasMore

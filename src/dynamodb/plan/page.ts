@@ -3,8 +3,10 @@ import type { Table } from '../../controller/index.ts';
 import {
   encodeAttributeMap,
   type Item,
+  PAGE_STEPS_MAX,
   type PageOperation,
   type Projection,
+  tooMuchWork,
 } from '../../item/index.ts';
 import type { Failure, Page } from '../../router/index.ts';
 import type { Call } from '../call.ts';
@@ -17,6 +19,7 @@ import {
   readUnits,
   sumOfCosts,
 } from '../encode/capacity.ts';
+import { validationError } from '../errors.ts';
 import { onlyError } from '../validate/violations.ts';
 import type { PlannedFilter } from './filter.ts';
 import type { KeyRange } from './key-conditions.ts';
@@ -101,19 +104,22 @@ interface PageRequest extends PlannedPage {
   readonly consistent: boolean;
   /** The part of the page that other reads have filled. */
   readonly bytesBefore?: number;
+  readonly stepsBefore?: number;
 }
 
 export interface FetchedPage extends Pick<Page, 'items' | 'count' | 'scannedCount' | 'bytesRead'> {
   /** The key attributes at which the page ended, if the range may have more. */
   readonly lastKey: Item | undefined;
   readonly cost: Cost;
+  /** The work that it took (item/work.ts). */
+  readonly steps: number;
 }
 
 /** Reads one page. Rejects with an ApiError. */
 export async function fetchPage(
   call: Call,
   source: Source,
-  { select, limit, consistent, bytesBefore = 0, ...plan }: PageRequest,
+  { select, limit, consistent, bytesBefore = 0, stepsBefore = 0, ...plan }: PageRequest,
 ): Promise<FetchedPage> {
   const page = await pageOf(
     call,
@@ -123,6 +129,7 @@ export async function fetchPage(
       reverse: plan.reverse,
       limit: Math.min(limit ?? NO_LIMIT, NO_LIMIT),
       maxBytes: PAGE_BYTES_MAX - bytesBefore,
+      budget: PAGE_STEPS_MAX - stepsBefore,
       filter: plan.filter.condition,
       countOnly: select === 'COUNT',
       ...planRead(source, { select, projection: plan.projection }),
@@ -130,10 +137,11 @@ export async function fetchPage(
     consistent,
   );
   if (page.kind !== 'page') throw failureError(page);
+  if (page.work?.isRefused) throw validationError(tooMuchWork('filter'));
   const { items, count, scannedCount, bytesRead } = page;
   const lastKey = plan.goesOn && page.lastKey ? lastKeyOf(source, page.lastKey) : undefined;
   const cost = costOf(source, page, consistent);
-  return { items, count, scannedCount, bytesRead, lastKey, cost };
+  return { items, count, scannedCount, bytesRead, lastKey, cost, steps: page.work?.steps ?? 0 };
 }
 
 /**

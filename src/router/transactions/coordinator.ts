@@ -1,5 +1,6 @@
 import { InvariantError } from '../../invariant/index.ts';
 import { encodeAction, type StoredItem, storageKey } from '../../item/index.ts';
+import { supports } from '../../levels/index.ts';
 import { wait } from '../../ports/index.ts';
 import { type Attempt, decisionOf, TOO_LARGE, TRANSACTION_BYTES_MAX } from '../../store/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../attempts.ts';
@@ -58,7 +59,8 @@ export class Coordinator {
     const now = this.#memory.client.time.now();
     const { token, caller } = identity;
     if (token && this.#tokens.isMismatch(token, caller, now)) return { kind: 'mismatch' };
-    const items = actions.map((one, i) => itemOf(one, i, encodeAction(one.action)));
+    const refersBack = supports(this.#memory.client.routing.map.level, 'work-budget');
+    const items = actions.map((one, i) => itemOf(one, i, encodeAction(one.action, refersBack)));
     const reasons = items.map(({ bytes }) =>
       bytes > COMMAND_BYTES_MAX ? COMMAND_TOO_LARGE : undefined,
     );

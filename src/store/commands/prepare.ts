@@ -1,12 +1,12 @@
 import type { Reader, Write } from '../../engine/index.ts';
 import { compareHash, decodeAction, readList, storagePlace } from '../../item/index.ts';
-import { levelFor } from '../../levels/index.ts';
+import { levelFor, supports } from '../../levels/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
 import { type Attempt, readAttempt, writeAttempt } from '../transactions/attempt.ts';
-import { ballot, type Candidate } from '../transactions/ballot.ts';
+import { ballot, type Candidate, evaluateTogether } from '../transactions/ballot.ts';
 import { commitItem } from '../transactions/commit.ts';
 import { closedRecord, lockName, lockOf } from '../transactions/record.ts';
 import {
@@ -116,6 +116,8 @@ export const prepare: CommandKind<PrepareCommand> = {
       const isLost = known().some((vote) => vote && vote.kind !== 'prepared');
       const hindrance = isLost ? undefined : hindranceOf(command, fresh, group);
       if (hindrance) return refused(group, hindrance);
+      const isBudgeted = !isLost && supports(group.level, 'work-budget');
+      if (isBudgeted && !evaluateTogether(fresh, group)) return refused(group, 'too-heavy');
       const votes = isLost ? fresh.map(() => REFUSED) : ballot(fresh, command, group, state);
       record(attempt, fresh, votes, group, writes);
     }

@@ -22,6 +22,8 @@ export interface WriteCommand extends SessionTag {
   readonly retry: RetryToken | undefined;
   /** See `ClientAttempt`. Only set if every node of the cluster knows level 2. */
   readonly isFirst?: true | undefined;
+  /** The expressions are encoded without copies (see `writeCondition`). It is not decoded. */
+  readonly refersBack?: boolean;
   /** Storage key (item/key.ts). */
   readonly key: Uint8Array;
   readonly operation: WriteOperation;
@@ -50,7 +52,7 @@ export const write: CommandKind<WriteCommand> = {
       .u8(command.retry ? (command.isFirst ? FIRST_ATTEMPT : LATER_ATTEMPT) : 0);
     if (command.retry) writeRetryToken(writer, command.retry);
     writer.bytes(command.key);
-    writeWriteOperation(writer, command.operation);
+    writeWriteOperation(writer, command.operation, command.refersBack);
   },
 
   read: (reader) => ({

@@ -2,6 +2,8 @@ import { ByteReader, ByteWriter, equalBytes } from '../../bytes/index.ts';
 import type { Reader } from '../../engine/index.ts';
 import {
   decodeAction,
+  ITEM_STEPS_MAX,
+  STEPS,
   type StoragePlace,
   type WriteEffect,
   type WriteOutcome,
@@ -26,6 +28,27 @@ export interface Candidate extends CommittedItem {
   /** The storage key, and the encoded action. */
   readonly key: Uint8Array;
   readonly action: Uint8Array;
+  /** Set once the action is evaluated. */
+  outcome?: WriteOutcome;
+}
+
+/**
+ * Evaluates the actions until their work exceeds the budget of one item, since an entry is applied in one turn (S7). Returns false if some
+ * are left by then. This changes nothing in the group.
+ */
+export function evaluateTogether(items: readonly Candidate[], group: GroupState): boolean {
+  const meter = { steps: 0 };
+  for (const item of items) {
+    if (meter.steps > ITEM_STEPS_MAX) return false;
+    const { change } = item;
+    const action = decodeAction(item.action);
+    item.outcome = change.evaluate(action, group, meter);
+    // A short update can make a large item out of a small one.
+    if (action.kind === 'update' && change.effect?.kind === 'put') {
+      meter.steps += STEPS.encoded * change.effect.item.json.length;
+    }
+  }
+  return true;
 }
 
 /**
@@ -83,7 +106,7 @@ function obstacle({ shard, key, token }: Candidate, { ledger }: GroupState): Vot
 
 function evaluated(item: Candidate, room: { bytes: number }, group: GroupState): Vote {
   if (room.bytes < 0) return REFUSED;
-  const outcome = item.change.evaluate(decodeAction(item.action), group);
+  const outcome = item.outcome ?? item.change.evaluate(decodeAction(item.action), group);
   room.bytes -= keptBytes(outcome, item.change.effect);
   if (room.bytes < 0) return voteOf('failed', TOO_LARGE);
   return voteOf(outcome.kind === 'written' ? 'prepared' : 'failed', outcome);
