@@ -16,30 +16,44 @@ export interface SoakNode {
   readonly directory: string;
 }
 
-/** A cluster of three processes that can be killed and started again. Other nodes can join it. */
+/** How a cluster differs from the usual one. */
+export interface Shape {
+  /** The number of nodes that form it. Three by default. */
+  readonly size?: number;
+  /** Options for Node.js, which stand before the program. */
+  readonly nodeOptions?: readonly string[];
+}
+
+/** A cluster of processes that can be killed and started again. Other nodes can join it. */
 export class SoakCluster {
   readonly access = new Access();
   readonly #nodes: SoakNode[];
-  readonly #settings: Settings;
+  readonly #settings: Pick<Settings, 'directory'>;
   /** The built source tree of each node that is started from now on. */
   tree: string;
   readonly #firstPort: number;
+  readonly #founders: readonly number[];
+  readonly #nodeOptions: readonly string[];
   /** More arguments for each node that is started from now on. */
   nodeArguments: readonly string[];
   readonly #processes = new Map<SoakNode, ChildProcess>();
   readonly #installed = new Map<SoakNode, number>();
 
-  private constructor(
-    settings: Settings,
+  /** Starts no node yet. */
+  constructor(
+    settings: Pick<Settings, 'directory'>,
     tree: string,
     firstPort: number,
     nodeArguments: readonly string[],
+    { size = NODES.length, nodeOptions = [] }: Shape = {},
   ) {
     this.#settings = settings;
     this.tree = tree;
     this.#firstPort = firstPort;
     this.nodeArguments = nodeArguments;
-    this.#nodes = NODES.map((i) => this.#nodeOf(i));
+    this.#nodeOptions = nodeOptions;
+    this.#founders = Array.from({ length: size }, (_, i) => i + 1);
+    this.#nodes = this.#founders.map((i) => this.#nodeOf(i));
   }
 
   /** Starts the nodes and creates the table of the settings. */
@@ -76,9 +90,10 @@ export class SoakCluster {
       this.#nodes.indexOf(node) + 1,
       this.#settings.directory,
       this.#firstPort,
+      this.#founders,
     );
     const all = [...args, ...this.nodeArguments];
-    const child = launchNode(`flotilla ${node.name}`, this.tree, [], all);
+    const child = launchNode(`flotilla ${node.name}`, this.tree, this.#nodeOptions, all);
     this.#processes.set(node, child);
     this.#installed.set(node, 0);
     if (!child.stderr) throw new Error('what a node says must be readable');
@@ -105,6 +120,12 @@ export class SoakCluster {
   /** From now on, the node may end without ending the run. */
   mayEnd(node: SoakNode): void {
     mayEnd(this.#processOf(node));
+  }
+
+  /** Calls back with the signal or the exit code when the present process of the node ends. That does not end the run. */
+  onExit(node: SoakNode, exited: (how: string) => void): void {
+    this.mayEnd(node);
+    this.#processOf(node).once('exit', (code, signal) => exited(`${signal ?? code}`));
   }
 
   /** Kills nodes with SIGKILL. */

@@ -10,6 +10,7 @@ import { catchUp, catchUpArguments } from './catch-up.ts';
 import { GROW_ARGUMENTS, grow } from './grow.ts';
 import { idle } from './idle.ts';
 import { largeItems } from './large-items.ts';
+import { neighbours } from './neighbours/neighbours.ts';
 import { readOptions, type Scenario } from './options.ts';
 import { overload } from './overload.ts';
 import { reconnect } from './reconnect.ts';
@@ -25,24 +26,25 @@ import { hotItem } from './transactions/hot-item.ts';
 import { upgrade } from './upgrade.ts';
 import { worlds } from './worlds.ts';
 
-const PLAYS: Readonly<Record<Exclude<Scenario, 'transactions'>, (stage: Stage) => Promise<void>>> =
-  {
-    'catch-up': catchUp,
-    restart,
-    idle,
-    steady,
-    overload,
-    saturation,
-    storm,
-    reconnect,
-    'shard-move': shardMove,
-    grow,
-    upgrade,
-    away,
-    'large-items': largeItems,
-    rolling,
-    'hot-item': hotItem,
-  };
+const PLAYS: Readonly<
+  Record<Exclude<Scenario, 'transactions' | 'neighbours'>, (stage: Stage) => Promise<void>>
+> = {
+  'catch-up': catchUp,
+  restart,
+  idle,
+  steady,
+  overload,
+  saturation,
+  storm,
+  reconnect,
+  'shard-move': shardMove,
+  grow,
+  upgrade,
+  away,
+  'large-items': largeItems,
+  rolling,
+  'hot-item': hotItem,
+};
 
 const isSimulation = process.argv.some((argument) => /^--(hours|seeds)\b/.test(argument));
 if (isSimulation) process.exit((await worlds()) ? 0 : 1);
@@ -50,6 +52,10 @@ if (isSimulation) process.exit((await worlds()) ? 0 : 1);
 const options = readOptions();
 if (process.platform !== 'linux') throw new Error('the figures of processes are read from /proc');
 const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.version}`;
+if (options.scenario === 'neighbours') {
+  console.log(`soak neighbours: ${machine}`);
+  process.exit((await neighbours(options)) ? 0 : 1);
+}
 console.log(`soak ${options.scenario}: ${options.valueBytes}-byte values, ${machine}`);
 if (options.scenario === 'transactions')
   process.exit((await transactionsUnderFaults(options)) ? 0 : 1);

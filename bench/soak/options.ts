@@ -16,6 +16,9 @@ npm run soak -- SCENARIO [options]
   rolling     all nodes are restarted in turn behind HAProxy, under 1000 requests a second that nobody repeats
   transactions  lists and a bank for --minutes 10, while nodes are killed, paused and cut off
   hot-item    16 clients of the AWS SDK send 1000 transactions each, all with one common item
+  neighbours  ten noisy tables, each on a fresh cluster beside a quiet table; --memory-limit MIB is passed to the nodes; --rows
+              chooses among bulk-load, full-volumes (needs root), hot-counter, failed-puts, stored-responses, move,
+              expressions, local-index, no-majority and hot-index
   restart     one node, then all, are killed with --items 1000000 and started again
   idle        three nodes that nobody asks
   steady      full-speed writes for --minutes 10
@@ -48,6 +51,7 @@ export const SCENARIOS = [
   'rolling',
   'transactions',
   'hot-item',
+  'neighbours',
 ] as const;
 export type Scenario = (typeof SCENARIOS)[number];
 
@@ -69,6 +73,7 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   rolling: 10_000,
   transactions: 1,
   'hot-item': 1,
+  neighbours: 1,
 };
 
 const VALUE_BYTES = 256;
@@ -96,6 +101,7 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   rolling: 3,
   transactions: 1,
   'hot-item': 1,
+  neighbours: 1,
 };
 
 export interface Options {
@@ -118,6 +124,10 @@ export interface Options {
   readonly release: string;
   /** How a node that was down gets what it lacks. */
   readonly by: 'snapshot' | 'log';
+  /** The rows of `neighbours` to play. Undefined means all. */
+  readonly rows: readonly string[] | undefined;
+  /** The `--memory-limit` of the nodes in `neighbours`. Undefined leaves them their default. */
+  readonly memoryLimitMib: number | undefined;
 }
 
 /** Reads the command line. Ends the run with one line if it is wrong, and with the usage if that was requested. */
@@ -141,6 +151,9 @@ export function readOptions(): Options {
     tree: values.tree,
     by: way(values.by),
     release: values.release,
+    rows: values.rows?.split(','),
+    memoryLimitMib:
+      values['memory-limit'] === undefined ? undefined : positive(values['memory-limit']),
   };
 }
 
@@ -159,6 +172,8 @@ function parse() {
     by: { type: 'string', default: 'snapshot' },
     release: { type: 'string', default: RELEASED[1] },
     tree: { type: 'string', default: join(import.meta.dirname, '..', '..') },
+    rows: { type: 'string' },
+    'memory-limit': { type: 'string' },
     help: { type: 'boolean' },
   } as const;
   try {

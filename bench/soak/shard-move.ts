@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { compareHash, encodeKeyValue, hashFromHex, makeItemKey } from '../../src/item/index.ts';
 import { sleep } from '../proc.ts';
 import { run } from '../processes.ts';
 import { ask } from './client.ts';
 import type { SoakNode } from './cluster.ts';
+import { keysIn } from './keys.ts';
 import { summaryOf } from './load/summary.ts';
 import { printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';
 
@@ -147,16 +147,4 @@ class Writers {
     this.gapMs = Math.max(this.gapMs, now - this.#lastAt);
     this.#lastAt = now;
   }
-}
-
-function keysIn({ hashStart, hashEnd }: ShardStatus, count: number): string[] {
-  const start = hashFromHex(hashStart);
-  const end = hashEnd === '' ? undefined : hashFromHex(hashEnd);
-  const keys: string[] = [];
-  for (let i = 0; keys.length < count; i++) {
-    const key = `writer-${i}`;
-    const { hash } = makeItemKey(encodeKeyValue({ type: 'S', value: key }));
-    if (compareHash(hash, start) >= 0 && (!end || compareHash(hash, end) < 0)) keys.push(key);
-  }
-  return keys;
 }

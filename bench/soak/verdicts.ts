@@ -13,9 +13,9 @@ const WHAT_COLUMN = 58;
 export class Verdicts {
   readonly #all: Verdict[] = [];
 
-  /** `value` must not be above `most`. */
+  /** `value` must not be above `most`. NaN stands for a value that could not be measured, and misses the target. */
   atMost(what: string, value: number, most: number, unit: string, digits = 0): void {
-    const measured = `${value.toFixed(digits)} ${unit}`;
+    const measured = Number.isNaN(value) ? 'none' : `${value.toFixed(digits)} ${unit}`;
     const target = `<= ${most.toFixed(digits)} ${unit}`;
     this.#all.push({ what, measured, target, holds: value <= most });
   }
@@ -23,6 +23,10 @@ export class Verdicts {
   atLeast(what: string, value: number, least: number, unit: string): void {
     const [measured, target] = [`${value} ${unit}`, `>= ${least} ${unit}`];
     this.#all.push({ what, measured, target, holds: value >= least });
+  }
+
+  equal(what: string, value: number, right: number): void {
+    this.#all.push({ what, measured: `${value} `, target: `= ${right} `, holds: value === right });
   }
 
   /** Prints the verdicts, and returns whether all hold. */

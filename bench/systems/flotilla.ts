@@ -43,17 +43,22 @@ export function dataOf(i: number, directory: string, firstPort: number): string 
   return join(directory, `${firstPort}-n${i}`);
 }
 
-/** The command line of node `i`, counted from 1. The nodes in NODES form a cluster, and later ones join it. */
-export function argumentsOf(i: number, directory: string, firstPort: number): string[] {
+/** The command line of node `i`, counted from 1. The `founders` form a cluster, and later nodes join it. */
+export function argumentsOf(
+  i: number,
+  directory: string,
+  firstPort: number,
+  founders: readonly number[] = NODES,
+): string[] {
   const addressOf = (n: number) => `127.0.0.1:${firstPort + PEER + n}`;
-  const first = NODES.map((n) => `n${n}=${addressOf(n)}`);
+  const first = founders.map((n) => `n${n}=${addressOf(n)}`);
   return [
     'start',
     ...['--node', `n${i}`, '--data', dataOf(i, directory, firstPort)],
     ...['--http', `127.0.0.1:${firstPort + i}`, '--peer', addressOf(i)],
-    ...(NODES.includes(i)
+    ...(founders.includes(i)
       ? ['--initial-cluster', first.join(',')]
-      : ['--join', NODES.map(addressOf).join(',')]),
+      : ['--join', founders.map(addressOf).join(',')]),
   ];
 }
 
