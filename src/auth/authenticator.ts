@@ -1,7 +1,7 @@
 import type { Caller } from '../policy/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { canonicalRequest, type SignedRequest } from './canonical-request.ts';
-import { type Claim, readSigned } from './claim.ts';
+import { type Claim, readSigned, timeIn } from './claim.ts';
 import { HEX_DIGITS } from './digest.ts';
 import type { Identity, KeyRing } from './key-ring.ts';
 import type { MapCheck } from './map-check.ts';
@@ -105,7 +105,7 @@ export class Authenticator {
         this.#latest = known;
         return verdictOn(known.identity, true, now);
       }
-      const time = request.headerValues('x-amz-date') ?? '';
+      const time = timeIn(request, known.claim.isDateSigned) ?? '';
       return this.#verify(request, known, time, header.slice(-HEX_DIGITS), now);
     }
     const signed = readSigned(request, this.#region);

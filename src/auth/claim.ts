@@ -2,7 +2,7 @@ import { REGION } from '../dynamodb/index.ts';
 import { HeaderList, type SignedRequest } from './canonical-request.ts';
 import { incomplete, invalid, Refusal, UNSIGNED } from './refusal.ts';
 import { ALGORITHM, SERVICE, TERMINATOR } from './signing-key.ts';
-import { SKEW_MS } from './signing-time.ts';
+import { SKEW_MS, timeOfDate } from './signing-time.ts';
 
 /** The signer that a request names. It is the same in all requests of a client on one day. */
 export interface Claim {
@@ -14,6 +14,7 @@ export interface Claim {
   readonly headers: HeaderList;
   /** The headers that the request must not have, since they decide what it does and are not signed (A2). */
   readonly forbidden: readonly string[];
+  readonly isDateSigned: boolean;
   /** How long a signature is valid, in milliseconds. */
   readonly lifeMs: number;
 }
@@ -53,13 +54,26 @@ export function readSigned(request: SignedRequest, region: string | undefined): 
 
 function inHeaders(authorization: string, request: SignedRequest): Parameters {
   const [algorithm, ...pairs] = authorization.split(/[ ,]+/);
-  return (name) => {
+  const get: Parameters = (name) => {
     if (name === 'Algorithm') return algorithm;
-    if (name === 'Date') return request.headerValues('x-amz-date');
+    if (name === 'Date') return timeIn(request, signsDate(get('SignedHeaders')?.split(';') ?? []));
     if (name === 'Security-Token') return request.headerValues('x-amz-security-token');
     const [only, second] = pairs.filter((pair) => pair.startsWith(`${name}=`));
     return second === undefined ? only?.slice(name.length + 1) : undefined;
   };
+  return get;
+}
+
+function signsDate(signedHeaders: readonly string[]): boolean {
+  return signedHeaders.includes('date');
+}
+
+/** The time of a signature in the headers. `Date` counts only if it is signed and there is no `X-Amz-Date` (A2). */
+export function timeIn(request: SignedRequest, isDateSigned: boolean): string | undefined {
+  const time = request.headerValues('x-amz-date');
+  if (time !== undefined || !isDateSigned) return time;
+  const date = request.headerValues('date');
+  return date && timeOfDate(date);
 }
 
 function signedBy(get: Parameters, lifeMs: number, region: string | undefined): Signed | Refusal {
@@ -82,7 +96,14 @@ function signedBy(get: Parameters, lifeMs: number, region: string | undefined): 
   // Some clients send an empty token if they have none.
   const token = get('Security-Token') || undefined;
   return {
-    claim: { ...scoped, token, headers: new HeaderList(names), forbidden, lifeMs },
+    claim: {
+      ...scoped,
+      token,
+      headers: new HeaderList(names),
+      forbidden,
+      isDateSigned: signsDate(names),
+      lifeMs,
+    },
     time,
     signature,
   };

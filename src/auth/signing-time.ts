@@ -15,6 +15,14 @@ export function timeOf(text: string): number {
   return Date.parse(text.replace(/(....)(..)(..)T(..)(..)/, '$1-$2-$3T$4:$5:'));
 }
 
+const HTTP_DATE = /^[A-Z][a-z]{2}, \d\d? [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d (GMT|UTC|[+-]\d{4})$/;
+
+/** Converts a header `Date` such as `Sun, 30 Aug 2015 12:36:00 GMT` to the form that is signed. Any other text is returned as it is. */
+export function timeOfDate(text: string): string {
+  const ms = HTTP_DATE.test(text) ? Date.parse(text) : Number.NaN;
+  return Number.isNaN(ms) ? text : timeText(ms);
+}
+
 /** Why a signature that was made at `at` and lasts for `lifeMs` is not valid now. Undefined if it is. */
 export function timeRefusal(at: number, lifeMs: number, now: number): Refusal | undefined {
   if (at >= now - lifeMs && at <= now + SKEW_MS) return undefined;

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
@@ -127,6 +128,35 @@ describe.each([true, false])('with the fast path: %s', (fastPath) => {
     expect(await send(signed(), { 'x-amz-date': '20260102T996100Z' })).toContain(
       'IncompleteSignature',
     );
+  });
+
+  test('[A2] [A4] a signed Date stands for X-Amz-Date', async () => {
+    const dated = (date: string, time: string, isDateSigned = true) => {
+      const headers: Record<string, string> = { ...LIST.headers, date };
+      const names = Object.keys(headers)
+        .filter((name) => isDateSigned || name !== 'date')
+        .sort();
+      const scope = `${time.slice(0, 8)}/eu-west-1/dynamodb/aws4_request`;
+      const lines = names.map((name) => `${name}:${headers[name]}`);
+      const canonical = ['POST', '/', '', ...lines, '', names.join(';'), hash('sha256', LIST.body)];
+      const signature = new SigningKey(APP.secretAccessKey, scope).sign(time, canonical.join('\n'));
+      const authorization = `AWS4-HMAC-SHA256 Credential=${APP.accessKeyId}/${scope}, SignedHeaders=${names.join(';')}, Signature=${signature}`;
+      return { ...LIST, headers: { ...headers, authorization } };
+    };
+    const time = '20260102T000500Z';
+    for (const date of ['Fri, 02 Jan 2026 00:05:00 GMT', 'Fri, 02 Jan 2026 00:05:00 -0000', time]) {
+      expect(await send(dated(date, time))).toBe(DONE);
+    }
+    expect(await send(dated(time, time), { date: '20260102T000501Z' })).toMatch(MISMATCH);
+    expect(await send(dated(time, time), { 'x-amz-date': time })).toContain(
+      "must be a 'SignedHeader'",
+    );
+    expect(await send(dated(time, time, false))).toContain('IncompleteSignature');
+    expect(await send(dated('tomorrow', time))).toContain('IncompleteSignature');
+    expect(await send(dated('Fri, 02 Jan 2026 00:21:00 GMT', '20260102T002100Z'))).toContain(
+      'not yet current',
+    );
+    expect(await send(signed(), { date: 'Thu, 01 Jan 2026 00:00:00 GMT' })).toBe(DONE);
   });
 
   test('[A5] each mistake has its error, and an unknown key is checked like a known one', async () => {
