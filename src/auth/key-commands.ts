@@ -6,6 +6,7 @@ import type {
   SealedSecret,
 } from '../controller/index.ts';
 import { levelFor, supports } from '../levels/index.ts';
+import { checkPolicy, storedPolicy } from '../policy/index.ts';
 import { type ClusterClient, ControllerClient, nodesWithout } from '../router/index.ts';
 import type { KeyRequest } from './key-request.ts';
 import { type MasterKey, type MasterKeys, randomBytes, SECRET_BYTES } from './master-keys.ts';
@@ -67,6 +68,13 @@ export class KeyCommands {
       return refused(
         `keys need a cluster of level ${levelFor('access-keys')}: see flotilla status`,
       );
+    const needs = 'policy' in request && request.policy && checkPolicy(request.policy, 'identity');
+    const wider = needs && typeof needs !== 'string' ? needs.wider : undefined;
+    if (wider !== undefined && !supports(before.level, 'wider-policies')) {
+      return refused(
+        `a policy with ${wider} needs a cluster of level ${levelFor('wider-policies')}: see flotilla status`,
+      );
+    }
     const answer = await this.#change(request, before.keys ?? []);
     if (answer.outcome !== 'done') return answer;
     const after = await this.#client.refreshMap();
@@ -80,7 +88,7 @@ export class KeyCommands {
     if (request.kind === 'reseal') return this.#reseal(keys);
     const { name } = request;
     if (request.kind === 'create') {
-      const { policy, rate } = request;
+      const [policy, { rate }] = [storedPolicy(request.policy), request];
       return this.#putWithNewSecret({ name, policy, rate: rate || undefined, secrets: [] }, keys);
     }
     const old = keys.find((key) => key.name === name);
@@ -88,7 +96,10 @@ export class KeyCommands {
     switch (request.kind) {
       case 'update': {
         const { policy = old.policy, rate = old.rate } = request;
-        return this.#put({ ...old, policy, rate: rate || undefined }, old.revision);
+        return this.#put(
+          { ...old, policy: storedPolicy(policy), rate: rate || undefined },
+          old.revision,
+        );
       }
       case 'rotate': {
         const secrets = inGrace(old.secrets, this.#client.clock.wall(), request.graceSeconds);

@@ -1,5 +1,4 @@
-import { policyMistake } from '../policy/index.ts';
-import { ROOT } from './key-ring.ts';
+import { policyMistake, ROOT } from '../policy/index.ts';
 
 /** A request of an operator about access keys. `rate` is in requests a second on each node, and 0 is no limit. */
 export type KeyRequest =

@@ -1,11 +1,9 @@
-import type { AccessKey, SealedSecret } from '../controller/index.ts';
-import type { Caller } from '../policy/index.ts';
+import { type AccessKey, mastersInUse, type SealedSecret } from '../controller/index.ts';
+import { type Caller, ROOT } from '../policy/index.ts';
 import type { MasterKeys } from './master-keys.ts';
-import { Refusal, UNDECIDED, UNKNOWN_KEY } from './refusal.ts';
+import { lacksMaster, Refusal, UNKNOWN_KEY } from './refusal.ts';
 import { readSession } from './session.ts';
 
-/** The name of the caller that has the master key. No access key may have it. */
-export const ROOT = 'root';
 const EVERYTHING =
   '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}';
 
@@ -69,10 +67,19 @@ export class KeyRing {
     };
   }
 
+  /**
+   * The ids of the master keys that the valid secrets need, if this node has none of them, so that it can serve no client. Otherwise the
+   * list is empty.
+   */
+  lackedMasters(now: number): readonly string[] {
+    const needed = mastersInUse(this.#sources.keys() ?? [], now);
+    return this.#sources.masters().all.some(({ id }) => needed.includes(id)) ? [] : needed;
+  }
+
   #open(keyId: string): Identity | Refusal {
     const found = this.#sealed.get(keyId);
     if (!found) return UNKNOWN_KEY;
-    const [{ name, policy, rate }, sealed] = found;
+    const [{ id, name, policy, rate }, sealed] = found;
     const { expiresAt = Number.POSITIVE_INFINITY, master } = sealed;
     const secret = this.#masters?.open(sealed);
     if (secret === undefined) {
@@ -80,8 +87,8 @@ export class KeyRing {
         `the key ${name} needs the master key ${master}, which the file of --master-key lacks`,
       );
     }
-    const caller = { name, keyId, policies: [policy], rate };
-    const identity = secret === undefined ? UNDECIDED : { caller, secret, expiresAt };
+    const caller = { name, identity: id, keyId, policies: [policy], rate };
+    const identity = secret === undefined ? lacksMaster(master) : { caller, secret, expiresAt };
     this.#opened.set(keyId, identity);
     return identity;
   }

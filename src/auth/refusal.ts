@@ -34,3 +34,9 @@ export const UNDECIDED = new Refusal(
   'InternalServerError',
   'This node cannot check the access key now: try again',
 );
+/** It can be retried, since another node may have the master key. */
+export const lacksMaster = (id: string) =>
+  new Refusal(
+    'InternalServerError',
+    `This node cannot check the access key, because it lacks the master key ${id}: its operator should run flotilla doctor`,
+  );

@@ -20,6 +20,7 @@
  * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
  */
+export { mastersInUse } from './access-keys.ts';
 export { balance, type ShardMove, type WeighedShard } from './balance.ts';
 export { findShard, groupsInUse, successors } from './catalogue.ts';
 export {
@@ -75,6 +76,7 @@ export {
   localIndexesOf,
   localIndexId,
   type MemberRecord,
+  type NamedKey,
   type NodeName,
   type NodeRecord,
   policyRevision,

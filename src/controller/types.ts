@@ -158,7 +158,11 @@ export interface TablePolicy {
   readonly text: string;
   /** Undefined if the table was created with this policy. */
   readonly revision?: string;
+  /** The keys that the names in the text stand for. An Allow for a name that is not listed holds for whichever key has it (Z6). */
+  readonly keys?: readonly NamedKey[] | undefined;
 }
+
+export type NamedKey = Pick<AccessKey, 'name' | 'id'>;
 
 /** The revision of a table's policy as the API shows it. */
 export function policyRevision({ spec: { policy }, createdAt }: Table): string {

@@ -92,6 +92,7 @@ function respond(
       attempt,
       caller,
       source,
+      returnConsumedCapacity: undefined,
       effort: caller && new Effort(),
       trail,
       database,

@@ -4,11 +4,13 @@ const BALANCER_MS = 60_000;
 /** The state that a node reports to load balancers and orchestrators (O1). */
 export class Health {
   readonly #canServe: () => boolean;
+  readonly #trouble: (() => string | undefined) | undefined;
   #isLeaving = false;
   #askedAt = Number.NEGATIVE_INFINITY;
 
-  /** `canServe` says whether reads and writes would be answered through this node now. It must answer at once. */
-  constructor(canServe: () => boolean) {
+  /** `canServe` says whether reads and writes would be answered through this node now. It must answer at once, and so must `trouble`, which names any other obstacle. */
+  constructor(canServe: () => boolean, trouble?: () => string | undefined) {
+    this.#trouble = trouble;
     this.#canServe = canServe;
   }
 
@@ -30,6 +32,8 @@ export class Health {
   ask(): string | undefined {
     this.#askedAt = performance.now();
     if (this.#isLeaving) return 'the node stops';
+    const trouble = this.#trouble?.();
+    if (trouble !== undefined) return trouble;
     return this.#canServe()
       ? undefined
       : 'the node does not reach a majority of the cluster, or most of its groups have no leader';

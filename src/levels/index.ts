@@ -41,6 +41,11 @@ export const FEATURES = {
     4,
     'conditions, filters and pages have a budget of work, and a value that an expression repeats is sent once',
   ],
+  'wider-policies': [
+    4,
+    'policies may name any region and account, other services, and more actions and condition keys',
+  ],
+  'bound-policies': [4, "an Allow in a table's policy ends with the key that it names"],
 } as const satisfies Record<string, readonly [Level, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -1,4 +1,9 @@
-/** The actions of DynamoDB, without the prefix `dynamodb:`. Source: the Service Authorization Reference of AWS. */
+import type { Needs } from './grammar.ts';
+import { PolicyError } from './json.ts';
+import { matches, type Pattern, patternOf } from './pattern.ts';
+import { isOtherService } from './resources.ts';
+
+/** The actions of DynamoDB that every build knows, without the prefix `dynamodb:`. Source: the Service Authorization Reference of AWS. */
 export const DYNAMODB_ACTIONS = [
   'BatchGetItem',
   'BatchWriteItem',
@@ -69,6 +74,31 @@ export const DYNAMODB_ACTIONS = [
   'UpdateTimeToLive',
 ] as const;
 
+/** The actions that the wider grammar adds. They include the operations that are authorized by the actions of their members. */
+export const WIDER_ACTIONS = [
+  'AssociateTableReplica',
+  'BatchExecuteStatement',
+  'CancelBulkOperation',
+  'CreateGlobalTableWitness',
+  'DeleteGlobalTableWitness',
+  'ExecuteStatement',
+  'ExecuteTransaction',
+  'GetAbacStatus',
+  'InjectError',
+  'PurchaseReservedCapacityOfferings',
+  'ReadDataForReplication',
+  'ReplicateSettings',
+  'RestoreTableFromAwsBackup',
+  'SearchVectors',
+  'StartAwsBackupJob',
+  'StartBulkPutItems',
+  'TransactGetItems',
+  'TransactWriteItems',
+  'UpdateAbacStatus',
+  'UpdateGlobalTableVersion',
+  'WriteDataForReplication',
+] as const;
+
 export type DynamoDbAction = (typeof DYNAMODB_ACTIONS)[number];
 
 /** The actions of administration, without the prefix `flotilla:`. */
@@ -83,3 +113,27 @@ export const ADMIN_ACTIONS = [
 ] as const;
 
 export type AdminAction = (typeof ADMIN_ACTIONS)[number];
+
+const ACTIONS = [
+  ...DYNAMODB_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`),
+  ...ADMIN_ACTIONS.map((action) => `flotilla:${action.toLowerCase()}`),
+];
+const WIDER = WIDER_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`);
+
+/**
+ * The pattern for an `Action`, in lower case. Undefined if it is one of another service. Any other action that can match nothing is refused,
+ * because a Deny with it would protect nothing.
+ */
+export function actionPattern(text: string, needs: Needs): Pattern | undefined {
+  const lower = text.toLowerCase();
+  const pattern = patternOf(lower);
+  if (ACTIONS.some((action) => matches(pattern, action))) return pattern;
+  needs.widerFor(`the action ${text}`);
+  if (WIDER.some((action) => matches(pattern, action))) return pattern;
+  if (isOfOtherService(lower)) return undefined;
+  throw new PolicyError(`The action ${text} is unknown`);
+}
+
+export function isOfOtherService(action: string): boolean {
+  return isOtherService(/^([^:]+):[\w*?-]+$/.exec(action.toLowerCase())?.[1] ?? '');
+}

@@ -2,10 +2,15 @@
 export const REGION = 'local';
 export const ACCOUNT = '000000000000';
 
+/** The name of the caller that has the master key. No access key may have it. */
+export const ROOT = 'root';
+
 /** Who sent a request. What is computed from a caller is kept with the object, so that a changed key needs a new one. */
 export interface Caller {
   /** The name of the key, `aws:username`. It stays the same when the key is rotated. */
   readonly name: string;
+  /** Tells the key from earlier and later keys of its name, and also stays the same. `root` has none. */
+  readonly identity?: number;
   readonly keyId: string;
   /** JSON texts. The first is the key's policy. A second one is a session's, which only narrows the first. */
   readonly policies: readonly string[];

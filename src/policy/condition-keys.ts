@@ -1,4 +1,5 @@
 import { ACCOUNT, principalArn, type Source } from './caller.ts';
+import type { Needs } from './grammar.ts';
 import { PolicyError } from './json.ts';
 
 /** The request may reach any value: a Scan reads every partition key, and a read of whole items every attribute. */
@@ -13,9 +14,14 @@ type Tags = readonly { readonly key: string; readonly value: string }[];
 export interface Facts {
   readonly source?: Source | undefined;
   readonly leadingKeys?: Values | undefined;
+  /** The values of the second, third and fourth attribute of the partition key of a global index. */
+  readonly furtherKeys?: readonly Values[] | undefined;
   readonly attributes?: Values | undefined;
   readonly select?: string | undefined;
   readonly returnValues?: readonly string[] | undefined;
+  /** Set if the read is the UPDATED_OLD or UPDATED_NEW of an UpdateItem. */
+  readonly returnedByUpdate?: string | undefined;
+  readonly returnConsumedCapacity?: string | undefined;
   readonly enclosingOperation?: string | undefined;
   readonly isFullTableScan?: boolean | undefined;
   readonly resourceTags?: Tags | undefined;
@@ -43,15 +49,25 @@ const KEYS = new Map<string, Reader>([
   ['dynamodb:fulltablescan', (facts) => one(facts.isFullTableScan)],
 ]);
 
+/** The keys that the wider grammar adds. */
+const WIDER_KEYS = new Map<string, Reader>([
+  ['dynamodb:firstpartitionkeyvalues', (facts) => facts.leadingKeys ?? []],
+  ['dynamodb:secondpartitionkeyvalues', (facts) => facts.furtherKeys?.[0] ?? []],
+  ['dynamodb:thirdpartitionkeyvalues', (facts) => facts.furtherKeys?.[1] ?? []],
+  ['dynamodb:fourthpartitionkeyvalues', (facts) => facts.furtherKeys?.[2] ?? []],
+  ['dynamodb:returnconsumedcapacity', (facts) => one(facts.returnConsumedCapacity)],
+]);
+
 const TAG_KEYS = [
   ['aws:resourcetag/', 'resourceTags'],
   ['aws:requesttag/', 'requestTags'],
 ] as const;
 
 /** Finds the values of a condition key. As in IAM, the case of its name makes no difference, nor that of a tag's key. */
-export function readerOf(conditionKey: string): Reader {
+export function readerOf(conditionKey: string, needs: Needs): Reader {
   const lower = conditionKey.toLowerCase();
-  const reader = KEYS.get(lower);
+  if (WIDER_KEYS.has(lower)) needs.widerFor(`the condition key ${conditionKey}`);
+  const reader = KEYS.get(lower) ?? WIDER_KEYS.get(lower);
   if (reader) return reader;
   for (const [prefix, member] of TAG_KEYS) {
     if (!lower.startsWith(prefix) || lower === prefix || lower.includes('${')) continue;

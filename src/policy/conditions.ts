@@ -1,8 +1,10 @@
 import { addressOf, rangeOf } from './addresses.ts';
 import { EVERY, type Facts, readerOf } from './condition-keys.ts';
 import type { Effort } from './effort.ts';
+import type { Needs } from './grammar.ts';
 import { membersOf, PolicyError, textsOf } from './json.ts';
 import { matches, patternOf, substituted, type Variables } from './pattern.ts';
+import { inLocalAccount } from './principals.ts';
 
 /** Undefined if it may hold for one part of the request and not for another. That is enough for a Deny, but not for an Allow. */
 type Truth = boolean | undefined;
@@ -74,11 +76,14 @@ export function conditionsOf(
   json: unknown,
   name: string,
   variables: Variables | undefined,
+  needs: Needs,
 ): Condition[] {
   return [...membersOf(json, 'Condition')].flatMap(([operator, block]) =>
     [...membersOf(block, operator)].map(([key, wanted]): Condition => {
-      const holds = testOf(operator, textsOf(wanted, key), variables);
-      const read = readerOf(key);
+      const texts = textsOf(wanted, key);
+      const isOfAccount = /^aws:Principal(Arn|Account)$/i.test(key);
+      const holds = testOf(operator, isOfAccount ? texts.map(inLocalAccount) : texts, variables);
+      const read = readerOf(key, needs);
       return (facts, effort) => {
         const tags = (facts.requestTags?.length ?? 0) + (facts.resourceTags?.length ?? 0);
         effort.spend(LOOK_STEPS * (1 + tags));
@@ -87,6 +92,15 @@ export function conditionsOf(
       };
     }),
   );
+}
+
+/** The values that a valid `Condition` lists for `dynamodb:ReturnValues`, under operators that are not negated. */
+export function returnValuesNamedIn(json: unknown): string[] {
+  return [...membersOf(json, 'Condition')]
+    .filter(([operator]) => !operator.includes('Not'))
+    .flatMap(([operator, block]) => [...membersOf(block, operator)])
+    .filter(([key]) => key.toLowerCase() === 'dynamodb:returnvalues')
+    .flatMap(([key, wanted]) => textsOf(wanted, key).map((text) => text.toUpperCase()));
 }
 
 function testOf(

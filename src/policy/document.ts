@@ -1,15 +1,17 @@
 import { byteLengthUtf8 } from '../bytes/index.ts';
-import { ADMIN_ACTIONS, DYNAMODB_ACTIONS } from './actions.ts';
-import { ACCOUNT, principalArn, REGION } from './caller.ts';
-import { type Condition, conditionsOf } from './conditions.ts';
+import { actionPattern, isOfOtherService } from './actions.ts';
+import { type Condition, conditionsOf, returnValuesNamedIn } from './conditions.ts';
 import type { Effort } from './effort.ts';
+import { Needs } from './grammar.ts';
 import { listOf, membersOf, PolicyError, parseJson, textsOf } from './json.ts';
-import { matches, type Pattern, patternOf, type Variables, variablesOf } from './pattern.ts';
+import { matches, type Pattern, type Variables, variablesOf } from './pattern.ts';
+import { coverageOf } from './principals.ts';
+import { resourcePattern } from './resources.ts';
 
 /** A policy belongs to a key or a session, or else to a table. Only the latter names principals. */
 export type PolicyKind = 'identity' | 'resource';
 
-/** The limits of AWS for a managed policy and for the policy of a table. */
+/** The limits of AWS for a managed policy and for the policy of a table. IAM does not count white space, and DynamoDB does. */
 const BYTES_MAX = { identity: 6144, resource: 20 * 1024 };
 
 export interface Statement {
@@ -18,6 +20,10 @@ export interface Statement {
   readonly hasAction: (action: string, effort: Effort) => boolean;
   readonly hasResource: (resource: string, effort: Effort) => boolean;
   readonly conditions: readonly Condition[];
+  /** The values of `dynamodb:ReturnValues` that its conditions ask for by name. */
+  readonly returnValues?: readonly string[];
+  /** Whether it applies to the caller only because its `Principal` has the caller's name. */
+  readonly isByName?: boolean;
 }
 
 const DENY_ALL: Statement = {
@@ -27,27 +33,38 @@ const DENY_ALL: Statement = {
   conditions: [],
 };
 
-/** Why the text cannot be the policy of a key or a session, as a sentence without full stop; undefined if it can. */
-export function policyMistake(text: string): string | undefined {
-  const parsed = tryToParse(text, 'identity', '');
-  return typeof parsed === 'string' ? parsed : undefined;
+/** What a policy needs of the cluster. A string is the reason why the text is no policy, as a sentence without full stop. */
+export function checkPolicy(text: string, kind: PolicyKind): Readonly<Needs> | string {
+  const needs = new Needs();
+  const parsed = tryToParse(text, kind, '', needs);
+  return typeof parsed === 'string' ? parsed : needs;
 }
 
-/** The same for the policy of a table. */
-export function resourcePolicyMistake(text: string): string | undefined {
-  const parsed = tryToParse(text, 'resource', '');
-  return typeof parsed === 'string' ? parsed : undefined;
+/** Why the text cannot be the policy of a key or a session; undefined if it can. */
+export function policyMistake(text: string): string | undefined {
+  const checked = checkPolicy(text, 'identity');
+  return typeof checked === 'string' ? checked : undefined;
+}
+
+/** The text in which the valid policy of a key is stored. It loses its white space only if it is too long with it. */
+export function storedPolicy(text: string): string {
+  return byteLengthUtf8(text) > BYTES_MAX.identity ? withoutSpace(text) : text;
 }
 
 /** The statements for the caller of this name, with the variables replaced. A policy with a mistake denies everything. */
 export function statementsOf(text: string, kind: PolicyKind, name: string): readonly Statement[] {
-  const parsed = tryToParse(text, kind, name);
+  const parsed = tryToParse(text, kind, name, new Needs());
   return typeof parsed === 'string' ? [DENY_ALL] : parsed;
 }
 
-function tryToParse(text: string, kind: PolicyKind, name: string): Statement[] | string {
+function tryToParse(
+  text: string,
+  kind: PolicyKind,
+  name: string,
+  needs: Needs,
+): Statement[] | string {
   try {
-    return parse(text, kind, name);
+    return parse(text, kind, name, needs);
   } catch (error) {
     if (error instanceof PolicyError) return error.message;
     throw error;
@@ -56,97 +73,92 @@ function tryToParse(text: string, kind: PolicyKind, name: string): Statement[] |
 
 const MEMBERS = ['Sid', 'Effect', 'Action', 'NotAction', 'Resource', 'NotResource', 'Condition'];
 
-function parse(text: string, kind: PolicyKind, name: string): Statement[] {
-  if (byteLengthUtf8(text) > BYTES_MAX[kind]) {
-    throw new PolicyError(`The policy has more than ${BYTES_MAX[kind]} bytes`);
-  }
+function parse(text: string, kind: PolicyKind, name: string, needs: Needs): Statement[] {
+  checkSize(text, kind, needs);
   const policy = membersOf(parseJson(text), 'The policy', ['Version', 'Id', 'Statement']);
   const version = policy.get('Version');
   if (version !== undefined && version !== '2012-10-17' && version !== '2008-10-17') {
     throw new PolicyError('Version must be 2012-10-17 or 2008-10-17');
   }
   const variables = version === '2012-10-17' ? variablesOf(name) : undefined;
+  const known = kind === 'resource' ? [...MEMBERS, 'Principal'] : MEMBERS;
   return listOf(policy.get('Statement'), 'Statement').flatMap((json) => {
-    const members = membersOf(
-      json,
-      'A statement',
-      kind === 'resource' ? [...MEMBERS, 'Principal'] : MEMBERS,
-    );
-    const effect = members.get('Effect');
-    if (effect !== 'Allow' && effect !== 'Deny')
-      throw new PolicyError('Effect must be Allow or Deny');
-    const isDeny = effect === 'Deny';
-    const statement: Statement = {
-      isDeny,
-      hasAction: selection(members, 'Action', actionPattern),
-      hasResource: selection(members, 'Resource', (arn) => resourcePattern(arn, variables)),
-      conditions: members.has('Condition')
-        ? conditionsOf(members.get('Condition'), name, variables)
-        : [],
-    };
-    return kind === 'identity' || isPrincipal(members.get('Principal'), name, isDeny)
-      ? [statement]
-      : [];
+    const members = membersOf(json, 'A statement', known);
+    const statement = statementOf(members, name, variables, needs);
+    if (kind === 'identity') return statement ?? [];
+    const isDeny = members.get('Effect') === 'Deny';
+    const coverage = coverageOf(members.get('Principal'), name, isDeny, needs);
+    return statement && coverage ? { ...statement, isByName: coverage === 'named' } : [];
   });
 }
 
-function selection(
+/** A string of JSON, or white space outside of one. */
+const STRING_OR_SPACE = /("[^"\\]*(?:\\.[^"\\]*)*")|[ \t\r\n]+/g;
+/** Longer texts are refused without a look at their content. */
+const SPACED_BYTES_MAX = 64 * 1024;
+
+function checkSize(text: string, kind: PolicyKind, needs: Needs): void {
+  const [bytes, bytesMax] = [byteLengthUtf8(text), BYTES_MAX[kind]];
+  if (bytes <= bytesMax) return;
+  if (kind === 'resource') throw new PolicyError(`The policy has more than ${bytesMax} bytes`);
+  if (bytes > SPACED_BYTES_MAX) {
+    throw new PolicyError(
+      `The policy has more than ${SPACED_BYTES_MAX} bytes with its white space`,
+    );
+  }
+  parseJson(text);
+  if (byteLengthUtf8(withoutSpace(text)) > bytesMax) {
+    throw new PolicyError(`The policy has more than ${bytesMax} bytes without its white space`);
+  }
+  needs.widerFor(`more than ${bytesMax} bytes with its white space`);
+}
+
+/** The text must be JSON. */
+function withoutSpace(text: string): string {
+  return text.replace(STRING_OR_SPACE, '$1');
+}
+
+/** Undefined if the statement is only about other services. Its resources and conditions are then those of these services, too. */
+function statementOf(
   members: ReadonlyMap<string, unknown>,
-  member: string,
-  toPattern: (text: string) => Pattern,
-): (text: string, effort: Effort) => boolean {
+  name: string,
+  variables: Variables | undefined,
+  needs: Needs,
+): Statement | undefined {
+  const effect = members.get('Effect');
+  if (effect !== 'Allow' && effect !== 'Deny') {
+    throw new PolicyError('Effect must be Allow or Deny');
+  }
+  const actions = selectionOf(members, 'Action');
+  const hasAction = testOf(actions, (text) => actionPattern(text, needs));
+  const resources = selectionOf(members, 'Resource');
+  if (!actions.isNegated && actions.texts.every(isOfOtherService)) return undefined;
+  const hasResource = testOf(resources, (text) => resourcePattern(text, variables, needs));
+  const statement = { isDeny: effect === 'Deny', hasAction, hasResource };
+  if (!members.has('Condition')) return { ...statement, conditions: [] };
+  const condition = members.get('Condition');
+  const conditions = conditionsOf(condition, name, variables, needs);
+  return { ...statement, conditions, returnValues: returnValuesNamedIn(condition) };
+}
+
+interface Selection {
+  readonly texts: readonly string[];
+  readonly isNegated: boolean;
+}
+
+function selectionOf(members: ReadonlyMap<string, unknown>, member: string): Selection {
   const isNegated = members.has(`Not${member}`);
   if (isNegated === members.has(member)) {
     throw new PolicyError(`A statement must have either ${member} or Not${member}`);
   }
   const given = isNegated ? `Not${member}` : member;
-  const patterns = textsOf(members.get(given), given).map(toPattern);
+  return { texts: textsOf(members.get(given), given), isNegated };
+}
+
+function testOf(
+  { texts, isNegated }: Selection,
+  toPattern: (text: string) => Pattern | undefined,
+): (text: string, effort: Effort) => boolean {
+  const patterns = texts.map(toPattern).filter((pattern) => pattern !== undefined);
   return (text, effort) => patterns.some((pattern) => matches(pattern, text, effort)) !== isNegated;
-}
-
-const ACTIONS = [
-  ...DYNAMODB_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`),
-  ...ADMIN_ACTIONS.map((action) => `flotilla:${action.toLowerCase()}`),
-];
-
-// An action or a resource that can match nothing is refused, because a Deny with it would protect nothing.
-
-function actionPattern(text: string): Pattern {
-  const pattern = patternOf(text.toLowerCase());
-  if (ACTIONS.some((action) => matches(pattern, action))) return pattern;
-  throw new PolicyError(`The action ${text} is unknown`);
-}
-
-const ARN_FIELDS = ['arn', 'aws', 'dynamodb', REGION, ACCOUNT, 'table'];
-
-function resourcePattern(text: string, variables: Variables | undefined): Pattern {
-  const pattern = patternOf(text, variables);
-  const [head = '', table] = text.replace(/\$\{aws:PrincipalAccount\}/gi, ACCOUNT).split('/');
-  const fields = head.split(':');
-  const fits = fields.every(
-    (field, i) => i < ARN_FIELDS.length && matches(patternOf(field), ARN_FIELDS[i] as string),
-  );
-  const isWhole = head.endsWith('*') || (fields.length === ARN_FIELDS.length && Boolean(table));
-  if (fits && isWhole) return pattern;
-  throw new PolicyError(
-    `The resource ${text} matches no table: their ARNs are ${ARN_FIELDS.join(':')}/NAME`,
-  );
-}
-
-/** As in AWS, an Allow for the account leaves the decision to the policies of its keys, and a Deny for it meets all of them. */
-function isPrincipal(json: unknown, name: string, isDeny: boolean): boolean {
-  if (json === '*') return true;
-  if (json === undefined) throw new PolicyError('Principal is missing');
-  const user = principalArn('');
-  return textsOf(membersOf(json, 'Principal', ['AWS']).get('AWS'), 'Principal')
-    .map((text) => {
-      if (text === '*') return true;
-      if (text === ACCOUNT || text === `arn:aws:iam::${ACCOUNT}:root`) return isDeny;
-      if (text.startsWith(user) && text !== user && !/[*?$]/.test(text))
-        return text === principalArn(name);
-      throw new PolicyError(
-        `The principal ${text} is unknown: that of a key is ${principalArn('NAME')}`,
-      );
-    })
-    .includes(true);
 }

@@ -2,13 +2,13 @@
  * Decides what a caller may do, by policies in the JSON of AWS IAM (docs/policies.md). It knows nothing of requests: the input is an
  * action, a resource and the values of condition keys, and the output is a verdict.
  *
- * A Deny goes before an Allow, and without an Allow the action is refused (Z1). A policy with anything unknown in it is refused when
- * it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has been authenticated.
+ * A Deny goes before an Allow, and without an Allow the action is refused (Z1). A policy with anything unknown in it, apart from other services,
+ * is refused when it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has been authenticated.
  */
 export type { AdminAction, DynamoDbAction } from './actions.ts';
-export { ACCOUNT, type Caller, principalArn, REGION, type Source } from './caller.ts';
+export { ACCOUNT, type Caller, principalArn, REGION, ROOT, type Source } from './caller.ts';
 export { EVERY, type Facts, type Values } from './condition-keys.ts';
-export { policyMistake, resourcePolicyMistake } from './document.ts';
+export { checkPolicy, policyMistake, storedPolicy } from './document.ts';
 export { Effort } from './effort.ts';
 export {
   denialMessage,

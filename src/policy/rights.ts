@@ -1,6 +1,7 @@
 import { type Caller, principalArn, type Source } from './caller.ts';
 import type { Facts } from './condition-keys.ts';
-import type { PolicyKind, Statement } from './document.ts';
+import type { Condition } from './conditions.ts';
+import type { Statement } from './document.ts';
 import { Effort, EffortSpentError } from './effort.ts';
 import { Kept } from './kept.ts';
 
@@ -18,6 +19,13 @@ export type Rights = Verdict | ((facts: Facts, effort?: Effort) => Verdict);
 
 type Policy = readonly Statement[];
 
+/** The policy of a table. */
+export interface ResourcePolicy {
+  readonly text: string;
+  /** An Allow for one of these names holds only for the key with this identity (Z6). */
+  readonly keys?: readonly { readonly name: string; readonly id: number }[] | undefined;
+}
+
 export const KEPT = new Kept<Rights>();
 
 /** Matches the action and the resource against all statements, so that the result is worth keeping, unless it is `too-costly`. */
@@ -25,24 +33,53 @@ export function rightsOf(
   caller: Caller,
   action: string,
   resource: string,
-  tablePolicy?: string,
+  tablePolicy?: ResourcePolicy,
   effort = new Effort(),
 ): Rights {
   const lower = action.toLowerCase();
-  const relevant = (text: string, kind: PolicyKind) =>
-    KEPT.statements(text, kind, caller.name).filter(
-      (each) => each.hasAction(lower, effort) && each.hasResource(resource, effort),
-    );
+  const relevant = (statements: Policy) =>
+    [
+      ...statements.filter((each) => each.hasAction(lower, effort)),
+      ...(lower === 'dynamodb:getitem' ? readsOfUpdates(statements, effort) : []),
+    ].filter((each) => each.hasResource(resource, effort));
   try {
-    const [key = [], ...sessions] = caller.policies.map((text) => relevant(text, 'identity'));
-    return rightsBy(
-      key,
-      tablePolicy === undefined ? [] : relevant(tablePolicy, 'resource'),
-      sessions,
+    const [key = [], ...sessions] = caller.policies.map((text) =>
+      relevant(KEPT.statements(text, 'identity', caller.name)),
     );
+    return rightsBy(key, tablePolicy ? relevant(statementsFor(caller, tablePolicy)) : [], sessions);
   } catch (error) {
     return tooCostly(error);
   }
+}
+
+/** A key that has taken over the name of another one gets the Denies for that name, but not the Allows. */
+function statementsFor({ name, identity }: Caller, { text, keys }: ResourcePolicy): Policy {
+  const statements = KEPT.statements(text, 'resource', name);
+  const isSuccessor = keys?.some((key) => key.name === name && key.id !== identity);
+  return isSuccessor
+    ? statements.filter(({ isDeny, isByName }) => isDeny || !isByName)
+    : statements;
+}
+
+/** An Allow of UpdateItem whose condition names UPDATED_OLD or UPDATED_NEW also allows reading what such an update returns. */
+function readsOfUpdates(statements: Policy, effort: Effort): Policy {
+  return statements.flatMap((statement) => {
+    const { isDeny, returnValues: named = [], conditions } = statement;
+    if (isDeny || named.length === 0 || !statement.hasAction('dynamodb:updateitem', effort))
+      return [];
+    const allowsUpdate: Condition = (facts, left) => {
+      const { returnedByUpdate: returned } = facts;
+      if (returned === undefined || !named.includes(returned)) return false;
+      const ofUpdate = {
+        ...facts,
+        returnValues: [returned],
+        select: undefined,
+        isFullTableScan: undefined,
+      };
+      return conditions.every((holds) => holds(ofUpdate, left) === true);
+    };
+    return { ...statement, conditions: [allowsUpdate] };
+  });
 }
 
 function rightsBy(key: Policy, table: Policy, sessions: readonly Policy[]): Rights {

@@ -5,6 +5,7 @@ import {
   type GroupId,
   type IndexThroughput,
   lookupOf,
+  type NamedKey,
   type Table,
   type TableId,
   type TableSettings,
@@ -133,7 +134,7 @@ export class Router implements Database {
 
   #coordinated<T>(use: (coordinator: Coordinator) => Promise<T>): Promise<T | OldNodes> {
     if (this.#coordinator) return use(this.#coordinator);
-    return this.#oldNodes('transactions').then<T | OldNodes>((old) => {
+    return this.oldNodes('transactions').then<T | OldNodes>((old) => {
       if (old) return old;
       this.#coordinator ??= new Coordinator(this.#memory);
       return use(this.#coordinator);
@@ -143,8 +144,8 @@ export class Router implements Database {
   async createTable(spec: TableSpec): Promise<CreateTableOutcome> {
     const hasIndexes = spec.localIndexes ?? spec.globalIndexes;
     const old =
-      (spec.policy && (await this.#oldNodes('table-policies'))) ??
-      (hasIndexes && (await this.#oldNodes('indexes')));
+      (spec.policy && (await this.oldNodes('table-policies'))) ??
+      (hasIndexes && (await this.oldNodes('indexes')));
     if (old) return old;
     const outcome = await this.#controller.command({
       kind: 'create-table',
@@ -198,7 +199,7 @@ export class Router implements Database {
   }
 
   async #alter(name: string, command: ControllerCommand): Promise<AlterTableOutcome> {
-    const old = await this.#oldNodes('table-changes');
+    const old = await this.oldNodes('table-changes');
     if (old) return old;
     const outcome = await this.#controller.command(command);
     if (!outcome) return UNAVAILABLE;
@@ -216,7 +217,7 @@ export class Router implements Database {
     set: readonly Tag[],
     remove: readonly string[],
   ): Promise<TagTableOutcome> {
-    const old = await this.#oldNodes('table-changes');
+    const old = await this.oldNodes('table-changes');
     if (old) return old;
     const command = { kind: 'tag-table', request: this.#uuid(), table, set, remove } as const;
     const outcome = await this.#controller.command(command);
@@ -230,13 +231,14 @@ export class Router implements Database {
     { id: table, spec }: Table,
     text: string | undefined,
     expected: string | undefined,
+    keys?: readonly NamedKey[],
   ): Promise<SetPolicyOutcome> {
-    const old = await this.#oldNodes('table-policies');
+    const old = await this.oldNodes('table-policies');
     if (old) return old;
     const { clock, random } = this.#client;
     // DynamoDB's revisions are times. The random digits keep those of different nodes apart.
     const revision = `${Math.floor(clock.wall())}${random.uint32()}`;
-    const policy = text === undefined ? undefined : { text, revision };
+    const policy = text === undefined ? undefined : { text, revision, keys };
     const request = this.#uuid();
     const outcome = await this.#alter(spec.name, {
       kind: 'set-table-policy',
@@ -247,6 +249,15 @@ export class Router implements Database {
     });
     if (outcome.kind === 'altered') return { kind: 'done', revision };
     return outcome.kind === 'busy' ? { kind: 'refused' } : outcome;
+  }
+
+  async listKeys(): Promise<readonly NamedKey[] | Failure> {
+    const map = await this.#client.refreshMap();
+    return map ? (map.keys ?? []).map(({ name, id }) => ({ name, id })) : UNAVAILABLE;
+  }
+
+  supports(feature: Feature): boolean {
+    return supports(this.#client.cluster.map.level, feature);
   }
 
   async describeTable(name: string): Promise<Table | Failure> {
@@ -315,7 +326,7 @@ export class Router implements Database {
    * Waits until the cluster has the level, because a new cluster gets it a moment after it was
    * formed. Resolves with the nodes that do not support it if that takes too long.
    */
-  async #oldNodes(feature: Feature): Promise<OldNodes | undefined> {
+  async oldNodes(feature: Feature): Promise<OldNodes | undefined> {
     const level = levelFor(feature);
     const { cluster } = this.#client;
     const attempts = this.#client.begin();

@@ -1,6 +1,7 @@
 import type {
   GlobalIndexSpec,
   IndexThroughput,
+  NamedKey,
   NodeName,
   Table,
   TableId,
@@ -17,6 +18,7 @@ import type {
   WriteOperation,
   WriteOutcome,
 } from '../item/index.ts';
+import type { Feature } from '../levels/index.ts';
 import type { ClientAttempt, RequestToken, TransactionCall } from '../store/index.ts';
 
 /**
@@ -208,7 +210,14 @@ export interface Database {
     table: Table,
     text: string | undefined,
     expected: string | undefined,
+    keys?: readonly NamedKey[],
   ): Promise<SetPolicyOutcome>;
+  /** The access keys of the cluster. The read is linearizable. */
+  listKeys(): Promise<readonly NamedKey[] | Failure>;
+  /** Whether the level of the cluster has the feature, as far as this node knows. */
+  supports(feature: Feature): boolean;
+  /** Waits for a level that has the feature. Resolves with the nodes that hold it back if that takes too long. */
+  oldNodes(feature: Feature): Promise<OldNodes | undefined>;
   /** Finds a table in any status. The read is linearizable. */
   describeTable(name: string): Promise<Table | Failure>;
   /**

@@ -9,7 +9,11 @@ export function authenticationOf(
   file: Pick<MasterKeyFile, 'keys'>,
   client: ClusterClient,
   { auth = false, authRegion, warn }: Pick<ServerOptions, 'auth' | 'authRegion' | 'warn'>,
-): Authentication & { readonly keys: KeyCommands } {
+): Authentication & {
+  readonly keys: KeyCommands;
+  /** Why the node can check no client's key; undefined if it can. */
+  readonly trouble: () => string | undefined;
+} {
   const { clock, cluster } = client;
   const masters = () => file.keys;
   // A map that the controller has called the newest counts even if the node once confirmed a later one, which a restore has undone.
@@ -27,5 +31,9 @@ export function authenticationOf(
     authenticator: new Authenticator(ring, map, clock, authRegion),
     isRequired: auth,
     keys: new KeyCommands(client, masters),
+    trouble() {
+      const lacked = auth ? ring.lackedMasters(clock.wall()) : [];
+      return lacked.length > 0 ? `it lacks the master key ${lacked.join(' and ')}` : undefined;
+    },
   };
 }

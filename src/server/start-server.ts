@@ -60,9 +60,9 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const service = await openOn(storage, options, opened, protection);
     opened.push(() => service.node.stop());
     const { node } = service;
-    const health = new Health(() => node.isReady);
     if (masterKey) opened.push(masterKey.watch());
     const authentication = masterKey && authenticationOf(masterKey, service.client, options);
+    const health = new Health(() => node.isReady, authentication?.trouble);
     const administration = { ...administrationOf(service, tls, audit), keys: authentication?.keys };
     const parts = { administration, health, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, parts);

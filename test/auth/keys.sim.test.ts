@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Credentials, openSession } from '../../src/auth/index.ts';
 import { NEWEST_LEVEL } from '../../src/levels/index.ts';
-import { createTable, formedWorld, makeWorld, routerOf } from '../support/world.ts';
+import { createTable, formedWorld, makeWorld, routerOf, statusOf } from '../support/world.ts';
 import { mastersOf, NEW, OLD, on, policy, UNKNOWN } from './simulated-node.ts';
 
 async function cluster(nodes = 3) {
@@ -211,4 +211,21 @@ test('[A7] a node whose backup is newer than those of the controller serves the 
   await world.run(3_000);
   expect(world.machine('n6').node?.hasOldKeys).toBe(true);
   expect(await on(world, 'n6').who(key)).toBe('app');
+});
+
+test('[A10] a node without the master key says so, until no valid secret needs it', async () => {
+  const { world, n1, n3 } = await cluster();
+  const needed = async () => (await statusOf(world, 'n1')).masterKeys;
+  n3.file.keys = mastersOf(NEW);
+  expect([n3.trouble(), await needed()]).toEqual([undefined, undefined]);
+  const key = await n1.create('app');
+  const { id } = mastersOf(OLD).oldest;
+  expect(await needed()).toEqual([id]);
+  expect([n1.trouble(), n3.trouble()]).toEqual([undefined, `it lacks the master key ${id}`]);
+  expect(await world.settle(n3.verdictOn(key))).toMatchObject({
+    error: 'InternalServerError',
+    message: expect.stringContaining(`lacks the master key ${id}`),
+  });
+  await n3.run({ kind: 'revoke', name: 'app' });
+  expect([n3.trouble(), await needed()]).toEqual([undefined, undefined]);
 });

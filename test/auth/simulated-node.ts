@@ -4,6 +4,7 @@ import {
   MasterKeys,
   Refusal,
   signedHeaders,
+  type Verdict,
 } from '../../src/auth/index.ts';
 import { NAMED_POLICIES } from '../../src/cli/named-policies.ts';
 import type { Node } from '../../src/node/index.ts';
@@ -27,11 +28,15 @@ export function on(world: World, name: string) {
     clock,
     new SimRandom(1, `${name} ${world.time.now}`),
   );
-  const { authenticator, keys } = authenticationOf(file, client, { warn: () => {} });
+  const { authenticator, keys, trouble } = authenticationOf(file, client, {
+    auth: true,
+    warn: () => {},
+  });
   const run = (request: KeyRequest) => world.settle(keys.run(request));
   return {
     file,
     keys,
+    trouble,
     run,
     create: async (key: string) =>
       (await run({ kind: 'create', name: key, policy })).credentials as Credentials,
@@ -42,6 +47,10 @@ export function on(world: World, name: string) {
       return world.settle(this.identify(credentials));
     },
     async identify(credentials: Credentials): Promise<string> {
+      const verdict = await this.verdictOn(credentials);
+      return verdict instanceof Refusal ? verdict.error : verdict.name;
+    },
+    async verdictOn(credentials: Credentials): Promise<Verdict> {
       const [method, body] = ['POST', new Uint8Array()];
       const headers = signedHeaders(
         { method, url: new URL('http://node'), headers: {}, body },
@@ -55,9 +64,7 @@ export function on(world: World, name: string) {
         sentBody: body,
         headerValues: (one: string) => headers[one],
       };
-      const verdict =
-        authenticator.identify(request) ?? (await authenticator.identifyLater(request));
-      return verdict instanceof Refusal ? verdict.error : verdict.name;
+      return authenticator.identify(request) ?? authenticator.identifyLater(request);
     },
   };
 }

@@ -289,3 +289,84 @@ test('[J2] all members of a request share a bound on the work of policies', asyn
   expect(await api.error('BatchGetItem', gets(20))).toMatch(/^AccessDenied.*too much work/);
   await api.ok('BatchGetItem', gets(1));
 });
+
+test('[Z3] an Allow of UpdateItem that names UPDATED_NEW permits it without GetItem, and nothing more', async () => {
+  const update = (ReturnValues: string, more = {}): Request => [
+    'UpdateItem',
+    { ...ANN, UpdateExpression: 'REMOVE spare', ReturnValues, ...more },
+  ];
+  const naming = allow('UpdateItem', 'tab', {
+    ...OPEN,
+    StringLike: OWN,
+    StringEqualsIfExists: {
+      'dynamodb:ReturnValues': ['NONE', 'UPDATED_NEW', 'ALL_OLD', 'ALL_NEW'],
+    },
+  });
+  become(naming);
+  await expectAll('served', [update('UPDATED_NEW')]);
+  await expectAll('denied', [
+    update('UPDATED_OLD'),
+    update('ALL_NEW'),
+    update('UPDATED_NEW', { ReturnValuesOnConditionCheckFailure: 'ALL_OLD' }),
+    ['GetItem', { ...ANN, ProjectionExpression: 'spare' }],
+  ]);
+  become(naming, allow('UpdateItem'));
+  await expectAll('denied', [
+    update('UPDATED_NEW', { UpdateExpression: 'SET spare = secret' }),
+    update('UPDATED_NEW', { Key: keyOf('bob') }),
+  ]);
+  become(naming, deny('GetItem'));
+  await expectAll('denied', [update('UPDATED_NEW')]);
+  become(allow('UpdateItem', 'tab', { StringNotEquals: { 'dynamodb:ReturnValues': 'ALL_NEW' } }));
+  await expectAll('denied', [update('UPDATED_NEW')]);
+
+  const withSession = (key: object, session: object) => {
+    api.caller = { ...callerWith('ann'), policies: [policy(key), policy(session)] };
+  };
+  withSession(EVERYTHING, naming);
+  await expectAll('served', [update('UPDATED_NEW')]);
+  withSession(allow('UpdateItem'), naming);
+  await expectAll('denied', [update('UPDATED_NEW')]);
+});
+
+test('[Z1] a condition sees ReturnConsumedCapacity in every request on items', async () => {
+  const requests = all('tab', 'ann', 'open');
+  const asking = requests.map(
+    ([name, body]): Request => [name, { ...body, ReturnConsumedCapacity: 'TOTAL' }],
+  );
+  become(allow('*', 'tab', { StringEquals: { 'dynamodb:ReturnConsumedCapacity': 'NONE' } }));
+  await expectAll('served', requests);
+  await expectAll('denied', asking);
+});
+
+test('[Z1] conditions see each attribute of the partition key of an index', async () => {
+  const names = ['a', 'b', 'c', 'd'];
+  await api.ok('CreateTable', {
+    ...tableOf('wide', 'pk:S'),
+    AttributeDefinitions: tableOf('wide', 'pk:S a:S b:S c:S d:S')['AttributeDefinitions'],
+    GlobalSecondaryIndexes: [
+      {
+        IndexName: 'by-all',
+        KeySchema: names.map((AttributeName) => ({ AttributeName, KeyType: 'HASH' })),
+        Projection: { ProjectionType: 'ALL' },
+      },
+    ],
+  });
+  const index = { TableName: 'wide', IndexName: 'by-all' };
+  const query = (changed?: string): Request => [
+    'Query',
+    {
+      ...index,
+      KeyConditionExpression: names.map((name) => `${name} = :${name}`).join(' AND '),
+      ExpressionAttributeValues: Object.fromEntries(
+        names.map((name) => [`:${name}`, S(name === changed ? 'other' : name)]),
+      ),
+    },
+  ];
+  for (const [i, place] of ['First', 'Second', 'Third', 'Fourth'].entries()) {
+    const values = { [`dynamodb:${place}PartitionKeyValues`]: names[i] };
+    become(allow('*', 'wide/index/*', { 'ForAllValues:StringEquals': values }));
+    await expectAll('served', [query(), query(names[(i + 1) % 4])]);
+    await expectAll('denied', [query(names[i]), ['Scan', index]]);
+  }
+});

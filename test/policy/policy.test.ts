@@ -2,11 +2,11 @@ import { BlockList } from 'node:net';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
+  checkPolicy,
   EVERY,
   type Facts,
   mayAdminister,
   policyMistake,
-  resourcePolicyMistake,
   rightsOf,
 } from '../../src/policy/index.ts';
 import { Kept } from '../../src/policy/kept.ts';
@@ -116,7 +116,7 @@ test('[Z1] policies of a key, a session and a table decide as a naive evaluator 
           { ...callerWith('ann'), policies },
           action,
           resource,
-          ofTable,
+          ofTable === undefined ? undefined : { text: ofTable },
         );
         seen.add(found);
         return (found === 'allowed') === expected;
@@ -156,7 +156,10 @@ test.each([
   ['the member Principal', policy({ ...EVERYTHING, Principal: '*' })],
   ['either Action or NotAction', policy({ ...EVERYTHING, NotAction: '*' })],
   ['dynamodb:DeletTable is unknown', policy(EVERYTHING, deny('DeletTable'))],
-  ['matches no table', policy({ ...EVERYTHING, Resource: 'arn:aws:dynamodb:us-east-1:*:table/t' })],
+  [
+    'matches no table',
+    policy({ ...EVERYTHING, Resource: 'arn:aws:dynamodb:us-east-1:*:tables/t' }),
+  ],
   ['matches no table', policy({ ...EVERYTHING, Resource: 'orders' })],
   ['flotilla:ChangeKey is unknown', policy({ ...EVERYTHING, Action: 'flotilla:ChangeKey' })],
   ['unknown variable', policy(allow('*', variable('aws:nobody')))],
@@ -172,7 +175,9 @@ test.each([
   expect(policyMistake(text)).toContain(mistake);
   const caller = { ...callerWith('ann'), policies: [text] };
   expect(
-    rightsOf(caller, 'dynamodb:GetItem', arn('tab'), policy({ ...EVERYTHING, Principal: '*' })),
+    rightsOf(caller, 'dynamodb:GetItem', arn('tab'), {
+      text: policy({ ...EVERYTHING, Principal: '*' }),
+    }),
   ).toBe('denied-by-key');
 });
 
@@ -223,13 +228,13 @@ test('[Z1] Null asks for a key, and the value of a variable is no wildcard', () 
 test('[Z1] the account as a principal is denied as a whole, and allowed nothing by itself', () => {
   const Principal = { AWS: 'arn:aws:iam::000000000000:root' };
   const ann = callerWith('ann', allow('Query'));
-  expect(rightsOf(ann, 'dynamodb:Scan', arn('t'), policy({ ...allow('*'), Principal }))).toBe(
-    'not-allowed-by-key',
-  );
-  expect(rightsOf(ann, 'dynamodb:Query', arn('t'), policy({ ...deny('*'), Principal }))).toBe(
-    'denied-by-table',
-  );
-  expect(resourcePolicyMistake(policy({ ...deny('*'), Principal: { AWS: 'ann' } }))).toContain(
+  expect(
+    rightsOf(ann, 'dynamodb:Scan', arn('t'), { text: policy({ ...allow('*'), Principal }) }),
+  ).toBe('not-allowed-by-key');
+  expect(
+    rightsOf(ann, 'dynamodb:Query', arn('t'), { text: policy({ ...deny('*'), Principal }) }),
+  ).toBe('denied-by-table');
+  expect(checkPolicy(policy({ ...deny('*'), Principal: { AWS: 'ann' } }), 'resource')).toContain(
     'is unknown',
   );
 });

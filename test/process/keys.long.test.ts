@@ -75,6 +75,21 @@ test('[SEC-T2] the master key is never overwritten, and is rotated without a res
   expect((await sdk().listTables({})).TableNames).toEqual([ITEM.TableName]);
 });
 
+test('[A10] with another master key than the data needs, doctor, /readyz and clients name the missing one', async () => {
+  const right = await readFile(master, 'utf8');
+  const [id = ''] = /\b[0-9a-f]{16}\b/.exec((await asRoot('keys', 'list')).stdout) ?? [];
+  const readiness = async () => (await fetch(`${endpoint()}/readyz`)).text();
+  await writeFile(master, 'ab'.repeat(32));
+  await until('the node is not ready', async () => (await readiness()).includes(`key ${id}`));
+  const doctor = await asRoot('doctor', '--checks', 'access');
+  expect(doctor.stdout).toContain(`the master key ${id} is missing on ${node.name}`);
+  expect(doctor.code).toBe(1);
+  await expect(sdk({ maxAttempts: 1 }).listTables({})).rejects.toThrow(`master key ${id}`);
+  await writeFile(master, right);
+  await until('the node is ready', async () => (await readiness()).startsWith('ready'));
+  expect((await asRoot('doctor', '--checks', 'access')).code).toBe(0);
+});
+
 test('[SEC-T2] no secret is in the data directory, the log or the list of keys', async () => {
   const { stdout } = await asRoot('keys', 'list', '--json');
   const { stderr, code } = await cluster.process(node).end('SIGTERM');

@@ -6,6 +6,7 @@ import {
   type IndexThroughput,
   localIndexesOf,
   localIndexId,
+  type NamedKey,
   policyRevision,
   type Table,
   type TableId,
@@ -351,7 +352,12 @@ export class MemoryDatabase implements Database {
 
   #revisions = 0;
 
-  async setPolicy({ spec }: Table, text: string | undefined, expected: string | undefined) {
+  async setPolicy(
+    { spec }: Table,
+    text: string | undefined,
+    expected: string | undefined,
+    keys?: readonly NamedKey[],
+  ) {
     const table = this.#tables.get(spec.name);
     if (!table) return NO_TABLE;
     if (expected !== undefined && expected !== policyRevision(table))
@@ -359,9 +365,21 @@ export class MemoryDatabase implements Database {
     const revision = String(++this.#revisions);
     this.#alter(spec.name, (old) => ({
       ...old,
-      policy: text === undefined ? undefined : { text, revision },
+      policy: text === undefined ? undefined : { text, revision, keys },
     }));
     return { kind: 'done', revision } as const;
+  }
+
+  async listKeys(): Promise<readonly NamedKey[]> {
+    return [];
+  }
+
+  supports(): boolean {
+    return true;
+  }
+
+  async oldNodes(): Promise<undefined> {
+    return undefined;
   }
 
   async describeTable(name: string): Promise<Table | Failure> {

@@ -1,5 +1,6 @@
 import type { ClusterStatus, NodeVitals } from '../../node/index.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
+import { missingMasterKeys } from './master-keys.ts';
 
 const DAY_MS = 86_400_000;
 const GIB = 1024 ** 3;
@@ -145,7 +146,10 @@ export function checkAccess(status: ClusterStatus): readonly Finding[] {
         ? []
         : warning(`${name} takes anybody for a node`, 'Require TLS (docs/tls.md).');
     });
-    return orOk(findings, 'all nodes require keys and TLS, and have the same master keys');
+    return orOk(
+      [...missingMasterKeys(status), ...findings],
+      'all nodes require keys and TLS, and have the same master keys',
+    );
   });
 }
 

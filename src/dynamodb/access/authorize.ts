@@ -93,6 +93,7 @@ function decide(
     source: call.source,
     resourceTags: table.tags,
     enclosingOperation: call.access.enclosing,
+    returnConsumedCapacity: call.returnConsumedCapacity,
     ...given,
   };
   if (leadingKeys === undefined || leadingKeys === EVERY || leadingKeys.length <= 1)
@@ -118,7 +119,7 @@ function keptRights(
     caller,
     `dynamodb:${action}`,
     arnOf(table.name, index),
-    table.policy?.text,
+    table.policy,
     effort,
   );
   if (rights !== 'too-costly') KEPT.set(caller, table, key, rights);

@@ -66,6 +66,7 @@ export function authorizePage(
     if (select === 'ALL_PROJECTED_ATTRIBUTES') returned = index?.projected;
     return {
       leadingKeys: textsOf(partitions),
+      furtherKeys: index?.partition.slice(1).map(({ name }) => textsOf(page.partitions?.(name))),
       attributes: returned ? [...keys, ...returned, ...namesIn(page.filter)] : EVERY,
       select,
       isFullTableScan: partitions === undefined,
@@ -83,7 +84,7 @@ export interface WriteAccess {
 
 /**
  * Authorizes a write or the check of a condition. `subject` is the item or the key, or the partitions that a WHERE names. A write that
- * returns attributes also needs the right to read them (Z3).
+ * returns attributes also needs the right to read them (Z3). For UPDATED_OLD and UPDATED_NEW, an Allow of UpdateItem can give it.
  */
 export function authorizeWrite(
   call: Call,
@@ -101,9 +102,12 @@ export function authorizeWrite(
   if (returnValues === 'NONE' && !returnsOld) return;
   authorize(call, action.startsWith('PartiQL') ? 'PartiQLSelect' : 'GetItem', spec, () => {
     const { leadingKeys, attributes } = touchedBy(table, subject, write);
-    return returnsOld || returnValues.startsWith('ALL_')
-      ? { leadingKeys, attributes: EVERY, select: 'ALL_ATTRIBUTES', isFullTableScan: false }
-      : { leadingKeys, attributes, select: 'SPECIFIC_ATTRIBUTES', isFullTableScan: false };
+    const read: Facts = { leadingKeys, isFullTableScan: false };
+    if (returnsOld || returnValues.startsWith('ALL_')) {
+      return { ...read, attributes: EVERY, select: 'ALL_ATTRIBUTES' };
+    }
+    const returnedByUpdate = call.database.supports('wider-policies') ? returnValues : undefined;
+    return { ...read, attributes, select: 'SPECIFIC_ATTRIBUTES', returnedByUpdate };
   });
 }
 

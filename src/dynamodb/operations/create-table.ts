@@ -10,7 +10,7 @@ import { globalIndex, planGlobalIndexes } from '../plan/global-indexes.ts';
 import { checkIndexes } from '../plan/index-projection.ts';
 import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
 import { localIndexes, planLocalIndexes } from '../plan/local-indexes.ts';
-import { planPolicy } from '../plan/resource-policy.ts';
+import { bindPolicy, planPolicy } from '../plan/resource-policy.ts';
 import { planNewStream, streamSpecification } from '../plan/stream.ts';
 import { failureError, oldNodesError } from '../plan/table.ts';
 import { planSettings, settingsParameters } from '../plan/table-settings.ts';
@@ -54,24 +54,26 @@ export const createTable = operation('CreateTable', input, async (parameters, ca
     ...planSettings(parameters, billing.billingMode),
     stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
     tags: planTags(parameters.Tags ?? []),
-    ...(policy !== undefined && { policy: planPolicy(policy) }),
   };
+  const planned = policy === undefined ? undefined : planPolicy(policy);
   refuseLater(parameters);
   // The policy in the request gives no right to create its own table.
   const guarded = { name, tags: spec.tags };
   const factsOf = () => ({ requestTags: spec.tags });
   authorize(call, 'CreateTable', guarded, factsOf);
   if (spec.tags.length > 0) authorize(call, 'TagResource', guarded, factsOf);
-  if (spec.policy) authorize(call, 'PutResourcePolicy', guarded, factsOf);
+  if (planned) authorize(call, 'PutResourcePolicy', guarded, factsOf);
 
-  const outcome = await call.database.createTable(spec);
+  const outcome = await call.database.createTable(
+    planned ? { ...spec, policy: await bindPolicy(call, planned) } : spec,
+  );
   switch (outcome.kind) {
     case 'created':
       return jsonBytes({ TableDescription: describeTable(outcome.table, undefined) });
     case 'exists':
       throw new ApiError('ResourceInUseException', `Table already exists: ${name}`);
     case 'old-nodes':
-      throw oldNodesError(spec.policy ? 'Resource policies' : 'Indexes', outcome);
+      throw oldNodesError(planned ? 'Resource policies' : 'Indexes', outcome);
     default:
       throw failureError(outcome);
   }

@@ -23,7 +23,16 @@ export function operation<I>(
   run: (input: I, call: Call) => Promise<Uint8Array>,
 ): Operation {
   const { fields: parameters = new Map() } = input;
-  return { name, parameters, answer: (call) => run(parametersOf(input, call.body), call) };
+  const reportsCapacity = parameters.has('ReturnConsumedCapacity');
+  const answer = (call: Call) => {
+    const given = parametersOf(input, call.body);
+    if (call.caller && reportsCapacity) {
+      const { ReturnConsumedCapacity: asked } = given as { ReturnConsumedCapacity?: string };
+      call.returnConsumedCapacity = asked ?? 'NONE';
+    }
+    return run(given, call);
+  };
+  return { name, parameters, answer };
 }
 
 function parametersOf<I>(input: Shape<I>, body: Uint8Array): I {

@@ -5,7 +5,7 @@ import { boolean, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { ApiError } from '../errors.ts';
 import { tableOfArn } from '../plan/resource.ts';
-import { changePolicy, planPolicy, policyNotFound } from '../plan/resource-policy.ts';
+import { bindPolicy, changePolicy, planPolicy, policyNotFound } from '../plan/resource-policy.ts';
 import { operation } from './operation.ts';
 
 const ResourceArn = required(string({ min: 1, max: 1283 }));
@@ -31,7 +31,7 @@ export const putResourcePolicy = operation(
   }),
   async (parameters, call) => {
     const table = await tableOfArn(call, parameters.ResourceArn);
-    const policy = planPolicy(parameters.Policy);
+    const policy = await bindPolicy(call, planPolicy(parameters.Policy), table.spec.policy);
     if (
       !parameters.ConfirmRemoveSelfResourceAccess &&
       !isAllowed(call, 'PutResourcePolicy', { ...table.spec, policy })
@@ -42,7 +42,7 @@ export const putResourcePolicy = operation(
       );
     }
     return jsonBytes({
-      RevisionId: await changePolicy(call, table, policy.text, parameters.ExpectedRevisionId),
+      RevisionId: await changePolicy(call, table, policy, parameters.ExpectedRevisionId),
     });
   },
 );

@@ -3,6 +3,7 @@ import {
   type GroupId,
   holdersOf,
   lookupOf,
+  mastersInUse,
   type NodeName,
   type ShardId,
   type ShardWeight,
@@ -67,6 +68,8 @@ export interface ClusterStatus {
   readonly configNumber: number;
   /** The level of the cluster, which all of its nodes know. */
   readonly level: Level;
+  /** The ids of the master keys that valid access keys need. Undefined if there are no access keys. */
+  readonly masterKeys?: readonly string[] | undefined;
   readonly nodes: readonly {
     readonly name: NodeName;
     readonly http: string;
@@ -386,10 +389,12 @@ export function clusterStatus(
     }),
   }));
 
+  const now = Math.max(0, ...map.nodes.map(({ name }) => reports.get(name)?.vitals?.time ?? 0));
   return {
     cluster: map.clusterId,
     configNumber: map.number,
     level: map.level,
+    masterKeys: map.keys && mastersInUse(map.keys, now),
     nodes: map.nodes.map(({ name, http, peer, zone, draining }) => ({
       name,
       http,

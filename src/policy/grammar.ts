@@ -1,0 +1,14 @@
+/**
+ * Collects what a policy needs of the cluster while it is parsed. Builds of level 3 deny everything under a policy that they cannot read, so
+ * that one with the wider grammar of level 4 must not be stored while such a build may come back (V3).
+ */
+export class Needs {
+  /** The first part that only the wider grammar has, in words. */
+  wider: string | undefined;
+  /** The keys that are named as principals. */
+  readonly keys = new Set<string>();
+
+  widerFor(part: string): void {
+    this.wider ??= part;
+  }
+}

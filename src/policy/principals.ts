@@ -1,0 +1,54 @@
+import { ACCOUNT, principalArn } from './caller.ts';
+import type { Needs } from './grammar.ts';
+import { membersOf, PolicyError, textsOf } from './json.ts';
+
+/** The kinds of principals beside `AWS`. None of them is a key. */
+const OTHER_KINDS = ['Service', 'Federated', 'CanonicalUser'];
+
+const WHOLE_ACCOUNT = /^(\d{12}|arn:aws[\w-]*:iam::\d{12}:root)$/;
+const USER = /^arn:aws[\w-]*:iam::\d{12}:user\/([^*?$]+)$/;
+const ROLE =
+  /^arn:aws[\w-]*:(iam::\d{12}:role|sts::\d{12}:(assumed-role|federated-user))\/[^*?$]+$/;
+
+/** How the `Principal` of a statement covers a key: as one of many, by its name, or not at all. */
+export type Coverage = 'anybody' | 'named' | undefined;
+
+/** As in AWS, an Allow for the account leaves the decision to the policies of its keys, and a Deny for it meets all of them. */
+export function coverageOf(json: unknown, name: string, isDeny: boolean, needs: Needs): Coverage {
+  if (json === '*') return 'anybody';
+  if (json === undefined) throw new PolicyError('Principal is missing');
+  const members = membersOf(json, 'Principal', ['AWS', ...OTHER_KINDS]);
+  const found = [...members].flatMap(([kind, given]) =>
+    textsOf(given, 'Principal').map((text) => {
+      if (kind === 'AWS') return coverageBy(text, name, isDeny, needs);
+      needs.widerFor(`the principal ${text}`);
+      return undefined;
+    }),
+  );
+  return found.includes('anybody') ? 'anybody' : found.find((one) => one !== undefined);
+}
+
+function coverageBy(text: string, name: string, isDeny: boolean, needs: Needs): Coverage {
+  if (text === '*') return 'anybody';
+  const user = USER.exec(text)?.[1];
+  const isLocal =
+    user === undefined
+      ? text === ACCOUNT || text === `arn:aws:iam::${ACCOUNT}:root`
+      : text === principalArn(user);
+  if (!isLocal) needs.widerFor(`the principal ${text}`);
+  if (WHOLE_ACCOUNT.test(text)) return isDeny ? 'anybody' : undefined;
+  if (ROLE.test(text)) return undefined;
+  if (user === undefined) {
+    throw new PolicyError(
+      `The principal ${text} is unknown: that of a key is ${principalArn('NAME')}`,
+    );
+  }
+  needs.keys.add(user);
+  return user === name ? 'named' : undefined;
+}
+
+/** Returns a value with which a condition compares `aws:PrincipalArn` or `aws:PrincipalAccount`, with the account of the keys. */
+export function inLocalAccount(text: string): string {
+  if (/^\d{12}$/.test(text)) return ACCOUNT;
+  return text.replace(/^arn:aws[\w-]*:iam::\d{12}:/, `arn:aws:iam::${ACCOUNT}:`);
+}

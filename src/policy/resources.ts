@@ -1,0 +1,61 @@
+import { ACCOUNT, REGION } from './caller.ts';
+import type { Needs } from './grammar.ts';
+import { PolicyError } from './json.ts';
+import { matches, type Pattern, patternOf, type Variables } from './pattern.ts';
+
+const ARN_FIELDS = ['arn', 'aws', 'dynamodb', REGION, ACCOUNT, 'table'];
+/** The positions of partition, region and account, which separate nothing here. */
+const PLACES = [1, 3, 4];
+const [SERVICE, RESOURCE] = [2, 5];
+
+/** A colon that is not within a variable. */
+const SEPARATOR = /(?<!\$\{[\w.-]{0,64}):/;
+
+/**
+ * The pattern for a `Resource`. Undefined if it names something that only AWS has. Any other resource that can match nothing is refused,
+ * because a Deny with it would protect nothing.
+ */
+export function resourcePattern(
+  text: string,
+  variables: Variables | undefined,
+  needs: Needs,
+): Pattern | undefined {
+  if (canMatch(text)) return patternOf(text, variables);
+  const fields = text.split(SEPARATOR);
+  if (fields[0] === 'arn') {
+    needs.widerFor(`the resource ${text}`);
+    if (isOnlyInAws(fields)) return undefined;
+    const local = fields.map((field, i) => localField(field, i, i === fields.length - 1)).join(':');
+    if (canMatch(local)) return patternOf(local, variables);
+  }
+  throw new PolicyError(
+    `The resource ${text} matches no table: their ARNs are arn:aws:dynamodb:REGION:ACCOUNT:table/NAME`,
+  );
+}
+
+function canMatch(text: string): boolean {
+  const [head = '', table] = text.replace(/\$\{aws:PrincipalAccount\}/gi, ACCOUNT).split('/');
+  const fields = head.split(':');
+  const fits = fields.every(
+    (field, i) => i < ARN_FIELDS.length && matches(patternOf(field), ARN_FIELDS[i] as string),
+  );
+  return fits && (head.endsWith('*') || (fields.length === ARN_FIELDS.length && Boolean(table)));
+}
+
+function isOnlyInAws(fields: readonly string[]): boolean {
+  const service = fields[SERVICE] ?? '';
+  if (service === 'dynamodb') return fields[RESOURCE]?.startsWith('global-table/') ?? false;
+  const isWhole = fields.length > RESOURCE || fields.at(-1)?.endsWith('*') === true;
+  return isWhole && isOtherService(service);
+}
+
+/** A wildcard at the end of a short ARN stands for the remaining fields, too. */
+function localField(field: string, position: number, isLast: boolean): string {
+  if (!PLACES.includes(position)) return field;
+  return isLast && field.endsWith('*') ? '*' : (ARN_FIELDS[position] as string);
+}
+
+/** Whether the name can be that of a service of AWS other than DynamoDB. */
+export function isOtherService(name: string): boolean {
+  return /^[a-z][a-z0-9-]*$/.test(name) && name !== 'dynamodb' && name !== 'flotilla';
+}
