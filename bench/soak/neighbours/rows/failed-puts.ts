@@ -1,13 +1,13 @@
 import { keysIn } from '../../keys.ts';
 import { OK } from '../caller.ts';
 import { KB, NOISY, text } from '../requests.ts';
-import { type Row, within } from '../scene.ts';
+import type { Row } from '../scene.ts';
 
 const PUTS = 300;
 const FAILED = 'ConditionalCheckFailedException';
 const RESUME_SECONDS = 2;
 /** How long the row waits, so that a miss says by how much. */
-const PATIENCE_MS = 70_000;
+const PATIENCE_SECONDS = 70;
 
 export const failedPuts: Row = {
   name: 'failed-puts',
@@ -40,14 +40,13 @@ export const failedPuts: Row = {
     verdicts.atLeast('failed puts that returned the item', returned, 1, '');
 
     const writes = scene.tally('writes through other nodes');
-    const began = performance.now();
     const small = { TableName: NOISY, Item: { pk: { S: keysIn(shard, 2)[1] } } };
-    const outcomes = await Promise.all(
-      others.map((port) => scene.insist(writes, port, 'PutItem', small, within(PATIENCE_MS))),
-    );
-    const seconds = outcomes.every(({ kind }) => kind === OK)
-      ? (performance.now() - began) / 1000
-      : Number.NaN;
+    const seconds = await scene.secondsUntil(PATIENCE_SECONDS, async () => {
+      const outcomes = await Promise.all(
+        others.map((port) => scene.send(writes, port, 'PutItem', small)),
+      );
+      return outcomes.every(({ kind }) => kind === OK);
+    });
     verdicts.atMost(
       'writes through the other nodes succeed after',
       seconds,

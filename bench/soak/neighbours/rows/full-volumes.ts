@@ -8,6 +8,7 @@ const INDEXED = ['a', 'b', 'c', 'd', 'e'];
 /** A backlog of the indexes throttles the writers only for moments. The volumes count as full when no put has succeeded for this long. */
 const REFUSED_MS = 5000;
 const FILL_MS = 180_000;
+const BACKLOG_SECONDS = 30;
 const DELETES = 50;
 const DELETES_MS = 15_000;
 const RESUME_SECONDS = 60;
@@ -30,19 +31,15 @@ export const fullVolumes: Row = {
     quiet.mayDisksBeFull = true;
     await scene.startQuiet();
     const keys = await fill(scene);
+    await indexesAtRest(scene);
 
     const deletes = scene.tally('DeleteItem');
-    const mayDelete = within(DELETES_MS);
-    for (const [i, key] of keys.slice(0, DELETES).entries()) {
-      if (!mayDelete()) break;
-      await scene.insist(
-        deletes,
-        nodes.portOf(i),
-        'DeleteItem',
-        { TableName: NOISY, Key: { pk: { S: key } } },
-        mayDelete,
-      );
-    }
+    await Promise.all(
+      keys.slice(0, DELETES).map((key, i) => {
+        const parameters = { TableName: NOISY, Key: { pk: { S: key } } };
+        return scene.insist(deletes, nodes.portOf(i), 'DeleteItem', parameters, within(DELETES_MS));
+      }),
+    );
     verdicts.atLeast('items deleted on the full volumes', deletes.count(OK), DELETES, '');
 
     await scene.insist(
@@ -103,4 +100,16 @@ async function fill(scene: Scene): Promise<string[]> {
   const full = (await scene.nodes.status()).nodes.filter(({ diskFull }) => diskFull);
   console.log(`refused after ${keys.length} items; ${full.length} nodes call their disks full`);
   return keys;
+}
+
+/** Gives the backlog of the indexes time to take the space that it can get. It may stay, because the disks are full. */
+async function indexesAtRest(scene: Scene): Promise<void> {
+  let before = Number.NaN;
+  await scene.secondsUntil(BACKLOG_SECONDS, async () => {
+    const pending = await scene.nodes.highest('flotilla_index_changes_pending');
+    if (pending === 0 || pending >= before) return true;
+    before = pending;
+    await sleep(REFUSED_MS);
+    return false;
+  });
 }
