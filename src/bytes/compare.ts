@@ -1,4 +1,5 @@
 import { allocateBytes } from './slab.ts';
+import { utf8, utf8Text } from './utf8.ts';
 
 /**
  * Compares bytes as unsigned numbers in lexicographic order. The result is negative, zero or positive. A prefix sorts before longer
@@ -37,12 +38,29 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+const DIGITS = utf8('0123456789abcdef');
 
+/** The text is flat. One that is put together piece by piece would be a rope, which takes 32 bytes of the heap for each byte. */
 export function toHex(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += HEX[byte];
-  return text;
+  const digits = new Uint8Array(2 * bytes.length);
+  for (let i = 0; i < bytes.length; i++) {
+    const byte = bytes[i] as number;
+    digits[2 * i] = DIGITS[byte >>> 4] as number;
+    digits[2 * i + 1] = DIGITS[byte & 0xf] as number;
+  }
+  return utf8Text(digits);
+}
+
+/** A text with one character for each byte, under which a key can be kept in a `Map`. The bytes are arguments, so at most some thousands. */
+export function nameOf(key: Uint8Array): string {
+  return Reflect.apply(String.fromCharCode, undefined, key);
+}
+
+/** The inverse of {@link nameOf}. */
+export function bytesOfName(name: string): Uint8Array {
+  const key = new Uint8Array(name.length);
+  for (let i = 0; i < key.length; i++) key[i] = name.charCodeAt(i);
+  return key;
 }
 
 /** The inverse of {@link toHex}. Throws RangeError if the text does not consist of pairs of hexadecimal digits. */

@@ -1,15 +1,17 @@
 /**
- * Encoding, comparing and hashing of bytes. This folder imports nothing, and every folder that stores or sends data may use it.
+ * Encoding, comparing and hashing of bytes. Every folder that stores or sends data may use it.
  *
  * Numbers are big-endian, so that encoded keys sort like their values. Readers check all bounds and throw {@link MalformedError},
  * so that code after the decoder can rely on the values.
  */
 export {
   afterKey,
+  bytesOfName,
   compareBytes,
   concatBytes,
   equalBytes,
   fromHex,
+  nameOf,
   startsWith,
   toHex,
 } from './compare.ts';

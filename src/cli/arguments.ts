@@ -1,6 +1,7 @@
 // The parsers and options that commands share. A parser returns the value of an argument, or throws what commander prints.
 
 import { type Command, InvalidArgumentError } from 'commander';
+import { MEMORY_LIMIT_MIN } from '../budgets/index.ts';
 import type { EntryName } from '../group/index.ts';
 import { splitAddress } from '../platform/index.ts';
 import { DEFAULT_ENDPOINT } from './endpoint.ts';
@@ -160,4 +161,12 @@ export function nodes(text: string): { name: string; address: string }[] {
     }
   }
   return list;
+}
+
+/** A size in bytes, from `512MiB`, `2GiB`, `2Gi`, `2G` or `2GB`. All these units are powers of 1024. */
+export function memorySize(text: string): number {
+  const [, number, unit] = /^(\d+(?:\.\d+)?) ?([MGT])i?B?$/i.exec(text) ?? [];
+  const bytes = Math.floor(Number(number) * 1024 ** (2 + 'MGT'.indexOf(unit?.toUpperCase() ?? '')));
+  if (bytes >= MEMORY_LIMIT_MIN) return bytes;
+  throw new InvalidArgumentError('It must be a size of at least 512MiB, such as 768MiB or 4GiB.');
 }

@@ -8,6 +8,7 @@ import {
   entries,
   hash,
   lazily,
+  memorySize,
   minutes,
   names,
   nodeName,
@@ -156,6 +157,11 @@ const start = program
     '--connections-per-address <n>',
     'most connections that one IP address may have to --http (default: no limit)',
     wholeNumber(1, 100_000),
+  )
+  .option(
+    '--memory-limit <size>',
+    'the anonymous memory that the node may use, from which the sizes of its queues derive; by default 1GiB, at least 512MiB',
+    memorySize,
   )
   .option(
     '--max-level <n>',

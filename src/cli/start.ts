@@ -27,6 +27,8 @@ export interface StartOptions extends AuditFlags, TlsFlags {
   /** Milliseconds. */
   readonly replaceAfter: number;
   readonly stopDelay: number;
+  /** Bytes. */
+  readonly memoryLimit?: number;
   readonly maxLevel?: number;
   readonly skipEntry?: readonly EntryName[];
   /** The size of a segment of the log, in MiB. */
@@ -94,6 +96,7 @@ export async function start(options: StartOptions): Promise<void> {
       tls,
       audit: auditOf(options),
       connectionsPerAddress: options.connectionsPerAddress,
+      memoryLimit: options.memoryLimit,
       maxLevel: options.maxLevel,
       skippedEntries: options.skipEntry ?? [],
       limits: options.logSegment === undefined ? {} : { logSegmentBytes: options.logSegment * MIB },

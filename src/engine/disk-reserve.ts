@@ -33,7 +33,7 @@ export class DiskReserve {
 
   /** Whether only the reserve is left. */
   get isReached(): boolean {
-    return this.#spareBytes < (this.#wasReached ? MARGIN * this.#bytes : 0);
+    return this.spareBytes < (this.#wasReached ? MARGIN * this.#bytes : 0);
   }
 
   /**
@@ -41,7 +41,7 @@ export class DiskReserve {
    * less room to be kept for them, and their deletes make room.
    */
   isNear(bytes = 0): boolean {
-    return this.#spareBytes - bytes < ROOM_PER_BYTE * this.#memtables.bytes + MARGIN * this.#bytes;
+    return this.spareBytes - bytes < ROOM_PER_BYTE * this.#memtables.bytes + MARGIN * this.#bytes;
   }
 
   /** Finds out how much room there is. Must be called regularly. */
@@ -53,7 +53,8 @@ export class DiskReserve {
     this.#wasReached = this.isReached;
   }
 
-  get #spareBytes(): number {
+  /** The free space beyond the reserve and what the memtables need. */
+  get spareBytes(): number {
     return this.#room - this.#bytes - ROOM_PER_BYTE * this.#memtables.bytes;
   }
 }

@@ -5,6 +5,8 @@ import { InvariantError } from '../invariant/index.ts';
  * the rest.
  */
 const WAITING_DIVISOR = 4;
+/** The rest of the memtables is for the entries in flight, and for quiet tables (Q1). */
+export const NEARLY_FULL = 3 / 4;
 
 /**
  * Limits the size of the memtables of all replicas of a node together, in bytes (S4).
@@ -68,6 +70,11 @@ export class MemtableBudget {
   /** How urgent a flush is, from 0 at three eighths of the limit to 1 at five eighths. */
   get pressure(): number {
     return Math.min(1, Math.max(0, (8 * this.#bytes) / this.#limit - 3) / 2);
+  }
+
+  /** Whether flushes fall behind, so that applying will pause unless fewer writes are admitted. */
+  get isNearlyFull(): boolean {
+    return !this.isDiskFull && this.#bytes >= NEARLY_FULL * this.#limit;
   }
 
   /** Whether applying must pause. */

@@ -8,6 +8,7 @@ import { PartedFlush, type SealedFlush } from './flush.ts';
 import { type Layers, type ReplicaView, rangeOf, viewOf } from './layers.ts';
 import { Memtable } from './memtable.ts';
 import type { MemtableBudget } from './memtable-budget.ts';
+import { NEARLY_FULL } from './memtable-budget.ts';
 import { fillSpace } from './snapshot-install.ts';
 import { inSpace, recordWrite, SPACE_BYTES, type StateRecord, spacePrefix } from './space.ts';
 import type { Work } from './work.ts';
@@ -233,6 +234,15 @@ export class ReplicaState implements Reader {
   get isFull(): boolean {
     const { budget } = this.#states;
     return budget.isFull || (!budget.isDiskFull && this.#countedBytes >= this.#hardBytes);
+  }
+
+  /** See `MemtableBudget`. */
+  get isNearlyFull(): boolean {
+    const { budget } = this.#states;
+    return (
+      budget.isNearlyFull ||
+      (!budget.isDiskFull && this.#countedBytes >= NEARLY_FULL * this.#hardBytes)
+    );
   }
 
   /** Whether a leader may accept proposals. False while the disk is full (L4). */

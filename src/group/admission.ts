@@ -16,7 +16,7 @@ const LATE_TICKS = 10;
 const LATE_BYTES = 1024 * 1024;
 
 export interface AdmissionOptions {
-  readonly log: Pick<WriteAheadLog, 'hasRoom' | 'hasReserveFor'>;
+  readonly log: Pick<WriteAheadLog, 'hasRoom' | 'isFull' | 'hasReserveFor'>;
   readonly state: Pick<ReplicaState, 'mayPropose' | 'mayAppend' | 'isBacklogFull'>;
   readonly backlog: Pick<Backlog, 'bytes'>;
   /** The maximum size of the backlog, in bytes. */
@@ -44,6 +44,12 @@ export class Admission {
   /** The same for proposals that may use the reserve of a full disk. */
   get takesIntoReserve(): boolean {
     return !this.#isBehind && this.#stalledTicks < STALLED_TICKS && this.takesEntries;
+  }
+
+  /** Whether proposals are refused only until a new segment of the log is ready, or until committed entries are applied. */
+  get isCongested(): boolean {
+    const { log } = this.#options;
+    return (!log.hasRoom && !log.isFull) || this.#isBehind;
   }
 
   /** Whether a proposal would not be applied in time, given the age of the oldest one and the size of those that are not committed. */

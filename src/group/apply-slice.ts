@@ -25,6 +25,11 @@ export class ApplySlice {
     return this.#isOver;
   }
 
+  /** Must be called when nothing more is applied in this turn. */
+  end(): void {
+    if (this.#steps > 0) this.#work.applied(this.#endsAt - SLICE_MS, this.#clock.monotonic());
+  }
+
   /** Must be called after each entry, and after each slice of its preparation. Each counts as one more unit. */
   count(): void {
     const units = this.#work.units - this.#unitsBefore + ++this.#steps;

@@ -46,6 +46,11 @@ export class Laggards {
     return Array.from(this.#laggards, ([id, { since }]) => ({ id, ms: now - since }));
   }
 
+  /** Whether the next proposal would come too early. */
+  get isBraking(): boolean {
+    return this.#limit !== Number.POSITIVE_INFINITY && this.#clock.monotonic() < this.#nextAt;
+  }
+
   /** Whether one more proposal may be made now. If so, it is counted. */
   admits(): boolean {
     if (this.#limit === Number.POSITIVE_INFINITY) return true;

@@ -236,6 +236,11 @@ export class Replica {
     return this.isLeader && this.#raft.termAt(this.#state.appliedIndex) === this.#raft.term;
   }
 
+  /** Whether a proposal would be refused now for a reason that usually passes within a moment. */
+  get isCongested(): boolean {
+    return this.#admission.isCongested || this.#laggards.isBraking;
+  }
+
   /** Proposes a command. `settle` is called exactly once, never within this call. `usesReserve`: neither a full disk nor load refuses it (L4). */
   propose(data: Uint8Array, settle: (result: ProposalResult) => void, usesReserve = false): void {
     if (this.#closed) {

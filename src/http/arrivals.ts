@@ -1,6 +1,7 @@
+import type { Admission } from '../admission/index.ts';
 import type { Authenticator } from '../auth/index.ts';
-import type { Admission } from './admission/admission.ts';
 import type { Exchange } from './exchange.ts';
+import type { HttpRequest } from './request.ts';
 
 /** More would gain nothing, and each of them keeps a chunk of its socket in memory. */
 const ARRIVALS_MAX = 64;
@@ -10,12 +11,12 @@ const ARRIVALS_MAX = 64;
  * checked, and then all begin. The code of one such step fits the processor's caches, while that of a whole request does not.
  */
 export class Arrivals {
-  readonly #admission: Admission;
+  readonly #admission: Admission<HttpRequest>;
   readonly #authenticator: Authenticator | undefined;
   #exchanges: Exchange[] = [];
 
   /** There is no authenticator if the API needs no signatures. */
-  constructor(admission: Admission, authenticator: Authenticator | undefined) {
+  constructor(admission: Admission<HttpRequest>, authenticator: Authenticator | undefined) {
     this.#admission = admission;
     this.#authenticator = authenticator;
   }

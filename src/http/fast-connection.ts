@@ -1,27 +1,26 @@
 import type { Socket } from 'node:net';
+import type { Admission } from '../admission/index.ts';
+import { isThrottling, OVERLOADED, REQUEST_OVERHEAD_BYTES } from '../admission/index.ts';
 import { dataViewOf } from '../bytes/index.ts';
 import type { Source } from '../policy/index.ts';
-import type { Admission } from './admission/admission.ts';
-import { OVERLOADED } from './admission/lane.ts';
-import { isThrottling } from './admission/refusals.ts';
 import type { Arrivals } from './arrivals.ts';
 import { busy } from './body.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { Exchange, type ExchangeOwner } from './exchange.ts';
 import { type HeadParser, INCOMPLETE, OTHER } from './head-parser.ts';
-import { type HttpLimits, REQUEST_OVERHEAD_BYTES } from './limits.ts';
+import type { HttpLimits } from './limits.ts';
 import { mayAnswerLong } from './long-answers.ts';
 import { PartialRequest } from './partial-request.ts';
 import { refusalOf } from './refusal.ts';
 import { isRenderedWhole, type ReplyRenderer } from './reply-writer.ts';
-import type { HttpReply } from './request.ts';
+import type { HttpReply, HttpRequest } from './request.ts';
 import { sourceOf } from './source.ts';
 
 /** Everything that the connections of the fast path share. */
 export interface FastPathContext {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
-  readonly admission: Admission;
+  readonly admission: Admission<HttpRequest>;
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
   readonly arrivals: Arrivals;
@@ -284,7 +283,7 @@ export class FastConnection implements ExchangeOwner {
     this.#charged = 0;
     if (this.#isHeld) return;
     this.#isHeld = true;
-    this.#context.admission.refusals.pace(() => {
+    this.#context.admission.throttleDelay.pace(() => {
       this.#isHeld = false;
       this.#writeReady();
     });

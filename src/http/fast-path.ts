@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
+import type { Admission } from '../admission/index.ts';
 import type { Authenticator } from '../auth/index.ts';
-import type { Admission } from './admission/admission.ts';
 import { Arrivals } from './arrivals.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { FastConnection, type FastPathContext } from './fast-connection.ts';
@@ -8,13 +8,13 @@ import { HeadParser } from './head-parser.ts';
 import type { HttpLimits } from './limits.ts';
 import { refusalText } from './refusal.ts';
 import { ReplyRenderer } from './reply-writer.ts';
-import type { HttpReply } from './request.ts';
+import type { HttpReply, HttpRequest } from './request.ts';
 
 export interface FastPathOptions {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
   readonly authenticator: Authenticator | undefined;
-  readonly admission: Admission;
+  readonly admission: Admission<HttpRequest>;
   readonly nextId: () => string;
   readonly failed: (event: string, error: unknown) => void;
   /**
@@ -35,7 +35,7 @@ export class FastPath implements FastPathContext {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
   readonly arrivals: Arrivals;
-  readonly admission: Admission;
+  readonly admission: Admission<HttpRequest>;
   readonly parser: HeadParser;
   readonly renderer: ReplyRenderer;
   readonly #options: FastPathOptions;

@@ -30,7 +30,6 @@ export type { Authentication } from './guard.ts';
 export type { CommandAnswer } from './handlers/commands.ts';
 export type { OperatorCommand } from './handlers/operator-command.ts';
 export { Health } from './health.ts';
-export { LargeRequests } from './large-requests.ts';
 export { DEFAULT_LIMITS, type HttpLimits } from './limits.ts';
 export type { Metric } from './metric.ts';
 export { nodeMetrics } from './node-metrics.ts';

@@ -1,3 +1,5 @@
+import { budgetsOf } from '../budgets/index.ts';
+
 export interface HttpLimits {
   /** The size of a body, on the wire and inflated (DynamoDB: 16 MB). */
   readonly bodyBytes: number;
@@ -43,7 +45,7 @@ export interface HttpLimits {
 export const DEFAULT_LIMITS: HttpLimits = {
   bodyBytes: 16 * 1024 * 1024,
   headerBytes: 16 * 1024,
-  inFlightBytes: 256 * 1024 * 1024,
+  inFlightBytes: budgetsOf().requests,
   pipelineRequests: 16,
   pipelineBytes: 1024 * 1024,
   connections: 10_000,
@@ -56,6 +58,3 @@ export const DEFAULT_LIMITS: HttpLimits = {
   closeIdleMs: 500,
   closeTimeoutMs: 5_000,
 };
-
-/** The memory that a request takes in addition to its bytes, roughly. */
-export const REQUEST_OVERHEAD_BYTES = 4096;

@@ -22,6 +22,20 @@ export function nodeMetrics(node: Node): readonly Metric[] {
       'Replicas of this node that have stopped after an error.',
       replicas.broken.length,
     ),
+    gauge(
+      'flotilla_stored_response_bytes',
+      'Responses that the replicas of this node keep for retries, in memory and on disk.',
+      [...replicas.allData()].reduce(
+        (sum, { machine: { responses } }) =>
+          sum + responses.unreleasedBytes + responses.retainedBytes,
+        0,
+      ),
+    ),
+    counter(
+      'flotilla_group_refusals_total',
+      'Times that a request of this node was refused for lack of a resource, by the reason.',
+      Array.from(node.monitor.refusals, ([reason, value]) => ({ labels: { reason }, value })),
+    ),
     ...healthMetrics(node),
     ...indexMetrics(node),
     ...transactionMetrics(node),
@@ -54,7 +68,7 @@ function indexMetrics(node: Node): readonly Metric[] {
   let changes = 0;
   let lagMs = 0;
   for (const group of node.led()) {
-    changes += group.pendingChanges;
+    changes += group.outbox.size.changes;
     lagMs = Math.max(lagMs, group.indexLagMs());
   }
   return [

@@ -5,20 +5,23 @@ import {
   Server as NetServer,
   type Socket,
 } from 'node:net';
+import { type Admission, type Api, requestPipeline } from '../admission/index.ts';
+import { type Budgets, budgetsOf } from '../budgets/index.ts';
 import type { Random } from '../ports/index.ts';
-import { Admission } from './admission/admission.ts';
 import { type Audit, audited } from './audited.ts';
 import { busy } from './body.ts';
 import { ByteBudget } from './byte-budget.ts';
+import { HTTP_CLASSIFIER } from './classifier.ts';
 import { HttpCounters } from './counters.ts';
 import { type DispatcherOptions, dispatcher, type HttpLog } from './dispatcher.ts';
 import { Entrance, type ListenerTls } from './entrance.ts';
+import { EVENT_LOOP } from './event-loop.ts';
 import { FastPath } from './fast-path.ts';
 import type { Authentication } from './guard.ts';
 import { Health } from './health.ts';
 import { DEFAULT_LIMITS, type HttpLimits } from './limits.ts';
 import { Origins } from './origins.ts';
-import type { RequestHandler } from './request.ts';
+import type { HttpRequest, RequestHandler } from './request.ts';
 import { requestIds } from './request-ids.ts';
 import { StandardPath } from './standard-path.ts';
 
@@ -44,8 +47,8 @@ export interface HttpServerOptions
   /** Likewise. The default is a node that is always ready. */
   readonly health?: Health;
   readonly audit?: Audit | undefined;
-  /** Lets queues behind `handle` pause while the listener accepts a crowd of connections. */
-  readonly onAccepting?: Admission['onAccepting'];
+  /** The default is for a memory limit of 1 GiB. */
+  readonly budgets?: Budgets;
 }
 
 export interface HttpServer {
@@ -71,9 +74,9 @@ export function startHttpServer(options: HttpServerOptions): Promise<HttpServer>
   const listener = new HttpListener({
     ...options,
     counters,
-    handler: (address) => {
+    handler: (address, handle) => {
       const origins = new Origins(options.corsOrigins ?? [], address);
-      const handler = dispatcher({ ...options, counters, health, origins, address });
+      const handler = dispatcher({ ...options, handle, counters, health, origins, address });
       return options.audit ? audited(handler, options.audit, options.random, counters) : handler;
     },
   });
@@ -88,10 +91,11 @@ export interface HttpListenerOptions {
   readonly tls?: ListenerTls | undefined;
   readonly counters: HttpCounters;
   readonly log: HttpLog;
-  readonly onAccepting?: Admission['onAccepting'];
+  readonly budgets?: Budgets;
+  readonly handle: Api;
   readonly authentication?: Authentication | undefined;
-  /** Makes the handler for the address that was taken. */
-  readonly handler: (address: string) => RequestHandler;
+  /** Makes the stages between admission and the API, for the address that was taken. */
+  readonly handler: (address: string, api: Api) => RequestHandler;
 }
 
 /**
@@ -112,7 +116,7 @@ export class HttpListener {
   readonly #server: Server;
   /** Listeners on further addresses. They give the connections that they accept to the server. */
   readonly #others: NetServer[] = [];
-  #admission: Admission | undefined;
+  #admission: Admission<HttpRequest> | undefined;
   #fastPath: FastPath | undefined;
   #standardPath: StandardPath | undefined;
 
@@ -144,15 +148,20 @@ export class HttpListener {
     const address = await listen(this.#server, this.#options.address);
     this.#server.on('error', (error) => log('listener failed', { error }));
     const budget = new ByteBudget(this.#limits.inFlightBytes);
-    const admission = new Admission(within(budget, handler(address)), this.#options.counters);
-    admission.onAccepting = this.#options.onAccepting;
+    const admission = requestPipeline<HttpRequest>({
+      front: { ...HTTP_CLASSIFIER, serve: (api) => within(budget, handler(address, api)) },
+      api: this.#options.handle,
+      loop: EVENT_LOOP,
+      counters: this.#options.counters,
+      budgets: this.#options.budgets ?? budgetsOf(),
+    });
     this.#admission = admission;
     const parts = {
       limits: this.#limits,
       budget,
       admission,
       handler: admission.handle,
-      refusals: admission.refusals,
+      throttleDelay: admission.throttleDelay,
       authenticator: authentication?.isRequired ? authentication.authenticator : undefined,
       nextId: requestIds(random),
       failed: (event: string, error: unknown) => log(event, { error }),

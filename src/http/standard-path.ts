@@ -1,10 +1,10 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { isThrottling, type Refusals } from './admission/refusals.ts';
+import { isThrottling, REQUEST_OVERHEAD_BYTES, type ThrottleDelay } from '../admission/index.ts';
 import { type BodyResult, busy, readBody, refused } from './body.ts';
 import { type ByteBudget, ByteLease } from './byte-budget.ts';
 import { acceptsGzip, compressed, wantsCompression } from './compression.ts';
-import { type HttpLimits, REQUEST_OVERHEAD_BYTES } from './limits.ts';
+import type { HttpLimits } from './limits.ts';
 import { mayAnswerLong } from './long-answers.ts';
 import { refusalOf, refusalText } from './refusal.ts';
 import { errorReply } from './replies.ts';
@@ -16,7 +16,7 @@ export interface StandardPathOptions {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;
   readonly handler: RequestHandler;
-  readonly refusals: Refusals;
+  readonly throttleDelay: ThrottleDelay;
   readonly nextId: () => string;
   readonly failed: (event: string, error: unknown) => void;
 }
@@ -91,7 +91,7 @@ export class StandardPath {
     response: ServerResponse,
     lease: ByteLease,
   ): Promise<void> {
-    const { handler, refusals, nextId } = this.#options;
+    const { handler, throttleDelay, nextId } = this.#options;
     const connection = this.#connectionOf(message.socket);
     const place = connection.started++;
     const result = await this.#bodyOf(message, lease);
@@ -109,7 +109,7 @@ export class StandardPath {
     const request = requestOf(message, result, connection);
     let reply = await new Promise<HttpReply>((respond) => handler(request, { respond }));
     if (isThrottling(reply))
-      await new Promise<void>((send) => refusals.pace(send, request.body.length));
+      await new Promise<void>((send) => throttleDelay.pace(send, request.body.length));
     if (wantsCompression(reply) && acceptsGzip(request.header('accept-encoding'))) {
       reply = await compressed(reply);
     }

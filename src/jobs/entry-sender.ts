@@ -1,4 +1,4 @@
-import { toHex } from '../bytes/index.ts';
+import { nameOf } from '../bytes/index.ts';
 import { type GroupId, recordWith, type ShardRecord } from '../controller/index.ts';
 import { storagePlace } from '../item/index.ts';
 import { wait } from '../ports/index.ts';
@@ -14,6 +14,9 @@ import {
 /** The size of the entries in one command, roughly, since an entry is never divided. */
 const COMMAND_BYTES = 256 * 1024;
 
+/** A group whose disk is full gets only removals for this long, in milliseconds. */
+export const DISK_FULL_MS = 1_000;
+
 /** The delay of a late entry in the simulator, in milliseconds. */
 const LATE_MS = 2_000;
 
@@ -25,13 +28,15 @@ interface Batch {
 }
 
 export interface Sent {
-  /** The keys of the entries that were taken in, in hex. It grows until {@link Sent.late} resolves. */
+  /** The keys of the entries that were taken in, by `nameOf`. It grows until {@link Sent.late} resolves. */
   readonly taken: ReadonlySet<string>;
   /**
    * A group has refused entries only because the sender did not know its session time. It is known
    * now, so that the next message succeeds.
    */
   readonly isExpired: boolean;
+  /** New entries were held back, because the disk of their group is full (L4). */
+  readonly isDiskFull: boolean;
   /** Resolves when the groups have answered that did not in time. Undefined: all have. */
   readonly late: Promise<void> | undefined;
 }
@@ -42,7 +47,7 @@ export class EntrySender {
 
   /** `patienceMs` is how long one message waits for the answers of the groups. Without it, a message waits for all of them. */
   constructor(client: ClusterClient, patienceMs?: number) {
-    this.#known = { client, patienceMs, times: new Map(), silent: new Set() };
+    this.#known = { client, patienceMs, times: new Map(), silent: new Set(), fullUntil: new Map() };
   }
 
   /** Must be called before the items are read. */
@@ -59,6 +64,8 @@ interface Known {
   readonly times: Map<GroupId, number>;
   /** Groups that have yet to answer an earlier message. They get no other one meanwhile. */
   readonly silent: Set<GroupId>;
+  /** By the monotonic clock. */
+  readonly fullUntil: Map<GroupId, number>;
 }
 
 /**
@@ -84,9 +91,11 @@ class Sending {
   async send(entries: Iterable<GlobalEntry>, map: number): Promise<Sent> {
     const newest = new Map<string, GlobalEntry>();
     for (const entry of entries) {
-      const name = toHex(entry.key);
+      const name = nameOf(entry.key);
       if (entry.version > (newest.get(name)?.version ?? 0)) newest.set(name, entry);
     }
+    const now = this.#known.client.clock.monotonic();
+    let isDiskFull = false;
     const taken = new Set<string>();
     const batches: Batch[] = [];
     const open = new Map<number, Batch>();
@@ -97,6 +106,10 @@ class Sending {
         continue;
       }
       if (this.#known.silent.has(shard.group)) continue;
+      if (entry.item && now < (this.#known.fullUntil.get(shard.group) ?? now)) {
+        isDiskFull = true;
+        continue;
+      }
       let batch = open.get(shard.id);
       if (!batch || batch.entries.length === ENTRIES_MAX || batch.bytes >= COMMAND_BYTES) {
         batch = { shard, entries: [], bytes: 0 };
@@ -110,20 +123,20 @@ class Sending {
     const waiting = new Set(batches);
     const answers = batches.map(async (batch) => {
       const result = await this.#sendBatch(batch);
-      if (result === 'done') for (const { key } of batch.entries) taken.add(toHex(key));
+      if (result === 'done') for (const { key } of batch.entries) taken.add(nameOf(key));
       if (result === 'expired') isExpired = true;
       waiting.delete(batch);
     });
     const all = Promise.all(answers);
     await this.#patiently(all);
-    if (waiting.size === 0) return { taken, isExpired, late: undefined };
+    if (waiting.size === 0) return { taken, isExpired, isDiskFull, late: undefined };
     const { silent } = this.#known;
     const groups = Array.from(waiting, ({ shard }) => shard.group);
     for (const group of groups) silent.add(group);
     const late = all.then(() => {
       for (const group of groups) silent.delete(group);
     });
-    return { taken, isExpired, late };
+    return { taken, isExpired, isDiskFull, late };
   }
 
   /** Resolves when all groups have answered, or at the end of the sender's patience. */
@@ -146,11 +159,12 @@ class Sending {
     entries,
   }: Batch): Promise<CommandResult['kind'] | undefined> {
     const readAfter = this.#times.get(group) ?? 0;
-    const { client, times } = this.#known;
+    const { client, times, fullUntil } = this.#known;
     const { buggify, clock } = client;
     if (buggify('jobs: an entry of an index comes late')) await wait(clock, LATE_MS);
     const command = encodeCommand({ kind: 'update-entries', shard, epoch, readAfter, entries });
     const reply = await client.askLeader({ kind: 'propose', group, command });
+    if (reply?.kind === 'disk-full') fullUntil.set(group, clock.monotonic() + DISK_FULL_MS);
     if (reply?.kind !== 'result') return undefined;
     const { kind, sessionTime } = decodeResult(reply.result);
     times.set(group, Math.max(sessionTime, times.get(group) ?? 0));

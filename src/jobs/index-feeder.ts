@@ -1,5 +1,5 @@
-import { toHex } from '../bytes/index.ts';
-import type { GroupId } from '../controller/index.ts';
+import { nameOf } from '../bytes/index.ts';
+import type { GroupId, TableId } from '../controller/index.ts';
 import { type Clock, wait } from '../ports/index.ts';
 import {
   encodeCommand,
@@ -7,15 +7,18 @@ import {
   type PendingEntries,
   type RestOfChange,
 } from '../store/index.ts';
-import { EntrySender } from './entry-sender.ts';
+import { DISK_FULL_MS, EntrySender } from './entry-sender.ts';
 import type { JobContext } from './job-context.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 import { OnePerKey } from './one-per-key.ts';
+import { StepSlots } from './step-slots.ts';
 
 /** The limits of one step: numbers of changes and of entries, and the size in bytes of all that is read and sent. One change may exceed them. */
 const CHANGES_MAX = 1_000;
 const ENTRIES_MAX = 2_000;
 const STEP_BYTES = 1024 * 1024;
+/** The steps that all tables of the node have in flight together. */
+const STEPS_MAX = 8;
 /** The pause after a step in which some index has not taken in everything, in milliseconds. */
 const PAUSE_MS = 50;
 /** It is longer by so many times what reading the changes took, since they may be in vain for long. */
@@ -26,7 +29,7 @@ const PATIENCE_MS = 500;
 /**
  * Brings the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends what the
  * indexes have to take in, and notes which of them have done so. The next leader continues with the rest. A change that is sent again does no
- * harm.
+ * harm. Each table has steps of its own, so that a backlog of one does not delay the indexes of another (Q1).
  */
 export class IndexFeeder {
   readonly #node: LocalNode;
@@ -34,7 +37,8 @@ export class IndexFeeder {
   readonly #sender: EntrySender;
   readonly #refreshMap: () => Promise<unknown>;
   readonly #failed: JobContext['failed'];
-  readonly #tasks: OnePerKey<GroupId>;
+  readonly #tasks: OnePerKey<string>;
+  readonly #slots = new StepSlots(STEPS_MAX);
   readonly #maps: OnePerKey<'map'>;
 
   constructor(node: LocalNode, context: JobContext) {
@@ -49,24 +53,27 @@ export class IndexFeeder {
   }
 
   run(): void {
-    for (const { id, pendingChanges } of this.#node.led()) {
-      if (pendingChanges > 0) this.#tasks.begin(id, () => this.#feed(id));
+    for (const { id, outbox } of this.#node.led()) {
+      for (const table of outbox.tables())
+        this.#tasks.begin(`${id} ${table}`, () => this.#feed(id, table));
     }
   }
 
-  /** Works until no change is left or another node leads the group. */
-  async #feed(id: GroupId): Promise<void> {
+  /** Works until the table has no change left or another node leads the group. */
+  async #feed(id: GroupId, table: TableId): Promise<void> {
     let skipped = 0;
     for (;;) {
-      const group = this.#led(id);
-      if (!group || group.pendingChanges === 0) return;
-      const { left, isExpired, readMs } = await this.#step(group, skipped);
-      // An index that does not take in its changes must not keep them from the others.
-      skipped = skipped + left < group.pendingChanges ? skipped + left : 0;
+      const step = await this.#slots.run(() => this.#step(id, table, skipped));
+      const items = this.#led(id)?.outbox.itemsOf(table) ?? 0;
+      if (!step || items === 0) return;
+      const { left, isExpired, isDiskFull, readMs } = step;
+      // An index that does not apply its changes must not keep them from the others.
+      skipped = skipped + left < items ? skipped + left : 0;
       if (left === 0 || isExpired) continue;
       // The controller may be away, and the changes do not need it (C4).
       this.#maps.begin('map', this.#refreshMap);
-      await wait(this.#clock, PAUSE_MS + PAUSE_SHARE * readMs);
+      const pauseMs = isDiskFull && skipped === 0 ? DISK_FULL_MS : PAUSE_MS;
+      await wait(this.#clock, pauseMs + PAUSE_SHARE * readMs);
     }
   }
 
@@ -75,31 +82,39 @@ export class IndexFeeder {
     return undefined;
   }
 
-  async #step(group: LedGroup, skipped: number): Promise<Step> {
+  /** Undefined: another node leads the group. */
+  async #step(id: GroupId, table: TableId, skipped: number): Promise<Step | undefined> {
+    const group = this.#led(id);
+    if (!group) return undefined;
     const sending = this.#sender.begin();
     // Another leader may have newer items.
-    if (!(await group.isCurrent())) return { left: 1, isExpired: false, readMs: 0 };
+    if (!(await group.isCurrent()))
+      return { left: 1, isExpired: false, isDiskFull: false, readMs: 0 };
     const began = this.#clock.monotonic();
-    const changes = changesOf(group, skipped);
+    const changes = changesOf(group.pendingEntries(table, skipped));
     const readMs = this.#clock.monotonic() - began;
     const entries = changes.flatMap((change) => change.entries ?? []);
-    const { taken, isExpired, late } = await sending.send(entries, group.newestSettings());
+    const { taken, isExpired, isDiskFull, late } = await sending.send(
+      entries,
+      group.newestSettings(),
+    );
     // The answers of slow indexes count as well.
     late?.then(() => forget(group, changes, taken)).catch(this.#failed);
-    return { left: await forget(group, changes, taken), isExpired, readMs };
+    return { left: await forget(group, changes, taken), isExpired, isDiskFull, readMs };
   }
 }
 
 interface Step {
-  /** The number of changes that some index has not taken in. */
+  /** The number of items with changes that some index has not applied. */
   readonly left: number;
   /** See `Sent`. */
   readonly isExpired: boolean;
+  readonly isDiskFull: boolean;
   /** How long the processor was busy reading, in milliseconds. */
   readonly readMs: number;
 }
 
-/** Notes which indexes have taken in the changes. Returns the number of changes that some index has yet to take in. */
+/** Notes which indexes have taken in the changes. Returns the number of items with changes that some index has yet to take in. */
 async function forget(
   group: LedGroup,
   changes: readonly PendingEntries[],
@@ -107,9 +122,11 @@ async function forget(
 ): Promise<number> {
   const done: RestOfChange[] = [];
   let left = 0;
-  for (const { change: id, entries } of changes) {
-    const rest = entries?.filter(({ key }) => !taken.has(toHex(key)));
-    if (rest?.length !== 0) left++;
+  let isItemLeft = false;
+  for (const { change: id, entries, isLastOfItem } of changes) {
+    const rest = entries?.filter(({ key }) => !taken.has(nameOf(key)));
+    if (rest?.length !== 0 && !isItemLeft) left++;
+    isItemLeft = !isLastOfItem && (isItemLeft || rest?.length !== 0);
     if (!entries || !rest) continue;
     const indexes = idsOf(rest);
     if (indexes.length === 0 || indexes.length < idsOf(entries).length) done.push({ id, indexes });
@@ -123,14 +140,18 @@ function idsOf(entries: readonly GlobalEntry[]): readonly number[] {
   return [...new Set(entries.map(({ index }) => index))];
 }
 
-function changesOf(group: LedGroup, skipped: number): readonly PendingEntries[] {
+/** The changes of one step. It ends within an item's changes only if they are very many, because the next step would send the item again. */
+function changesOf(pending: Iterable<PendingEntries>): readonly PendingEntries[] {
   const changes: PendingEntries[] = [];
   let entries = 0;
-  for (const change of group.pendingEntries(skipped)) {
+  let keyBytes = 0;
+  for (const change of pending) {
     changes.push(change);
+    keyBytes += change.change.length;
+    for (const { key } of change.entries ?? []) keyBytes += key.length;
     entries += change.entries?.length ?? 0;
-    const isFull = changes.length === CHANGES_MAX || entries >= ENTRIES_MAX;
-    if (isFull || change.bytes >= STEP_BYTES) break;
+    if (changes.length === CHANGES_MAX || entries >= ENTRIES_MAX || keyBytes >= STEP_BYTES) break;
+    if (change.isLastOfItem && change.bytes >= STEP_BYTES) break;
   }
   return changes;
 }

@@ -1,4 +1,4 @@
-import { toHex } from '../bytes/index.ts';
+import { nameOf } from '../bytes/index.ts';
 import {
   type GlobalIndexSpec,
   type HashRange,
@@ -84,7 +84,7 @@ export class IndexFiller {
     let first = hashBound(table.id, hashFromHex(range.hashStart));
     let reportAt = this.#clock.monotonic() + REPORT_MS;
     for (;;) {
-      // Entries may use the reserve of a full disk, which is too small for a whole index (L4).
+      // A group with a full disk would refuse the entries (L4).
       if (this.#node.room.isAnyGroupFull) return false;
       const sending = this.#sender.begin();
       const group = this.#leaderOf(shard);
@@ -93,7 +93,7 @@ export class IndexFiller {
       if (!part) return false;
       const { taken, isExpired } = await sending.send(part.entries, group.newestSettings());
       if (isExpired) continue;
-      if (!part.entries.every(({ key }) => taken.has(toHex(key)))) return false;
+      if (!part.entries.every(({ key }) => taken.has(nameOf(key)))) return false;
       const { next } = part;
       const hash = next && hashToHex(storagePlace(next).hash);
       const isDone = hash === undefined || (range.hashEnd !== '' && hash >= range.hashEnd);

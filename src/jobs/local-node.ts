@@ -15,6 +15,7 @@ import type {
   FilledPart,
   FillLimits,
   ItemRecord,
+  OutboxView,
   PendingEntries,
   Shard,
   ShardPart,
@@ -35,7 +36,7 @@ export interface LocalNode {
    */
   onChange(listener: () => void): void;
 
-  /** Calls back when a group has a change for global indexes after it had none. */
+  /** Calls back when a table has a change for global indexes after it had none. */
   onPendingChange(listener: () => void): void;
 
   /** `onObstacle` is called with a transaction for which a request on this node has waited long enough. */
@@ -95,10 +96,12 @@ export interface LedGroup {
    * Resolves with true if everything is applied here that the group had committed before the call.
    */
   isCurrent(): Promise<boolean>;
-  /** The number of changes that global indexes have yet to take in. */
-  readonly pendingChanges: number;
-  /** These changes, oldest first, without so many of the oldest. */
-  pendingEntries(skipped: number): Iterable<PendingEntries>;
+  /** The changes that global indexes have yet to apply. */
+  readonly outbox: OutboxView;
+  /** Those of a table, item by item, without so many of the items that have waited longest. */
+  pendingEntries(table: TableId, skippedItems: number): Iterable<PendingEntries>;
+  /** Whether an entry would free stored responses that have expired. */
+  haveResponsesExpired(): boolean;
   /**
    * The entries that a new global index needs for the items of a shard, from a storage key on;
    * undefined if the shard does not know the index.

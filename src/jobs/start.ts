@@ -8,6 +8,7 @@ import type { JobContext } from './job-context.ts';
 import { LevelKeeper } from './level-keeper.ts';
 import type { LocalNode } from './local-node.ts';
 import { MemberKeeper } from './member-keeper.ts';
+import { ResponseSweeper } from './response-sweeper.ts';
 import { ShardBalancer } from './shard-balancer.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import { ShardMover } from './shard-mover.ts';
@@ -35,6 +36,7 @@ const JOBS: readonly (new (node: LocalNode, context: JobContext) => Job)[] = [
   IndexFeeder,
   IndexFiller,
   TransactionKeeper,
+  ResponseSweeper,
   MemberKeeper,
   AddressKeeper,
   LevelKeeper,

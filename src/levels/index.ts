@@ -46,6 +46,8 @@ export const FEATURES = {
     'policies may name any region and account, other services, and more actions and condition keys',
   ],
   'bound-policies': [4, "an Allow in a table's policy ends with the key that it names"],
+  'response-release': [4, 'stored responses are released and expire without further writes'],
+  'overload-reasons': [4, 'a ThrottlingException names its reason through every node'],
 } as const satisfies Record<string, readonly [Level, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -32,6 +32,8 @@ export interface Vitals extends HostVitals {
 
 /** All measurements of one node. */
 export class Monitor {
+  /** How often requests of this node were refused for lack of a resource, by the reason. */
+  readonly refusals = new Map<string, number>();
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;
   readonly logWrites: WriteTimes;

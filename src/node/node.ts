@@ -1,3 +1,4 @@
+import { budgetsOf } from '../budgets/index.ts';
 import {
   type ClusterMap,
   type ControllerReply,
@@ -110,7 +111,8 @@ export class Node {
   /** Rejects if the node cannot listen on the address for other nodes. */
   static async start(options: NodeStartOptions): Promise<Node> {
     const { engine, random, identity, limits = {} } = options;
-    const states = openReplicaStates(engine, { hashSeed: random.uint32(), ...stateSizes(limits) });
+    const sizes = stateSizes(limits, budgetsOf(options.memoryLimit));
+    const states = openReplicaStates(engine, { hashSeed: random.uint32(), ...sizes });
     const opened = await openDirectory(options, states);
     const { cluster, roster, isRosterLost } = opened;
     const node = new Node(options, states, opened);
@@ -148,6 +150,7 @@ export class Node {
     { cluster, log, recovered, inQuarantine, lineage, witness }: OpenedDirectory,
   ) {
     const { identity, clock, random, network, engine, limits = {}, buggify = NEVER } = options;
+    const budgets = budgetsOf(options.memoryLimit);
     this.self = identity.name;
     this.monitor = options.monitor;
     this.#options = options;
@@ -254,7 +257,7 @@ export class Node {
       quarantine: inQuarantine,
       self: this.self,
       incarnation: identity.incarnation,
-      limits: replicaLimits(limits),
+      limits: replicaLimits(limits, budgets),
       machine: limits.machine,
       lineage,
       skipped: options.skippedEntries ?? [],
@@ -278,7 +281,7 @@ export class Node {
       peers: this.#peers,
       isStopped: () => this.#stopped,
     });
-    this.#data = new DataService(this.#replicas, clock, buggify, this.room);
+    this.#data = new DataService(this.#replicas, clock, buggify, this.room, budgets);
     this.#controller = new ControllerService(this.#replicas, clock);
     this.#leaders = new Leaders({
       self: this.self,

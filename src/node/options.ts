@@ -1,3 +1,4 @@
+import type { Budgets } from '../budgets/index.ts';
 import type { GroupId } from '../controller/index.ts';
 import type { Engine } from '../engine/index.ts';
 import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
@@ -31,21 +32,29 @@ export interface NodeLimits {
 }
 
 /** The limits of the states in the engine. */
-export function stateSizes(limits: NodeLimits) {
-  const { memtableBytes, flushPartBytes, memtablesBytesMax, memtablesReserveBytes } = limits;
+export function stateSizes(limits: NodeLimits, budgets: Budgets) {
+  const { memtableBytes, flushPartBytes, memtablesReserveBytes } = limits;
   const { diskReserveBytes } = limits;
   return {
     ...(diskReserveBytes !== undefined && { diskReserveBytes }),
     ...(memtableBytes !== undefined && { memtableBytes }),
     ...(flushPartBytes !== undefined && { flushPartBytes }),
-    ...(memtablesBytesMax !== undefined && { memtablesBytesMax }),
+    memtablesBytesMax: limits.memtablesBytesMax ?? budgets.memtables,
     ...(memtablesReserveBytes !== undefined && { memtablesReserveBytes }),
   };
 }
 
 /** The limits of each replica. A log that was made short on purpose is not kept for followers that are away, unless that is asked for. */
-export function replicaLimits({ logSegmentBytes, replica }: NodeLimits): Partial<ReplicaLimits> {
-  return { ...(logSegmentBytes !== undefined && { awayTicksMax: 0 }), ...replica };
+export function replicaLimits(
+  { logSegmentBytes, replica }: NodeLimits,
+  budgets: Budgets,
+): Partial<ReplicaLimits> {
+  return {
+    uncommittedBytesMax: budgets.uncommitted,
+    unappliedBytesMax: budgets.unapplied,
+    ...(logSegmentBytes !== undefined && { awayTicksMax: 0 }),
+    ...replica,
+  };
 }
 
 export interface NodeOptions {
@@ -73,6 +82,8 @@ export interface NodeOptions {
   readonly disk: Disk;
   readonly engine: Engine;
   readonly monitor: Monitor;
+  /** The memory from which all budgets derive, in bytes: see budgets/. */
+  readonly memoryLimit?: number | undefined;
   readonly limits?: NodeLimits;
   /** Makes rare paths common in a simulation. By default it does nothing. */
   readonly buggify?: Buggify;

@@ -1,3 +1,4 @@
+import { budgetsOf } from '../budgets/index.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,
@@ -12,6 +13,7 @@ import type { GroupReply, GroupRequest } from '../store/index.ts';
 import { Attempts } from './attempts.ts';
 import type { Cluster } from './cluster.ts';
 import { Leaders } from './leaders.ts';
+import { Refusals } from './refusals.ts';
 import { RequestTime } from './request-time.ts';
 import {
   AGAIN,
@@ -22,6 +24,16 @@ import {
   type Verdict,
 } from './retried-request.ts';
 import { RoutingTable } from './routing-table.ts';
+
+/** The memory of a request besides its item, which it has as a body and as an operation. */
+const BACKOFF_OVERHEAD_BYTES = 8 * 1024;
+
+export interface ClientOptions {
+  /** The memory for requests in backoff. */
+  readonly backoffBytes?: number;
+  /** Gets the number of refusals by their reasons. */
+  readonly refusals?: Map<string, number>;
+}
 
 /**
  * The client of the cluster on one node. All requests of the node to groups and to the controller
@@ -35,10 +47,21 @@ export class ClusterClient {
   readonly time: RequestTime;
   readonly leaders: Leaders;
   readonly cluster: Cluster;
+  readonly refusals: Refusals;
+  /** Requests for a group that does not respond must not take the memory that those for other groups need (Q1). */
+  #backoffBytesFree: number;
   #routing: RoutingTable | undefined;
   #refresh: Promise<ClusterMap | undefined> | undefined;
 
-  constructor(cluster: Cluster, clock: Clock, random: Random, buggify: Buggify = NEVER) {
+  constructor(
+    cluster: Cluster,
+    clock: Clock,
+    random: Random,
+    buggify: Buggify = NEVER,
+    { backoffBytes = budgetsOf().backoff, refusals = new Map() }: ClientOptions = {},
+  ) {
+    this.refusals = new Refusals(refusals);
+    this.#backoffBytesFree = backoffBytes;
     this.clock = clock;
     this.random = random;
     this.buggify = buggify;
@@ -83,14 +106,19 @@ export class ClusterClient {
         sent instanceof Promise ? request.judge(this.#received(await sent), attempts) : sent;
       if (verdict.kind === 'answer') return verdict.answer;
       if (verdict.kind === 'at-once' && attempts.mayHurry()) continue;
-      if (verdict.kind === 'stale') {
-        // A move, a split or a merge may be done before the map says so.
-        if (attempts.refused()) continue;
-        const map = await this.refreshMap();
+      // A move, a split or a merge may be done before the map says so.
+      if (verdict.kind === 'stale' && attempts.refused()) continue;
+      const bytes = request.shed ? BACKOFF_OVERHEAD_BYTES + 2 * (request.bytes ?? 0) : 0;
+      if (request.shed && bytes > this.#backoffBytesFree) return request.shed();
+      this.#backoffBytesFree -= bytes;
+      try {
+        const map = verdict.kind === 'stale' ? await this.refreshMap() : undefined;
         const onMap = map && request.judgeMap?.(map);
         if (onMap?.kind === 'answer') return onMap.answer;
+        await attempts.pause();
+      } finally {
+        this.#backoffBytesFree += bytes;
       }
-      await attempts.pause();
     }
     return late;
   }

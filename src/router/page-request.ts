@@ -44,10 +44,14 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
 
   judge(reply: GroupReply, attempts: Attempts): Verdict<PagePart | Failure> {
     this.#read.hear(reply, attempts);
-    if (reply.kind !== 'page') return judgeRefusal(reply);
+    if (reply.kind !== 'page') return judgeRefusal(this.#memory.client, reply);
     if (!this.#piece) throw new InvariantError('a page that was not asked for was answered');
     const { from, to } = this.#piece;
     return { kind: 'answer', answer: { kind: 'part', page: reply.page, from, to } };
+  }
+
+  shed(): Failure {
+    return this.#memory.client.refusals.because('no-leader');
   }
 
   judgeMap(map: ClusterMap): Verdict<Failure> {

@@ -69,6 +69,10 @@ export class PendingWrite implements SessionTag {
     if (this.#deadline === 0) this.#deadline = this.#asked.deadline(remainingMs);
   }
 
+  get session(): GroupSession {
+    return this.#session;
+  }
+
   get router(): number {
     return this.#session.id;
   }

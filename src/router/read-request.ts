@@ -38,8 +38,12 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
 
   judge(reply: GroupReply, attempts: Attempts): Verdict<Found | Failure> {
     this.#read.hear(reply, attempts);
-    if (reply.kind !== 'item') return judgeRefusal(reply);
+    if (reply.kind !== 'item') return judgeRefusal(this.#memory.client, reply);
     return { kind: 'answer', answer: { kind: 'found', item: reply.item } };
+  }
+
+  shed(): Failure {
+    return this.#memory.client.refusals.because('no-leader');
   }
 
   judgeMap(map: ClusterMap): Verdict<Failure> {

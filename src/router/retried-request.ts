@@ -38,4 +38,11 @@ export interface RetriedRequest<Reply, Answer> {
    * request ends if its table is gone, and is sent again otherwise.
    */
   judgeMap?(map: ClusterMap): Verdict<Answer>;
+  /**
+   * The answer if too many requests are in backoff already. Without this method the request always waits, which is for those that their
+   * senders bound.
+   */
+  shed?(): Answer;
+  /** The size of the request, if it may be large. */
+  readonly bytes?: number;
 }

@@ -30,6 +30,7 @@ import { OwnWrites } from './own-writes.ts';
 import { afterPiece, joinPages, onlyHash, type PagePart, withinTable } from './page-parts.ts';
 import { PageRequest } from './page-request.ts';
 import { ReadRequest } from './read-request.ts';
+import { ResponseRelease } from './response-release.ts';
 import { AGAIN, type RetriedRequest } from './retried-request.ts';
 import { NO_TABLE, type RouterMemory, UNAVAILABLE } from './shard-request.ts';
 import { Coordinator } from './transactions/coordinator.ts';
@@ -70,6 +71,7 @@ export class Router implements Database {
       client,
       sessions: new GroupSessions(clock, random, time),
       ownWrites: new OwnWrites(client.cluster),
+      release: new ResponseRelease(client),
     };
   }
 

@@ -1,10 +1,4 @@
-import {
-  type ClusterMap,
-  type NodeName,
-  recordWith,
-  type ShardRecord,
-  type Table,
-} from '../controller/index.ts';
+import { type ClusterMap, recordWith, type ShardRecord, type Table } from '../controller/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import type { ItemKey } from '../item/index.ts';
 import type { GroupReply } from '../store/index.ts';
@@ -12,6 +6,7 @@ import type { Attempts } from './attempts.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import type { GroupSessions } from './group-session.ts';
 import type { OwnWrites } from './own-writes.ts';
+import type { ResponseRelease } from './response-release.ts';
 import { AGAIN, AT_ONCE, STALE, type Unknown, type Verdict } from './retried-request.ts';
 import type { Failure } from './types.ts';
 
@@ -21,18 +16,6 @@ export const UNAVAILABLE: Failure = {
   kind: 'unavailable',
   message: 'The request was not answered in time. It may have been carried out or not; try again.',
 };
-export const OVERLOADED: Failure = { kind: 'overloaded', message: 'The cluster is busy.' };
-/** The failure of a write to a group whose leader has no room. */
-export function diskFull(node: NodeName): Failure {
-  return { kind: 'overloaded', message: `The disk of node ${node} is full.` };
-}
-/** The failure of a write that has to wait for a global index (I6). */
-export function indexBehind(index: string): Failure {
-  return {
-    kind: 'overloaded',
-    message: `The global secondary index ${index} has not taken in earlier changes yet.`,
-  };
-}
 
 export const CONFLICT: Failure = {
   kind: 'conflict',
@@ -57,6 +40,7 @@ export interface RouterMemory {
   readonly client: ClusterClient;
   readonly sessions: GroupSessions;
   readonly ownWrites: OwnWrites;
+  readonly release: ResponseRelease;
 }
 
 /**
@@ -75,18 +59,19 @@ export function shardOf(
 }
 
 /** Interprets a reply that is not the expected answer. */
-export function judgeRefusal(reply: GroupReply | Unknown): Verdict<Failure> {
+export function judgeRefusal(
+  { refusals }: ClusterClient,
+  reply: GroupReply | Unknown,
+): Verdict<Failure> {
   switch (reply.kind) {
     case 'not-leader':
       return reply.leader === '' ? AGAIN : AT_ONCE;
     case 'wrong-shard':
       return STALE;
     case 'overloaded':
-      return { kind: 'answer', answer: OVERLOADED };
     case 'index-behind':
-      return { kind: 'answer', answer: indexBehind(reply.index) };
     case 'disk-full':
-      return { kind: 'answer', answer: diskFull(reply.node) };
+      return { kind: 'answer', answer: refusals.of(reply) };
     case 'locked':
       return AT_ONCE;
     case 'unknown':

@@ -10,11 +10,8 @@ import {
   COMMAND_BYTES_MAX,
   COMMAND_TOO_LARGE,
   CONFLICT,
-  diskFull,
-  indexBehind,
   judgeMap,
   judgeRefusal,
-  OVERLOADED,
   type RouterMemory,
   shardOf,
   UNAVAILABLE,
@@ -36,6 +33,9 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
    * group.
    */
   #pending: PendingWrite | undefined;
+  #commandBytes = 0;
+  /** Undefined until the write has taken effect. */
+  #responseBytes: number | undefined;
 
   constructor(
     memory: RouterMemory,
@@ -61,6 +61,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
     this.#pending ??= new PendingWrite(sessions, group, client.time.monotonic());
     this.#pending.turnTo(group, attempts.remainingMs);
     const command = this.#encode(this.#pending, shard);
+    this.#commandBytes = command.length;
     if (command.length > COMMAND_BYTES_MAX) return { kind: 'answer', answer: COMMAND_TOO_LARGE };
     return client.sendToLeader({ kind: 'propose', group, command }, attempts);
   }
@@ -77,11 +78,9 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
         pending.isLost();
         return AGAIN;
       case 'overloaded':
-        return overloaded(pending);
       case 'index-behind':
-        return overloaded(pending, indexBehind(reply.index));
       case 'disk-full':
-        return overloaded(pending, diskFull(reply.node));
+        return overloaded(pending, this.#memory.client.refusals.of(reply));
       case 'locked': {
         // The error says that nothing was done, which is not known of an earlier attempt of the client.
         const { isFirst = true, isFirstOrReplay } = this.#retry ?? {};
@@ -89,7 +88,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
         return givesUp ? overloaded(pending, CONFLICT) : AT_ONCE;
       }
       default:
-        return judgeRefusal(reply);
+        return judgeRefusal(this.#memory.client, reply);
     }
   }
 
@@ -99,7 +98,20 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
 
   /** Must be called when the write is never sent again. */
   end(): void {
-    this.#pending?.end();
+    const pending = this.#pending;
+    if (!pending) return;
+    pending.end();
+    const bytes = this.#responseBytes ?? (pending.isUncertain ? undefined : 0);
+    this.#memory.release.ended(pending.session, pending.sequence, bytes);
+  }
+
+  get bytes(): number {
+    return this.#commandBytes;
+  }
+
+  shed(): Failure {
+    const { refusals } = this.#memory.client;
+    return this.#pending?.isUncertain ? UNAVAILABLE : refusals.because('no-leader');
   }
 
   #encode(pending: PendingWrite, shard: ShardRecord): Uint8Array {
@@ -133,6 +145,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
     const judged = pending.judge(result);
     switch (judged.kind) {
       case 'done': {
+        this.#responseBytes = result.length;
         // Only the leader answers with a result.
         const leader = attempts.asked as NodeName;
         const { ownWrites } = this.#memory;
@@ -146,12 +159,12 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
       case 'expired':
         return { kind: 'answer', answer: UNAVAILABLE };
       case 'sessions-full':
-        return overloaded(pending);
+        return overloaded(pending, this.#memory.client.refusals.because('stored-responses'));
     }
   }
 }
 
 /** The client is told that nothing was done only if no earlier attempt may have taken effect. */
-function overloaded({ isUncertain }: PendingWrite, answer = OVERLOADED): Verdict<Failure> {
+function overloaded({ isUncertain }: PendingWrite, answer: Failure): Verdict<Failure> {
   return isUncertain ? AGAIN : { kind: 'answer', answer };
 }

@@ -1,11 +1,5 @@
-import {
-  type ApiContext,
-  ApiError,
-  errorResponse,
-  handle,
-  throttled,
-  withKeyRates,
-} from '../dynamodb/index.ts';
+import { budgetsOf } from '../budgets/index.ts';
+import { type ApiContext, ApiError, errorResponse, handle, throttled } from '../dynamodb/index.ts';
 import {
   type Administration,
   type Audit,
@@ -13,10 +7,9 @@ import {
   type Health,
   HttpCounters,
   type HttpServer,
-  LargeRequests,
   startHttpServer,
 } from '../http/index.ts';
-import { nodeClock, nodeRandom } from '../platform/index.ts';
+import { nodeRandom } from '../platform/index.ts';
 import type { Service } from '../service/index.ts';
 import type { ServerOptions } from './options.ts';
 import { codeOf, reasonOf } from './system-errors.ts';
@@ -45,13 +38,18 @@ export async function startListeners(
 ): Promise<readonly HttpServer[]> {
   const database = options.enforceThroughput ? throttled(router) : router;
   const context: ApiContext = { database, address: options.http, isAudited: audit !== undefined };
-  const large = new LargeRequests((request) => handle(request, context), nodeClock);
+  const budgets = budgetsOf(options.memoryLimit);
   const common = {
     random: nodeRandom,
     log: (event: string, fields: Readonly<Record<string, unknown>>) =>
       options.warn(event, fields['error']),
     onFatal: options.fatal,
-    limits: { connections, connectionsPerAddress: options.connectionsPerAddress },
+    limits: {
+      connections,
+      connectionsPerAddress: options.connectionsPerAddress,
+      inFlightBytes: budgets.requests,
+    },
+    budgets,
     counters: new HttpCounters(node.monitor.slowRequests),
     health,
     authentication,
@@ -62,8 +60,7 @@ export async function startListeners(
     address: options.http,
     tls: tls?.api,
     corsOrigins: options.corsOrigins,
-    handle: withKeyRates((request) => large.handle(request), nodeClock),
-    onAccepting: (isAccepting) => large.setPaused(isAccepting),
+    handle: (request) => handle(request, context),
     administration: options.admin === undefined ? administration : undefined,
   });
   if (options.httpAlso !== undefined) await listenAlso(api, options.httpAlso, options.notice);

@@ -1,3 +1,4 @@
+import { budgetsOf } from '../budgets/index.ts';
 import type { Engine } from '../engine/index.ts';
 import { type JobOptions, startJobs } from '../jobs/index.ts';
 import { type HostVitals, Monitor } from '../monitor/index.ts';
@@ -39,7 +40,10 @@ export async function openService(
   const engine = await openEngine();
   const monitor = new Monitor(clock, host);
   const node = await Node.start({ ...options, ...ports, identity, engine, monitor });
-  const client = new ClusterClient(node, clock, random, buggify);
+  const client = new ClusterClient(node, clock, random, buggify, {
+    backoffBytes: budgetsOf(options.memoryLimit).backoff,
+    refusals: monitor.refusals,
+  });
   const controller = new ControllerClient(client);
   startJobs(node, client, options);
   return {

@@ -1,3 +1,5 @@
+import type { Api } from '../admission/index.ts';
+import { budgetsOf } from '../budgets/index.ts';
 import type { Thresholds } from '../controller/index.ts';
 import { MemoryDisk, MemoryEngine } from '../engine/index.ts';
 import type { EntryName } from '../group/index.ts';
@@ -5,6 +7,7 @@ import { FIRST_LEVEL, type Level } from '../levels/index.ts';
 import type { Node, NodeLimits, PeerAddress } from '../node/index.ts';
 import { type Buggify, NEVER, type Random } from '../ports/index.ts';
 import type { Router } from '../router/index.ts';
+import { admitted } from './front.ts';
 import type { SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
 import { SimRandom } from './random.ts';
@@ -71,6 +74,8 @@ export class Machine {
   /** The node, from the end of its start to the end of its process. */
   node: Node | undefined;
   router: Router | undefined;
+  /** The DynamoDB API of the node behind its admission, as a client reaches it. */
+  api: Api | undefined;
   /**
    * The same node, but set while it still starts: its replicas work long before it serves requests.
    */
@@ -192,7 +197,7 @@ export class Machine {
     this.#process = process;
     this.#runs = this.isOld ? (this.#options.released ?? PRESENT) : PRESENT;
     const maxLevel = this.isOld ? FIRST_LEVEL : this.maxLevel;
-    const { openService, StartError } = this.#runs;
+    const { openService, StartError, handle } = this.#runs;
     const random: Random = new SimRandom(seed, life);
     const { clock } = process;
     const exit = (kind: Exit['kind'], error: unknown) => {
@@ -234,6 +239,8 @@ export class Machine {
       );
       this.node = node;
       this.router = router;
+      const context = { database: router, address: name };
+      this.api = admitted((request) => handle(request, context), clock, budgetsOf());
     } catch (error) {
       exit(error instanceof StartError ? 'refused' : 'failed', error);
     }
@@ -309,6 +316,7 @@ export class Machine {
     this.node = undefined;
     this.created = undefined;
     this.router = undefined;
+    this.api = undefined;
     this.#engine = this.#engine.crash();
     return process;
   }

@@ -2,6 +2,7 @@ import { ByteWriter, mix128, state128 } from '../bytes/index.ts';
 import { type Reader, SLICE_DELETED_MAX, type Write } from '../engine/index.ts';
 import {
   type PageOutcome,
+  type SecondaryIndex,
   type StoragePlace,
   type StoredItem,
   storagePlace,
@@ -9,6 +10,7 @@ import {
 import { type Level, levelFor, supports } from '../levels/index.ts';
 import type { Applied } from './commands/command-kind.ts';
 import { decodeCommand, readsRanges } from './commands/envelope.ts';
+import type { DataCommand } from './commands/kinds.ts';
 import { type Contents, countIn, isCounted, itemHashIn, noContents } from './contents.ts';
 import {
   ChangeReader,
@@ -18,6 +20,7 @@ import {
   type GlobalEntry,
 } from './global-indexes.ts';
 import { GroupState, type StateLimits } from './group-state.ts';
+import type { OutboxView } from './index-outbox.ts';
 import { itemKey, storageKeyOf } from './keys.ts';
 import { indexFaults } from './local-indexes.ts';
 import { MiddleFinder } from './middle-finder.ts';
@@ -31,6 +34,7 @@ import { type MadePart, makePart } from './sections/part-maker.ts';
 import type { MoveCursor } from './sections/sections.ts';
 import type { ShardPart } from './sections/shard-part.ts';
 import { encodeShard, type Shard, type ShardRange, type Shards } from './shards.ts';
+import { StoredResponses } from './stored-responses.ts';
 import { decodeStoredValue } from './stored-value.ts';
 import type { LedgerView } from './transactions/ledger.ts';
 import {
@@ -40,6 +44,7 @@ import {
   type WantedItems,
 } from './transactions/reads.ts';
 import type { ItemRecord, PreparedRecord } from './transactions/record.ts';
+import { type WrittenItem, writtenItems } from './write-cost.ts';
 
 /** The state as of the entry `appliedIndex`. */
 export type AppliedState = Reader & { readonly appliedIndex: number };
@@ -48,6 +53,7 @@ export type AppliedState = Reader & { readonly appliedIndex: number };
 export interface PendingEntries {
   /** The id of the change. */
   readonly change: Uint8Array;
+  readonly isLastOfItem: boolean;
   /** Undefined: the shard is on its way to another group, which takes the change over. */
   readonly entries: readonly GlobalEntry[] | undefined;
   /** The size of everything that was read and made for this change and those before it, in bytes. */
@@ -83,6 +89,7 @@ const FIRST_DIGEST_VERSION = 3;
  * command, and `sections/` one for each kind of state that moves with a shard.
  */
 export class DataMachine {
+  readonly responses: StoredResponses;
   readonly #group: GroupState;
   readonly #sliceItems: number | undefined;
   /** For the next entry. */
@@ -92,6 +99,7 @@ export class DataMachine {
   constructor(limits: MachineLimits = {}) {
     this.#sliceItems = limits.sliceItems;
     this.#group = new GroupState(limits);
+    this.responses = new StoredResponses(this.#group);
   }
 
   /** Milliseconds; advances with the entries applied. */
@@ -153,57 +161,43 @@ export class DataMachine {
     return shard ? indexFaults(shard, (table) => shards.range(shard, undefined, table), state) : [];
   }
 
-  /** The number of changes that global indexes have yet to take in. */
-  get pendingChanges(): number {
-    return this.#group.pending.count;
+  /** The changes that global indexes have yet to apply. */
+  get outbox(): OutboxView {
+    return this.#group.outbox;
   }
 
-  /** Their size in memory, roughly, in bytes. */
-  get pendingBytes(): number {
-    return this.#group.pending.bytes;
+  /** The items that a command of a client writes. */
+  writtenItems(command: DataCommand): readonly WrittenItem[] {
+    return writtenItems(command, this.#group.shards);
   }
 
-  /** The session time since which the oldest of them waits; undefined if there is none. */
-  get pendingSince(): number | undefined {
-    return this.#group.pending.since;
-  }
-
-  /**
-   * The name of an index that has yet to take in a change, if the command is a write to a table with global indexes. Undefined: the command
-   * adds no change.
-   */
-  indexBehind(data: Uint8Array, state: Reader): string | undefined {
-    const { command } = decodeCommand(data);
-    const { pending, shards } = this.#group;
-    const written =
-      command.kind === 'write' ? [command] : command.kind === 'prepare' ? command.items : [];
-    const own = written.flatMap(
-      ({ key }) => shards.at(storagePlace(key))?.settings.globalIndexes ?? [],
-    )[0]?.name;
-    if (own === undefined) return undefined;
-    for (const { item, indexes } of pending.after(0, state)) {
-      const known = shards.at(storagePlace(item))?.settings.globalIndexes ?? [];
-      return known.find(({ id }) => indexes.some((one) => one.index === id))?.name ?? own;
+  /** The name of an index that has yet to apply the table's oldest change; undefined if there is none. */
+  indexBehind(table: number, state: Reader): string | undefined {
+    const { outbox, shards } = this.#group;
+    for (const { item, indexes } of outbox.changesOf(table, 0, state)) {
+      const shard = shards.at(storagePlace(item)) ?? shards.all(table).next().value;
+      const known: readonly SecondaryIndex[] = shard?.settings.globalIndexes ?? [];
+      return (known.find(({ id }) => indexes.some((one) => one.index === id)) ?? known[0])?.name;
     }
     return undefined;
   }
 
-  /** `listener` is called when there is such a change after there was none. */
+  /** `listener` is called when a table has such a change after it had none. */
   onPendingChange(listener: () => void): void {
-    this.#group.pending.onFirst = listener;
+    this.#group.outbox.onFirst = listener;
   }
 
-  /** The changes that global indexes have yet to take in, oldest first, each with what they have to take in now. */
-  *pendingEntries(skipped: number, state: Reader): Generator<PendingEntries> {
-    const { pending, shards } = this.#group;
+  /** A table's changes as `IndexOutbox.changesOf` gives them, each with what the indexes have to apply now. */
+  *pendingEntries(table: number, skippedItems: number, state: Reader): Generator<PendingEntries> {
+    const { outbox, shards } = this.#group;
     const reader = new ChangeReader(state);
-    for (const change of pending.after(skipped, state)) {
+    for (const change of outbox.changesOf(table, skippedItems, state)) {
       const shard = shards.at(storagePlace(change.item));
       // Without a shard, the table was deleted, or another group has taken the change over.
       const indexes = shard?.settings.globalIndexes ?? [];
       const isHere = !shard || shard.state === 'serving';
       const entries = isHere ? reader.entriesAfter(change, indexes) : undefined;
-      yield { change: change.id, entries, bytes: reader.bytes };
+      yield { change: change.id, isLastOfItem: change.isLastOfItem, entries, bytes: reader.bytes };
     }
   }
 

@@ -1,4 +1,4 @@
-import { afterKey, equalBytes, toHex } from '../bytes/index.ts';
+import { afterKey, equalBytes, nameOf } from '../bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../engine/index.ts';
 import {
   decodeStoredItem,
@@ -45,7 +45,7 @@ interface FoundItem {
 /** Finds what indexes have to take in because of changes. An item that has changed often is read once. */
 export class ChangeReader {
   readonly #state: Reader;
-  /** The entries of the items that were read, by the keys of the items in hex and the ids of the indexes. */
+  /** The entries of the items that were read, by the names of the items' keys and the ids of the indexes. */
   readonly #items = new Map<
     string,
     { found: FoundItem | undefined; entries: Map<number, GlobalEntry | undefined> }
@@ -72,7 +72,7 @@ export class ChangeReader {
   }
 
   #entry(index: SecondaryIndex, key: Uint8Array): GlobalEntry | undefined {
-    const name = toHex(key);
+    const name = nameOf(key);
     let read = this.#items.get(name);
     if (!read) {
       const value = this.#state.get(itemKey(key));

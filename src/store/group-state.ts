@@ -1,9 +1,10 @@
 import { ByteReader } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
+import { storagePlace } from '../item/index.ts';
 import { FIRST_LEVEL, type Level, supports } from '../levels/index.ts';
 import { ChangeLog, type ChangeLogLimits } from './change-log.ts';
+import { IndexOutbox } from './index-outbox.ts';
 import { LEVEL_KEY } from './keys.ts';
-import { PendingChanges } from './pending-changes.ts';
 import { RemovedEntries } from './removed-entries.ts';
 import { Retries } from './retries.ts';
 import { Sessions } from './sessions.ts';
@@ -32,7 +33,11 @@ export class GroupState {
   readonly sessions: Sessions;
   readonly retries: Retries;
   readonly changes: ChangeLog;
-  readonly pending = new PendingChanges();
+  readonly outbox = new IndexOutbox((item) => {
+    const shard = this.shards.at(storagePlace(item));
+    if (!shard) return 0;
+    return shard.settings.globalIndexes.length * Math.ceil(shard.bytes / Math.max(1, shard.items));
+  });
   readonly removed: RemovedEntries;
   readonly ledger = new Ledger();
   readonly tokens: Retries;
@@ -59,7 +64,7 @@ export class GroupState {
     this.sessions.restore(state);
     this.retries.restore(state);
     this.shards.restore(state);
-    this.pending.restore(state, this.sessions.time);
+    this.outbox.restore(state, this.sessions.time);
     this.removed.restore(state);
     this.ledger.restore(state);
     this.tokens.restore(state);

@@ -43,11 +43,13 @@ export {
   type StateDigest,
 } from './data-machine.ts';
 export type { FilledPart, FillLimits, GlobalEntry } from './global-indexes.ts';
+export type { OutboxView } from './index-outbox.ts';
 export { isStorable } from './keys.ts';
 export type { RestOfChange } from './pending-changes.ts';
 export {
   type GroupReply,
   type GroupRequest,
+  type OverloadReason,
   type PageQuery,
   readGroupReply,
   readGroupRequest,
@@ -59,7 +61,7 @@ export { RETRY_WINDOW_MS } from './retries.ts';
 export { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart, type ShardPart } from './sections/shard-part.ts';
-export { DEADLINE_AHEAD_MAX_MS, type SessionTag } from './sessions.ts';
+export { DEADLINE_AHEAD_MAX_MS, LARGE_RESPONSE_BYTES, type SessionTag } from './sessions.ts';
 export { NO_SETTINGS, type ShardSettings } from './settings.ts';
 export { isIncomplete, type Shard, type ShardRange } from './shards.ts';
 export {
@@ -71,12 +73,7 @@ export {
 } from './transactions/attempt.ts';
 export type { LedgerView } from './transactions/ledger.ts';
 export type { ItemVersion, ItemVersions, WantedItems } from './transactions/reads.ts';
-export {
-  type Floor,
-  type ItemRecord,
-  lockName,
-  type PreparedRecord,
-} from './transactions/record.ts';
+export type { Floor, ItemRecord, PreparedRecord } from './transactions/record.ts';
 export {
   FINGERPRINT_BYTES,
   type RequestToken,
@@ -84,3 +81,4 @@ export {
   type TransactionCall,
 } from './transactions/request-token.ts';
 export { decisionOf, FORGOTTEN, outcomeIn, type Vote, voteOf } from './transactions/vote.ts';
+export { returnsItem, WorkEstimator, type WrittenItem } from './write-cost.ts';

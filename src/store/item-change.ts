@@ -23,6 +23,8 @@ import { indexWrites, itemIn } from './local-indexes.ts';
 import { countersOf, type Shard } from './shards.ts';
 import { decodeStoredValue, encodeStoredValue } from './stored-value.ts';
 
+const WRITE_UNIT_BYTES = 1024;
+
 /** An item before and after a change, with the indexes of its table. */
 interface Indexed {
   readonly indexes: readonly SecondaryIndex[];
@@ -95,7 +97,10 @@ export class ItemChange {
     const units = this.#unitsOf(indexed);
     const changed = globalIndexes.filter(({ id }) => units.some(([index]) => index === id));
     const left = changed.map((index) => changedIndex(index, storageKey, before, after));
-    group.pending.add(storageKey, shard.sequence, left, group.sessions.time, writes);
+    const isOwed = ([index]: IndexUnits) => changed.some(({ id }) => id === index);
+    const owedBytes = WRITE_UNIT_BYTES * units.filter(isOwed).reduce((sum, [, n]) => sum + n, 0);
+    const change = { item: storageKey, version: shard.sequence, indexes: left };
+    group.outbox.add(change, owedBytes, group.sessions.time, writes);
   }
 
   /** Undefined: the table has no indexes. */

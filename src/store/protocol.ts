@@ -88,6 +88,19 @@ export type GroupRequest =
       readonly wanted: number;
     };
 
+/** The resources for whose lack a request is refused. The wire has their positions, so a new one goes to the end. */
+const OVERLOAD_REASONS = [
+  'table-writes',
+  'stored-responses',
+  'transactions',
+  'lock-queue',
+  'replication',
+  'network',
+  'unknown-command',
+] as const;
+
+export type OverloadReason = (typeof OVERLOAD_REASONS)[number];
+
 export type GroupReply =
   /** An encoded {@link CommandResult}. */
   | { readonly kind: 'result'; readonly result: Uint8Array }
@@ -109,8 +122,8 @@ export type GroupReply =
   /** Nothing was done. `leader` is the name of a node, or empty if the leader is not known. */
   | { readonly kind: 'not-leader'; readonly leader: string }
   | { readonly kind: 'wrong-shard' }
-  /** The request was refused early, and nothing was done (S4). */
-  | { readonly kind: 'overloaded' }
+  /** The request was refused early, and nothing was done (S4). The reason is sent only in clusters of level 4 or higher. */
+  | { readonly kind: 'overloaded'; readonly reason?: OverloadReason }
   /** The same, because this global index has to take in many changes first (I6). Only in clusters of level 2 or higher. */
   | { readonly kind: 'index-behind'; readonly index: string }
   /** The same, because the disk of this node is full. Only in clusters of level 2 or higher. */
@@ -295,9 +308,11 @@ export function writeGroupReply(writer: ByteWriter, reply: GroupReply): void {
     case 'changes':
       writeChanges(writer, reply.changes);
       break;
+    case 'overloaded':
+      if (reply.reason) writer.u8(OVERLOAD_REASONS.indexOf(reply.reason));
+      break;
     case 'begin-anew':
     case 'wrong-shard':
-    case 'overloaded':
     case 'locked':
     case 'unknown':
       break;
@@ -345,9 +360,12 @@ export function readGroupReply(reader: ByteReader): GroupReply {
         kind,
         changes: readChanges(new ByteReader(copyBytes(reader.raw(reader.remaining)))),
       };
+    case 'overloaded': {
+      const reason = reader.remaining > 0 ? OVERLOAD_REASONS[reader.u8()] : undefined;
+      return reason ? { kind, reason } : { kind };
+    }
     case 'begin-anew':
     case 'wrong-shard':
-    case 'overloaded':
     case 'locked':
     case 'unknown':
       return { kind };

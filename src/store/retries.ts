@@ -6,6 +6,7 @@ import { BLOCK_BYTES } from './block-stream.ts';
 import { RETRY_KEYS, type RetryKeys } from './keys.ts';
 import {
   type GenerationEnds,
+  type OutcomeSizes,
   type PlacedToken,
   type RetryEntry,
   RetryGeneration,
@@ -104,6 +105,36 @@ export class Retries {
     return bytes;
   }
 
+  /** The size of all answers in the engine. */
+  get storedBytes(): number {
+    let bytes = 0;
+    for (const generation of this.#generations) bytes += generation.storedBytes;
+    return bytes;
+  }
+
+  outcomesOf(table: number): OutcomeSizes {
+    const sum = { retainedBytes: 0, excessBytes: 0 };
+    for (const generation of this.#generations) {
+      const sizes = generation.outcomesOf(table);
+      sum.retainedBytes += sizes?.retainedBytes ?? 0;
+      sum.excessBytes += sizes?.excessBytes ?? 0;
+    }
+    return sum;
+  }
+
+  /** The size in the engine of the answers that are past the window at this session time. */
+  expiredBytes(time: number): number {
+    const expired = this.#generations.filter(
+      (one) => this.#ageMs(one, time) >= this.#rules.windowMs,
+    );
+    return expired.reduce((sum, { storedBytes }) => sum + storedBytes, 0);
+  }
+
+  /** The time since the generation took its last answer, at the earliest. */
+  #ageMs({ number }: RetryGeneration, time: number): number {
+    return time - (number + this.#rules.units) * UNIT_MS;
+  }
+
   /** The number of answers. */
   get count(): number {
     let count = 0;
@@ -182,11 +213,11 @@ export class Retries {
     this.#time = sessionTime;
     this.#level = level;
     if (this.#generations.length === 0) return;
-    const { windowMs, units, bytesMax, windowMinMs } = this.#rules;
+    const { windowMs, bytesMax, windowMinMs } = this.#rules;
     for (;;) {
       const oldest = this.#generations[0];
       if (!oldest) return;
-      const ageMs = sessionTime - (oldest.number + units) * UNIT_MS;
+      const ageMs = this.#ageMs(oldest, sessionTime);
       const isPast = ageMs >= windowMs || (ageMs >= windowMinMs && this.bytes > bytesMax);
       if (!isPast) return;
       oldest.deleteBlocks(writes);

@@ -13,6 +13,14 @@ const ENTRY_MEMORY_BYTES = 16;
 const ENTRY_BYTES_MIN = RETRY_TOKEN_BYTES + 8;
 /** Longer outcomes are kept apart from the tokens, because a restart reads all tokens. */
 const INLINE_MAX = 32;
+/** Responses up to this size take about as much space as the log entries of their writes, so that only a share of the disk bounds them. */
+export const ORDINARY_RESPONSE_BYTES = 4096;
+
+/** The size of a table's outcomes that are kept apart, and the part of it by which they exceed {@link ORDINARY_RESPONSE_BYTES}. */
+export interface OutcomeSizes {
+  retainedBytes: number;
+  excessBytes: number;
+}
 
 /** The place is that of the item: see sessions.ts. */
 export interface PlacedToken extends StoragePlace {
@@ -47,6 +55,8 @@ export class RetryGeneration {
   readonly #tokens: BlockStream;
   readonly #outcomes: BlockStream;
   #count = 0;
+  #storedBytes = 0;
+  readonly #outcomeSizes = new Map<number, OutcomeSizes>();
   /** Pairs: the token's first four bytes, and the entry's place plus one, 0 when the slot is empty. Linear probing. */
   #slots: Uint32Array<ArrayBuffer>;
 
@@ -98,6 +108,15 @@ export class RetryGeneration {
   get bytes(): number {
     const { openLength } = this.#tokens;
     return ENTRY_MEMORY_BYTES * this.#count + openLength + this.#outcomes.openLength;
+  }
+
+  /** The size in the engine. */
+  get storedBytes(): number {
+    return this.#storedBytes;
+  }
+
+  outcomesOf(table: number): Readonly<OutcomeSizes> | undefined {
+    return this.#outcomeSizes.get(table);
   }
 
   /** Whether the generation is nearly as large as it can be. */
@@ -184,6 +203,19 @@ export class RetryGeneration {
     else for (let i = 0; i < length; i++) buffer[at + i] = outcome[i] as number;
     this.#tokens.advance(bytes);
     this.#index(readU32(token, 0), position);
+    this.#storedBytes += bytes;
+    if (length > INLINE_MAX) this.#countOutcome(table, length);
+  }
+
+  #countOutcome(table: number, length: number): void {
+    this.#storedBytes += length;
+    let sizes = this.#outcomeSizes.get(table);
+    if (!sizes) {
+      sizes = { retainedBytes: 0, excessBytes: 0 };
+      this.#outcomeSizes.set(table, sizes);
+    }
+    sizes.retainedBytes += length;
+    sizes.excessBytes += Math.max(0, length - ORDINARY_RESPONSE_BYTES);
   }
 
   /** Adds writes for the blocks that are not full, unless the state has them already. `kept` tells what it has. The values are views. */
@@ -258,6 +290,10 @@ export class RetryGeneration {
       // Not a number when the block ends within the entry.
       if (!(end <= block.length)) throw notWhole(this.#tokens.keyOf(number), block.length);
       this.#index(readU32(block, start), number * 0x1_0000 + start);
+      this.#storedBytes += end - start;
+      if (length > INLINE_MAX) {
+        this.#countOutcome(new ByteReader(block, start + ENTRY_BYTES_MIN).varint(), length);
+      }
       start = end;
     }
   }

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, type Hash64 } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
+import { invariant } from '../invariant/index.ts';
 import type { StoragePlace } from '../item/index.ts';
 import { SESSION_RANGE, SESSION_TIME_KEY, sessionKey } from './keys.ts';
 
@@ -13,6 +14,8 @@ export const DEADLINE_AHEAD_MAX_MS = 60_000;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 /** The size of an answer in memory besides its bytes, roughly: the map's entry and the objects' headers. */
 const ANSWER_OVERHEAD_BYTES = 220;
+/** From this size on, an answer is counted for its table, and its router asks for its release. */
+export const LARGE_RESPONSE_BYTES = 1024;
 
 /** Identifies a command of a router until the router has its answer, so that the command takes effect once (S1). */
 export interface SessionTag {
@@ -63,6 +66,8 @@ export class Sessions {
   readonly #answerBytesMax: number;
   #time = 0;
   #bytes = 0;
+  /** The size of the large answers, by table. */
+  readonly #largeBytes = new Map<number, number>();
 
   /** The limit must be the same on every replica. */
   constructor(answerBytesMax = ANSWER_BYTES_MAX) {
@@ -79,8 +84,23 @@ export class Sessions {
     return { sessions: this.#sessions.size, bytes: this.#bytes };
   }
 
+  largeBytesOf(table: number): number {
+    return this.#largeBytes.get(table) ?? 0;
+  }
+
+  /** The size of the answers that {@link dropExpired} would drop at this session time. */
+  expiredBytes(time: number): number {
+    let bytes = 0;
+    for (const session of this.#sessions.values()) {
+      if (isExpired(session, time))
+        for (const one of session.answers.values()) bytes += costOf(one);
+    }
+    return bytes;
+  }
+
   restore(state: Reader): void {
     this.#sessions.clear();
+    this.#largeBytes.clear();
     this.#bytes = 0;
     const time = state.get(SESSION_TIME_KEY);
     this.#time = time ? new ByteReader(time).u64() : 0;
@@ -89,7 +109,7 @@ export class Sessions {
       const router = new ByteReader(pair.key, 1).u64();
       const session = decodeSession(pair.value);
       this.#sessions.set(router, session);
-      for (const answer of session.answers.values()) this.#bytes += costOf(answer);
+      for (const answer of session.answers.values()) this.#count(answer, 1);
     }
     cursor.close();
   }
@@ -122,22 +142,30 @@ export class Sessions {
 
   /** Returns whether there is room for one more answer. The sessions of routers that are gone must not keep others out. */
   makeRoom(otherBytes: number): boolean {
-    if (this.#bytes + otherBytes > this.#answerBytesMax) this.#dropExpired();
+    if (this.#bytes + otherBytes > this.#answerBytesMax) this.dropExpired();
     return this.#bytes + otherBytes <= this.#answerBytesMax;
   }
 
   remember(tag: SessionTag, { table, hash }: StoragePlace, result: Uint8Array): void {
     let session = this.#sessions.get(tag.router);
     if (!session) {
-      this.#dropExpired();
+      this.dropExpired();
       session = { lowestUnanswered: 0, deadlineMax: 0, answers: new Map() };
       this.#sessions.set(tag.router, session);
     }
     this.#forgetAnswered(session, tag.lowestUnanswered);
     session.deadlineMax = Math.max(session.deadlineMax, tag.deadline);
     const answer = { table, hash, result };
+    invariant(tag.sequence >= session.lowestUnanswered, 'an answer comes after its release');
+    invariant(!session.answers.has(tag.sequence), 'a command was evaluated twice');
     session.answers.set(tag.sequence, answer);
-    this.#bytes += costOf(answer);
+    this.#count(answer, 1);
+  }
+
+  /** Forgets the answers that a router has received. */
+  release(router: number, lowestUnanswered: number): void {
+    const session = this.#sessions.get(router);
+    if (session) this.#forgetAnswered(session, lowestUnanswered);
   }
 
   /** The answers whose places are wanted, in the order of router and sequence, after the given one. The results are views. */
@@ -207,17 +235,31 @@ export class Sessions {
     const answer = answers.get(sequence);
     if (!answer) return;
     answers.delete(sequence);
-    this.#bytes -= costOf(answer);
+    this.#count(answer, -1);
   }
 
-  /** Drops the sessions of routers that are gone: all their commands have expired. Called when a router is new, which is rare. */
-  #dropExpired(): void {
+  #count(answer: Answer, sign: 1 | -1): void {
+    this.#bytes += sign * costOf(answer);
+    invariant(this.#bytes >= 0, 'more answers were forgotten than remembered');
+    const { table, result } = answer;
+    if (result.length < LARGE_RESPONSE_BYTES) return;
+    const bytes = this.largeBytesOf(table) + sign * result.length;
+    if (bytes > 0) this.#largeBytes.set(table, bytes);
+    else this.#largeBytes.delete(table);
+  }
+
+  /** Drops the sessions of routers that are gone: all their commands have expired. It looks at every session, so it is called rarely. */
+  dropExpired(): void {
     for (const [router, session] of this.#sessions) {
-      if (session.deadlineMax + DEADLINE_AHEAD_MAX_MS >= this.#time) continue;
+      if (!isExpired(session, this.#time)) continue;
       this.#sessions.delete(router);
-      for (const answer of session.answers.values()) this.#bytes -= costOf(answer);
+      for (const answer of session.answers.values()) this.#count(answer, -1);
     }
   }
+}
+
+function isExpired({ deadlineMax }: Session, time: number): boolean {
+  return deadlineMax + DEADLINE_AHEAD_MAX_MS < time;
 }
 
 function costOf({ result }: Answer): number {

@@ -1,6 +1,7 @@
 // The check on bytes against the general one: each request is judged with and without its plain head.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Admission } from '../../src/admission/index.ts';
 import {
   Authenticator,
   canonicalRequest,
@@ -13,11 +14,12 @@ import {
   type SignedRequest,
   SigningKey,
 } from '../../src/auth/index.ts';
+import { budgetsOf } from '../../src/budgets/index.ts';
 import { dataViewOf } from '../../src/bytes/index.ts';
-import { Admission } from '../../src/http/admission/admission.ts';
-import { EVENT_LOOP } from '../../src/http/admission/event-loop.ts';
 import { Arrivals } from '../../src/http/arrivals.ts';
+import { HTTP_CLASSIFIER } from '../../src/http/classifier.ts';
 import { HttpCounters } from '../../src/http/counters.ts';
+import { EVENT_LOOP } from '../../src/http/event-loop.ts';
 import { Exchange, type ExchangeOwner } from '../../src/http/exchange.ts';
 import { HeadParser, OTHER } from '../../src/http/head-parser.ts';
 import type { RequestHandler } from '../../src/http/request.ts';
@@ -139,7 +141,10 @@ test('[A7] [H6] a request that has to wait loses its verdict, and those behind i
     verdicts.push(verdict);
     now += 100;
   };
-  const arrivals = new Arrivals(new Admission(handler, counters, loop), authenticator);
+  const arrivals = new Arrivals(
+    new Admission(handler, { classifier: HTTP_CLASSIFIER, loop, counters, budgets: budgetsOf() }),
+    authenticator,
+  );
   const identify = vi.spyOn(authenticator, 'identifyAll');
   onTestFinished(() => identify.mockRestore());
   const bytes = bytesOf(await signed());

@@ -59,6 +59,8 @@ describe('overload', { timeout: 30_000 }, () => {
       writes.push(put(routerOf(world, 'n1'), table, `k${i}`, KB).then(({ kind }) => kind));
       if (i % 10 === 0) await world.run(5);
     }
+    // Writes wait for a second and a half before they are refused.
+    await world.run(1_000);
     for (const { node } of world.machines) {
       for (const { replica } of node?.replicas.allData() ?? []) {
         expect(replica.status.logBytes).toBeLessThan(400 * 1024);

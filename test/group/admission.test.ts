@@ -15,7 +15,12 @@ function request(entries: readonly Entry[]): AppendRequest {
 }
 
 function admission() {
-  const log = { hasRoom: true, reserve: 0, hasReserveFor: (bytes: number) => bytes <= log.reserve };
+  const log = {
+    hasRoom: true,
+    isFull: false,
+    reserve: 0,
+    hasReserveFor: (bytes: number) => bytes <= log.reserve,
+  };
   const state = { mayPropose: true, mayAppend: true, isBacklogFull: false };
   const backlog = { bytes: 0 };
   const made = new Admission({ log, state, backlog, unappliedBytesMax: 1000 });

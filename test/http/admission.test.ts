@@ -1,9 +1,11 @@
 import { performance } from 'node:perf_hooks';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Admission } from '../../src/http/admission/admission.ts';
-import { BURST_REQUESTS, OVERLOADED } from '../../src/http/admission/lane.ts';
-import { Refusals, STEP_REFUSALS } from '../../src/http/admission/refusals.ts';
-import { UNDER_WAY_REQUESTS } from '../../src/http/admission/under-way.ts';
+import { CLASSES } from '../../src/admission/classes.ts';
+import { IN_FLIGHT_MAX } from '../../src/admission/concurrency-limiter.ts';
+import { Admission, OVERLOADED } from '../../src/admission/index.ts';
+import { STEP_REFUSALS, ThrottleDelay } from '../../src/admission/throttle-delay.ts';
+import { budgetsOf } from '../../src/budgets/index.ts';
+import { HTTP_CLASSIFIER } from '../../src/http/classifier.ts';
 import { HttpCounters, type HttpRequest, type Responder } from '../../src/http/index.ts';
 import { until } from '../process/processes.ts';
 import { answersIn, isAnswered, post, RawClient, startTestServer } from './helpers.ts';
@@ -26,7 +28,7 @@ class Node {
   readonly stuck: Responder[] = [];
   readonly latencies: number[] = [];
   readonly counters = new HttpCounters();
-  readonly admission: Admission;
+  readonly admission: Admission<HttpRequest>;
   #calls: { at: number; callback: () => void }[] = [];
 
   constructor(costMs: number) {
@@ -37,13 +39,20 @@ class Node {
       if (this.isStuck) this.stuck.push(responder);
       else responder.respond(OK);
     };
-    this.admission = new Admission(handler, this.counters, {
+    const loop = {
       monotonic: () => this.now,
       wall: () => this.now + this.suspendedMs,
-      endOfTurn: (callback) => after(0, callback),
+      endOfTurn: (callback: () => void) => after(0, callback),
       after,
       idleMs: () => (this.isBusy ? 0 : this.now),
-    });
+    };
+    const options = {
+      classifier: HTTP_CLASSIFIER,
+      loop,
+      counters: this.counters,
+      budgets: budgetsOf(),
+    };
+    this.admission = new Admission(handler, options);
   }
 
   send(count: number, operation = 'GetItem', other: Partial<HttpRequest> = {}): void {
@@ -65,7 +74,9 @@ class Node {
     };
     const responder: Responder = {
       respond: (reply) =>
-        reply === OVERLOADED ? this.admission.refusals.pace(() => answer(true)) : answer(false),
+        reply === OVERLOADED
+          ? this.admission.throttleDelay.pace(() => answer(true))
+          : answer(false),
     };
     this.#unanswered += count;
     this.now += count * this.readMs;
@@ -150,7 +161,7 @@ test('[H6] [S4] few refusals leave at once, all within a second, and the held on
   const node = new Node(0);
   let sent = 0;
   const refuse = (count: number, bytes?: number) => {
-    for (let i = 0; i < count; i++) node.admission.refusals.pace(() => sent++, bytes);
+    for (let i = 0; i < count; i++) node.admission.throttleDelay.pace(() => sent++, bytes);
   };
   refuse(10_000);
   expect(sent).toBe(STEP_REFUSALS);
@@ -174,20 +185,20 @@ test('[H6] requests without answers hold up others for two seconds, and batches 
   node.isStuck = true;
   node.send(100, 'BatchWriteItem', { body: new Uint8Array(8_000) });
   expect(node.stuck.length).toBe(64);
-  node.send(UNDER_WAY_REQUESTS + 10);
+  node.send(IN_FLIGHT_MAX + 10);
   node.run(100);
-  expect(node.stuck.length).toBe(64 + UNDER_WAY_REQUESTS);
+  expect(node.stuck.length).toBe(64 + IN_FLIGHT_MAX);
   node.stuck.at(-1)?.respond(OK);
   node.run(1);
-  expect(node.stuck.length).toBe(64 + UNDER_WAY_REQUESTS + 1);
+  expect(node.stuck.length).toBe(64 + IN_FLIGHT_MAX + 1);
   node.run(2_000);
-  expect(node.stuck.length).toBe(100 + UNDER_WAY_REQUESTS + 10);
+  expect(node.stuck.length).toBe(100 + IN_FLIGHT_MAX + 10);
 });
 
 test('[H6] [S4] the queue is bounded in bytes, and health and administration pass it', () => {
   const node = new Node(30);
   node.send(5_000, 'PutItem', { body: new Uint8Array(32 * 1024 - 1) });
-  expect(node.counters.overloadRefusals).toBe(5_000 - BURST_REQUESTS - 2);
+  expect(node.counters.overloadRefusals).toBe(5_000 - CLASSES.single.burst - 2);
   node.send(1, '', { method: 'GET', path: '/readyz' });
   node.send(1, '', { path: '/_flotilla/commands' });
   expect(node.latencies.length).toBe(3);
@@ -195,7 +206,7 @@ test('[H6] [S4] the queue is bounded in bytes, and health and administration pas
 
 test.each([
   [true, 128],
-  [false, UNDER_WAY_REQUESTS],
+  [false, IN_FLIGHT_MAX],
 ])(
   '[H6] in an overload without answers, a node that is busy (%s) has %d requests under way',
   (isBusy, count) => {
@@ -234,12 +245,10 @@ test.each([
       node.run(1);
     }
   };
-  const told: boolean[] = [];
-  node.admission.onAccepting = (isAccepting) => told.push(isAccepting);
   crowd(calm);
-  expect([node.latencies.length, told]).toEqual([0, [true]]);
+  expect(node.latencies.length).toBe(0);
   crowd(20);
-  expect([node.latencies.length, told]).toEqual([5, [true, false, true]]);
+  expect(node.latencies.length).toBe(5);
 });
 
 test('[H6] a few clients that connect again and again do not hold up the others', () => {
@@ -290,7 +299,7 @@ test('[H6] [B2] held refusals take nothing of the budget, and those for the budg
 function holdRefusals(): (() => void)[] {
   const held: (() => void)[] = [];
   const pace = vi
-    .spyOn(Refusals.prototype, 'pace')
+    .spyOn(ThrottleDelay.prototype, 'pace')
     .mockImplementation((send) => void held.push(send));
   onTestFinished(() => pace.mockRestore());
   return held;
@@ -333,7 +342,7 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
     expect(text.match(/#ThrottlingException/g)).toHaveLength(3);
   // Beyond those that leave at once, refusals are held, and each client still gets its own.
   const many = Array.from({ length: 3 * STEP_REFUSALS }, () => new RawClient(server.port));
-  const pace = vi.spyOn(Refusals.prototype, 'pace');
+  const pace = vi.spyOn(ThrottleDelay.prototype, 'pace');
   onTestFinished(() => pace.mockRestore());
   const refusals = many.map((client) => client.send(post('GetItem', '{}') + last).untilClosed());
   for (const text of await Promise.all(refusals))

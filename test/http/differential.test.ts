@@ -31,6 +31,7 @@ async function startRecorder(fastPath: boolean): Promise<Recorder> {
   const listener = new HttpListener({
     address: '127.0.0.1:0',
     fastPath,
+    handle: () => Promise.reject(new Error('no request reaches the API')),
     counters: new HttpCounters(),
     random: { uint32: () => 0, fill: () => {} },
     log: (event) => events.push(event),

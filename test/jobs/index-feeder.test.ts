@@ -72,12 +72,10 @@ async function feederOf(indexes: readonly SecondaryIndex[]) {
   const group = {
     id: 1,
     isCurrent: () => Promise.resolve(true),
-    get pendingChanges() {
-      return table.machine.pendingChanges;
-    },
-    *pendingEntries(skipped: number) {
+    outbox: table.machine.outbox,
+    *pendingEntries(id: number, skipped: number) {
       steps.push(0);
-      for (const change of table.machine.pendingEntries(skipped, table.state)) {
+      for (const change of table.machine.pendingEntries(id, skipped, table.state)) {
         steps[steps.length - 1] = change.bytes;
         yield change;
       }
@@ -128,10 +126,10 @@ test('[I2] [K3] an index that does not answer keeps the changes from no other, a
   await cluster.time.pass(2_000);
   // Each entry came once, although its change is still pending for the other index.
   expect([got.get(GOOD)?.length, new Set(got.get(GOOD)).size]).toEqual([items, items]);
-  expect(table.machine.pendingChanges).toBe(items);
+  expect(table.machine.outbox.size.changes).toBe(items);
   answerAgain();
-  await cluster.time.runUntil(() => table.machine.pendingChanges === 0, 60_000);
-  expect(table.machine.pendingChanges).toBe(0);
+  await cluster.time.runUntil(() => table.machine.outbox.size.changes === 0, 60_000);
+  expect(table.machine.outbox.size.changes).toBe(0);
   expect(new Set(got.get(SILENT)).size).toBe(items);
 });
 
@@ -142,9 +140,19 @@ test('[E7] [S4] a step reads little of large items, however small their entries 
   // Of an item that has changed often, the newest version is read once.
   for (let i = 0; i < 60; i++) put('often', `a${i}`, large);
   feeder.run();
-  await cluster.time.runUntil(() => table.machine.pendingChanges === 0, 60_000);
-  expect(table.machine.pendingChanges).toBe(0);
+  await cluster.time.runUntil(() => table.machine.outbox.size.changes === 0, 60_000);
+  expect(table.machine.outbox.size.changes).toBe(0);
   expect(new Set(got.get(GOOD)).size).toBe(10 + 60);
   expect(Math.max(...steps)).toBeLessThan(1_500_000);
   expect(steps.length).toBeLessThan(10);
+});
+
+test('[I2] [Q1] all changes of a large item collapse into one copy for each index', async () => {
+  const indexes = [GOOD, 9, 10].map((id) => indexOf(id));
+  const { cluster, feeder, table, got, put } = await feederOf(indexes);
+  for (let i = 0; i < 100; i++) put('often', 'a', `${i}`.padEnd(300_000));
+  feeder.run();
+  await cluster.time.runUntil(() => table.machine.outbox.size.changes === 0, 60_000);
+  expect(indexes.map(({ id }) => got.get(id)?.length)).toEqual([1, 1, 1]);
+  expect(table.machine.outbox.size).toEqual({ changes: 0, memoryBytes: 0, owedBytes: 0 });
 });

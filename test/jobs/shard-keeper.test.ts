@@ -8,7 +8,7 @@ import {
 } from '../../src/jobs/index.ts';
 import { NEVER } from '../../src/ports/index.ts';
 import type { ControllerClient } from '../../src/router/index.ts';
-import { decodeCommand } from '../../src/store/index.ts';
+import { DataMachine, decodeCommand } from '../../src/store/index.ts';
 import { mapOf, tableOf } from '../router/fake-cluster.ts';
 import { install, putting, TestReplica } from '../store/machine.ts';
 import { waitingClock } from '../support/waiting-clock.ts';
@@ -32,7 +32,8 @@ async function keeperOf(status: 'CREATING' | 'ACTIVE' | 'DELETING', answers = tr
     transactions: () => [],
     perSecond: () => 0,
     isCurrent: () => Promise.resolve(true),
-    pendingChanges: 0,
+    outbox: new DataMachine().outbox,
+    haveResponsesExpired: () => false,
     pendingEntries: () => [],
     entriesFrom: () => undefined,
     middle: () => Promise.resolve(undefined),

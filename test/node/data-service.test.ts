@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { DataService, type HeldGroups } from '../../src/node/services/data-service.ts';
-import { encodeCommand, type GroupReply } from '../../src/store/index.ts';
-import { install, putting, TestReplica } from '../store/machine.ts';
+import type { GroupReply } from '../../src/store/index.ts';
+import { install, TestReplica } from '../store/machine.ts';
 import { waitingClock } from '../support/waiting-clock.ts';
 
 test('[K3] a leader that was replaced does not say that indexes have taken in everything', async () => {
@@ -34,29 +34,4 @@ test('[K3] a leader that was replaced does not say that indexes have taken in ev
   table.apply(0, { kind: 'list-changes', shard: 1, epoch: 1 });
   table.apply(0, { kind: 'fence-shard', shard: 1, epoch: 1 });
   expect(ask()).toEqual(['changes']);
-});
-
-test.each([
-  { what: 'many changes', pendingChanges: 50_000, pendingBytes: 0 },
-  { what: 'changes of items with long keys', pendingChanges: 9_000, pendingBytes: 20_000_000 },
-])('[I6] [S4] a write waits while an index has yet to take in $what, and no longer', (behind) => {
-  let machine = { level: 2, sessionTime: 0, indexBehind: () => 'by-a', ...behind };
-  const replica = {
-    group: 1,
-    term: 1,
-    isLeader: true,
-    isCurrent: true,
-    propose: (_: Uint8Array, done: (result: object) => void) => done({ kind: 'overloaded' }),
-  };
-  const groups = { data: () => ({ machine, replica }) } as never as HeldGroups;
-  const service = new DataService(groups, waitingClock(0).clock);
-  const write = () => {
-    const replies: GroupReply[] = [];
-    const command = encodeCommand(putting(1, 1, 'p', 'v'));
-    service.handle({ kind: 'propose', group: 1, command }, (reply) => replies.push(reply));
-    return replies;
-  };
-  expect(write()).toEqual([{ kind: 'index-behind', index: 'by-a' }]);
-  machine = { ...machine, pendingChanges: 100, pendingBytes: 1_000 };
-  expect(write()).toEqual([{ kind: 'overloaded' }]);
 });

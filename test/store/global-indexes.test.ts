@@ -71,7 +71,7 @@ class Pair {
 
   /** What the leader of the table's group would send now, with the ids of the changes. */
   read(): { readonly message: DataCommand; readonly changes: readonly Uint8Array[] } {
-    const pending = [...this.table.machine.pendingEntries(0, this.table.state)];
+    const pending = [...this.table.machine.pendingEntries(1, 0, this.table.state)];
     const newest = new Map<string, GlobalEntry>();
     for (const entry of pending.flatMap(({ entries = [] }) => entries)) {
       const name = toHex(entry.key);
@@ -154,7 +154,7 @@ describe('a global index', () => {
         expect(pair.send(message)).toBe(true);
         pair.forget(changes);
         for (const late of underWay) pair.send(late.message);
-        expect(pair.table.machine.pendingChanges).toBe(0);
+        expect(pair.table.machine.outbox.size.changes).toBe(0);
         const [has, should] = pair.entries;
         expect(has).toEqual(should);
       }),
@@ -222,7 +222,7 @@ describe('a global index', () => {
     table.apply(0, { kind: 'fence-shard', shard: 1, epoch: 1 });
     // The old group may be slow. Long after the new one has deleted the item, it would still send the entry.
     const entriesOf = ({ machine, state }: TestReplica) =>
-      Array.from(machine.pendingEntries(0, state), ({ entries }) => entries);
+      Array.from(machine.pendingEntries(1, 0, state), ({ entries }) => entries);
     expect(entriesOf(table)).toEqual([undefined]);
 
     const next = await TestReplica.open();
@@ -233,7 +233,7 @@ describe('a global index', () => {
     expect(changes.length).toBe(1);
     const command = { kind: 'adopt-changes', shard: 1, epoch: 2, changes } as const;
     for (let i = 0; i < 2; i++) expect(next.apply(0, command).kind).toBe('done');
-    expect(next.machine.pendingChanges).toBe(1);
+    expect(next.machine.outbox.size.changes).toBe(1);
     expect(entriesOf(next)).toEqual([[]]);
     const after = changes[0]?.id ?? FIRST;
     expect(table.changesOf(1, 1, after, 1)).toEqual([]);

@@ -144,7 +144,7 @@ class Both {
 
   /** What the leader of a group of the table sends now. */
   read(from: TestReplica, { to, ...known } = this.begin()): Message {
-    const pending = [...from.machine.pendingEntries(0, from.state)];
+    const pending = [...from.machine.pendingEntries(1, 0, from.state)];
     const newest = new Map<string, GlobalEntry>();
     const changes: Uint8Array[] = [];
     for (const { change, entries } of pending) {
@@ -216,7 +216,7 @@ test('[I2] [K1] [K4] an index is like its table, while the shards of both move a
         const compare = () => {
           table.settle(both.time);
           for (const group of table.groups) expect(both.send(both.read(group))).toBe(true);
-          for (const { machine } of table.groups) expect(machine.pendingChanges).toBe(0);
+          for (const { machine } of table.groups) expect(machine.outbox.size.changes).toBe(0);
           const [has, should] = both.entries;
           expect(has).toEqual(should);
         };

@@ -1,4 +1,4 @@
-import { toHex } from '../../bytes/index.ts';
+import { nameOf } from '../../bytes/index.ts';
 import type { Table } from '../../controller/index.ts';
 import { type ItemKey, storageKey } from '../../item/index.ts';
 import type { Failure } from '../../router/index.ts';
@@ -25,7 +25,7 @@ export function refuseDuplicates(
 ): void {
   const seen = new Set<string>();
   for (const { table, key } of members) {
-    const text = toHex(storageKey(table.id, key));
+    const text = nameOf(storageKey(table.id, key));
     if (seen.has(text)) throw validationError(message);
     seen.add(text);
   }

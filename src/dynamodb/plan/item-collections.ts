@@ -1,4 +1,4 @@
-import { toHex } from '../../bytes/index.ts';
+import { nameOf } from '../../bytes/index.ts';
 import type { Table } from '../../controller/index.ts';
 import {
   decodeKeyValue,
@@ -53,7 +53,7 @@ export async function itemCollections(
     if (!wantsCollections(asked, table)) continue;
     const ofTable = byTable.get(tableName) ?? new Map();
     byTable.set(tableName, ofTable);
-    const partition = toHex(key.partition);
+    const partition = nameOf(key.partition);
     if (!ofTable.has(partition)) ofTable.set(partition, itemCollection(call, table, key));
   }
   if (byTable.size === 0) return undefined;

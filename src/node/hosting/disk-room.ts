@@ -37,6 +37,11 @@ export class DiskRoom {
     return this.#options.states.isDiskFull || this.#options.log.isFull;
   }
 
+  /** The free space that writes may still use, in bytes. */
+  get spareBytes(): number {
+    return this.#options.states.reserve.spareBytes;
+  }
+
   /** Whether some group has no majority with room. */
   get isAnyGroupFull(): boolean {
     if (!this.#isAnyPeerFull && !this.isFull) return false;

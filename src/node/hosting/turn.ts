@@ -73,6 +73,7 @@ export class Turn {
       if (!slice.isOver) served++;
       replica.applyCommitted(slice);
     }
+    slice.end();
     if (!slice.isOver) return;
     // Those that got nothing of this turn come first in the next one.
     for (const replica of due.slice(0, served))

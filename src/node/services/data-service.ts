@@ -1,6 +1,7 @@
+import { budgetsOf } from '../../budgets/index.ts';
+import { readU32 } from '../../bytes/index.ts';
 import type { GroupId, NodeName, ShardId } from '../../controller/index.ts';
-import type { ProposalResult, Replica } from '../../group/index.ts';
-import { supports } from '../../levels/index.ts';
+import type { Replica } from '../../group/index.ts';
 import { type Buggify, type Clock, NEVER } from '../../ports/index.ts';
 import {
   type AppliedState,
@@ -10,36 +11,19 @@ import {
   type GroupRequest,
   isSamePlace,
   START,
-  stampCommand,
-  usesReserve,
   type WantedItems,
 } from '../../store/index.ts';
 import type { DiskRoom } from '../hosting/disk-room.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
+import { Backlogs } from './backlogs.ts';
 import { CapacityMeter } from './capacity-meter.ts';
 import { LockQueues } from './lock-queues.ts';
+import { Proposer } from './proposer.ts';
 import { ReadQueue } from './read-queue.ts';
 import { ShardRates } from './shard-rates.ts';
 
-/**
- * The session time of a group on its leader. It goes on from the last session time that was applied, with the leader's monotonic clock
- * (S1).
- */
-interface SessionClock {
-  readonly term: number;
-  readonly time: number;
-  readonly at: number;
-}
-
 /** The delay of a slice when a simulation makes it late, in milliseconds. */
 const LATE_MS = 400;
-
-/**
- * The number of changes that may wait in one group for global indexes, and the size of their ids in bytes, which are in memory. Beyond it,
- * writes to tables with such indexes are refused (S4).
- */
-const PENDING_MAX = 50_000;
-const PENDING_BYTES_MAX = 16 * 1024 * 1024;
 
 /** How long a replica that was just opened looks for its leader before it answers reads that need not be consistent, in milliseconds. */
 const ALONE_MS = 1_000;
@@ -48,8 +32,11 @@ const ALONE_MS = 1_000;
 const ITEM_UNITS = 1_000;
 const SLICE_UNITS = 400;
 
+/** The reads of moves and splits take turns with those of tables as if they were one more table. */
+const BACKGROUND = -1;
+
 /** The part of `Replicas` that is needed here. */
-export type HeldGroups = Pick<Replicas, 'data' | 'nodeOf'>;
+export type HeldGroups = Pick<Replicas, 'data' | 'allData' | 'nodeOf'>;
 
 /** Answers the requests of routers to the data groups on this node. */
 export class DataService {
@@ -61,9 +48,8 @@ export class DataService {
   /** Single items do not wait for the slices of longer reads (B5). */
   readonly #items: ReadQueue;
   readonly #slices: ReadQueue;
-  readonly #room: Pick<DiskRoom, 'fullNode'> | undefined;
+  readonly #proposer: Proposer;
   readonly #meter = new CapacityMeter();
-  readonly #clocks = new Map<GroupId, SessionClock>();
   /** The reads that are answered at the end of this turn. */
   #waiting: (() => void)[] = [];
   /**
@@ -81,17 +67,28 @@ export class DataService {
     replicas: HeldGroups,
     clock: Clock,
     buggify: Buggify = NEVER,
-    room?: Pick<DiskRoom, 'fullNode'>,
+    room?: Pick<DiskRoom, 'fullNode' | 'spareBytes'>,
+    budgets = budgetsOf(),
   ) {
-    this.#room = room;
     this.#replicas = replicas;
     this.#clock = clock;
     this.#buggify = buggify;
     this.#items = new ReadQueue(clock, ITEM_UNITS);
     this.#slices = new ReadQueue(clock, SLICE_UNITS);
-    this.locks = new LockQueues(clock, buggify, (held, command, reply, freesLocks) =>
-      this.#propose(held, command, reply, freesLocks),
-    );
+    this.#proposer = new Proposer({
+      clock,
+      backlogs: new Backlogs({
+        replicas: () => replicas.allData(),
+        spareBytes: () => room?.spareBytes ?? Number.POSITIVE_INFINITY,
+        outboxBytes: budgets.indexOutbox,
+        responseBytes: budgets.responses,
+        buggify,
+      }),
+      waitingBytes: budgets.waitingWrites,
+      fullNode: (group) => room?.fullNode(group),
+      notLeader: (replica) => this.#notLeader(replica),
+    });
+    this.locks = new LockQueues(clock, buggify, this.#proposer, budgets.lockQueue);
     this.rates = new ShardRates(clock.monotonic());
   }
 
@@ -116,7 +113,7 @@ export class DataService {
           reply(found ? { kind: 'item', item: found.item } : { kind: 'wrong-shard' });
         };
         this.#whenSettled(held, request, request.consistent, reply, () =>
-          this.#items.run(replica.state.work, read),
+          this.#items.run(tableIn(key), replica.state.work, read),
         );
         break;
       }
@@ -125,7 +122,7 @@ export class DataService {
         const { machine, replica } = held;
         const reader = { step: (state: AppliedState) => machine.versions(keys, withItems, state) };
         this.#whenSettled(held, request, true, reply, () => {
-          this.#inSlices(replica, reader, (versions) => {
+          this.#inSlices(tableIn(keys[0]), replica, reader, (versions) => {
             if (versions === 'closed') reply({ kind: 'unknown' });
             else reply(versions ? { kind: 'items', versions } : { kind: 'wrong-shard' });
           });
@@ -136,7 +133,7 @@ export class DataService {
         this.rates.countRead(request.group, request.query.shard);
         this.#whenSettled(held, request.query, request.consistent, reply, () => {
           const page = held.machine.page(request.query);
-          this.#inSlices(held.replica, page, (outcome) => {
+          this.#inSlices(tableIn(request.query.operation.from), held.replica, page, (outcome) => {
             if (outcome === 'closed') reply({ kind: 'unknown' });
             else if (outcome === 'wrong-shard') reply({ kind: 'wrong-shard' });
             else reply({ kind: 'page', page: outcome });
@@ -144,17 +141,24 @@ export class DataService {
         });
         break;
       case 'part':
-        this.#slices.run(held.replica.state.work, () => reply(this.#part(held, request)));
+        this.#slices.run(BACKGROUND, held.replica.state.work, () =>
+          reply(this.#part(held, request)),
+        );
         break;
       case 'changes': {
         const { shard, epoch, after, bytesMax } = request;
         const { machine, replica } = held;
         // A leader that does not know its successor may not know of the fence either, and would say that there is nothing.
         this.#whenReadable(replica, true, reply, () => {
-          this.#inSlices(replica, machine.changesOf(shard, epoch, after, bytesMax), (changes) => {
-            if (changes === 'closed') reply({ kind: 'unknown' });
-            else reply(changes ? { kind: 'changes', changes } : { kind: 'wrong-shard' });
-          });
+          this.#inSlices(
+            BACKGROUND,
+            replica,
+            machine.changesOf(shard, epoch, after, bytesMax),
+            (changes) => {
+              if (changes === 'closed') reply({ kind: 'unknown' });
+              else reply(changes ? { kind: 'changes', changes } : { kind: 'wrong-shard' });
+            },
+          );
         });
         break;
       }
@@ -203,7 +207,7 @@ export class DataService {
     if (!held || !finder) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const look = () =>
-        this.#inSlices(held.replica, finder, (found) => {
+        this.#inSlices(BACKGROUND, held.replica, finder, (found) => {
           resolve(found === 'closed' ? undefined : found);
         });
       // The search begins outside the promise's executor, where an error would only reject the promise. An error that a damaged engine
@@ -229,77 +233,36 @@ export class DataService {
     const decoded = applicable(command, held.machine.level);
     // The command comes from a newer build, or from a mistake. `overloaded` says that nothing was done, and every build knows this answer.
     if (!decoded || this.#buggify('node: refuse a command')) {
-      reply({ kind: 'overloaded' });
+      reply({ kind: 'overloaded', reason: 'unknown-command' });
       return;
     }
     this.locks.propose(held, command, decoded, reply);
   }
 
-  /** Proposes a command that is applicable and waits for no lock. */
-  #propose(
-    held: DataReplica,
-    command: Uint8Array,
-    reply: (reply: GroupReply) => void,
-    freesLocks = false,
-  ): void {
-    const { replica } = held;
-    const full = this.#room?.fullNode(replica.group);
-    if (full !== undefined && !usesReserve(command)) {
-      reply(refusal(held, full));
-      return;
-    }
-    const index = this.#indexBehind(held, command);
-    if (index !== undefined) {
-      reply({ kind: 'index-behind', index });
-      return;
-    }
-    stampCommand(command, this.#sessionTime(held));
-    const settle = (result: ProposalResult) => {
-      switch (result.kind) {
-        case 'applied':
-          reply({ kind: 'result', result: result.result });
-          break;
-        case 'not-leader':
-          reply(this.#notLeader(replica));
-          break;
-        case 'overloaded':
-          reply(refusal(held, full));
-          break;
-        case 'unknown':
-          reply({ kind: 'unknown' });
-          break;
-      }
-    };
-    replica.propose(command, settle, freesLocks || full !== undefined);
-  }
-
   /** The time for which the oldest change waits for a global index, in milliseconds. */
   indexLagMs(held: DataReplica): number {
-    const { pendingSince } = held.machine;
-    return pendingSince === undefined ? 0 : Math.max(0, this.#sessionTime(held) - pendingSince);
+    const { since } = held.machine.outbox;
+    return since === undefined ? 0 : Math.max(0, this.#proposer.sessionTime(held) - since);
   }
 
-  /** The name of the global index for which a write has to wait; undefined if it need not (I6). */
-  #indexBehind({ machine, replica }: DataReplica, command: Uint8Array): string | undefined {
-    const { pendingChanges, pendingBytes } = machine;
-    const isFull = pendingChanges >= PENDING_MAX || pendingBytes >= PENDING_BYTES_MAX;
-    const isForced = pendingChanges > 0 && this.#buggify('node: a global index is behind');
-    return isFull || isForced ? machine.indexBehind(command, replica.state) : undefined;
+  haveResponsesExpired(held: DataReplica): boolean {
+    return held.machine.responses.haveExpired(this.#proposer.sessionTime(held));
   }
 
   /** Reads the state in slices, one each turn, so that other requests are served in between (E7). Ends early if the replica is closed. */
   #inSlices<T>(
+    table: number,
     replica: Replica,
     reader: { step(state: AppliedState): T },
     done: (outcome: Exclude<T, 'more'> | 'closed') => void,
   ): void {
-    this.#slices.run(replica.state.work, () => {
+    this.#slices.run(table, replica.state.work, () => {
       const outcome = replica.isClosed ? 'closed' : reader.step(replica.state);
       if (outcome !== 'more') {
         done(outcome as Exclude<T, 'more'> | 'closed');
         return;
       }
-      const next = () => this.#inSlices(replica, reader, done);
+      const next = () => this.#inSlices(table, replica, reader, done);
       if (this.#buggify('node: a slice comes late')) this.#clock.after(LATE_MS, next);
       else this.#clock.endOfTurn(next);
     });
@@ -373,23 +336,8 @@ export class DataService {
       : this.#replicas.nodeOf(replica.group, replica.leader);
     return { kind: 'not-leader', leader: leader ?? '' };
   }
-
-  #sessionTime({ replica, machine }: DataReplica): number {
-    const now = this.#clock.monotonic();
-    let clock = this.#clocks.get(replica.group);
-    if (clock?.term !== replica.term) {
-      // The last session time is not known before all entries of earlier terms are applied. An older one does no harm, since session time
-      // never goes back.
-      if (!replica.isCurrent) return machine.sessionTime;
-      clock = { term: replica.term, time: machine.sessionTime, at: now };
-      this.#clocks.set(replica.group, clock);
-    }
-    return Math.floor(clock.time + now - clock.at);
-  }
 }
 
-/** The answer to a proposal that was refused. `full` is the node whose full disk is the reason. */
-function refusal({ machine }: DataReplica, full: NodeName | undefined): GroupReply {
-  if (full === undefined || !supports(machine.level, 'indexes')) return { kind: 'overloaded' };
-  return { kind: 'disk-full', node: full };
+function tableIn(storageKey: Uint8Array | undefined): number {
+  return storageKey && storageKey.length >= 4 ? readU32(storageKey, 0) : BACKGROUND;
 }

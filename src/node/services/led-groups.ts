@@ -31,9 +31,11 @@ export function* ledGroups(replicas: Replicas, data: DataService, commandBytesMa
       contentsWith: (id: ShardId, part: ShardPart) => machine.contentsWith(id, part, replica.state),
       perSecond: (id: ShardId) => data.rates.of(group).get(id) ?? 0,
       isCurrent: () => new Promise<boolean>((resolve) => replica.confirmRead(resolve)),
-      pendingChanges: machine.pendingChanges,
+      outbox: machine.outbox,
+      haveResponsesExpired: () => data.haveResponsesExpired(held),
       indexLagMs: () => data.indexLagMs(held),
-      pendingEntries: (skipped: number) => machine.pendingEntries(skipped, replica.state),
+      pendingEntries: (table: TableId, skippedItems: number) =>
+        machine.pendingEntries(table, skippedItems, replica.state),
       entriesFrom: (id: ShardId, index: TableId, first: Uint8Array, limits: FillLimits) =>
         machine.entriesFrom(id, index, first, limits, replica.state),
       transactions: () => machine.transactions(),

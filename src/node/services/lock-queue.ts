@@ -1,17 +1,19 @@
+import { nameOf } from '../../bytes/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import type { Buggify, Clock, Timer } from '../../ports/index.ts';
 import {
   type Attempt,
   compareAges,
+  type DataCommand,
   type GroupReply,
   type ItemRecord,
   isLockedResult,
   isSameAttempt,
   type LedgerView,
-  lockName,
   type PrepareCommand,
   type PreparedRecord,
   type SettleCommand,
+  type WriteCommand,
 } from '../../store/index.ts';
 
 /** A request is answered with `locked` after this time, in milliseconds. Its router asks again, and a transaction keeps its place by its age. */
@@ -22,8 +24,7 @@ const WAIT_MS = 1_000;
  */
 const YOUNGER_MS = 10;
 const PATIENCE_MS = 500;
-/** Bounds for the requests that wait in one group (S4). Each counts as at least {@link WAITER_BYTES}. */
-const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+/** A waiting request counts as at least this large. */
 const WAITER_BYTES = 16 * 1024;
 
 export type Reply = (reply: GroupReply) => void;
@@ -43,8 +44,10 @@ export interface LockQueueOptions {
   readonly clock: Clock;
   readonly buggify: Buggify;
   readonly counts: LockCounts;
-  /** Proposes a command, and takes over its bytes. One that frees locks is not refused for load (T8). */
-  readonly propose: (command: Uint8Array, reply: Reply, freesLocks?: boolean) => void;
+  /** The bound for the requests that wait (S4). */
+  readonly bytesMax: number;
+  /** Proposes a command, and takes over its bytes. */
+  readonly propose: (bytes: Uint8Array, command: DataCommand, reply: Reply) => void;
   /** Asks for the recovery of an attempt. May be called repeatedly. */
   readonly onObstacle: (attempt: Attempt) => void;
 }
@@ -62,6 +65,7 @@ interface WaitingRead extends Waiter {
 
 interface WaitingWrite extends Waiter {
   readonly command: Uint8Array;
+  readonly decoded: WriteCommand | PrepareCommand;
   /** The lock names of its items. */
   readonly names: readonly string[];
   /** Undefined for a single write. */
@@ -104,14 +108,14 @@ export class LockQueue {
   }
 
   /** Takes a single write that has met a lock. The command's bytes belong to the log. */
-  write(command: Uint8Array, key: Uint8Array, reply: Reply): void {
-    this.#enqueue(this.#waiter(command, [lockName(key)], undefined, reply));
+  write(command: Uint8Array, write: WriteCommand, reply: Reply): void {
+    this.#enqueue(this.#waiter(command, [nameOf(write.key)], write, reply));
   }
 
   /** Proposes the command when its items are free and no older transaction waits for them. Takes over its bytes. */
   prepare(command: Uint8Array, prepare: PrepareCommand, reply: Reply): void {
     this.#age = Math.max(this.#age, prepare.attempt.age);
-    const names = prepare.items.map(({ key }) => lockName(key));
+    const names = prepare.items.map(({ key }) => nameOf(key));
     const waiter = this.#waiter(command, names, prepare, reply);
     if (prepare.givesUp || (!this.#isWanted(names) && this.#isFree(waiter)))
       this.#propose(waiter, command);
@@ -119,10 +123,10 @@ export class LockQueue {
   }
 
   /** Proposes the command. The next holders of its locks follow it into the log at once. Takes over its bytes. */
-  settle(command: Uint8Array, { steps }: SettleCommand, reply: Reply): void {
+  settle(command: Uint8Array, settle: SettleCommand, reply: Reply): void {
     const { ledger, propose } = this.#options;
     const freed: ItemRecord[] = [];
-    for (const { kind, id } of steps) {
+    for (const { kind, id } of settle.steps) {
       const record =
         kind === 'commit' || kind === 'abort' ? ledger.find(id, id.position) : undefined;
       if (record) freed.push(record);
@@ -132,7 +136,7 @@ export class LockQueue {
       for (const record of freed) this.#freed.delete(record);
       reply(answer);
     };
-    propose(command, settled, true);
+    propose(command, settle, settled);
     this.#wake();
   }
 
@@ -145,16 +149,25 @@ export class LockQueue {
   #waiter(
     command: Uint8Array,
     names: readonly string[],
-    prepare: PrepareCommand | undefined,
+    decoded: WriteCommand | PrepareCommand,
     reply: Reply,
   ): WaitingWrite {
     const bytes = Math.max(WAITER_BYTES, command.length);
-    return { since: this.#options.clock.monotonic(), bytes, reply, command, names, prepare };
+    const prepare = decoded.kind === 'prepare' ? decoded : undefined;
+    return {
+      since: this.#options.clock.monotonic(),
+      bytes,
+      reply,
+      command,
+      decoded,
+      names,
+      prepare,
+    };
   }
 
   #admit({ bytes, reply }: Waiter): boolean {
-    if (this.#bytes + bytes > WAITING_BYTES_MAX) {
-      reply({ kind: 'overloaded' });
+    if (this.#bytes + bytes > this.#options.bytesMax) {
+      reply({ kind: 'overloaded', reason: 'lock-queue' });
       return false;
     }
     this.#bytes += bytes;
@@ -176,7 +189,7 @@ export class LockQueue {
     const { names, prepare, reply } = waiter;
     const claims = prepare && names.length < prepare.attempt.places.length ? names : [];
     for (const name of claims) this.#claimed.add(name);
-    this.#options.propose(command, (answer) => {
+    this.#options.propose(command, waiter.decoded, (answer) => {
       for (const name of claims) this.#claimed.delete(name);
       this.#wake();
       if (answer.kind !== 'result') reply(answer);

@@ -8,8 +8,7 @@ import {
 } from '../../store/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 import { type LockCounts, LockQueue, type Reply } from './lock-queue.ts';
-
-type Propose = (held: DataReplica, command: Uint8Array, reply: Reply, freesLocks?: boolean) => void;
+import type { Proposer } from './proposer.ts';
 
 /** Passes requests through the lock queues of their replicas. A replica gets its queue when it first meets a transaction. */
 export class LockQueues {
@@ -18,24 +17,31 @@ export class LockQueues {
   readonly #queues = new WeakMap<Replica, LockQueue>();
   readonly #clock: Clock;
   readonly #buggify: Buggify;
-  readonly #propose: Propose;
+  readonly #proposer: Pick<Proposer, 'propose'>;
+  readonly #bytesMax: number;
 
-  constructor(clock: Clock, buggify: Buggify, propose: Propose) {
+  /** `bytesMax` bounds the requests that wait in one group. */
+  constructor(
+    clock: Clock,
+    buggify: Buggify,
+    proposer: Pick<Proposer, 'propose'>,
+    bytesMax: number,
+  ) {
     this.#clock = clock;
     this.#buggify = buggify;
-    this.#propose = propose;
+    this.#proposer = proposer;
+    this.#bytesMax = bytesMax;
   }
 
   /** Proposes a command in its turn. `bytes` is its encoded form, which is taken over. */
   propose(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
     if (command.kind === 'prepare') this.#of(held).prepare(bytes, command, reply);
     else if (command.kind === 'settle') this.#of(held).settle(bytes, command, reply);
-    else if (command.kind !== 'write') this.#propose(held, bytes, reply);
+    else if (command.kind !== 'write') this.#proposer.propose(held, bytes, command, reply);
     else {
-      const { key } = command;
-      this.#propose(held, bytes, (answer) => {
+      this.#proposer.propose(held, bytes, command, (answer) => {
         if (answer.kind !== 'result' || !isLockedResult(answer.result)) reply(answer);
-        else this.#of(held).write(bytes, key, reply);
+        else this.#of(held).write(bytes, command, reply);
       });
     }
   }
@@ -57,7 +63,8 @@ export class LockQueues {
         clock: this.#clock,
         buggify: this.#buggify,
         counts: this.counts,
-        propose: (command, reply, freesLocks) => this.#propose(held, command, reply, freesLocks),
+        bytesMax: this.#bytesMax,
+        propose: (bytes, command, reply) => this.#proposer.propose(held, bytes, command, reply),
         onObstacle: (attempt) => this.onObstacle(attempt),
       });
       this.#queues.set(replica, queue);

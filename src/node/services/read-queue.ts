@@ -1,14 +1,15 @@
 import type { Work } from '../../engine/index.ts';
 import type { Clock } from '../../ports/index.ts';
+import { FairQueue } from './fair-queue.ts';
 
 /**
  * Bounds the reads of one turn of the event loop, however many requests there are (E9). Reads run at once until they have done a certain
- * amount of work. The others wait for later turns, in their order.
+ * amount of work. The others wait for later turns, in which tables take turns (Q1).
  */
 export class ReadQueue {
   readonly #clock: Clock;
   readonly #unitsMax: number;
-  readonly #waiting: { readonly work: Work; readonly read: () => void }[] = [];
+  readonly #waiting = new FairQueue<{ readonly work: Work; readonly read: () => void }>();
   /** The work since the last pause. It may be of several turns, which saves a callback at the end of each. */
   #units = 0;
   #isPaused = false;
@@ -20,11 +21,12 @@ export class ReadQueue {
   }
 
   /** `work` is what counts the work of the read. */
-  run(work: Work, read: () => void): void {
-    if (this.#isPaused) {
-      this.#waiting.push({ work, read });
-      return;
-    }
+  run(table: number, work: Work, read: () => void): void {
+    if (this.#isPaused) this.#waiting.push(table, { work, read });
+    else this.#read(work, read);
+  }
+
+  #read(work: Work, read: () => void): void {
     const before = work.units;
     read();
     this.#units += work.units - before;
@@ -39,7 +41,7 @@ export class ReadQueue {
     while (!this.#isPaused) {
       const next = this.#waiting.shift();
       if (!next) return;
-      this.run(next.work, next.read);
+      this.#read(next.work, next.read);
     }
   }
 }

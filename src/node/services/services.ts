@@ -141,7 +141,7 @@ export class Services {
       const write = (writer: ByteWriter) => writeGroupRequest(writer, request);
       const settle = (reply: PeerReply) => {
         if (reply === 'down') resolve({ kind: 'not-leader', leader: '' });
-        else if (reply === 'congested') resolve({ kind: 'overloaded' });
+        else if (reply === 'congested') resolve({ kind: 'overloaded', reason: 'network' });
         else resolve(reply ? readGroupReply(reply) : { kind: 'unknown' });
       };
       if (request.kind === 'part') {
@@ -274,6 +274,13 @@ export class Services {
     });
   }
 
+  /** Leaves out what older builds do not know (V2). */
+  #readable(reply: GroupReply): GroupReply {
+    const isKnown =
+      reply.kind !== 'overloaded' || supports(this.#options.map().level, 'overload-reasons');
+    return isKnown ? reply : { kind: 'overloaded' };
+  }
+
   /** Answers a peer. A node that does not serve yet says so, so that the peer need not wait for a timeout. */
   onRequest(service: number, payload: ByteReader, respond: Responder): void {
     if (service === FORM) {
@@ -304,7 +311,7 @@ export class Services {
     switch (service) {
       case GROUP:
         served.data.handle(readGroupRequest(payload), (reply) =>
-          respond((writer) => writeGroupReply(writer, reply)),
+          respond((writer) => writeGroupReply(writer, this.#readable(reply))),
         );
         break;
       case CONTROLLER: {

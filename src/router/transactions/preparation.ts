@@ -12,7 +12,7 @@ import {
 } from '../../store/index.ts';
 import { type Attempts, LOCK_PATIENCE_MS, REQUEST_TIMEOUT_MS } from '../attempts.ts';
 import { AGAIN, AT_ONCE, STALE, type Verdict } from '../retried-request.ts';
-import { judgeRefusal, OVERLOADED, type RouterMemory } from '../shard-request.ts';
+import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure, TransactionIdentity } from '../types.ts';
 import type { AttemptBook } from './attempt-book.ts';
 import { DONE, type Placed, type Question, SINGLY } from './places.ts';
@@ -88,7 +88,7 @@ export class Preparation implements Question<TransactionItem> {
     if (reply.kind !== 'votes') {
       if (reply.kind === 'unknown') this.isUncertain = true;
       if (reply.kind === 'locked') this.#wasLocked = true;
-      const verdict = judgeRefusal(reply);
+      const verdict = judgeRefusal(client, reply);
       return verdict.kind === 'answer' ? this.#fail(verdict.answer) : verdict;
     }
     const result = decodeResult(reply.result);
@@ -110,7 +110,7 @@ export class Preparation implements Question<TransactionItem> {
       case 'expired':
         return AT_ONCE;
       case 'sessions-full':
-        return this.#fail(OVERLOADED);
+        return this.#fail(client.refusals.because('transactions'));
       default:
         throw new InvariantError(`prepare was answered with ${result.kind}`);
     }

@@ -27,7 +27,7 @@ export async function readRound(
     if (reply.kind === 'not-leader' && reply.leader !== '') {
       client.leaders.learn(group, reply, attempts);
     }
-    const verdict = judgeRefusal(reply);
+    const verdict = judgeRefusal(client, reply);
     if (verdict.kind !== 'answer') return verdict;
     failure = verdict.answer;
     return DONE;

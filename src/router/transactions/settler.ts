@@ -177,7 +177,7 @@ export class Settler {
   ): Verdict<'done'> {
     this.#client.leaders.learn(group, reply, attempts);
     if (reply.kind !== 'result') {
-      const verdict = judgeRefusal(reply);
+      const verdict = judgeRefusal(this.#client, reply);
       return verdict.kind === 'answer' ? AGAIN : verdict;
     }
     const result = decodeResult(reply.result);

@@ -49,7 +49,7 @@ export function unlikeTheirTables(world: World): string[] {
 export function unsettledIndexes({ machines }: World): string[] {
   const nodes = machines.flatMap(({ node }) => node ?? []);
   const isPending = nodes.some(({ replicas }) =>
-    [...replicas.allData()].some(({ machine }) => machine.pendingChanges > 0),
+    [...replicas.allData()].some(({ machine }) => machine.outbox.size.changes > 0),
   );
   const isFilling = nodes.some(({ map }) =>
     map.tables.some(({ spec }) => spec.globalIndexes?.some((one) => one.filled ?? one.isDeleted)),

@@ -131,8 +131,7 @@ export class Requests {
    * machine does not receive it. Resolves with undefined if there is no answer.
    */
   #ask(machine: Machine, request: ApiRequest): Promise<Answer | undefined> {
-    const { name, process, router } = machine;
-    const { handle } = machine.runs;
+    const { name, process, api } = machine;
     return new Promise((resolve, reject) => {
       const { time } = this.#world;
       const askedAt = time.now;
@@ -150,7 +149,7 @@ export class Requests {
       };
       if (process?.isSuspended) return;
       process?.schedule('io', 0, () => {
-        if (router) handle(request, { database: router, address: name }).then(answer, reject);
+        api?.(request).then(answer, reject);
       });
     });
   }

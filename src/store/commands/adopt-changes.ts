@@ -40,13 +40,13 @@ export const adoptChanges: CommandKind<AdoptChangesCommand> = {
   isApplicable: ({ changes }) => changes.every(isChange),
 
   apply({ shard: id, epoch, changes }, group) {
-    const { pending, sessions, shards } = group;
+    const { outbox, sessions, shards } = group;
     const areServed = changes.every(({ id: change }) =>
       shards.serving(id, epoch, storagePlace(changedItem(change))),
     );
     if (!areServed) return refused(group);
     const writes: Write[] = [];
-    pending.adopt(changes, sessions.time, writes);
+    outbox.adopt(changes, sessions.time, writes);
     return done(group, writes);
   },
 };

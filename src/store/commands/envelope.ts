@@ -53,9 +53,8 @@ export function decodeCommand(data: Uint8Array): Entry {
 }
 
 /** Whether a command that is applicable is proposed although disks are full (L4). */
-export function usesReserve(data: Uint8Array): boolean {
-  const { kind, command } = decodeCommand(data);
-  return kind.usesReserve?.(command) ?? false;
+export function usesReserve(command: DataCommand): boolean {
+  return kindOf(command).usesReserve?.(command) ?? false;
 }
 
 /**

@@ -36,7 +36,7 @@ export const forgetChanges: CommandKind<ForgetChangesCommand> = {
 
   apply({ changes }, group, state) {
     const writes: Write[] = [];
-    group.pending.keep(changes, state, writes);
+    group.outbox.keep(changes, state, writes);
     return done(group, writes);
   },
 };

@@ -12,6 +12,7 @@ import { purgeShard } from './purge-shard.ts';
 import { raiseLevel } from './raise-level.ts';
 import { receivePart } from './receive-part.ts';
 import { receiveShard } from './receive-shard.ts';
+import { releaseResponses } from './release-responses.ts';
 import { settle } from './settle.ts';
 import { splitShard } from './split-shard.ts';
 import { updateEntries } from './update-entries.ts';
@@ -35,6 +36,7 @@ const KINDS = [
   adoptChanges,
   prepare,
   settle,
+  releaseResponses,
 ];
 
 type CommandOf<Kind> = Kind extends CommandKind<infer Command> ? Command : never;

@@ -1,3 +1,4 @@
+import { nameOf } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import { compareHash, decodeAction, readList, storagePlace } from '../../item/index.ts';
 import { levelFor, supports } from '../../levels/index.ts';
@@ -8,7 +9,7 @@ import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
 import { type Attempt, readAttempt, writeAttempt } from '../transactions/attempt.ts';
 import { ballot, type Candidate, evaluateTogether } from '../transactions/ballot.ts';
 import { commitItem } from '../transactions/commit.ts';
-import { closedRecord, lockName, lockOf } from '../transactions/record.ts';
+import { closedRecord, lockOf } from '../transactions/record.ts';
 import {
   itemToken,
   type RequestToken,
@@ -50,7 +51,7 @@ export interface PreparedItem {
 const LEDGER_BYTES_MAX = 32 * 1024 * 1024;
 const TOKEN_BYTES_MAX = 128 * 1024 * 1024;
 /** A command evaluates more than one stored item only up to this size, since an entry is applied in one turn (E9). */
-const READ_BYTES_MAX = 1024 * 1024;
+export const READ_BYTES_MAX = 1024 * 1024;
 
 export const prepare: CommandKind<PrepareCommand> = {
   kind: 'prepare',
@@ -100,7 +101,7 @@ export const prepare: CommandKind<PrepareCommand> = {
       if (!isNamed || !isStorable(key)) return false;
     }
     if (items.length === 1) return true;
-    const names = new Set(items.flatMap(({ position, key }) => [position, lockName(key)]));
+    const names = new Set(items.flatMap(({ position, key }) => [position, nameOf(key)]));
     return names.size === 2 * items.length;
   },
 

@@ -1,4 +1,4 @@
-import { type ByteReader, type ByteWriter, toHex } from '../../bytes/index.ts';
+import { type ByteReader, type ByteWriter, nameOf } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import { type StoredItem, storagePlace } from '../../item/index.ts';
 import { levelFor } from '../../levels/index.ts';
@@ -40,7 +40,8 @@ export const updateEntries: CommandKind<UpdateEntriesCommand> = {
   kind: 'update-entries',
   code: 12,
   level: levelFor('indexes'),
-  usesReserve: () => true,
+  // New entries could be many times the reserve. They wait in their outboxes until there is free space (L4).
+  usesReserve: ({ entries }) => entries.every(({ item }) => item === undefined),
 
   write(writer, command) {
     writeShardEpoch(writer, command);
@@ -59,7 +60,7 @@ export const updateEntries: CommandKind<UpdateEntriesCommand> = {
   isApplicable: ({ entries }) =>
     entries.length <= ENTRIES_MAX &&
     entries.every(({ key }) => isStorable(key)) &&
-    new Set(entries.map(({ key }) => toHex(key))).size === entries.length,
+    new Set(entries.map(({ key }) => nameOf(key))).size === entries.length,
 
   apply({ shard: id, epoch, readAfter, entries }, group, state) {
     const { removed, sessions, shards } = group;

@@ -1,4 +1,4 @@
-import { afterKey, type ByteReader, type ByteWriter, toHex } from '../../bytes/index.ts';
+import { afterKey, type ByteReader, type ByteWriter, nameOf } from '../../bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX, type Write } from '../../engine/index.ts';
 import { type Contents, countIn, countOut, itemHashIn } from '../contents.ts';
 import { changesAfter, itemKey, sequenceIn, storageKeyOf } from '../keys.ts';
@@ -171,7 +171,7 @@ class CopiedItems {
     this.#read++;
     this.#part.count(key.length + (value?.length ?? 0));
     const { pieces } = this.#part;
-    const name = toHex(key);
+    const name = nameOf(key);
     const position = this.#positions.get(name);
     if (position !== undefined) pieces[position] = { key, value };
     else this.#positions.set(name, pieces.push({ key, value }) - 1);

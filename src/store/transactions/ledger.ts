@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, equalBytes } from '../../bytes/index.ts';
+import { ByteReader, ByteWriter, equalBytes, nameOf } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import { InvariantError } from '../../invariant/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
@@ -8,7 +8,6 @@ import {
   type Floor,
   type ItemRecord,
   isPrepared,
-  lockName,
   type PreparedRecord,
   readRecord,
   recordBytes,
@@ -72,10 +71,10 @@ export class Ledger {
     return sequence < (this.#routers.get(router)?.floor ?? 0);
   }
 
-  /** The record that locks an item, which is given by its storage key or the {@link lockName} of that. */
+  /** The record that locks an item, which is given by its storage key or the {@link nameOf} of that. */
   holder(key: Uint8Array | string): PreparedRecord | undefined {
     if (this.#locks.size === 0) return undefined;
-    return this.#locks.get(typeof key === 'string' ? key : lockName(key));
+    return this.#locks.get(typeof key === 'string' ? key : nameOf(key));
   }
 
   /** The order differs between replicas. */

@@ -1,4 +1,4 @@
-import { type ByteReader, type ByteWriter, copyBytes } from '../../bytes/index.ts';
+import { type ByteReader, type ByteWriter, copyBytes, nameOf } from '../../bytes/index.ts';
 import type { StoragePlace, WriteEffect } from '../../item/index.ts';
 import {
   type Attempt,
@@ -33,7 +33,7 @@ export interface PreparedRecord extends ItemRecord {
 }
 
 export interface Lock {
-  /** The storage key of the item, and its {@link lockName}. */
+  /** The storage key of the item, and its `nameOf`. */
   readonly key: Uint8Array;
   readonly name: string;
   /** The effect of a commit. Undefined: the item stays as it is, so that reads need not wait. */
@@ -48,11 +48,6 @@ export interface Floor {
   readonly sequence: number;
 }
 
-/** A storage key as the key of a map. */
-export function lockName(key: Uint8Array): string {
-  return Reflect.apply(String.fromCharCode, undefined, key);
-}
-
 /** Copies the bytes of the key and the effect, because a lock outlives its entry (E8). */
 export function lockOf(
   key: Uint8Array,
@@ -62,7 +57,7 @@ export function lockOf(
   const item = effect?.kind === 'put' ? effect.item : undefined;
   return {
     key: copyBytes(key),
-    name: lockName(key),
+    name: nameOf(key),
     effect: item ? { kind: 'put', item: { size: item.size, json: copyBytes(item.json) } } : effect,
     token,
   };

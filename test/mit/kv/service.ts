@@ -57,6 +57,7 @@ export class KvService implements Service {
     this.#service ??= new DataService(
       {
         data: () => ({ replica, machine: this.machine }),
+        allData: () => [{ replica, machine: this.machine }].values(),
         nodeOf: (_, id) => (id > 0 ? nameOf(id - 1) : undefined),
       },
       clock,

@@ -1,13 +1,10 @@
-import { REQUEST_OVERHEAD_BYTES } from '../limits.ts';
-import type { HttpReply } from '../request.ts';
-import type { EventLoop } from './event-loop.ts';
+import { type EventLoop, REQUEST_OVERHEAD_BYTES, type Response } from './types.ts';
 
 /** So many refusals leave in each step without waiting: 2000 a second, which take about a twentieth of a core. */
 export const STEP_REFUSALS = 100;
 const STEP_MS = 50;
 /** A refusal is not held for longer than a request may wait in an overload. */
 const HELD_MS_MAX = 1_000;
-const HELD_BYTES_MAX = 64 * 1024 * 1024;
 
 interface Held {
   readonly send: () => void;
@@ -16,7 +13,7 @@ interface Held {
 }
 
 /** Whether the reply tells its client to slow down, because of an overload or a rate. */
-export function isThrottling({ error }: HttpReply): boolean {
+export function isThrottling({ error }: Response): boolean {
   return error === 'ThrottlingException' || error === 'ProvisionedThroughputExceededException';
 }
 
@@ -24,15 +21,17 @@ export function isThrottling({ error }: HttpReply): boolean {
  * Paces the replies that throttle clients (H6). Reading and refusing a request costs half as much as serving a small one. Clients that
  * try again at once would take all of the processor, and so keep up the overload. While its refusal is held, a client sends nothing.
  */
-export class Refusals {
+export class ThrottleDelay {
   readonly #loop: EventLoop;
+  readonly #bytesMax: number;
   /** Oldest first. */
   readonly #held: Held[] = [];
   #bytes = 0;
   #sentInStep = 0;
   #hasTimer = false;
 
-  constructor(loop: EventLoop) {
+  constructor(loop: EventLoop, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#loop = loop;
   }
 
@@ -40,7 +39,7 @@ export class Refusals {
   pace(send: () => void, bodyBytes = 0): void {
     this.#awaitStep();
     const bytes = bodyBytes + REQUEST_OVERHEAD_BYTES;
-    if (this.#sentInStep < STEP_REFUSALS || this.#bytes + bytes > HELD_BYTES_MAX) {
+    if (this.#sentInStep < STEP_REFUSALS || this.#bytes + bytes > this.#bytesMax) {
       this.#sentInStep++;
       send();
     } else {

@@ -1,11 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import type { Clock } from '../../ports/index.ts';
-
-export interface EventLoop extends Pick<Clock, 'monotonic' | 'wall' | 'endOfTurn'> {
-  after(delayMs: number, callback: () => void): void;
-  /** The time for which the loop has had nothing to do since the start. */
-  idleMs(): number;
-}
+import type { EventLoop } from '../admission/index.ts';
 
 export const EVENT_LOOP: EventLoop = {
   monotonic: () => performance.now(),

@@ -1,12 +1,8 @@
-import { operationOf } from '../../dynamodb/index.ts';
-import type { HttpCounters } from '../counters.ts';
-import { LARGE_BYTES } from '../large-requests.ts';
-import type { HttpRequest, RequestHandler } from '../request.ts';
-import { ADMIN_PREFIX } from '../routes.ts';
-import { EVENT_LOOP, type EventLoop } from './event-loop.ts';
-import { BURST_REQUESTS, Lane, OVERLOADED } from './lane.ts';
-import { Refusals } from './refusals.ts';
-import { COHORT_MS, UnderWay } from './under-way.ts';
+import type { Budgets } from '../budgets/index.ts';
+import { CLASSES, type ClassName, classOf } from './classes.ts';
+import { Lane, OVERLOADED } from './lane.ts';
+import { ThrottleDelay } from './throttle-delay.ts';
+import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts';
 
 /** The time for which new requests begin in one turn of the event loop, and waiting ones at its end. */
 const SLICE_MS = 25;
@@ -21,28 +17,34 @@ const ACCEPTING_MS_MAX = 500;
 /** The pause ends after so many connections if most have only replaced others, since a few clients can go on with that for ever. */
 const REPLACING_MAX = 32;
 
-/** The bytes of a body that cause roughly the work of one small request. */
-const UNIT_BYTES = { batchReads: 64, batchWrites: 256, others: 2048 };
+export interface Classifier<Request> {
+  isOfApi(request: Request): boolean;
+  /** The header X-Amz-Target. */
+  targetOf(request: Request): string | undefined;
+}
+
+export interface AdmissionOptions<Request> {
+  readonly classifier: Classifier<Request>;
+  readonly loop: EventLoop;
+  readonly counters: AdmissionCounters;
+  readonly budgets: Pick<Budgets, 'admissionQueue' | 'heldRefusals'>;
+}
 
 /**
  * Decides when a request of the API begins, before its signature or its body is looked at (H6).
  *
  * Requests begin for a limited time in each turn of the event loop, and only while there is room
- * among those under way. The others wait. Therefore requests that have begun, heartbeats and health
- * checks go first, and an overload shows here, where nothing was spent on it yet. Batches have lanes
- * of their own, so that a bulk load does not hold up single requests.
+ * among those in flight. The others wait. Therefore requests that have begun, heartbeats and health
+ * checks go first, and an overload shows here, where nothing was spent on it yet.
  */
-export class Admission {
-  readonly refusals: Refusals;
-  /** Called with true when requests pause for new connections, and with false when they go on. */
-  onAccepting: ((isAccepting: boolean) => void) | undefined;
-  readonly #handler: RequestHandler;
-  readonly #counters: HttpCounters;
+export class Admission<Request extends Arrival> {
+  readonly throttleDelay: ThrottleDelay;
+  readonly #handler: Handler<Request>;
+  readonly #classifier: Classifier<Request>;
+  readonly #counters: AdmissionCounters;
   readonly #loop: EventLoop;
-  readonly #batchReads: Lane;
-  readonly #batchWrites: Lane;
-  readonly #others: Lane;
-  readonly #lanes: readonly Lane[];
+  readonly #byClass: Readonly<Record<ClassName, Lane<Request>>>;
+  readonly #lanes: readonly Lane<Request>[];
   /** Whether the end of this turn is awaited, and since when. */
   #isInTurn = false;
   #turnBeganAt = 0;
@@ -52,28 +54,33 @@ export class Admission {
   #connectionsBefore = 0;
   #hasTimer = false;
 
-  constructor(handler: RequestHandler, counters: HttpCounters, loop = EVENT_LOOP) {
+  constructor(handler: Handler<Request>, options: AdmissionOptions<Request>) {
+    const { classifier, loop, counters, budgets } = options;
     this.#handler = handler;
+    this.#classifier = classifier;
     this.#counters = counters;
     this.#loop = loop;
-    this.refusals = new Refusals(loop);
-    const lane = (unitBytes: number) =>
-      new Lane(handler, counters, new UnderWay(unitBytes, () => loop.idleMs(), this.#wake), loop);
-    this.#batchReads = lane(UNIT_BYTES.batchReads);
-    this.#batchWrites = lane(UNIT_BYTES.batchWrites);
-    this.#others = lane(UNIT_BYTES.others);
-    this.#lanes = [this.#others, this.#batchReads, this.#batchWrites];
+    this.throttleDelay = new ThrottleDelay(loop, budgets.heldRefusals);
+    const shared = {
+      handler,
+      counters,
+      loop,
+      bytesMax: budgets.admissionQueue,
+      onAnswer: this.#wake,
+    };
+    const lanes = Object.entries(CLASSES).map(([name, row]) => [name, new Lane(row, shared)]);
+    this.#byClass = Object.fromEntries(lanes);
+    this.#lanes = Object.values(this.#byClass);
   }
 
-  readonly handle: RequestHandler = (request, responder) => {
+  readonly handle: Handler<Request> = (request, responder) => {
     // The requests of one connection begin in their order.
     const behind = this.#lanes.find((lane) => lane.holdsUp(request));
-    if (!behind && !isOfApi(request)) return this.#handler(request, responder);
-    const lane = behind ?? this.#laneOf(request);
+    if (!behind && !this.#classifier.isOfApi(request)) return this.#handler(request, responder);
+    const lane =
+      behind ?? this.#byClass[classOf(this.#classifier.targetOf(request), request.body.length)];
     const now = this.#loop.monotonic();
     if (lane.refuses(now)) return responder.respond(OVERLOADED);
-    // These take turns in LargeRequests.
-    if (!behind && request.body.length >= LARGE_BYTES) return this.#handler(request, responder);
     this.#beginTurn(now);
     const isAccepting = this.#acceptingSince !== undefined;
     lane.take(request, responder, now, !isAccepting && now - this.#turnBeganAt < SLICE_MS);
@@ -84,7 +91,8 @@ export class Admission {
    * is counted if so. The fast path asks before it allocates anything.
    */
   refuses(): boolean {
-    return this.#others.length >= BURST_REQUESTS && this.#others.refuses(this.#loop.monotonic());
+    const { single } = this.#byClass;
+    return single.length >= CLASSES.single.burst && single.refuses(this.#loop.monotonic());
   }
 
   /** Must be called when the listener has accepted a connection. */
@@ -92,22 +100,13 @@ export class Admission {
     const now = this.#loop.monotonic();
     this.#hasAccepted = true;
     this.#acceptingSince ??= now;
-    if (this.#acceptedInRow++ === 0) {
-      this.#connectionsBefore = this.#counters.connections;
-      this.onAccepting?.(true);
-    }
+    if (this.#acceptedInRow++ === 0) this.#connectionsBefore = this.#counters.connections;
     this.#beginTurn(now);
   }
 
   /** From now on, requests wait only as long as in an overload, so that all are answered before the listener gives up (H5). */
   close(): void {
     for (const lane of this.#lanes) lane.close();
-  }
-
-  #laneOf(request: HttpRequest): Lane {
-    const { admission } = operationOf(request.header('x-amz-target'));
-    if (admission === 'batch-read') return this.#batchReads;
-    return admission === 'batch-write' ? this.#batchWrites : this.#others;
   }
 
   #beginTurn(now: number): void {
@@ -124,7 +123,6 @@ export class Admission {
     if (!goesOnAccepting && this.#acceptedInRow > 0) {
       this.#acceptingSince = undefined;
       this.#acceptedInRow = 0;
-      this.onAccepting?.(false);
     }
     const needsTurn = goesOnAccepting || this.#advance(now);
     this.#isInTurn = false;
@@ -164,13 +162,10 @@ export class Admission {
   #wakeLater(): void {
     if (this.#hasTimer) return;
     this.#hasTimer = true;
-    this.#loop.after(COHORT_MS, () => {
+    const looks = this.#lanes.flatMap(({ length, lookMs }) => (length > 0 ? lookMs : []));
+    this.#loop.after(Math.min(...looks), () => {
       this.#hasTimer = false;
       this.#wake();
     });
   }
-}
-
-function isOfApi({ method, path }: HttpRequest): boolean {
-  return method === 'POST' && (path === '/' || !path.startsWith(ADMIN_PREFIX));
 }

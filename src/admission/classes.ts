@@ -1,0 +1,63 @@
+import { operationOf } from '../dynamodb/index.ts';
+
+/** The limits of the requests that share a queue. Times are in milliseconds. */
+export interface RequestClass {
+  /** A request counts once more for each so many bytes of its body, which cause roughly the work of one small request. */
+  readonly unitBytes: number;
+  readonly weightMax: number;
+  /**
+   * A request that takes several times as long as the others waits for a group that does not respond. It then stops counting, so that it does
+   * not hold up requests for other groups (Q1). These are the bounds of that time, and its value before any response was seen.
+   */
+  readonly countedMs: { readonly min: number; readonly max: number; readonly first: number };
+  /** So many waiting requests are no overload, since they may be a burst on a slow machine. */
+  readonly burst: number;
+  /** More are an overload if the first has waited for this long. */
+  readonly lateMs: number;
+  /** No request waits longer. */
+  readonly waitMsMax: number;
+  /**
+   * Whether an overload shortens the queue and lowers the concurrency. That pays only if a refusal is cheap: the client of a large request
+   * would send its body again.
+   */
+  readonly adaptsToOverload: boolean;
+}
+
+/** The cost of a smaller body is mostly that of any request. */
+const LARGE_BYTES = 32 * 1024;
+
+const SINGLE: RequestClass = {
+  unitBytes: 2048,
+  weightMax: 16,
+  countedMs: { min: 500, max: 2_000, first: 2_000 },
+  burst: 2048,
+  lateMs: 1_000,
+  waitMsMax: 8_000,
+  adaptsToOverload: true,
+};
+
+/** Batches and large requests have classes of their own, so that a bulk load does not hold up single requests. */
+export const CLASSES = {
+  single: SINGLE,
+  'batch-read': { ...SINGLE, unitBytes: 64 },
+  'batch-write': { ...SINGLE, unitBytes: 256 },
+  // Parsing, forwarding, logging and applying each cost in proportion to the body. Two MiB in flight keep log, network and engine busy.
+  large: {
+    unitBytes: 2048,
+    weightMax: Number.POSITIVE_INFINITY,
+    countedMs: { min: 100, max: 1_000, first: 100 },
+    burst: 1,
+    lateMs: 2_000,
+    waitMsMax: 4_000,
+    adaptsToOverload: false,
+  },
+} satisfies Record<string, RequestClass>;
+
+export type ClassName = keyof typeof CLASSES;
+
+/** `target` is the request's X-Amz-Target. */
+export function classOf(target: string | undefined, bodyBytes: number): ClassName {
+  if (bodyBytes >= LARGE_BYTES) return 'large';
+  const { admission } = operationOf(target);
+  return admission === 'control' ? 'single' : admission;
+}

@@ -1,0 +1,158 @@
+import { ApiError, errorResponse } from '../dynamodb/index.ts';
+import type { RequestClass } from './classes.ts';
+import { ConcurrencyLimiter } from './concurrency-limiter.ts';
+import {
+  type AdmissionCounters,
+  type Arrival,
+  type EventLoop,
+  type Handler,
+  REQUEST_OVERHEAD_BYTES,
+  type Responder,
+} from './types.ts';
+
+/** In an overload, the queue still takes what the node serves in this time. Otherwise clients that it can serve would keep it overloaded. */
+const PLANNED_MS = 800;
+/** The overload is over when nothing was refused for this long. */
+const CALM_MS = 5_000;
+/** When the listener closes, no request waits longer, so that all get their responses before it gives up (H5). */
+const CLOSING_MS = 1_000;
+
+export const OVERLOADED = errorResponse(
+  new ApiError('ThrottlingException', 'The node is overloaded: try again'),
+);
+
+export interface LaneOptions<Request> {
+  readonly handler: Handler<Request>;
+  readonly counters: AdmissionCounters;
+  readonly loop: EventLoop;
+  /** The bound for the waiting requests. */
+  readonly bytesMax: number;
+  /** Called when a request has its response. */
+  readonly onAnswer: () => void;
+}
+
+interface Waiting<Request> {
+  readonly request: Request;
+  readonly responder: Responder;
+  readonly since: number;
+  /** Only the time of day passes while the machine is suspended (F18). */
+  readonly wallSince: number;
+  next: Waiting<Request> | undefined;
+}
+
+/** The queue of one class of requests, which tells a burst from an overload. */
+export class Lane<Request extends Arrival> {
+  readonly #class: RequestClass;
+  readonly #handler: Handler<Request>;
+  readonly #counters: AdmissionCounters;
+  readonly #limiter: ConcurrencyLimiter;
+  readonly #clock: EventLoop;
+  readonly #bytesMax: number;
+  /** The last waiting request of each connection. */
+  readonly #lastOf = new Map<object, Waiting<Request>>();
+  #first: Waiting<Request> | undefined;
+  #last: Waiting<Request> | undefined;
+  #length = 0;
+  #bytes = 0;
+  #overloadedUntil = 0;
+  #waitMsMax: number;
+
+  constructor(requestClass: RequestClass, options: LaneOptions<Request>) {
+    this.#class = requestClass;
+    this.#handler = options.handler;
+    this.#counters = options.counters;
+    this.#limiter = new ConcurrencyLimiter(requestClass, options.loop, options.onAnswer);
+    this.#clock = options.loop;
+    this.#bytesMax = options.bytesMax;
+    this.#waitMsMax = requestClass.waitMsMax;
+  }
+
+  /** The time after which waiting requests must be looked at again, if nothing else happens. */
+  get lookMs(): number {
+    return this.#limiter.cohortMs;
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Whether an earlier request of the same connection waits here. */
+  holdsUp(request: Request): boolean {
+    return this.#length > 0 && this.#lastOf.has(request.source);
+  }
+
+  /** Whether a request that arrives now must be answered with {@link OVERLOADED}. It is counted if so. */
+  refuses(now: number): boolean {
+    const isLate = now - (this.#first?.since ?? now) >= this.#class.lateMs;
+    const wouldBeLate =
+      now < this.#overloadedUntil && this.#length >= this.#limiter.answersWithin(PLANNED_MS);
+    const isFull = this.#length >= this.#class.burst && (isLate || wouldBeLate);
+    if (!isFull && this.#bytes < this.#bytesMax) return false;
+    this.#countRefusal(now);
+    return true;
+  }
+
+  /** Begins a request if the turn has time and nothing is in its way. Otherwise the request waits. */
+  take(request: Request, responder: Responder, now: number, hasTime: boolean): void {
+    if (hasTime && this.#length === 0 && this.#hasRoom(now)) {
+      this.#begin(request, responder, now);
+      return;
+    }
+    request.keepBody();
+    const waiting = {
+      request,
+      responder,
+      since: now,
+      wallSince: this.#clock.wall(),
+      next: undefined,
+    };
+    if (this.#last === undefined) this.#first = waiting;
+    else this.#last.next = waiting;
+    this.#last = waiting;
+    this.#lastOf.set(request.source, waiting);
+    this.#length++;
+    this.#bytes += request.body.length + REQUEST_OVERHEAD_BYTES;
+  }
+
+  /** Begins or refuses the first waiting request. Returns false if there is none, or it must wait. */
+  advance(now: number): boolean {
+    const first = this.#first;
+    if (first === undefined) return false;
+    const { request, responder, since, wallSince, next } = first;
+    const isTooLate =
+      now - since >= (now < this.#overloadedUntil ? this.#class.lateMs : this.#waitMsMax) ||
+      this.#clock.wall() - wallSince >= this.#class.waitMsMax;
+    if (!isTooLate && !this.#hasRoom(now)) return false;
+    this.#first = next;
+    if (next === undefined) this.#last = undefined;
+    // A link from an old object would keep all later ones alive until a full garbage collection.
+    first.next = undefined;
+    if (this.#lastOf.get(request.source) === first) this.#lastOf.delete(request.source);
+    this.#length--;
+    this.#bytes -= request.body.length + REQUEST_OVERHEAD_BYTES;
+    if (isTooLate) {
+      this.#countRefusal(now);
+      responder.respond(OVERLOADED);
+    } else {
+      this.#begin(request, responder, now);
+    }
+    return true;
+  }
+
+  close(): void {
+    this.#waitMsMax = CLOSING_MS;
+  }
+
+  #hasRoom(now: number): boolean {
+    return this.#limiter.hasRoom(now, now < this.#overloadedUntil);
+  }
+
+  #begin(request: Request, responder: Responder, now: number): void {
+    this.#handler(request, this.#limiter.add(request.body.length, responder, now));
+  }
+
+  #countRefusal(now: number): void {
+    if (this.#class.adaptsToOverload) this.#overloadedUntil = now + CALM_MS;
+    this.#counters.overloadRefusals++;
+  }
+}

@@ -1,0 +1,44 @@
+import { type Api, type Front, requestPipeline } from '../admission/index.ts';
+import type { Budgets } from '../budgets/index.ts';
+import type { ApiRequest, ApiResponse } from '../dynamodb/index.ts';
+import type { Clock } from '../ports/index.ts';
+
+/** A request on a connection of its own. */
+interface SimRequest {
+  readonly request: ApiRequest;
+  readonly body: Uint8Array;
+  readonly source: object;
+  readonly reject: (error: unknown) => void;
+  keepBody(): void;
+}
+
+const FRONT: Front<SimRequest> = {
+  isOfApi: () => true,
+  targetOf: ({ request }) => request.target,
+  serve:
+    (api) =>
+    ({ request, reject }, responder) =>
+      void api(request).then((response) => responder.respond(response), reject),
+};
+
+/** Puts the server's admission in front of an API. Virtual time does not pass while code runs, so the process counts as idle. */
+export function admitted(api: Api, clock: Clock, budgets: Budgets): Api {
+  const admission = requestPipeline({
+    front: FRONT,
+    api,
+    loop: {
+      monotonic: () => clock.monotonic(),
+      wall: () => clock.wall(),
+      endOfTurn: (callback) => clock.endOfTurn(callback),
+      after: (delayMs, callback) => void clock.after(delayMs, callback),
+      idleMs: () => clock.monotonic(),
+    },
+    counters: { connections: 0, overloadRefusals: 0 },
+    budgets,
+  });
+  return (request) =>
+    new Promise((resolve, reject) => {
+      const arrival = { request, body: request.body, source: {}, reject, keepBody() {} };
+      admission.handle(arrival, { respond: (response) => resolve(response as ApiResponse) });
+    });
+}
