@@ -236,6 +236,11 @@ export class Replica {
     return this.isLeader && this.#raft.termAt(this.#state.appliedIndex) === this.#raft.term;
   }
 
+  /** Whether so much has waited for so long that a further proposal would not be applied in time. */
+  get isLate(): boolean {
+    return this.#admission.isLate(this.#proposals, this.#raft.uncommittedBytes);
+  }
+
   /** Whether a proposal would be refused now for a reason that usually passes within a moment. */
   get isCongested(): boolean {
     return this.#admission.isCongested || this.#laggards.isBraking;
@@ -248,8 +253,7 @@ export class Replica {
       return;
     }
     const hasRoom = usesReserve ? this.#admission.takesIntoReserve : this.#admission.takesProposals;
-    const isLate = this.#admission.isLate(this.#proposals, this.#raft.uncommittedBytes);
-    if (!hasRoom || (!usesReserve && (isLate || !this.#laggards.admits()))) {
+    if (!hasRoom || (!usesReserve && (this.isLate || !this.#laggards.admits()))) {
       this.#host.clock.endOfTurn(() => settle({ kind: 'overloaded' }));
       return;
     }

@@ -117,6 +117,7 @@ export class Proposer {
     if (!replica.isLeader || replica.isClosed) return notLeader(replica);
     const full = fullNode(replica.group);
     if (full !== undefined && !usesReserve(command)) return overloaded(held, full);
+    if (full === undefined && items.length > 0 && replica.isLate) return overloaded(held, full);
     return backlogs.refusal(held, items);
   }
 
