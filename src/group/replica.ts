@@ -32,24 +32,16 @@ import { reconcile } from './reconcile.ts';
 import { isSnapshotAwaited } from './retention.ts';
 import { Snapshots } from './snapshots.ts';
 import type { StateMachine } from './state-machine.ts';
+import {
+  APPEND_BYTES_MAX,
+  ELECTION_TICKS,
+  HEARTBEAT_TICKS,
+  INFLIGHT_BYTES_MAX,
+  INFLIGHT_PER_SEGMENT,
+  QUIESCE_TICKS,
+} from './tuning.ts';
 import { type ProposalResult, Proposals, Reads } from './waiters.ts';
 import { writeSteps } from './write-steps.ts';
-
-/** The length of a tick, in milliseconds. A leader sends five heartbeats a second, and is missed after 1 to 1.5 seconds (R10). */
-export const TICK_MS = 100;
-const ELECTION_TICKS = 10;
-const HEARTBEAT_TICKS = 2;
-/** A group that has had nothing to do for a second sleeps. Waking it costs a few messages. */
-const QUIESCE_TICKS = 10;
-
-/**
- * The maximum size of one append, and of all appends on their way to a follower. Encoding and decoding a message delays clients on
- * the node, so appends are small. A window of 2 MiB is still enough for all but very long connections.
- */
-const APPEND_BYTES_MAX = 256 * 1024;
-const INFLIGHT_BYTES_MAX = 2 * 1024 * 1024;
-/** All appends on their way may arrive in one turn and are then one write to the log, which must fit into a segment. */
-const INFLIGHT_PER_SEGMENT = 1 / 4;
 
 /**
  * One replica of one group. It drives Raft, the log, the engine and the state machine in the order that the promises require.
