@@ -67,8 +67,8 @@ export class RepeatWriter {
 /** Its methods throw {@link MalformedError}. */
 export class RepeatReader {
   readonly reader: ByteReader;
-  readonly #names: string[] = [];
-  readonly #values: AttributeValue[] = [];
+  #names: string[] | undefined;
+  #values: AttributeValue[] | undefined;
 
   constructor(reader: ByteReader) {
     this.reader = reader;
@@ -77,7 +77,11 @@ export class RepeatReader {
   value(): AttributeValue {
     if (this.reader.skip(EARLIER_VALUE)) return this.#earlier(this.#values);
     const start = this.reader.position;
-    return this.#numbered(this.#values, start, readValue(this.reader));
+    const value = readValue(this.reader);
+    if (this.reader.position - start < NUMBERED_BYTES_MIN) return value;
+    this.#values ??= [];
+    this.#values.push(value);
+    return value;
   }
 
   step(): string | number {
@@ -86,15 +90,14 @@ export class RepeatReader {
     if (tag === EARLIER_NAME) return this.#earlier(this.#names);
     if (tag !== NAME) throw new MalformedError(`path step ${tag}`);
     const start = this.reader.position;
-    return this.#numbered(this.#names, start, this.reader.text());
+    const name = this.reader.text();
+    if (this.reader.position - start < NUMBERED_BYTES_MIN) return name;
+    this.#names ??= [];
+    this.#names.push(name);
+    return name;
   }
 
-  #numbered<T>(all: T[], start: number, read: T): T {
-    if (this.reader.position - start >= NUMBERED_BYTES_MIN) all.push(read);
-    return read;
-  }
-
-  #earlier<T>(all: readonly T[]): T {
+  #earlier<T>(all: readonly T[] = []): T {
     const number = this.reader.varint();
     const earlier = all[number];
     if (earlier !== undefined) return earlier;

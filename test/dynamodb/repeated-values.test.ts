@@ -37,3 +37,17 @@ test.each([
   await api.ok(operation, request(1_000));
   expect(await api.invalid(operation, request(400_000))).toMatch(/more than once/);
 });
+
+test('[S7] the bounds of a BETWEEN are compared once, however often they are used', async () => {
+  const bound = (last: string) => ({ B: btoa('a'.repeat(1_000_000) + last) });
+  const processorTime = async (times: number) => {
+    const before = process.cpuUsage();
+    await api.ok('Scan', {
+      TableName: 'tab',
+      FilterExpression: Array(times).fill('a BETWEEN :low AND :high').join(' OR '),
+      ExpressionAttributeValues: { ':low': bound('a'), ':high': bound('b') },
+    });
+    return process.cpuUsage(before).user / 1000;
+  };
+  expect((await processorTime(140)) - (await processorTime(1))).toBeLessThan(150);
+});

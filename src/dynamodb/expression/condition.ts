@@ -1,4 +1,4 @@
-import type { Comparator, Condition, Operand } from '../../item/index.ts';
+import type { AttributeValue, Comparator, Condition, Operand } from '../../item/index.ts';
 import { NOWHERE, OperandChecks } from './operand-checks.ts';
 import type { Placeholders } from './placeholders.ts';
 import { type ExpressionKind, ExpressionReader } from './reader.ts';
@@ -50,6 +50,8 @@ const NOTHING: Operand = { kind: 'value', value: { type: 'NULL' } };
 class ConditionParser {
   readonly #reader: ExpressionReader;
   readonly #checks: OperandChecks;
+  /** The bounds that were compared. An expression can have the same large ones in each of its BETWEENs. */
+  #bounds: (readonly [low: AttributeValue, high: AttributeValue])[] | undefined;
 
   constructor(reader: ExpressionReader) {
     this.#reader = reader;
@@ -124,9 +126,15 @@ class ConditionParser {
     if (!this.#reader.acceptKeyword('AND')) throw this.#reader.syntaxError();
     const high = this.#asOperand(this.#primary());
     for (const bound of [operand, low, high]) this.#checks.requireOrdered('BETWEEN', bound);
-    if (low.kind === 'value' && high.kind === 'value')
-      this.#checks.checkBounds(low.value, high.value);
+    if (low.kind === 'value' && high.kind === 'value') this.#checkBounds(low.value, high.value);
     return { kind: 'between', operand, low, high };
+  }
+
+  #checkBounds(low: AttributeValue, high: AttributeValue): void {
+    this.#bounds ??= [];
+    if (this.#bounds.some((pair) => pair[0] === low && pair[1] === high)) return;
+    this.#bounds.push([low, high]);
+    this.#checks.checkBounds(low, high);
   }
 
   #in(first: Node): Condition {
