@@ -33,6 +33,8 @@ const RARE = [
   'a node joined',
   'a drained node was removed',
   'a lost node was replaced',
+  'nodes were forgotten',
+  'a hole was reopened',
   'network: a bit was wrong',
   'network: a connection was reset',
   'network: a parcel took long',

@@ -39,8 +39,8 @@ export async function command(
   wanted: OperatorCommand,
   done: string,
 ): Promise<void> {
-  await answerTo(endpoint, '/_flotilla/commands', wanted);
-  console.log(done);
+  const { findings = [] } = await answerTo(endpoint, '/_flotilla/commands', wanted);
+  console.log([done, ...findings].join('\n'));
 }
 
 /** Returns the answer if its outcome is `done`. Otherwise the process ends with the reason in one line. */

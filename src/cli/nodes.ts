@@ -47,10 +47,18 @@ export async function removeNode(node: NodeName, { endpoint }: Asked): Promise<v
 /** `flotilla nodes forget` */
 export async function forgetNodes(
   nodes: readonly NodeName[],
-  { endpoint, loseData = false }: Asked & { readonly loseData?: boolean },
+  {
+    endpoint,
+    loseData = false,
+    loseGroups,
+  }: Asked & { readonly loseData?: boolean; readonly loseGroups?: true },
 ): Promise<void> {
   const done = `the cluster goes on without ${nodes.join(', ')}, and without what only they had`;
-  await command(endpoint, { kind: 'forget-nodes', nodes, loseData }, done);
+  await command(
+    endpoint,
+    { kind: 'forget-nodes', nodes, loseData, ...(loseGroups && { loseGroups }) },
+    done,
+  );
 }
 
 function nodesOf({ nodes, groups }: ClusterStatus): ListedNode[] {

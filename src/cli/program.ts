@@ -29,7 +29,7 @@ import { joinGroup, leaveGroups, listGroups } from './groups.ts';
 import { addKeysCommands } from './keys-commands.ts';
 import { drainNode, forgetNodes, listNodes, removeNode, undrainNode } from './nodes.ts';
 import { ConfigurableCommand } from './settings.ts';
-import { listShards, mergeShards, moveShard, splitShard } from './shards.ts';
+import { listShards, mergeShards, moveShard, reopenShard, splitShard } from './shards.ts';
 import { status } from './status.ts';
 import { addTlsFlags } from './tls-flags.ts';
 
@@ -228,6 +228,7 @@ asking(nodesCommand.command('forget'))
   .description('give up nodes that are lost for good, where groups have lost their majority')
   .argument('<names...>', 'names of the nodes', eachNodeName)
   .option('--lose-data', 'do it; without this option the command only says what would be lost')
+  .option('--lose-groups', 'also give up groups of which no replica is left')
   .action(forgetNodes);
 
 const shards = program.command('shards').description('shards, the hash ranges of tables');
@@ -255,6 +256,10 @@ asking(shards.command('merge'))
     wholeNumber(1, ID_MAX),
   )
   .action(mergeShards);
+asking(shards.command('reopen'))
+  .description('serve a hole again that nodes forget has left, without the items that were lost')
+  .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
+  .action(reopenShard);
 
 addCertsCommand(program);
 addAuditCommand(program);

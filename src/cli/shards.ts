@@ -51,6 +51,12 @@ export async function mergeShards(shard: ShardId, next: ShardId, { endpoint }: A
   await command(endpoint, { kind: 'merge-shards', shard, next }, done);
 }
 
+/** `flotilla shards reopen` */
+export async function reopenShard(shard: ShardId, { endpoint }: Asked): Promise<void> {
+  const done = `shard ${shard} is to be served again, without the items that were lost`;
+  await command(endpoint, { kind: 'reopen-shard', shard }, done);
+}
+
 function render(shards: readonly ListedShard[]): string {
   return table(
     ['shard', 'table', ...SHARD_HEAD],

@@ -140,13 +140,24 @@ export function shardServing(
   const family = [recordWith(map.tables, base) ?? [], lookupOf(map.tables).indexesOf(base)]
     .flat()
     .map((one) => (one.id === table.id ? next : one));
-  const isReady = family.every(({ shards }) => shards.every((one) => one.state === 'serving'));
+  const isReady = family.every(({ shards }) =>
+    shards.every(({ state }) => state === 'serving' || state === 'lost'),
+  );
   const changed = family.flatMap((one) => {
     if (isReady && one.status === 'CREATING') return { ...one, status: 'ACTIVE' as const };
     const served = isReady ? withServedIndexes(one) : one;
     return served !== one || one === next ? served : [];
   });
   return { ...DONE, tables: changed.map((one) => ({ id: one.id, next: one })) };
+}
+
+/** A hole is served again. Its group counts the items that are left, and then reports it like a new shard. */
+export function reopenShard({ map }: ControllerState, { shard }: Command<'reopen-shard'>): Change {
+  const { table, record } = findShard(map, shard) ?? {};
+  if (!table || !record) return refused(`there is no shard ${shard}`);
+  if (record.state !== 'lost') return refused(`shard ${shard} is not lost`);
+  const next = withShards(table, [{ ...record, state: 'recovering' }]);
+  return { ...DONE, tables: [{ id: table.id, next }] };
 }
 
 export function shardGone(

@@ -2,6 +2,7 @@ import { utf8, utf8Text } from '../bytes/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import type { Level } from '../levels/index.ts';
 import type {
+  ConfigNumber,
   GlobalIndexSpec,
   GroupId,
   HashRange,
@@ -195,12 +196,34 @@ export type ControllerCommand =
   /**
    * Removes nodes that are lost for good with all their data. Their groups continue without them. This is refused if a group has no
    * other replica, since its data is lost. A group that has lost its majority must have been told before to continue without it.
+   * From level 4 on, a recovery takes the place of this command.
    */
   | {
       readonly kind: 'forget-nodes';
       readonly nodes: readonly NodeName[];
       readonly request?: RequestToken;
     }
+  /**
+   * Stops all changes of the map until `end-recovery`, and drops the parts of other attempts. It is refused unless the number of the map
+   * is below `before`, so that a late copy does no harm. This command and the next three: only if all nodes that are left know level 4.
+   */
+  | { readonly kind: 'begin-recovery'; readonly attempt: string; readonly before: ConfigNumber }
+  /** A part of the JSON of the controller's next state. The first one has the number 0. */
+  | {
+      readonly kind: 'recovery-part';
+      readonly attempt: string;
+      readonly number: number;
+      readonly text: string;
+    }
+  /** Replaces the state by the one in the parts, whose map has this number. */
+  | {
+      readonly kind: 'end-recovery';
+      readonly attempt: string;
+      readonly parts: number;
+      readonly map: ConfigNumber;
+    }
+  /** Lets a group serve a hole again, with whatever items are left of it. */
+  | { readonly kind: 'reopen-shard'; readonly request?: RequestToken; readonly shard: ShardId }
   /**
    * Takes the next steps for the placement of replicas (`nextSteps`), which are decided when the command is applied. `down` lists
    * the nodes that the leader cannot reach, which get no new replicas. `dead` lists those of them whose replicas are to be
@@ -228,6 +251,7 @@ export const OPERATOR_KINDS = [
   'move-shard',
   'split-shard',
   'merge-shards',
+  'reopen-shard',
   'drain-node',
   'undrain-node',
   'remove-node',
@@ -239,7 +263,8 @@ export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;
 export type Command<Kind extends ControllerCommand['kind']> = ControllerCommand & { kind: Kind };
 
 export type ControllerOutcome =
-  | { readonly kind: 'done' }
+  /** Only a recovery has `findings`: what the operator has to know, in one line each. */
+  | { readonly kind: 'done'; readonly findings?: readonly string[] }
   | { readonly kind: 'created'; readonly table: Table }
   | { readonly kind: 'exists' }
   | { readonly kind: 'deleting'; readonly table: Table }

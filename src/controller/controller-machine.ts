@@ -8,6 +8,7 @@ import {
   alterTable,
   createTable,
   deleteTable,
+  reopenShard,
   setTablePolicy,
   shardGone,
   shardServing,
@@ -28,6 +29,7 @@ import { form, membersSettled, moveReplica, renewReplicas } from './members.ts';
 import { addNode, drainNode, forgetNodes, raiseLevel, removeNode, undrainNode } from './nodes.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
+import { isRecoveryCommand, RECOVERING, Recovery } from './recovery/recovery.ts';
 import { mergeShards, shardReshaped, splitShard } from './resharding.ts';
 import { place, stateAfter } from './steps.ts';
 import { lookupOf } from './table-lookup.ts';
@@ -76,6 +78,22 @@ export class ControllerMachine {
   #hasGroupRecords = true;
   readonly #history = new History();
   readonly #answers = new Answers();
+  readonly #recovery = new Recovery();
+  #awaitsRecovery = false;
+
+  get state(): ControllerState {
+    return this.#state;
+  }
+
+  /** Whether the map is about to be replaced (C10). It may be outdated, so that no node must get it. */
+  get isRecovering(): boolean {
+    return this.#awaitsRecovery || this.#recovery.isUnderWay;
+  }
+
+  /** The replica has been rescued, and `begin-recovery` follows the entries that it has not applied yet. */
+  awaitRecovery(): void {
+    this.#awaitsRecovery = true;
+  }
 
   get map(): ClusterMap {
     return this.#state.map;
@@ -99,6 +117,7 @@ export class ControllerMachine {
     if (value) this.recent.remember(this.map);
     this.#history.restore(state);
     this.#answers.restore(state);
+    this.#recovery.restore(state);
   }
 
   /** See `History.find`. `state` must be the state to which this machine has been applied. */
@@ -117,7 +136,7 @@ export class ControllerMachine {
    */
   mistakeIn(command: ControllerCommand): string | undefined {
     try {
-      decide(this.#state, decodeControllerCommand(encodeControllerCommand(command)));
+      this.#decide(decodeControllerCommand(encodeControllerCommand(command)));
       return undefined;
     } catch (error) {
       return `this controller cannot apply ${command.kind}: ${error instanceof Error ? error.message : error}`;
@@ -128,12 +147,22 @@ export class ControllerMachine {
     const command = decodeControllerCommand(data);
     const answered = this.#answered(command);
     if (answered) return { writes: [], result: encodeControllerOutcome(answered) };
-    const change = decide(this.#state, command);
-    const writes = [
-      ...this.#change(change, data),
-      ...this.#answers.remember(command, change.outcome),
-    ];
+    const change = this.#decide(command);
+    const writes = [...this.#change(change, data), ...this.#remember(command, change.outcome)];
     return { writes, result: encodeControllerOutcome(change.outcome) };
+  }
+
+  #decide(command: ControllerCommand): Change {
+    if (isRecoveryCommand(command)) return this.#recovery.decide(this.#state, command);
+    return this.#recovery.isUnderWay ? refused(RECOVERING) : decide(this.#state, command);
+  }
+
+  #remember(command: ControllerCommand, outcome: ControllerOutcome): Write[] {
+    if (isRecoveryCommand(command)) {
+      this.#awaitsRecovery = false;
+      return outcome.kind === 'done' ? this.#recovery.take(command) : [];
+    }
+    return this.#recovery.isUnderWay ? [] : this.#answers.remember(command, outcome);
   }
 
   /** Returns the outcome of a command that was applied before. */
@@ -196,6 +225,8 @@ function decide(state: ControllerState, command: ControllerCommand): Change {
       return deleteKey(state, command);
     case 'shard-serving':
       return shardServing(state, command);
+    case 'reopen-shard':
+      return reopenShard(state, command);
     case 'shard-gone':
       return shardGone(state, command);
     case 'join':

@@ -19,10 +19,12 @@
  * | which nodes belong to the cluster                          | nodes.ts                                                |
  * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
+ * | which map follows the loss of a majority                   | recovery/, beginning with rebuild-state.ts              |
  */
 export { mastersInUse } from './access-keys.ts';
 export { balance, type ShardMove, type WeighedShard } from './balance.ts';
 export { findShard, groupsInUse, successors } from './catalogue.ts';
+export type { ControllerState } from './change.ts';
 export {
   type Command,
   type ControllerCommand,
@@ -42,7 +44,7 @@ export {
   type MapVersion,
   withChanges,
 } from './map-changes.ts';
-export { hasAddresses } from './nodes.ts';
+export { hasAddresses, LOST_MAPS } from './nodes.ts';
 export {
   controllerGroup,
   controllersOf,
@@ -55,6 +57,22 @@ export {
 export type { ControllerReply, ControllerRequest } from './protocol.ts';
 export { RecentMaps } from './recent-maps.ts';
 export { recordChanges, recordWith } from './records.ts';
+export {
+  type HeldShard,
+  type Holdings,
+  highest,
+  type KeyCandidates,
+  maximum,
+  overlaps,
+  rangeText,
+} from './recovery/holdings.ts';
+export {
+  lastKnownTable,
+  type RebuiltState,
+  type Remains,
+  rebuildState,
+} from './recovery/rebuild-state.ts';
+export { commandsFor, isRecoveryCommand, RECOVERING } from './recovery/recovery.ts';
 export { changesIndexes, isShardAtRest } from './rest.ts';
 export { nextSteps, type Step, type Troubles } from './spread.ts';
 export { lookupOf } from './table-lookup.ts';

@@ -19,7 +19,7 @@ import {
  * know, and other nodes may have received them. The next map must be newer than all of these. There cannot be more of them than
  * this in the time in which nodes hear a controller that the others do not hear.
  */
-const LOST_MAPS = 1_000;
+export const LOST_MAPS = 1_000;
 
 export function addNode({ map }: ControllerState, { node }: Command<'add-node'>): Change {
   const { name, incarnation, http, peer, zone } = node;

@@ -42,6 +42,11 @@ export class RecentMaps {
     return this.#positionOf(version) >= 0;
   }
 
+  /** Whether one of the latest maps has this number and another digest. */
+  contradicts({ number, digest }: MapVersion): boolean {
+    return this.#steps.some((step) => step.number === number && step.digest !== digest);
+  }
+
   /** Returns the changes for a receiver that has the map `known`. Unless both maps are among the latest, they are the complete map. */
   changesSince(known: MapVersion, map: ClusterMap): MapChanges {
     const [from, to] = [this.#positionOf(known), this.#positionOf(map)];

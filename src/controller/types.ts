@@ -85,8 +85,12 @@ export interface ShardRecord {
   readonly home: GroupId;
   /** Changes only when this shard moves, splits or merges (S2). */
   readonly epoch: number;
-  /** `creating` until the group has reported that it serves the shard. */
-  readonly state: 'creating' | 'serving';
+  /**
+   * `creating` until the group has reported that it serves the shard. `recovering` is the same for a shard that a recovery has made of
+   * items which the group already has. `lost` is a hole: no complete copy of the range is left, and it is not served until an operator
+   * reopens it (C10).
+   */
+  readonly state: 'creating' | 'serving' | 'recovering' | 'lost';
   /** The split or merge under way, during which the shard does not move. Undefined if there is none. */
   readonly becomes: Split | Merge | undefined;
   /** The shards from which this one was made by a split or merge. Empty if the table was created with it. */

@@ -131,9 +131,10 @@ async function forget(
     const indexes = idsOf(rest);
     if (indexes.length === 0 || indexes.length < idsOf(entries).length) done.push({ id, indexes });
   }
-  if (done.length > 0)
-    await group.propose(encodeCommand({ kind: 'forget-changes', changes: done }));
-  return left;
+  if (done.length === 0) return left;
+  // After a refusal the changes are still there, and the next step must not follow at once.
+  const isNoted = await group.propose(encodeCommand({ kind: 'forget-changes', changes: done }));
+  return isNoted ? left : Math.max(left, 1);
 }
 
 function idsOf(entries: readonly GlobalEntry[]): readonly number[] {

@@ -8,11 +8,12 @@ import {
   type Table,
 } from '../controller/index.ts';
 import { InvariantError } from '../invariant/index.ts';
-import type { ControllerClient } from '../router/index.ts';
+import type { ClusterClient, ControllerClient } from '../router/index.ts';
 import { type DataCommand, encodeCommand, type Shard } from '../store/index.ts';
 import type { JobContext } from './job-context.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 import { OnePerKey } from './one-per-key.ts';
+import { isServedElsewhere } from './shard-copies.ts';
 import { ShardRounds } from './shard-rounds.ts';
 import { isConfigured, ShardSteps } from './shard-steps.ts';
 
@@ -25,6 +26,7 @@ import { isConfigured, ShardSteps } from './shard-steps.ts';
 export class ShardKeeper {
   readonly #node: LocalNode;
   readonly #controller: ControllerClient;
+  readonly #client: ClusterClient;
   readonly #steps: ShardSteps;
   readonly #rounds = new ShardRounds();
   readonly #tasks: OnePerKey<ShardId>;
@@ -32,6 +34,7 @@ export class ShardKeeper {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#controller = context.controller;
+    this.#client = context.client;
     this.#steps = new ShardSteps(context);
     this.#tasks = new OnePerKey(context);
   }
@@ -66,13 +69,15 @@ export class ShardKeeper {
     const record = table?.shards.find(isIt);
     if (table && record) this.#keep(group, table, record);
     else if (!table || !successors(table.shards).some(isIt))
-      this.#work(id, () => this.#purge(group, id, epoch));
+      this.#work(id, () => this.#purge(group, id, epoch, table));
   }
 
   #keep(group: LedGroup, table: Table, record: ShardRecord): void {
     if (table.status === 'DELETING') this.#work(record.id, () => this.#empty(group, table, record));
     else if (record.state === 'creating') {
       this.#work(record.id, () => this.#install(group, table, record));
+    } else if (record.state !== 'serving') {
+      this.#work(record.id, () => this.#recover(group, table, record));
     } else if (record.becomes) this.#work(record.id, () => this.#reshape(group, table, record));
     else if (!isConfigured(group, table, record.id)) {
       const { id: shard, epoch } = record;
@@ -97,6 +102,26 @@ export class ShardKeeper {
     if (group.shard(shard)?.epoch !== epoch) return;
     const config = this.#node.map.number;
     if (!(await this.#steps.configure(group, table, { shard, epoch }, config))) return;
+    await this.#controller.command({ kind: 'shard-serving', shard, epoch });
+  }
+
+  /** Makes a shard of the items that the group has in its range (C10). A hole is not served, but what is left of it is kept in this way. */
+  async #recover(group: LedGroup, table: Table, record: ShardRecord): Promise<void> {
+    const { id: shard, epoch } = record;
+    const config = this.#node.map.number;
+    if (!group.shard(shard)) {
+      const shards = table.shards
+        .filter(({ state }) => state === 'recovering' || state === 'lost')
+        .filter((one) => one.group === group.id)
+        .map(({ id, epoch: own, hashStart, hashEnd }) => {
+          return { shard: id, table: table.id, epoch: own, hashStart, hashEnd, config };
+        });
+      if (!(await group.propose(encodeCommand({ kind: 'reclaim-shards', shards })))) return;
+    }
+    if (record.state === 'lost') return;
+    if (!(await this.#steps.configure(group, table, { shard, epoch }, config))) return;
+    await this.#steps.recount(group, { shard, epoch });
+    if (group.shard(shard)?.state !== 'serving') return;
     await this.#controller.command({ kind: 'shard-serving', shard, epoch });
   }
 
@@ -140,7 +165,13 @@ export class ShardKeeper {
     await this.#controller.command({ kind: 'shard-gone', shard, ...(movingTo !== 0 && { epoch }) });
   }
 
-  #purge(group: LedGroup, shard: ShardId, epoch: number): Promise<boolean> {
-    return this.#steps.purge(group, shard, epoch, this.#node.map.number);
+  /** The only copy of a range is never purged, unless its table is deleted (C11). */
+  async #purge(group: LedGroup, shard: ShardId, epoch: number, table?: Table): Promise<void> {
+    // The group refuses the purge if it has followed a newer map than the one that the decision is based on.
+    const config = this.#node.map.number;
+    const copy = group.shard(shard);
+    const isNeeded = table && table.status !== 'DELETING' && copy && copy.state !== 'purging';
+    if (isNeeded && !(await isServedElsewhere(copy, table, this.#client))) return;
+    await this.#steps.purge(group, shard, epoch, config);
   }
 }

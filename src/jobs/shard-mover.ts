@@ -182,6 +182,8 @@ export class ShardMover {
         this.#notice(`shard ${shard} is copied anew: group ${source} lists its changes no more`);
         return this.#beginAnew(group, held);
       }
+      // An old group that has lost its majority may have lost the entry with which it began to list its changes.
+      if (reply?.kind === 'wrong-shard') await this.#atSource(record, 'list-changes');
       if (reply?.kind !== 'part') return false;
       const { caughtUp } = reply;
       const { next, end } = decodeShardPart(reply.part);

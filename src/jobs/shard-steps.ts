@@ -104,6 +104,12 @@ export class ShardSteps {
     return this.#take(group, shard, RESHAPE, command);
   }
 
+  /** Counts the items of a shard that the group has reclaimed. Resolves with true when that is done. */
+  recount(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'recount-shard', ...shard, keys }) as const;
+    return this.#take(group, shard, RESHAPE, command, ({ state }) => state === 'reclaiming');
+  }
+
   /**
    * Deletes the items of a shard, then the shard itself. `config` is the number of the map that the
    * decision is based on.

@@ -48,6 +48,7 @@ export const FEATURES = {
   'bound-policies': [4, "an Allow in a table's policy ends with the key that it names"],
   'response-release': [4, 'stored responses are released and expire without further writes'],
   'overload-reasons': [4, 'a ThrottlingException names its reason through every node'],
+  recovery: [4, '`nodes forget` repairs the map from what the groups hold; `shards reopen`'],
 } as const satisfies Record<string, readonly [Level, string]>;
 
 export type Feature = keyof typeof FEATURES;

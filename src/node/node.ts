@@ -45,9 +45,10 @@ import { replicaHost } from './replica-host.ts';
 import { BrokenReplicas, brokenText } from './services/broken-replicas.ts';
 import { ControllerService } from './services/controller-service.ts';
 import { DataService } from './services/data-service.ts';
+import type { RescueHost } from './services/forget.ts';
 import { ledGroups, quarantinedMembers, settledGroups } from './services/led-groups.ts';
 import { collectStatus, collectWeights, type StatusPage } from './services/reports.ts';
-import { type RescueHost, rescueHere } from './services/rescue.ts';
+import { rescueHere } from './services/rescue.ts';
 import { Services } from './services/services.ts';
 import { StateComparison } from './services/state-comparison.ts';
 import type { ClusterStatus } from './services/status.ts';
@@ -201,6 +202,7 @@ export class Node {
       map: () => this.#map,
       onRecord: (record) => this.#formation.onRecord(record),
       level: this.#levels.supported[1],
+      recordedLevel: () => this.#levels.known,
       monitor: this.monitor,
       prepareLevel: (level) => this.#levels.prepare(level),
       fatal: (error) => giveUp(options, error),
@@ -452,14 +454,14 @@ export class Node {
     return collectWeights(this.#map, this.#services, thresholds);
   }
 
-  /** The functions that `services/rescue.ts` needs to continue groups that have lost their majorities for good. */
-  rescueHost(forget: RescueHost['forget']): RescueHost {
+  /** What `services/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
+  rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {
     return {
+      ...own,
+      ...this.#services.rescuing(),
+      clock: this.#options.clock,
       roster: this.#replicas.roster,
-      isHeard: (node) => this.#services.isHeard(node),
-      survey: (node) => this.#services.askForSurvey(node),
-      rescue: (node, group) => this.#services.askForRescue(node, group),
-      forget,
+      commandBytesMax: this.#log.segmentBytes / COMMANDS_PER_SEGMENT,
     };
   }
 
@@ -505,7 +507,7 @@ export class Node {
       room: this.room,
       controller: this.#controller,
       comparison: this.#comparison,
-      rescue: (group) => rescueHere(this.#replicas, group, clock),
+      rescue: (group, first) => rescueHere(this.#replicas, group, clock, first),
       onDifference: (difference) => this.#faults.onDifference(difference),
     });
     this.#serving = true;
@@ -538,8 +540,8 @@ export class Node {
 
   #afterApply(replicas: readonly Replica[]): void {
     if (this.watcher) for (const replica of replicas) this.watcher.onApplied(replica);
-    const map = this.#replicas.controller?.machine.map;
-    if (map) this.learnMap(map);
+    const machine = this.#replicas.controller?.machine;
+    if (machine && !machine.isRecovering) this.learnMap(machine.map);
   }
 
   #onTick(lateMs: number): void {

@@ -124,7 +124,7 @@ function administrationOf(
     indexes: new IndexCheck(node, client),
     command: (command) =>
       command.kind === 'forget-nodes'
-        ? administration.forgetNodes(command.nodes, command.loseData)
+        ? administration.forgetNodes(command.nodes, command)
         : administration.request(command),
   };
 }

@@ -1,7 +1,13 @@
 import { toHex } from '../bytes/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../controller/index.ts';
 import { supports } from '../levels/index.ts';
-import { type ClusterStatus, forgetNodes, type Node, type StatusPage } from '../node/index.ts';
+import {
+  type ClusterStatus,
+  type Consent,
+  forgetNodes,
+  type Node,
+  type StatusPage,
+} from '../node/index.ts';
 import type { Random } from '../ports/index.ts';
 import type { ControllerClient } from '../router/index.ts';
 
@@ -29,19 +35,20 @@ export class Administration {
     if (request.kind === 'undrain-node' && !supports(this.#node.map.level, 'undrain')) {
       return { kind: 'refused', reason: 'some nodes of the cluster have a build without it' };
     }
+    if (request.kind === 'reopen-shard' && !supports(this.#node.map.level, 'recovery')) {
+      return { kind: 'refused', reason: `shard ${request.shard} is not lost` };
+    }
     return this.#controller.command({ ...request, request: this.#newToken() });
   }
 
   /** Lets the cluster go on without nodes that are lost for good. See `forgetNodes` in node/. */
-  forgetNodes(
-    lost: readonly NodeName[],
-    loseData: boolean,
-  ): Promise<ControllerOutcome | undefined> {
+  forgetNodes(lost: readonly NodeName[], consent: Consent): Promise<ControllerOutcome | undefined> {
     const request = this.#newToken();
-    const host = this.#node.rescueHost((nodes) =>
-      this.#controller.command({ kind: 'forget-nodes', nodes, request }),
-    );
-    return forgetNodes(host, lost, loseData);
+    const host = this.#node.rescueHost({
+      attempt: request,
+      forget: (nodes) => this.#controller.command({ kind: 'forget-nodes', nodes, request }),
+    });
+    return forgetNodes(host, lost, consent);
   }
 
   #newToken(): string {

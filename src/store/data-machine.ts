@@ -112,6 +112,11 @@ export class DataMachine {
     return this.#group.level;
   }
 
+  /** The number of the newest map that the group has followed (C4). */
+  get config(): number {
+    return this.#group.shards.config;
+  }
+
   get summed(): Shards['summed'] {
     return this.#group.shards.summed;
   }

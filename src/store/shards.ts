@@ -23,7 +23,7 @@ export interface Shard extends Contents {
   readonly readers: ChangeReaders;
   /** While `receiving`: the number of parts that were taken in. */
   parts: number;
-  /** While `receiving`: where the next part begins. While `purging`: how far the shard is empty. */
+  /** While `receiving`: where the next part begins. While `purging`: how far the shard is empty. While `reclaiming`: how far it is counted. */
   cursor: MoveCursor;
   /** Set while a split is prepared. */
   lower: LowerPart | undefined;
@@ -44,10 +44,11 @@ export interface LowerPart extends Contents {
  * - `receiving`: the shard is on its way to this group.
  * - `closing`: the table is being deleted, and the group only brings the transactions on the shard to their end (T9).
  * - `purging`: the group deletes the items.
+ * - `reclaiming`: a recovery has made the shard of items that the group has. They are counted before it is served (C10).
  */
 export type ShardState = (typeof STATES)[number];
 
-const STATES = ['serving', 'fenced', 'receiving', 'purging', 'closing'] as const;
+const STATES = ['serving', 'fenced', 'receiving', 'purging', 'closing', 'reclaiming'] as const;
 
 /** A shard without its contents and state. */
 export type ShardRange = Pick<Shard, 'id' | 'table' | 'epoch' | 'hashStart' | 'hashEnd'>;
@@ -120,6 +121,11 @@ export class Shards {
     { sequence, settings }: Pick<Shard, 'sequence' | 'settings'>,
   ): void {
     this.#add({ ...newShard(range, 'serving', contents, sequence), settings });
+  }
+
+  /** Adds a shard that consists of items that the group has, and that are not counted yet. */
+  reclaim(range: ShardRange, { sequence, settings }: Pick<Shard, 'sequence' | 'settings'>): void {
+    this.#add({ ...newShard(range, 'reclaiming', noContents(), sequence), settings });
   }
 
   /** A command may have changed this shard. */

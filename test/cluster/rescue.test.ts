@@ -1,22 +1,19 @@
 import { describe, expect, test } from 'vitest';
 import type { GroupRecord } from '../../src/controller/index.ts';
-import { forgetNodes } from '../../src/node/index.ts';
-import { ClusterClient, ControllerClient } from '../../src/router/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
-import { SimRandom, type World } from '../../src/sim/index.ts';
-import { ask, exitsOf, growingWorld, isEven, isSettled, loads, mapOf } from '../support/nodes.ts';
+import type { World } from '../../src/sim/index.ts';
+import {
+  administrationOf,
+  ask,
+  exitsOf,
+  forget,
+  growingWorld,
+  isEven,
+  isSettled,
+  loads,
+  mapOf,
+} from '../support/nodes.ts';
 import { createTable, get, put, routerOf } from '../support/world.ts';
-
-/** As an operator asks it of a node. */
-function forget(world: World, at: string, lost: readonly string[], loseData: boolean) {
-  const { node, process } = world.machine(at);
-  if (!node || !process) throw new Error(`${at} does not run`);
-  const client = new ControllerClient(
-    new ClusterClient(node, process.clock, new SimRandom(1, 'operator')),
-  );
-  const host = node.rescueHost((nodes) => client.command({ kind: 'forget-nodes', nodes }));
-  return world.settle(forgetNodes(host, lost, loseData));
-}
 
 function leads(world: World, name: string, group: number): boolean {
   return world.machine(name).node?.leaderOf(group) === name;
@@ -94,13 +91,9 @@ describe('groups that lost their majority for good', { timeout: 60_000 }, () => 
   test('a crash in between leaves what can be said again', async () => {
     for (const afterMs of [0, 0.3, 0.6, 1, 2, 5, 20, 60]) {
       const { world, values, written } = await crippled(6, 4);
-      const { node, process } = world.machine('n1');
-      if (!node || !process) throw new Error('n1 does not run');
-      const client = new ControllerClient(
-        new ClusterClient(node, process.clock, new SimRandom(1, 'operator')),
-      );
-      const host = node.rescueHost((nodes) => client.command({ kind: 'forget-nodes', nodes }));
-      forgetNodes(host, ['n2', 'n3'], true).catch(() => {});
+      administrationOf(world, 'n1')
+        .forgetNodes(['n2', 'n3'], { loseData: true })
+        .catch(() => {});
       await world.run(afterMs);
       world.powerOff('n1');
       await world.start('n1');
@@ -113,7 +106,7 @@ describe('groups that lost their majority for good', { timeout: 60_000 }, () => 
   });
 
   test.each([1, 2, 3, 4])(
-    '[C4] [R7] a map of controllers that are lost, which others have seen, is forgotten (seed %i)',
+    '[C4] [R7] a map of controllers that are lost, which others have seen, is adopted (seed %i)',
     async (seed) => {
       const world = await growingWorld(seed, { firstNodes: 4 });
       const holders = mapOf(world).groups[0]?.replicas.map(({ node }) => node) ?? [];
@@ -128,12 +121,12 @@ describe('groups that lost their majority for good', { timeout: 60_000 }, () => 
       world.powerOff(...lost);
       world.heal();
       await world.run(6_000);
-      expect(await forget(world, left, lost, true)).toEqual({ kind: 'done' });
+      expect(await forget(world, left, lost, true)).toMatchObject({ kind: 'done' });
       await ask(world, { kind: 'leave', groups: [2] });
       const maps = () => [left, watcher].map((name) => world.machine(name).node?.map);
       await world.until(() => isEven(world) && maps()[0]?.number === maps()[1]?.number);
       expect(maps()[1]).toEqual(maps()[0]);
-      expect(named(watcher)).toEqual([]);
+      expect(named(watcher)).toEqual(['lost']);
     },
   );
 

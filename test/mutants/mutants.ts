@@ -632,5 +632,20 @@ export const MUTANTS: readonly Mutant[] = [
     from: 'if (!group.hasRoomFor({ id: shard, epoch, ...range })) return false;',
     to: '',
   },
+  {
+    name: 'a recovery trusts the map, whatever the groups hold',
+    rule: 'C10',
+    file: 'controller/recovery/rebuild-shards.ts',
+    from: 'if (unfit.size === 0) return',
+    to: 'if (unfit.size >= 0) return',
+    nodes: 5,
+  },
+  {
+    name: 'a recovery gives out the ids of the lost nodes again',
+    rule: 'S6',
+    file: 'controller/recovery/rebuild-state.ts',
+    from: 'missed + (isRescued ? LOST_MAPS : 0)',
+    to: 'isRescued ? 0 : missed',
+  },
   ...TRANSACTION_MUTANTS,
 ];

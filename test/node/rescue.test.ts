@@ -1,13 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { GroupRecord, MemberRecord } from '../../src/controller/index.ts';
 import { EMPTY_ROSTER, type Roster } from '../../src/node/records/roster.ts';
-import {
-  forgetNodes,
-  planRescue,
-  type RescueHost,
-  type Survey,
-} from '../../src/node/services/rescue.ts';
+import { forgetNodes, type RescueHost } from '../../src/node/services/forget.ts';
+import { planRescue, type Survey } from '../../src/node/services/rescue.ts';
 import type { Config } from '../../src/raft/index.ts';
+import { waitingClock } from '../support/waiting-clock.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 /** Replica 10 of group 1 is on node a, 11 on b; 20 of group 2 on a … */
@@ -59,7 +56,10 @@ function surveysOf(roster: Roster, has: readonly Has[], left: string): Map<strin
 
 function plan(groups: readonly GroupRecord[], has: readonly Has[], lost: string) {
   const left = NODES.filter((name) => !lost.includes(name)).join('');
-  return planRescue(surveysOf(rosterOf(groups), has, left), [...lost]);
+  const planned = planRescue(surveysOf(rosterOf(groups), has, left), [...lost]);
+  if (typeof planned === 'string') return planned;
+  expect(planned.gone).toEqual([]);
+  return planned.rescues;
 }
 
 describe('what a group goes on with', () => {
@@ -82,7 +82,7 @@ describe('what a group goes on with', () => {
     const record = groupOf(1, 'cde', 'ab');
     const old = configOf(1, 'abd', '', 'c');
     const has = ['a', 'b', 'c'].map((node) => ({ node, config: old }));
-    expect(plan([record], has, 'de')).toMatch(/every group has its majority/);
+    expect(plan([record], has, 'de')).toEqual([]);
     // Not so in the middle of a change: both halves decide.
     const joint = has.map(({ node }) => ({ node, config: configOf(1, 'cde', 'abd') }));
     expect(plan([record], joint, 'de')).toEqual([{ group: 1, node: 'a' }]);
@@ -94,7 +94,7 @@ describe('what a group goes on with', () => {
       { node: 'a', config: three, index: 9, isWhole: false },
       { node: 'b', config: three },
     ];
-    expect(plan([groupOf(1, 'abc')], has, 'c')).toMatch(/every group has its majority/);
+    expect(plan([groupOf(1, 'abc')], has, 'c')).toEqual([]);
     const five = has.map((one) => ({ ...one, config }));
     expect(plan([group], five, 'cde')).toEqual([{ group: 1, node: 'b' }]);
   });
@@ -125,7 +125,7 @@ describe('what a group goes on with', () => {
   });
 });
 
-describe('giving up nodes', () => {
+describe('giving up nodes of builds before level 4', () => {
   const config = configOf(1, 'abcde');
   const group = groupOf(1, 'abcde');
 
@@ -133,6 +133,13 @@ describe('giving up nodes', () => {
     const done: string[] = [];
     const host: RescueHost = {
       roster,
+      connected: [],
+      attempt: 'first',
+      commandBytesMax: 1_000_000,
+      clock: waitingClock(0).clock,
+      inventory: () => Promise.reject(new Error('earlier builds have no inventory')),
+      prepareLevel: () => Promise.reject(new Error('earlier builds keep their level')),
+      command: () => Promise.reject(new Error('earlier builds know no recovery')),
       isHeard: (node) => Promise.resolve(surveys.has(node)),
       survey: (node) => Promise.resolve(surveys.get(node)),
       rescue: (node, id) => Promise.resolve(done.push(`${id} on ${node}`) > 0),
@@ -152,17 +159,19 @@ describe('giving up nodes', () => {
     surveys.set('a', { roster: old, replicas: surveys.get('a')?.replicas ?? [] });
     const { host, done } = hostOf(surveys, old);
     // Of e it had not heard.
-    expect(await forgetNodes(host, ['d'], true)).toEqual({
+    expect(await forgetNodes(host, ['d'], { loseData: true })).toEqual({
       kind: 'refused',
       reason: 'node e does not answer: start it first, or give it up as well',
     });
     expect(done).toEqual([]);
     const known = hostOf(surveys, newer);
-    expect(await forgetNodes(known.host, ['d', 'e'], true)).toMatchObject({ kind: 'refused' });
+    expect(await forgetNodes(known.host, ['d', 'e'], { loseData: true })).toMatchObject({
+      kind: 'refused',
+    });
     const wider = configOf(1, 'abcde', 'de');
     const joint = surveysOf(newer, [{ node: 'c', config: wider, index: 9 }], 'abc');
     const other = hostOf(joint, newer);
-    expect(await forgetNodes(other.host, ['d', 'e'], true)).toEqual({ kind: 'done' });
+    expect(await forgetNodes(other.host, ['d', 'e'], { loseData: true })).toEqual({ kind: 'done' });
     expect(other.done).toEqual(['1 on c', 'forget d e']);
   });
 
@@ -171,12 +180,12 @@ describe('giving up nodes', () => {
     const has = [0, 2].map((id) => ({ group: id, node: 'a', config: configOf(id, 'abc') }));
     const roster = rosterOf(groups, ['a', 'b', 'c']);
     const { host, done } = hostOf(surveysOf(roster, has, 'a'), roster);
-    expect(await forgetNodes(host, ['b', 'c'], false)).toMatchObject({
+    expect(await forgetNodes(host, ['b', 'c'], { loseData: false })).toMatchObject({
       kind: 'refused',
       reason: expect.stringContaining('nothing was done. It would go on with group 2 with what a'),
     });
     expect(done).toEqual([]);
-    expect(await forgetNodes(host, ['b', 'c'], true)).toEqual({ kind: 'done' });
+    expect(await forgetNodes(host, ['b', 'c'], { loseData: true })).toEqual({ kind: 'done' });
     expect(done).toEqual(['0 on a', '2 on a', 'forget b c']);
   });
 });

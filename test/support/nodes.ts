@@ -5,6 +5,7 @@ import {
   holdersOf,
 } from '../../src/controller/index.ts';
 import { ClusterClient, ControllerClient } from '../../src/router/index.ts';
+import { Administration } from '../../src/service/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { SMALL } from './scenario.ts';
@@ -34,6 +35,25 @@ export async function ask(world: World, command: ControllerCommand): Promise<Con
     const outcome = await world.settle(new ControllerClient(client).command(command));
     if (outcome) return outcome;
   }
+}
+
+export function administrationOf(world: World, name: string): Administration {
+  const { node, process } = world.machine(name);
+  if (!node || !process) throw new Error(`${name} does not run`);
+  const random = new SimRandom(Math.floor(world.time.now), 'operator');
+  const client = new ClusterClient(node, process.clock, random);
+  return new Administration(node, new ControllerClient(client), random);
+}
+
+/** Runs `nodes forget` on a node. */
+export function forget(
+  world: World,
+  at: string,
+  lost: readonly string[],
+  loseData: boolean,
+  loseGroups = false,
+) {
+  return world.settle(administrationOf(world, at).forgetNodes(lost, { loseData, loseGroups }));
 }
 
 /** The newest map that any node has. */

@@ -1,5 +1,6 @@
-import type { ClusterStatus } from '../../node/index.ts';
-import { type Finding, ok, orOk, problem, warning } from './finding.ts';
+import { rangeText } from '../../controller/index.ts';
+import type { ClusterStatus, Hole } from '../../node/index.ts';
+import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
 
 type Group = ClusterStatus['groups'][number];
 
@@ -87,6 +88,42 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
     `only ${voters.length} of ${VOTERS_WANTED} replicas`,
     'Add nodes with --join. Until then, the loss of one node stops the group.',
   );
+}
+
+export function checkShards({ holes, recovering, groups }: ClusterStatus): readonly Finding[] {
+  if (!holes) return [skipped('the node that was asked has an older build')];
+  const findings = holes.map(findingOf);
+  if (recovering) {
+    findings.unshift(
+      problem(
+        '`nodes forget` has not ended, and the map cannot change',
+        'If it is not running, repeat it.',
+      ),
+    );
+  }
+  if (findings.length === 0 && groups.some(({ id, leader }) => id > 0 && leader === '')) {
+    return [skipped('they cannot be checked while a group has no leader')];
+  }
+  return orOk(findings, 'every range of every table is served');
+}
+
+function findingOf(hole: Hole): Finding {
+  const { table, shard, group, state } = hole;
+  const range = `the hashes ${rangeText(hole)} (shard ${shard})`;
+  switch (state) {
+    case 'lost':
+      return problem(
+        `table ${table} has a hole: ${range} are lost`,
+        `Run \`flotilla shards reopen ${shard}\` to serve them without the lost items.`,
+      );
+    case 'recovering':
+      return problem(`table ${table}: ${range} are being recovered`, 'This ends by itself.');
+    case 'missing':
+      return problem(
+        `table ${table} has a hole: group ${group} does not have ${range}`,
+        'Repeat `flotilla nodes forget --lose-data` with the nodes that were lost.',
+      );
+  }
 }
 
 export function checkLevels({ level, nodes }: ClusterStatus): readonly Finding[] {

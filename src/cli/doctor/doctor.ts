@@ -4,7 +4,7 @@ import type { ListedIndex, SliceOutcome } from '../../service/index.ts';
 import { asking } from '../arguments.ts';
 import { ask, fetchStatus } from '../endpoint.ts';
 import { styled } from '../style.ts';
-import { checkGroups, checkLevels, checkNodes } from './cluster-checks.ts';
+import { checkGroups, checkLevels, checkNodes, checkShards } from './cluster-checks.ts';
 import { CHECKS, type CheckName, type Finding, ok, problem, skipped, warning } from './finding.ts';
 import { type CompareSlice, checkIndex } from './index-checks.ts';
 import {
@@ -32,6 +32,7 @@ const ITEMS_COMPARED = 2_000;
 const OF_STATUS = {
   nodes: checkNodes,
   groups: checkGroups,
+  shards: checkShards,
   levels: checkLevels,
   clocks: checkClocks,
   disks: checkDisks,
@@ -66,7 +67,9 @@ async function doctor(options: DoctorOptions): Promise<void> {
 }
 
 async function* examine(options: DoctorOptions): AsyncIterable<Result> {
-  const status = await fetchStatus(options.endpoint, { limit: 0 });
+  const checks = options.checks ?? CHECKS;
+  const holes = checks.includes('shards') || undefined;
+  const status = await fetchStatus(options.endpoint, { limit: 0, holes });
   if (status.configNumber === 0) {
     const advice = 'Start the other nodes. Its log says which ones it waits for.';
     yield {
@@ -75,7 +78,7 @@ async function* examine(options: DoctorOptions): AsyncIterable<Result> {
     };
     return;
   }
-  for (const check of options.checks ?? CHECKS) {
+  for (const check of checks) {
     const findings = check === 'indexes' ? checkIndexes(status, options) : OF_STATUS[check](status);
     for await (const finding of findings) yield { check, ...finding };
   }

@@ -14,6 +14,8 @@ export interface CommandAnswer {
   readonly outcome: 'done' | 'refused' | 'unavailable' | 'malformed';
   /** The reason in one line. It is empty when the command was done. */
   readonly reason: string;
+  /** Only `forget-nodes` has them, if it was done and there are any: holes and other consequences, in one line each. */
+  readonly findings?: readonly string[] | undefined;
 }
 
 /** Runs a command of an operator. */
@@ -35,7 +37,11 @@ async function run(read: OperatorCommand, administration: Administration): Promi
   }
   switch (outcome.kind) {
     case 'done':
-      return reply(200, 'done');
+      return jsonReply(200, {
+        outcome: 'done',
+        reason: '',
+        findings: outcome.findings,
+      } satisfies CommandAnswer);
     case 'refused':
       return reply(409, 'refused', outcome.reason);
     default:

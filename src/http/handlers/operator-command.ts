@@ -11,12 +11,13 @@ export type OperatorCommand =
   | OperatorRequest
   /**
    * Continues without nodes that are lost for good and, with `loseData`, without the data that only
-   * they had.
+   * they had. `loseGroups` also gives up the groups of which no replica is left.
    */
   | {
       readonly kind: 'forget-nodes';
       readonly nodes: readonly NodeName[];
       readonly loseData: boolean;
+      readonly loseGroups?: true;
     };
 
 const KINDS: readonly OperatorCommand['kind'][] = [...OPERATOR_KINDS, 'forget-nodes'];
@@ -55,6 +56,10 @@ export function readOperatorCommand(body: Uint8Array): OperatorCommand | string 
       return isId(value['shard']) && isId(value['next'])
         ? { kind: 'merge-shards', shard: value['shard'], next: value['next'] }
         : 'merge-shards needs shard and next: two numbers';
+    case 'reopen-shard':
+      return isId(value['shard'])
+        ? { kind: 'reopen-shard', shard: value['shard'] }
+        : 'reopen-shard needs shard: a number';
     case 'drain-node':
     case 'undrain-node':
     case 'remove-node':
@@ -63,7 +68,12 @@ export function readOperatorCommand(body: Uint8Array): OperatorCommand | string 
         : `${value['kind']} needs node: its name`;
     case 'forget-nodes':
       return isListOf(value['nodes'], isNodeName)
-        ? { kind: 'forget-nodes', nodes: value['nodes'], loseData: value['loseData'] === true }
+        ? {
+            kind: 'forget-nodes',
+            nodes: value['nodes'],
+            loseData: value['loseData'] === true,
+            ...(value['loseGroups'] === true && { loseGroups: true }),
+          }
         : 'forget-nodes needs nodes: a list of their names';
     default:
       return `kind must be ${KINDS.slice(0, -1).join(', ')} or ${KINDS.at(-1)}`;

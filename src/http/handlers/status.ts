@@ -14,5 +14,11 @@ export async function status(
   if (limit !== undefined && !/^\d+$/.test(limit))
     return textReply(400, 'limit must be a whole number\n');
   const page = { table, after, limit: limit === undefined ? undefined : Number(limit) };
-  return jsonReply(200, await administration.status(page));
+  return jsonReply(
+    200,
+    await administration.status({
+      ...page,
+      ...(parameters.get('holes') === 'true' && { holes: true }),
+    }),
+  );
 }

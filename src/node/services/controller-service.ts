@@ -4,8 +4,10 @@ import {
   type ControllerRequest,
   decodeControllerOutcome,
   encodeControllerCommand,
+  isRecoveryCommand,
   type MapChanges,
   type MapVersion,
+  RECOVERING,
   RecentMaps,
 } from '../../controller/index.ts';
 import type { ProposalResult } from '../../group/index.ts';
@@ -72,7 +74,11 @@ export class ControllerService {
           return;
         }
         // The first command must be the one that forms the cluster (C7). A map without groups would let every node delete its replicas.
-        if (machine.map.number === 0) {
+        // During a recovery, the controller is unavailable to everything else (C10).
+        if (
+          machine.map.number === 0 ||
+          (machine.isRecovering && !isRecoveryCommand(request.command))
+        ) {
           reply({ kind: 'unavailable' });
           return;
         }
@@ -86,7 +92,9 @@ export class ControllerService {
         }
         const settle = (result: ProposalResult) => {
           if (result.kind === 'applied') {
-            reply({ kind: 'outcome', outcome: decodeControllerOutcome(result.result) });
+            const outcome = decodeControllerOutcome(result.result);
+            const isEarly = outcome.kind === 'refused' && outcome.reason === RECOVERING;
+            reply(isEarly ? { kind: 'unavailable' } : { kind: 'outcome', outcome });
           } else {
             reply(result.kind === 'not-leader' ? notLeader() : { kind: 'unavailable' });
           }
@@ -102,7 +110,9 @@ export class ControllerService {
         }
         replica.confirmRead((confirmed) =>
           reply(
-            confirmed && machine.map.number > 0 ? { kind: 'map', map: machine.map } : notLeader(),
+            confirmed && machine.map.number > 0 && !machine.isRecovering
+              ? { kind: 'map', map: machine.map }
+              : notLeader(),
           ),
         );
         break;

@@ -8,6 +8,7 @@ import {
   type Weights,
 } from '../../controller/index.ts';
 import type { Clock } from '../../ports/index.ts';
+import { holesIn, type MissingShards } from './holes.ts';
 import type { Services } from './services.ts';
 import { type ClusterStatus, clusterStatus, type NodeStatus, sumsIn, weightsIn } from './status.ts';
 import type { RoundTrip } from './vitals.ts';
@@ -22,13 +23,15 @@ export interface StatusPage {
   readonly limit?: number | undefined;
   /** Those after this name, in the order of their names. */
   readonly after?: string | undefined;
+  /** Also lists the holes of all tables. Each leader then compares all of its shards with the map. */
+  readonly holes?: true | undefined;
 }
 
 type Asking = Pick<Services, 'askForStatus'>;
 
 export async function collectStatus(
   map: ClusterMap,
-  services: Asking,
+  services: Asking & Pick<Services, 'askForInventory'>,
   page: StatusPage,
   clock: Clock,
 ): Promise<ClusterStatus> {
@@ -42,8 +45,27 @@ export async function collectStatus(
     trips.set(node, [askedAt, clock.wall()]);
     return report;
   };
-  const status = clusterStatus(map, await reports(map, { askForStatus }, listed), trips, listed);
-  return next === undefined ? status : { ...status, next };
+  const said = await reports(map, { askForStatus }, listed);
+  const status = clusterStatus(map, said, trips, listed);
+  const holes = page.holes && holesIn(map, await missingIn(status, said, services));
+  return { ...status, ...(holes && { holes }), ...(next !== undefined && { next }) };
+}
+
+/** Asks the leaders which shards they lack. Builds before level 4, which do not report `recovering`, would not answer. */
+async function missingIn(
+  { groups }: ClusterStatus,
+  said: ReadonlyMap<NodeName, NodeStatus | undefined>,
+  services: Pick<Services, 'askForInventory'>,
+): Promise<readonly MissingShards[]> {
+  const asked = [...said]
+    .filter(([, report]) => report?.recovering !== undefined)
+    .map(async ([name]) => {
+      const { missing = [] } = (await services.askForInventory(name, { missing: true })) ?? {};
+      return missing.filter(({ group }) =>
+        groups.some(({ id, leader }) => id === group && leader === name),
+      );
+    });
+  return (await Promise.all(asked)).flat();
 }
 
 /** The tables of the page and the one after them; undefined: all tables. */

@@ -1,10 +1,12 @@
 import {
   CONTROLLER_GROUP,
-  type ControllerOutcome,
+  type ControllerCommand,
+  encodeControllerCommand,
   type GroupId,
   holdersOf,
   type NodeName,
 } from '../../controller/index.ts';
+import type { Level } from '../../levels/index.ts';
 import { type Clock, wait } from '../../ports/index.ts';
 import { type Config, type Index, type ReplicaId, voteResult, voters } from '../../raft/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
@@ -22,6 +24,12 @@ const POLL_MS = 50;
 export interface Survey {
   readonly roster: Roster;
   readonly replicas: readonly Survivor[];
+  /** The highest level that the node supports, and the one on its disk. Builds before level 4 report neither this nor the following. */
+  readonly levels?: { readonly supported: Level; readonly recorded: Level };
+  /** The number of the map that the node has in memory. */
+  readonly cached?: number;
+  /** Whether its replica of the controller waits for the end of a recovery. */
+  readonly isRecovering?: boolean;
 }
 
 /** A replica on a node that is left. */
@@ -45,79 +53,15 @@ interface Rescue {
   readonly node: NodeName;
 }
 
-export interface RescueHost {
-  readonly roster: Roster;
-  /** Whether any node that this one reaches can hear the node. A node that is cut off from this one alone is not lost. */
-  isHeard(node: NodeName): Promise<boolean>;
-  /** Undefined if the node does not answer. */
-  survey(node: NodeName): Promise<Survey | undefined>;
-  /** Asks a node to make its replica of the group the only voter. Resolves with false if it did not. */
-  rescue(node: NodeName, group: GroupId): Promise<boolean>;
-  /** Tells the controller to remove the nodes from the map. Undefined if it did not answer. */
-  forget(nodes: readonly NodeName[]): Promise<ControllerOutcome | undefined>;
+export type Surveys = ReadonlyMap<NodeName, Survey>;
+
+export interface Plan {
+  readonly rescues: readonly Rescue[];
+  /** The data groups that are given up, since no usable replica of them is left. */
+  readonly gone: readonly GroupId[];
 }
 
-/**
- * Continues the cluster without nodes that are lost for good. `lost` has their names, and all other nodes must be up. Without `loseData`
- * nothing is done, and the refusal says what would be lost: everything that only these nodes had, whether it was acknowledged or not.
- * Repeating the command does no harm. Undefined: the controller did not answer, and may have removed the nodes or not.
- */
-export async function forgetNodes(
-  host: RescueHost,
-  lost: readonly NodeName[],
-  loseData: boolean,
-): Promise<ControllerOutcome | undefined> {
-  const plan = (await mistakeOf(host, lost)) ?? (await rescuesFor(host, lost));
-  if (typeof plan === 'string') return { kind: 'refused', reason: plan };
-  if (!loseData) return { kind: 'refused', reason: warningOf(plan, lost) };
-  // The controller's own group comes first, because it has to be told about the others.
-  const inOrder = [...plan].sort((a, b) => a.group - b.group);
-  for (const { group, node } of inOrder) {
-    if (await host.rescue(node, group)) continue;
-    const reason = `node ${node} did not go on with ${nameOf(group)} by itself: say it again`;
-    return { kind: 'refused', reason };
-  }
-  return host.forget(lost);
-}
-
-async function mistakeOf(host: RescueHost, lost: readonly NodeName[]): Promise<string | undefined> {
-  const { roster } = host;
-  const unknown = lost.find((name) => roster.nodes.every((node) => node.name !== name));
-  if (unknown !== undefined) return `there is no node ${unknown}`;
-  const heard = await Promise.all(lost.map((node) => host.isHeard(node)));
-  const up = lost.find((_, i) => heard[i]);
-  return up && `node ${up} is up: stop it for good first`;
-}
-
-async function rescuesFor(
-  host: RescueHost,
-  lost: readonly NodeName[],
-): Promise<readonly Rescue[] | string> {
-  const surveys = await surveysOf(host, lost);
-  return typeof surveys === 'string' ? surveys : planRescue(surveys, lost);
-}
-
-/** Asks all nodes that any of them knows, except the lost ones. Returns the reason in one line if one of them does not answer. */
-async function surveysOf(
-  host: RescueHost,
-  lost: readonly NodeName[],
-): Promise<ReadonlyMap<NodeName, Survey> | string> {
-  const surveys = new Map<NodeName, Survey>();
-  for (let { roster } = host; ; roster = newestRoster(surveys)) {
-    const left = roster.nodes.map(({ name }) => name).filter((name) => !lost.includes(name));
-    const names = left.filter((name) => !surveys.has(name));
-    if (left.length === 0) return 'there would be no node left';
-    if (names.length === 0) return surveys;
-    const found = await Promise.all(names.map((name) => host.survey(name)));
-    for (const [i, name] of names.entries()) {
-      const survey = found[i];
-      if (!survey) return `node ${name} does not answer: start it first, or give it up as well`;
-      surveys.set(name, survey);
-    }
-  }
-}
-
-function newestRoster(surveys: ReadonlyMap<NodeName, Survey>): Roster {
+export function newestRoster(surveys: Surveys): Roster {
   const rosters = [...surveys.values()].map(({ roster }) => roster);
   return rosters.reduce((a, b) => (b.number > a.number ? b : a));
 }
@@ -127,23 +71,32 @@ function newestRoster(surveys: ReadonlyMap<NodeName, Survey>): Roster {
  * still has a majority is left alone: it can change its members as usual, and a second majority beside it would be a second group.
  */
 export function planRescue(
-  surveys: ReadonlyMap<NodeName, Survey>,
+  surveys: Surveys,
   lost: readonly NodeName[],
-): readonly Rescue[] | string {
+  loseGroups = false,
+): Plan | string {
   const rescues: Rescue[] = [];
+  const gone: GroupId[] = [];
   for (const group of newestRoster(surveys).groups) {
-    if (!holdersOf(group).some((name) => lost.includes(name))) continue;
-    const left = survivorsOf(group.id, surveys);
-    if (left.length === 0)
-      return `of ${nameOf(group.id)} nothing is left elsewhere: that data is gone`;
+    const { id } = group;
+    const left = survivorsOf(id, surveys);
+    // The members of a group may follow a plan that only the lost nodes had in their maps.
+    const isAhead = left.some(({ config }) => config.plan > group.plan);
+    if (!isAhead && !holdersOf(group).some((name) => lost.includes(name))) continue;
     const sole = alone(left);
     if (!sole && hasMajority(left)) continue;
     const one = sole ?? left.find(({ isWhole }) => isWhole);
-    if (!one) return `what is left of ${nameOf(group.id)} is damaged, or was never complete`;
-    rescues.push({ group: group.id, node: one.node });
+    if (one) rescues.push({ group: id, node: one.node });
+    else if (loseGroups && id !== CONTROLLER_GROUP) gone.push(id);
+    else {
+      const reason =
+        left.length === 0
+          ? `of ${nameOf(id)} nothing is left elsewhere: that data is gone`
+          : `what is left of ${nameOf(id)} is damaged, or was never complete`;
+      return id === CONTROLLER_GROUP ? reason : `${reason}. --lose-groups goes on without it`;
+    }
   }
-  if (rescues.length > 0) return rescues;
-  return 'every group has its majority without them: drain and remove them, or wait until they are replaced';
+  return { rescues, gone };
 }
 
 interface Left extends Survivor {
@@ -151,7 +104,7 @@ interface Left extends Survivor {
 }
 
 /** The replicas of a group that are left, the one with the most up-to-date log first. */
-function survivorsOf(group: GroupId, surveys: ReadonlyMap<NodeName, Survey>): readonly Left[] {
+export function survivorsOf(group: GroupId, surveys: Surveys): readonly Left[] {
   const left = [...surveys].flatMap(([node, { replicas }]) =>
     replicas.filter((replica) => replica.group === group).map((replica) => ({ ...replica, node })),
   );
@@ -173,15 +126,7 @@ function alone(left: readonly Left[]): Left | undefined {
   return second ? undefined : left.find(({ id }) => id === first?.id);
 }
 
-function warningOf(plan: readonly Rescue[], lost: readonly NodeName[]): string {
-  const groups = plan.map(({ group, node }) => `${nameOf(group)} with what ${node} has`);
-  return (
-    `nothing was done. It would go on with ${groups.join(', ')}, and whatever only ${lost.join(', ')} had is lost for good, ` +
-    'acknowledged or not. They must never come back'
-  );
-}
-
-export function surveyHere(replicas: Replicas): Survey {
+export function surveyHere(replicas: Replicas, own: Pick<Survey, 'levels' | 'cached'>): Survey {
   const survivors = [...replicas.all()].map((replica): Survivor => {
     const { raft, group, id, mayBeSoleVoter } = replica;
     const index = raft.lastIndex;
@@ -189,20 +134,29 @@ export function surveyHere(replicas: Replicas): Survey {
     const mayVote = raft.quarantine === 0;
     return { group, id, term, index, config: raft.config, mayVote, isWhole: mayBeSoleVoter };
   });
-  return { roster: replicas.roster, replicas: survivors };
+  const isRecovering = replicas.controller?.machine.isRecovering ?? false;
+  return { roster: replicas.roster, replicas: survivors, ...own, isRecovering };
 }
 
-/** Makes the replica on this node the only voter of its group. Resolves with true if it leads alone, also if it already did. */
+/**
+ * Makes the replica on this node the only voter of its group. Resolves with true if it leads alone, also if it already did. `first` is
+ * the command with which a recovery begins. It is proposed in the same turn, so that the controller never works with its outdated map.
+ */
 export async function rescueHere(
   replicas: Replicas,
   group: GroupId,
   clock: Clock,
+  first?: ControllerCommand,
 ): Promise<boolean> {
   const replica = replicas.get(group);
   if (!replica) return false;
   const isAlone = () => replica.isCurrent && !replica.hasPeers;
   if (isAlone()) return true;
   if (!replica.becomeSoleVoter()) return false;
+  if (first) {
+    replicas.controller?.machine.awaitRecovery();
+    replica.propose(encodeControllerCommand(first), () => {}, true);
+  }
   for (let waitedMs = 0; waitedMs < PATIENCE_MS && !replica.isClosed; waitedMs += POLL_MS) {
     if (isAlone()) return true;
     await wait(clock, POLL_MS);
@@ -210,6 +164,6 @@ export async function rescueHere(
   return false;
 }
 
-function nameOf(id: GroupId): string {
+export function nameOf(id: GroupId): string {
   return id === CONTROLLER_GROUP ? 'the controller' : `group ${id}`;
 }

@@ -7,6 +7,7 @@ import {
 } from '../../bytes/index.ts';
 import {
   type ClusterMap,
+  type ControllerCommand,
   type ControllerReply,
   type ControllerRequest,
   type GroupId,
@@ -34,6 +35,8 @@ import type { Replicas } from '../hosting/replicas.ts';
 import type { ClusterRecord } from '../records/identity.ts';
 import type { ControllerService } from './controller-service.ts';
 import type { DataService } from './data-service.ts';
+import type { RescueHost } from './forget.ts';
+import { type Inventory, type InventoryRequest, inventoryHere } from './inventory.ts';
 import { type Survey, surveyHere } from './rescue.ts';
 import {
   readSnapshotPiece,
@@ -58,12 +61,15 @@ const RELAYED = 10;
 const PRESENCE = 11;
 /** Sent only to peers that know more than the first level. Others would not answer. */
 const PREPARE_LEVEL = 12;
+/** Sent only to peers whose surveys have their levels. */
+const INVENTORY = 13;
 
 const SNAPSHOT_TIMEOUT_MS = 5_000;
 const STATUS_TIMEOUT_MS = 1_000;
 const PRESENCE_TIMEOUT_MS = 1_000;
 const DIGESTS_TIMEOUT_MS = 2_000;
 const FORM_TIMEOUT_MS = 5_000;
+const SURVEY_TIMEOUT_MS = 5_000;
 const RESCUE_TIMEOUT_MS = 10_000;
 const LEVEL_TIMEOUT_MS = 5_000;
 
@@ -90,6 +96,8 @@ export interface ServicesOptions {
   readonly onRecord: (record: ClusterRecord) => Promise<boolean>;
   /** The highest level that this node knows. */
   readonly level: Level;
+  /** The level that is recorded on its disk. */
+  readonly recordedLevel: () => Level;
   readonly monitor: Monitor;
   /** See `Levels.prepare`. */
   readonly prepareLevel: (level: Level) => Promise<boolean>;
@@ -105,7 +113,7 @@ export interface Served {
   readonly controller: ControllerService;
   readonly comparison: StateComparison;
   /** Makes the replica on this node the only voter of its group: see rescue.ts. */
-  readonly rescue: (group: GroupId) => Promise<boolean>;
+  readonly rescue: (group: GroupId, first?: ControllerCommand) => Promise<boolean>;
   /** Called when a replica of this node differs from the majority (S3). */
   readonly onDifference: (difference: Difference) => void;
 }
@@ -214,11 +222,29 @@ export class Services {
     return this.#relay.hears(node, PRESENCE, PRESENCE_TIMEOUT_MS);
   }
 
+  /** The requests of `nodes forget`. */
+  rescuing(): Omit<RescueHost, 'attempt' | 'forget' | 'clock' | 'roster' | 'commandBytesMax'> {
+    return {
+      connected: this.#options.peers.up(),
+      isHeard: (node) => this.isHeard(node),
+      survey: (node) => this.askForSurvey(node),
+      inventory: (node, request) => this.askForInventory(node, request),
+      rescue: (node, group, first) => this.askForRescue(node, group, first),
+      prepareLevel: (node, level) => this.askForLevel(node, level),
+      command: (node, command) =>
+        this.askController(node, { kind: 'command', command }, RESCUE_TIMEOUT_MS),
+    };
+  }
+
   /** Asks a node to make its replica the only voter of the group. Resolves with false if it did not, or did not answer. */
-  askForRescue(node: NodeName, group: GroupId): Promise<boolean> {
-    if (node === this.#options.self) return this.#served?.rescue(group) ?? Promise.resolve(false);
+  askForRescue(node: NodeName, group: GroupId, first?: ControllerCommand): Promise<boolean> {
+    if (node === this.#options.self)
+      return this.#served?.rescue(group, first) ?? Promise.resolve(false);
     return new Promise((resolve) => {
-      const write = (writer: ByteWriter) => writer.varint(group);
+      const write = (writer: ByteWriter) => {
+        writer.varint(group);
+        if (first) json(first)(writer);
+      };
       this.#relay.request(node, RESCUE, write, RESCUE_TIMEOUT_MS, (reply) => {
         resolve(typeof reply === 'object' && reply.boolean());
       });
@@ -241,9 +267,24 @@ export class Services {
   /** Asks a node which replicas it has, before lost nodes are given up. Undefined if it does not answer. */
   askForSurvey(node: NodeName): Promise<Survey | undefined> {
     if (node === this.#options.self) {
-      return Promise.resolve(this.#served && surveyHere(this.#served.replicas));
+      return Promise.resolve(this.#served && this.#survey(this.#served));
     }
-    return this.#askFor<Survey>(node, SURVEY, STATUS_TIMEOUT_MS);
+    return this.#askFor<Survey>(node, SURVEY, SURVEY_TIMEOUT_MS);
+  }
+
+  #survey({ replicas }: Served): Survey {
+    const { level, recordedLevel, map } = this.#options;
+    const levels = { supported: level, recorded: recordedLevel() };
+    return surveyHere(replicas, { levels, cached: map().number });
+  }
+
+  /** Asks a node for its maps and for the shards that its replicas hold. Undefined if it does not answer. */
+  askForInventory(node: NodeName, request: InventoryRequest): Promise<Inventory | undefined> {
+    const { self, map } = this.#options;
+    if (node === self) {
+      return Promise.resolve(this.#served && inventoryHere(this.#served.replicas, map(), request));
+    }
+    return this.#askFor<Inventory>(node, INVENTORY, RESCUE_TIMEOUT_MS, json(request));
   }
 
   /** Needs no answer, because a difference that remains is found again. */
@@ -340,13 +381,21 @@ export class Services {
         break;
       case RESCUE:
         served
-          .rescue(payload.varint())
+          .rescue(
+            payload.varint(),
+            payload.remaining > 0 ? (parse(payload) as ControllerCommand) : undefined,
+          )
           .then((isDone) => respond((writer) => writer.boolean(isDone)))
           .catch(this.#options.fatal);
         break;
       case SURVEY:
-        respond(json(surveyHere(served.replicas)));
+        respond(json(this.#survey(served)));
         break;
+      case INVENTORY: {
+        const request = parse(payload) as InventoryRequest;
+        respond(json(inventoryHere(served.replicas, this.#options.map(), request)));
+        break;
+      }
       case RELAYED:
         this.#relay.onRequest(payload, respond);
         break;

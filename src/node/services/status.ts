@@ -19,6 +19,7 @@ import type { DiskRoom } from '../hosting/disk-room.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
 import { quarantineText } from '../records/quarantine.ts';
 import type { DataService } from './data-service.ts';
+import type { Hole } from './holes.ts';
 import type { LockCounts } from './lock-queue.ts';
 import { type HotKey, hotKeysOf, type NodeVitals, nodeVitals, type RoundTrip } from './vitals.ts';
 
@@ -31,6 +32,8 @@ export interface NodeStatus {
   readonly diskFull?: boolean;
   readonly vitals?: Vitals;
   readonly unreached?: readonly NodeName[];
+  /** Whether its replica of the controller waits for the end of `nodes forget`. Builds before level 4 do not report it. */
+  readonly recovering?: boolean;
   readonly transactions?: Readonly<LockCounts>;
   /** The replicas that have stopped alone, with the reason (V7). */
   readonly stopped?: readonly { readonly group: GroupId; readonly reason: string }[];
@@ -119,6 +122,10 @@ export interface ClusterStatus {
     /** The replicas that have stopped at a broken invariant, with the reason and the entry. */
     readonly stopped: Readonly<Record<NodeName, string>>;
   }[];
+  /** The ranges that no group serves, in all tables. Only on request, and not from builds before level 4. */
+  readonly holes?: readonly Hole[];
+  /** Set if `nodes forget` has begun and not ended. The map does not change until it is repeated. */
+  readonly recovering?: true;
   readonly hotKeys: readonly HotKey[];
   /** The sums of all tables, whether or not they are listed. A global index counts as a table. */
   readonly totals: {
@@ -210,6 +217,7 @@ export function nodeStatus(
     diskFull: room.isFull,
     transactions: { ...data.locks.counts },
     vitals: monitor.vitals(),
+    recovering: replicas.controller?.machine.isRecovering ?? false,
     ...(unreached.length > 0 && { unreached }),
   };
 }
@@ -409,6 +417,7 @@ export function clusterStatus(
       vitals: nodeVitals(reports.get(name)?.vitals, trips.get(name)),
     })),
     groups,
+    ...([...reports.values()].some((report) => report?.recovering) && { recovering: true }),
     hotKeys: hotKeysOf(
       map,
       [...reports.values()].flatMap((report) => report?.vitals?.hotKeys ?? []),

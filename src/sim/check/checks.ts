@@ -51,6 +51,7 @@ export class Checks {
   /** An error that was found within a process of the world. It ends the run, even if the process caught it or ended. */
   #broken: unknown;
   #looksAt = 0;
+  #isOver = false;
 
   /** `uncommittedBytesMax`: see `ReplicaLimits`. */
   constructor(world: World, chronicle: Chronicle, uncommittedBytesMax: number) {
@@ -84,9 +85,19 @@ export class Checks {
     return this.#sum(({ commit }) => commit);
   }
 
+  /** Ends the checks, since a group that loses its majority for good breaks the promises of Raft. Notices are still told. */
+  end(): void {
+    this.#isOver = true;
+  }
+
   /** Must be called after each event. Throws if a check fails. */
   onEvent(owner: SimProcess | undefined): void {
     const { machines, time } = this.#world;
+    if (this.#isOver) {
+      this.#touched = undefined;
+      for (const machine of machines) this.#listen(machine);
+      return;
+    }
     this.#turns.onEvent(owner);
     if (owner) {
       for (const machine of machines) if (machine.process === owner) this.#onMachine(machine);
@@ -128,7 +139,7 @@ export class Checks {
   /** Runs a check that a node has called. The error is kept, and it is thrown so that the node does not continue. */
   #within(check: () => void): void {
     try {
-      check();
+      if (!this.#isOver) check();
     } catch (error) {
       this.#broken ??= error;
       throw error;

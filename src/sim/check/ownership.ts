@@ -33,7 +33,7 @@ export class Ownership {
     for (const shard of machine.shards()) {
       const { id, epoch, state, table, hashStart, hashEnd } = shard;
       const seen = this.#seen.get(id);
-      if (state === 'receiving') {
+      if (state === 'receiving' || state === 'reclaiming') {
         this.#copies.add(copyOf(group, shard));
         continue;
       }

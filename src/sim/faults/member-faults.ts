@@ -14,6 +14,46 @@ const LOOKS_MAX = 200;
 /** The maximum number of shards of all tables. With more, none is split. */
 const SHARDS_MAX = 12;
 
+export const RESHARDING = {
+  /** A shard moves to another group. */
+  'move-shard': ({ machine, random, operator }) => {
+    const { tables = [], groups = [] } = machine.node?.map ?? {};
+    const shards = tables.flatMap((table) => table.shards);
+    if (shards.length === 0 || groups.length < 2) return false;
+    const { id: shard } = random.pick(shards);
+    void operator.request(machine, { kind: 'move-shard', shard, to: random.pick(groups).id });
+    return true;
+  },
+  /** A shard is split in the middle or at a random hash. */
+  'split-shard': ({ machine, random, operator }) => {
+    const shards = (machine.node?.map.tables ?? []).flatMap((table) => table.shards);
+    if (shards.length === 0 || shards.length >= SHARDS_MAX) return false;
+    const { id: shard } = random.pick(shards);
+    const word = () => random.uint32().toString(16).padStart(8, '0');
+    const at = random.once(2) ? {} : { at: word() + word() };
+    void operator.request(machine, { kind: 'split-shard', shard, ...at });
+    return true;
+  },
+  /** Two neighbouring shards are merged. If they are on different groups, one of them moves first. */
+  'merge-shards': ({ machine, random, operator }) => {
+    const neighbours = (machine.node?.map.tables ?? []).flatMap(({ shards }) =>
+      shards.slice(1).flatMap((upper, i) => [[shards[i], upper] as const]),
+    );
+    if (neighbours.length === 0) return false;
+    const [lower, upper] = random.pick(neighbours);
+    if (!lower) return false;
+    void operator.request(
+      machine,
+      lower.home === upper.home
+        ? { kind: 'merge-shards', shard: lower.id, next: upper.id }
+        : { kind: 'move-shard', shard: upper.id, to: lower.home },
+    );
+    return true;
+  },
+} as const satisfies Readonly<
+  Record<string, (scene: Pick<Scene, 'machine' | 'random' | 'operator'>) => boolean>
+>;
+
 /** Changes that an operator or the controller requests while other faults are active. */
 export const MEMBER_FAULTS = {
   /** A replica of some group moves to a node that does not have one. */
@@ -57,41 +97,7 @@ export const MEMBER_FAULTS = {
     look(0);
     return false;
   },
-  /** A shard moves to another group. */
-  'move-shard': ({ machine, random, operator }) => {
-    const { tables = [], groups = [] } = machine.node?.map ?? {};
-    const shards = tables.flatMap((table) => table.shards);
-    if (shards.length === 0 || groups.length < 2) return false;
-    const { id: shard } = random.pick(shards);
-    void operator.request(machine, { kind: 'move-shard', shard, to: random.pick(groups).id });
-    return true;
-  },
-  /** A shard is split in the middle or at a random hash. */
-  'split-shard': ({ machine, random, operator }) => {
-    const shards = (machine.node?.map.tables ?? []).flatMap((table) => table.shards);
-    if (shards.length === 0 || shards.length >= SHARDS_MAX) return false;
-    const { id: shard } = random.pick(shards);
-    const word = () => random.uint32().toString(16).padStart(8, '0');
-    const at = random.once(2) ? {} : { at: word() + word() };
-    void operator.request(machine, { kind: 'split-shard', shard, ...at });
-    return true;
-  },
-  /** Two neighbouring shards are merged. If they are on different groups, one of them moves first. */
-  'merge-shards': ({ machine, random, operator }) => {
-    const neighbours = (machine.node?.map.tables ?? []).flatMap(({ shards }) =>
-      shards.slice(1).flatMap((upper, i) => [[shards[i], upper] as const]),
-    );
-    if (neighbours.length === 0) return false;
-    const [lower, upper] = random.pick(neighbours);
-    if (!lower) return false;
-    void operator.request(
-      machine,
-      lower.home === upper.home
-        ? { kind: 'merge-shards', shard: lower.id, next: upper.id }
-        : { kind: 'move-shard', shard: upper.id, to: lower.home },
-    );
-    return true;
-  },
+  ...RESHARDING,
   /** Groups leave, so that their shards move away, and join again. */
   'leave-and-join': ({ machine, random, later, operator }) => {
     const groups = (machine.node?.map.groups ?? []).filter(({ id }) => id > 0 && random.once(2));

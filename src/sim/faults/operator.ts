@@ -1,13 +1,17 @@
 import {
   type ControllerCommand,
   type ControllerOutcome,
+  findShard,
   type GroupId,
   type NodeName,
   type OperatorRequest,
   REPLICAS,
+  type ShardId,
 } from '../../controller/index.ts';
+import type { Node } from '../../node/index.ts';
 import { majority } from '../../raft/index.ts';
 import { ClusterClient, ControllerClient } from '../../router/index.ts';
+import { Administration } from '../../service/index.ts';
 import type { Chronicle } from '../chronicle.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
@@ -20,6 +24,8 @@ const AGAIN_MS = [100, 1_000] as const;
  * must have ended.
  */
 const TIMEOUT_MS = 9_000;
+/** The same for `nodes forget`, which has several steps. */
+const FORGET_TIMEOUT_MS = 45_000;
 const LOOK_MS = 100;
 /** The time for which a machine continues to run after its node was removed, in milliseconds. */
 const LINGER_MS = [0, 8_000] as const;
@@ -169,14 +175,41 @@ export class Operator {
 
   /** Sends a command to the controller through a node. Returns undefined if the controller gave no outcome or the node ended. */
   ask(machine: Machine, command: ControllerCommand): Promise<ControllerOutcome | undefined> {
-    const { node, process, isRunning } = machine;
+    return this.#through(machine, TIMEOUT_MS, (controller) => controller.command(command));
+  }
+
+  /** Runs `nodes forget --lose-data --lose-groups` on a node. */
+  forget(machine: Machine, lost: readonly NodeName[]): Promise<ControllerOutcome | undefined> {
+    const consent = { loseData: true, loseGroups: true };
+    return this.#through(machine, FORGET_TIMEOUT_MS, (controller, node) =>
+      new Administration(node, controller, this.#random).forgetNodes(lost, consent),
+    );
+  }
+
+  /** Has a hole served again. */
+  reopen(shard: ShardId): void {
+    this.#begin(async () => {
+      const { machines } = this.#world;
+      const isLost = ({ map }: World) => map && findShard(map, shard)?.record.state === 'lost';
+      while (isLost(this.#world)) {
+        await this.request(this.#random.pick(machines), { kind: 'reopen-shard', shard });
+        await this.#sleep(LOOK_MS);
+      }
+    });
+  }
+
+  #through(
+    { node, process, isRunning }: Machine,
+    timeoutMs: number,
+    run: (controller: ControllerClient, node: Node) => Promise<ControllerOutcome | undefined>,
+  ): Promise<ControllerOutcome | undefined> {
     if (!node || !process || !isRunning) return Promise.resolve(undefined);
     return new Promise((resolve) => {
-      const timeout = this.#world.time.after(TIMEOUT_MS, () => resolve(undefined));
+      const timeout = this.#world.time.after(timeoutMs, () => resolve(undefined));
       process.schedule('io', 0, () => {
         const { buggify } = this.#world;
         const client = new ClusterClient(node, process.clock, this.#random, buggify);
-        new ControllerClient(client).command(command).then(
+        run(new ControllerClient(client), node).then(
           (outcome) => {
             timeout.cancel();
             resolve(outcome);

@@ -1,3 +1,4 @@
+import { REPLICAS } from '../../controller/index.ts';
 import type { BuggifySite } from '../../ports/index.ts';
 import type { FaultKind } from '../faults/faults.ts';
 import type { SimRandom } from '../random.ts';
@@ -50,6 +51,8 @@ export interface Drawn {
   readonly replaceAfterMs: number;
   /** Whether the first nodes start with the previous build and are upgraded during the run. */
   readonly beginsOld: boolean;
+  /** Whether a majority is lost and forgotten when everything else has been checked. */
+  readonly endsInDisaster: boolean;
 }
 
 /** One of them replaces the machine that has lost data, at the end. */
@@ -99,6 +102,7 @@ export function draw(
     diskReserveBytes: random.pick([0, 4, 64]) * 1024,
     awayTicksMax: random.pick([0, 0, 3_000]),
     transactionsPerSecond: random.pick([2, 5, 20]),
+    endsInDisaster: random.once(2) && faults.includes('lose-node') && nodes >= REPLICAS,
     ...given,
   };
 }

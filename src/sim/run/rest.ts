@@ -70,6 +70,9 @@ function restlessOf(
   if (!world.isReady) restless.push('not every group is led');
   if (!areCaughtUp(world)) restless.push('replicas have not caught up');
   if (!areAtHome(world)) restless.push('shards are not at home');
+  if (world.map?.tables.some(({ status }) => status === 'DELETING')) {
+    restless.push('a table is being deleted');
+  }
   if (!operator.isIdle) restless.push('an operator waits');
   restless.push(...unsettledIndexes(world), ...openTransactions(world));
   // A new member on the machine that has lost data may never become one, unless the machine reports the loss.

@@ -3,6 +3,7 @@ import { differences, miscounted, misindexed } from '../check/contents.ts';
 import { unlikeTheirTables } from '../check/global-indexes.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import { Chronicle, type Happening } from '../chronicle.ts';
+import { Disaster } from '../faults/disaster.ts';
 import { FAULTS, type FaultKind, Faults } from '../faults/faults.ts';
 import { Operator } from '../faults/operator.ts';
 import { SimRandom } from '../random.ts';
@@ -116,6 +117,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     checks.onEvent(owner);
   };
   const operator = new Operator(world, new SimRandom(seed, 'operator'), chronicle, drawn);
+  const disaster = new Disaster(world, new SimRandom(seed, 'disaster'), operator, chronicle);
   let clients: Clients | undefined;
   let faults: Faults | undefined;
   const wrong: string[] = [];
@@ -145,10 +147,20 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     if (restless !== undefined) blame('liveness', `long after all was healed ${restless}`);
     else await world.settle(clients.readAtRest());
     if (answered === 0) blame('liveness', 'no operation was ever answered');
-    for (const difference of differences(world)) blame('correctness', `[S3] ${difference}`);
-    for (const count of miscounted(world)) blame('correctness', `[C3] ${count}`);
-    const unlike = restless === undefined ? unlikeTheirTables(world) : [];
-    for (const entry of [...misindexed(world), ...unlike]) blame('correctness', `[I7] ${entry}`);
+    blameContents(world, restless === undefined, blame);
+    if (drawn.endsInDisaster && wrong.length === 0 && faults.damaged === undefined) {
+      checks.end();
+      buggify.isOn = true;
+      const verdict = await disaster.strike();
+      buggify.isOn = false;
+      for (const fault of verdict.wrong) blame('correctness', fault);
+      if (verdict.isRecovered) {
+        const left = await comeToRest(world, clients, faults, operator);
+        if (left !== undefined) blame('liveness', `long after nodes forget ${left}`);
+        blameContents(world, left === undefined, blame);
+        for (const fault of left ? [] : await disaster.afterwards()) blame('correctness', fault);
+      }
+    }
   } catch (error) {
     blameExits(world, faults, blame);
     blame(error instanceof InvariantError ? 'correctness' : 'crash', textOf(error));
@@ -165,9 +177,24 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     events: world.time.events,
     simulatedMs: world.time.now,
     trace: world.trace,
-    occurred: occurred(world, checks, buggify, operator, faults, clients),
+    occurred: new Map([
+      ...occurred(world, checks, buggify, operator, faults, clients),
+      ...disaster.counts,
+    ]),
     outcomes: clients?.outcomes ?? new Map(),
   };
+}
+
+/** Reports replicas, counts and indexes that differ. Global indexes are compared only in a world at rest. */
+function blameContents(
+  world: World,
+  isAtRest: boolean,
+  blame: (kind: Outcome, what: string) => void,
+): void {
+  for (const difference of differences(world)) blame('correctness', `[S3] ${difference}`);
+  for (const count of miscounted(world)) blame('correctness', `[C3] ${count}`);
+  const unlike = isAtRest ? unlikeTheirTables(world) : [];
+  for (const entry of [...misindexed(world), ...unlike]) blame('correctness', `[I7] ${entry}`);
 }
 
 /** Reports processes that ended by themselves for another reason than a fault of their disk. */

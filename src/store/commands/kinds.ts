@@ -12,6 +12,8 @@ import { purgeShard } from './purge-shard.ts';
 import { raiseLevel } from './raise-level.ts';
 import { receivePart } from './receive-part.ts';
 import { receiveShard } from './receive-shard.ts';
+import { reclaimShards } from './reclaim-shards.ts';
+import { recountShard } from './recount-shard.ts';
 import { releaseResponses } from './release-responses.ts';
 import { settle } from './settle.ts';
 import { splitShard } from './split-shard.ts';
@@ -37,6 +39,8 @@ const KINDS = [
   prepare,
   settle,
   releaseResponses,
+  reclaimShards,
+  recountShard,
 ];
 
 type CommandOf<Kind> = Kind extends CommandKind<infer Command> ? Command : never;

@@ -1,0 +1,162 @@
+import { successors } from '../catalogue.ts';
+import type { GroupId, HashRange, ShardId, ShardRecord } from '../types.ts';
+import { type Copy, highest, maximum, overlaps } from './holdings.ts';
+
+// Along the history of any hash, each move, split and merge raises the epoch. The complete copy with the highest epoch therefore has the
+// newest items that are left, whatever the map says.
+
+export interface Groups {
+  /** The data groups that are left. */
+  readonly left: ReadonlySet<GroupId>;
+  /** Those of them that went on with one replica, and may have lost the end of their history. */
+  readonly rescued: ReadonlySet<GroupId>;
+  /** Those that take part in the distribution of shards, and are not removed together with a lost node. */
+  readonly lasting: readonly GroupId[];
+}
+
+export interface RebuiltShards {
+  readonly shards: readonly ShardRecord[];
+  /** Whether any record was replaced. */
+  readonly isChanged: boolean;
+  /** The ranges of which only a copy is left that is older than the map. */
+  readonly outdated: readonly HashRange[];
+}
+
+interface Piece extends HashRange {
+  readonly record: ShardRecord;
+  readonly copy: Copy | undefined;
+}
+
+/**
+ * Makes the shards of a table fit the copies that the groups hold. Records that fit already stay, with their moves, splits and merges.
+ * Every other range gets a new shard on the group with its newest complete copy. Without such a copy, it is a hole (C10).
+ * `mayHaveItems` is false for a table that was never used, and so has nothing to lose.
+ */
+export function rebuildShards(
+  records: readonly ShardRecord[],
+  copies: readonly Copy[],
+  groups: Groups,
+  { newId, mayHaveItems }: { readonly newId: () => ShardId; readonly mayHaveItems: boolean },
+): RebuiltShards {
+  const unfit = unfitAmong(records, copies, groups, mayHaveItems);
+  if (unfit.size === 0) return { shards: records, isChanged: false, outdated: [] };
+  const holes = new Set(records.filter(({ state }) => state === 'lost').map(({ id }) => id));
+  const complete = copies.filter(
+    ({ id, state }) => state !== 'receiving' && state !== 'purging' && !holes.has(id),
+  );
+  const pieces = [...unfit].flatMap((record) => piecesOf(record, complete));
+  const epoch = 1 + maximum([...successors(records), ...copies].map((one) => one.epoch));
+  const made = joined(pieces).map((piece): ShardRecord => {
+    const { hashStart, hashEnd, copy } = piece;
+    const group = copy?.group ?? groupOfHole(piece, copies, groups);
+    const state = copy || !mayHaveItems ? 'recovering' : 'lost';
+    const place = { group, movingTo: 0, home: group };
+    return {
+      id: newId(),
+      hashStart,
+      hashEnd,
+      ...place,
+      epoch,
+      state,
+      becomes: undefined,
+      parents: [],
+    };
+  });
+  const kept = records.filter((record) => !unfit.has(record));
+  return {
+    shards: [...kept, ...made].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1)),
+    isChanged: true,
+    outdated: joined(pieces.filter(({ copy, record }) => copy && copy.epoch < record.epoch)),
+  };
+}
+
+/** The records that do not say what the groups hold, in the order of their hashes. Both shards of a merge fit, or neither. */
+export function unfitAmong(
+  records: readonly ShardRecord[],
+  copies: readonly Copy[],
+  groups: Groups,
+  mayHaveItems: boolean,
+): ReadonlySet<ShardRecord> {
+  const upcoming = successors(records);
+  const fitsAlone = (record: ShardRecord) => {
+    const near = <T extends HashRange>(all: readonly T[]) =>
+      all.filter((one) => overlaps(one, record));
+    return fits(record, near(upcoming), near(copies), groups, mayHaveItems);
+  };
+  const unfit = new Set(records.filter((record) => !fitsAlone(record)).map(({ id }) => id));
+  return new Set(
+    records.filter(
+      ({ id, becomes }) => unfit.has(id) || (becomes?.kind === 'merge' && unfit.has(becomes.other)),
+    ),
+  );
+}
+
+/** `upcoming` and `copies` are those that have hashes in common with the record. */
+function fits(
+  record: ShardRecord,
+  upcoming: readonly ShardRecord[],
+  copies: readonly Copy[],
+  { left, rescued }: Groups,
+  mayHaveItems: boolean,
+): boolean {
+  const { group, movingTo, state, becomes } = record;
+  if ([group, movingTo].some((id) => id !== 0 && !left.has(id))) return false;
+  // An earlier recovery has made the record, and the group still has whatever it had then.
+  if (state === 'lost' || state === 'recovering') return !rescued.has(group);
+  const copyOf = (one: ShardRecord) =>
+    copies.find(
+      (copy) => copy.group === one.group && copy.id === one.id && copy.epoch === one.epoch,
+    );
+  const own = copyOf(record);
+  const next = upcoming.map(copyOf);
+  const isUnplanned = (copy: Copy) =>
+    copy.epoch >= record.epoch && copy !== own && !next.includes(copy);
+  if (copies.some(isUnplanned)) return false;
+  if (state === 'creating' && !own) return !(mayHaveItems && rescued.has(group));
+  if (movingTo === 0) return isAtRest(own) || (becomes !== undefined && next.every(isAtRest));
+  const [arrived] = next;
+  const isUnderWay = !arrived || arrived.state === 'receiving' || arrived.state === 'purging';
+  if (isUnderWay) return own?.state === 'serving' || own?.state === 'fenced';
+  // If the old group has missed the fence, both groups would serve the shard.
+  return isAtRest(arrived) && own?.state !== 'serving';
+}
+
+function isAtRest(copy: Copy | undefined): boolean {
+  return copy?.state === 'serving' && !copy.isMoving;
+}
+
+/** Cuts the range of a record wherever a copy begins or ends, and gives each piece its newest copy. */
+function piecesOf(record: ShardRecord, complete: readonly Copy[]): Piece[] {
+  const near = complete.filter((copy) => overlaps(copy, record));
+  const isInside = (hash: string) =>
+    hash > record.hashStart && (record.hashEnd === '' || hash < record.hashEnd);
+  const cuts = near.flatMap(({ hashStart, hashEnd }) => [hashStart, hashEnd]).filter(isInside);
+  const starts = [record.hashStart, ...new Set(cuts.sort())];
+  return starts.map((hashStart, i) => {
+    const range = { hashStart, hashEnd: starts[i + 1] ?? record.hashEnd };
+    const covering = near.filter((copy) => overlaps(copy, range));
+    return { ...range, record, copy: highest(covering, ({ epoch }) => epoch) };
+  });
+}
+
+/** Joins neighbours that come from the same copy, and neighbouring holes of the same record. */
+function joined(pieces: readonly Piece[]): Piece[] {
+  const all: Piece[] = [];
+  for (const piece of pieces) {
+    const last = all.at(-1);
+    const isSame = last?.copy === piece.copy && (piece.copy || last?.record === piece.record);
+    if (last && isSame && last.hashEnd === piece.hashStart) {
+      all[all.length - 1] = { ...last, hashEnd: piece.hashEnd };
+    } else all.push(piece);
+  }
+  return all;
+}
+
+/** A hole goes where most of its items are left, as those of a move that never ended. It must not keep an empty group from being removed. */
+function groupOfHole(hole: Piece, copies: readonly Copy[], { left, lasting }: Groups): GroupId {
+  const remains = copies.filter((copy) => copy.state !== 'purging' && overlaps(copy, hole));
+  const { group } = hole.record;
+  const [any = 0] = left;
+  const empty = lasting.includes(group) ? group : (lasting[0] ?? any);
+  return highest(remains, ({ items }) => items)?.group ?? empty;
+}

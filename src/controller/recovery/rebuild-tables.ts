@@ -1,0 +1,186 @@
+import type { ControllerState } from '../change.ts';
+import { withIndexes } from '../indexes.ts';
+import { recordWith } from '../records.ts';
+import type { ClusterMap, GlobalIndexSpec, GroupId, Table, TableId } from '../types.ts';
+import { type Copy, type Holdings, highest, rangeText } from './holdings.ts';
+import { type Groups, rebuildShards, unfitAmong } from './rebuild-shards.ts';
+import { globalIndexFrom, tableFrom } from './unknown-table.ts';
+
+export interface TablesSurvey {
+  readonly holdings: readonly Holdings[];
+  readonly groups: Groups;
+  /** A table up to this id that the map does not have was deleted. */
+  readonly lastKnownTable: TableId;
+  /** The wall time, in milliseconds since the Unix epoch. */
+  readonly now: number;
+}
+
+export interface RebuiltTables extends Pick<ControllerState, 'nextTable' | 'nextShard'> {
+  readonly tables: readonly Table[];
+  /** Whether the groups hold other shards or indexes than the map says. */
+  readonly differ: boolean;
+  /** What the operator has to know, in one line each. */
+  readonly findings: readonly string[];
+}
+
+/** Makes the tables of a map fit what the groups hold (C10). New ids begin with those of `state`. */
+export function rebuildTables(state: ControllerState, survey: TablesSurvey): RebuiltTables {
+  return new Rebuilder(state, survey).run();
+}
+
+class Rebuilder {
+  readonly #map: ClusterMap;
+  readonly #survey: TablesSurvey;
+  readonly #copies = new Map<TableId, Copy[]>();
+  readonly #tables: Table[] = [];
+  readonly #findings: string[] = [];
+  #nextTable: TableId;
+  #nextShard: number;
+  #differ = false;
+
+  constructor({ map, nextTable, nextShard }: ControllerState, survey: TablesSurvey) {
+    this.#map = map;
+    this.#survey = survey;
+    this.#nextTable = nextTable;
+    this.#nextShard = nextShard;
+    for (const { group, shards } of survey.holdings) {
+      for (const shard of shards) {
+        const copies = this.#copies.get(shard.table) ?? [];
+        this.#copies.set(shard.table, copies);
+        copies.push({ ...shard, group });
+      }
+    }
+  }
+
+  run(): RebuiltTables {
+    for (const table of this.#map.tables) {
+      if (table.status === 'DELETING') this.#tables.push(...this.#deleting(table));
+      else if (table.indexOf === undefined) this.#rebuild(table);
+    }
+    for (const table of this.#unknownTables()) this.#rebuild(table);
+    return {
+      tables: this.#tables.sort((a, b) => a.id - b.id),
+      differ: this.#differ,
+      findings: this.#findings,
+      nextTable: this.#nextTable,
+      nextShard: this.#nextShard,
+    };
+  }
+
+  #copiesOf(table: TableId): readonly Copy[] {
+    return this.#copies.get(table) ?? [];
+  }
+
+  #isAffected(group: GroupId): boolean {
+    const { left, rescued } = this.#survey.groups;
+    return group !== 0 && (rescued.has(group) || !left.has(group));
+  }
+
+  #hasAffected({ shards }: Table): boolean {
+    return shards.some(({ group, movingTo }) =>
+      [group, movingTo].some((id) => this.#isAffected(id)),
+    );
+  }
+
+  /** The deletion goes on without the groups that are gone, and without the moves that might never end. */
+  #deleting(table: Table): Table[] {
+    const shards = table.shards
+      .filter(({ group }) => this.#survey.groups.left.has(group))
+      .map((shard) => {
+        const { group, movingTo } = shard;
+        const isStuck = this.#isAffected(group) || this.#isAffected(movingTo);
+        return isStuck ? { ...shard, movingTo: 0, home: group } : shard;
+      });
+    return shards.length > 0 ? [{ ...table, shards }] : [];
+  }
+
+  /** The tables with items that were created after the map. A group that has followed no newer map holds only deleted ones. */
+  #unknownTables(): Table[] {
+    const { holdings, lastKnownTable, now } = this.#survey;
+    const { number, tables } = this.#map;
+    const ahead = new Set(holdings.flatMap(({ group, config }) => (config > number ? group : [])));
+    const all = [...this.#copies.values()].flat();
+    const indexes = new Set(all.flatMap((copy) => copy.settings.globalIndexes.map(({ id }) => id)));
+    const isWanted = ({ group, items, state }: Copy) =>
+      ahead.has(group) && state !== 'purging' && (items > 0 || state === 'reclaiming');
+    return [...this.#copies].flatMap(([id, copies]) => {
+      if (id <= lastKnownTable || indexes.has(id) || !copies.some(isWanted)) return [];
+      let name = `recovered-${id}`;
+      while (tables.some(({ spec }) => spec.name === name)) name += '_';
+      this.#findings.push(`a table whose name, tags and policy are lost is kept as ${name}`);
+      return tableFrom(id, name, copies, now);
+    });
+  }
+
+  #rebuild(table: Table): void {
+    const { name } = table.spec;
+    const copies = this.#copiesOf(table.id);
+    const mayHaveItems = table.status === 'ACTIVE' || copies.some(({ items }) => items > 0);
+    const { shards, isChanged, outdated } = rebuildShards(
+      table.shards,
+      copies,
+      this.#survey.groups,
+      {
+        newId: () => this.#nextShard++,
+        mayHaveItems,
+      },
+    );
+    this.#differ ||= isChanged;
+    for (const range of outdated) {
+      this.#findings.push(
+        `table ${name} goes back to an older copy of the hashes ${rangeText(range)}`,
+      );
+    }
+    for (const hole of shards.filter(({ state }) => state === 'lost')) {
+      this.#findings.push(`table ${name} has a hole: the hashes ${rangeText(hole)} are lost`);
+    }
+    const status = mayHaveItems ? 'ACTIVE' : table.status;
+    this.#addWithIndexes({ ...table, status, shards }, isChanged || this.#hasAffected(table));
+  }
+
+  /**
+   * An index is built again if it or its table may have lost writes. Otherwise it would keep entries of items that are gone, lack others,
+   * and ignore changes whose versions it has seen before (I2).
+   */
+  #addWithIndexes(table: Table, isAffected: boolean): void {
+    const kept: GlobalIndexSpec[] = [];
+    const anew: GlobalIndexSpec[] = [];
+    for (const index of this.#indexesOf(table)) {
+      const entries = recordWith(this.#map.tables, index.table);
+      if (entries?.status === 'DELETING') {
+        if (this.#deleting(entries).length > 0) kept.push(index);
+      } else if (entries && !isAffected && this.#isIntact(entries)) {
+        kept.push(index);
+        this.#tables.push(entries);
+      } else {
+        anew.push({ ...index, filled: [] });
+        this.#findings.push(`index ${index.name} of table ${table.spec.name} is built again`);
+      }
+    }
+    const { globalIndexes: _, ...bare } = table.spec;
+    const spec = kept.length > 0 ? { ...bare, globalIndexes: kept } : bare;
+    const ids = { nextTable: this.#nextTable, nextShard: this.#nextShard };
+    const made = withIndexes(this.#map, { ...table, spec }, anew, ids);
+    this.#nextTable = made.nextTable;
+    this.#nextShard = made.nextShard;
+    this.#tables.push(made.table, ...made.indexTables);
+  }
+
+  #isIntact(entries: Table): boolean {
+    const unfit = unfitAmong(entries.shards, this.#copiesOf(entries.id), this.#survey.groups, true);
+    this.#differ ||= unfit.size > 0;
+    return unfit.size === 0 && !this.#hasAffected(entries);
+  }
+
+  /** The global indexes of a table. Shards that have their settings from a newer map know better than this one. */
+  #indexesOf({ id, spec }: Table): readonly GlobalIndexSpec[] {
+    const known = spec.globalIndexes ?? [];
+    const settings = highest(this.#copiesOf(id), (copy) => copy.settings.map)?.settings;
+    if (!settings || settings.map <= this.#map.number) return known;
+    const indexes = settings.globalIndexes.map(
+      (index) => known.find(({ table }) => table === index.id) ?? globalIndexFrom(index, spec),
+    );
+    this.#differ ||= indexes.length !== known.length || indexes.some((one) => !known.includes(one));
+    return indexes;
+  }
+}

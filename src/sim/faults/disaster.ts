@@ -1,0 +1,201 @@
+import { CONTROLLER_GROUP, type ControllerOutcome, holdersOf } from '../../controller/index.ts';
+import type { Hole } from '../../node/index.ts';
+import { RecoveryCheck } from '../check/recovery.ts';
+import type { Chronicle } from '../chronicle.ts';
+import type { SimRandom } from '../random.ts';
+import type { World } from '../world.ts';
+import { Activity } from './activity.ts';
+import type { Operator } from './operator.ts';
+
+/** All times are in milliseconds. The pauses between changes are such that the loss meets every phase of the last ones. */
+const FILL_MS = 2_000;
+const PAUSES_MS = [5, 30, 200, 1_000];
+const CHANGES_MAX = 8;
+/** After this time, no node hears the lost ones any more. */
+const SILENCE_MS = 8_000;
+const CRASH_AFTER_MS = [0, 250] as const;
+const AGAIN_MS = 1_000;
+const ATTEMPTS_MAX = 20;
+const SERVED_MS_MAX = 120_000;
+
+/** These refusals are right where the loss was too small or too large for a recovery. */
+const NO_NEED = /^every group has its majority/;
+const NO_CONTROLLER = /of the controller (nothing is left|is damaged)/;
+const WAS_DONE = /^there is no node/;
+
+export interface Verdict {
+  /** False if the cluster cannot come to rest, since `nodes forget` was rightly refused. */
+  readonly isRecovered: boolean;
+  readonly wrong: readonly string[];
+}
+
+/**
+ * The loss of a majority, and `nodes forget` (C10, C11). One node is cut off while the map changes. Then other machines are lost for good,
+ * some of those that are left restart, and the operator gives up the lost ones and reopens the holes. The world must be at rest before.
+ */
+export class Disaster {
+  readonly counts = new Map<string, number>();
+  readonly #world: World;
+  readonly #random: SimRandom;
+  readonly #operator: Operator;
+  readonly #chronicle: Chronicle;
+  readonly #check: RecoveryCheck;
+  readonly #activity: Activity;
+
+  constructor(world: World, random: SimRandom, operator: Operator, chronicle: Chronicle) {
+    this.#world = world;
+    this.#random = random;
+    this.#operator = operator;
+    this.#chronicle = chronicle;
+    this.#check = new RecoveryCheck(world);
+    this.#activity = new Activity(world, random, operator, (table) => this.#check.spare(table));
+  }
+
+  async strike(): Promise<Verdict> {
+    const lost = await this.#lose();
+    this.#check.beforeRecovery();
+    const { outcome, isRepeated } = await this.#forget(lost);
+    this.#activity.stop();
+    const reason = outcome?.kind === 'refused' ? outcome.reason : 'no answer';
+    if (NO_NEED.test(reason) || NO_CONTROLLER.test(reason))
+      return { isRecovered: false, wrong: [] };
+    if (outcome?.kind !== 'done' && !(isRepeated && WAS_DONE.test(reason))) {
+      return { isRecovered: false, wrong: [`[C10] nodes forget does not succeed: ${reason}`] };
+    }
+    const named = outcome?.kind === 'done' ? (outcome.findings ?? []).join('\n') : undefined;
+    this.#chronicle.tell(`${lost.join(', ')} are forgotten: ${named}`);
+    this.#count('nodes were forgotten');
+    if (named?.includes('older copy')) this.#count('a range went back to an older copy');
+    if (named?.includes('is kept as')) this.#count('a table without a name was kept');
+    const holes = await this.#holes(lost);
+    const wrong = this.#check.faults(holes, named);
+    for (const { shard } of holes) {
+      this.#count('a hole was reopened');
+      this.#operator.reopen(shard);
+    }
+    return { isRecovered: true, wrong };
+  }
+
+  /** Must be called when the world has come to rest again. Every range must take writes. */
+  async afterwards(): Promise<readonly string[]> {
+    const failed = await this.#world.settle(this.#activity.writeAll());
+    return [
+      ...failed.map((text) => `[C10] a write fails after the recovery: ${text}`),
+      ...this.#check.faults([], undefined),
+    ];
+  }
+
+  /** Returns the names of the machines that are lost. */
+  async #lose(): Promise<readonly string[]> {
+    const world = this.#world;
+    const random = this.#random;
+    this.#activity.start();
+    await world.run(FILL_MS);
+    const away = random.pick(world.machines).name;
+    const changes = 1 + random.below(CHANGES_MAX);
+    const missed = random.below(changes);
+    if (random.once(4)) this.#operator.bring();
+    for (let change = 0; change < changes; change++) {
+      if (change === missed) {
+        this.#chronicle.tell(`${away} is cut off`);
+        this.#activity.avoided = [away];
+        world.isolate(away);
+      }
+      this.#chronicle.tell(`before the disaster: ${this.#activity.change()}`);
+      await world.run(random.between(0, 2 * random.pick(PAUSES_MS)));
+    }
+    const lost = this.#victims(away);
+    this.#check.beforeLoss(lost);
+    for (const name of lost) world.takeAway(name);
+    // A node that restarts has only the map of its own replica of the controller, if it has one.
+    const restarted = random.once(2) ? world.machines.filter(() => !random.once(4)) : [];
+    for (const machine of restarted) if (machine.isRunning) machine.powerOff();
+    this.#chronicle.tell(`${lost.join(', ')} are lost; ${restarted.length} others restart`);
+    this.#activity.avoided = [];
+    world.heal();
+    await world.run(SILENCE_MS);
+    return lost;
+  }
+
+  /** Most replicas of some group, and sometimes another machine. One replica of the controller stays. */
+  #victims(away: string): readonly string[] {
+    const random = this.#random;
+    const groups = this.#world.map?.groups ?? [];
+    const controllers = groups.filter(({ id }) => id === CONTROLLER_GROUP).flatMap(holdersOf);
+    const keeper = controllers.includes(away) ? away : random.pick(controllers);
+    const mayGo = (name: string) => name !== away && name !== keeper;
+    const hit = groups
+      .map((group) => holdersOf(group).filter(mayGo))
+      .filter(({ length }) => length > 1);
+    const all = [...new Set(groups.flatMap(holdersOf))].filter(mayGo);
+    const most = hit.length > 0 ? random.pick(hit).slice(0, 2) : all;
+    return [...new Set([...most, ...(all.length > 0 && random.once(4) ? [random.pick(all)] : [])])];
+  }
+
+  /** Repeats the command until it is done or cannot be. The node that carries it out may lose its power meanwhile. */
+  async #forget(
+    victims: readonly string[],
+  ): Promise<{ readonly outcome: ControllerOutcome | undefined; readonly isRepeated: boolean }> {
+    const world = this.#world;
+    const random = this.#random;
+    let lost = victims;
+    let outcome: ControllerOutcome | undefined;
+    let attempt = 0;
+    for (; attempt < ATTEMPTS_MAX; attempt++) {
+      // The operator asks a node that belongs to the cluster.
+      const members = world.machines.filter(({ node }) => node?.replicas.roster.nodes.length);
+      const machine = random.pick(members.length > 0 ? members : world.machines);
+      const asked = this.#operator.forget(machine, lost);
+      if (attempt === 0 && random.once(3)) {
+        await world.run(random.between(...CRASH_AFTER_MS));
+        const crashing = random.pick(world.machines);
+        if (crashing.isRunning) crashing.powerOff();
+        this.#count('a node crashed during nodes forget');
+      }
+      outcome = await world.settle(asked);
+      const reason = outcome?.kind === 'refused' ? outcome.reason : '';
+      this.#chronicle.tell(`nodes forget on ${machine.name}: ${outcome?.kind} ${reason}`);
+      // A node that was about to join is in the map, and cannot get in without the controller.
+      for (const { name, node } of world.machines) {
+        if (
+          !reason.startsWith(`node ${name} does not answer`) ||
+          node?.replicas.roster.nodes.length !== 0
+        )
+          continue;
+        world.takeAway(name);
+        lost = [...lost, name];
+      }
+      // No node that is left has heard that a lost one had joined.
+      const known = lost.filter((name) => reason !== `there is no node ${name}`);
+      if (known.length > 0 && known.length < lost.length) lost = known;
+      else if (
+        outcome?.kind === 'done' ||
+        [NO_NEED, NO_CONTROLLER, WAS_DONE].some((one) => one.test(reason))
+      )
+        break;
+      await world.run(AGAIN_MS);
+    }
+    return { outcome, isRepeated: attempt > 0 };
+  }
+
+  /** Waits until all shards are served that can be, and returns the holes as `doctor` gets them. */
+  async #holes(lost: readonly string[]): Promise<readonly Hole[]> {
+    const world = this.#world;
+    const isSettled = () => {
+      const { map, machines } = world;
+      if (!map || map.nodes.some(({ name }) => lost.includes(name))) return false;
+      const shards = map.tables.flatMap((table) =>
+        table.status === 'DELETING' ? [] : table.shards,
+      );
+      const isKnown = machines.every(({ node }) => node?.map.number === map.number);
+      return isKnown && world.isReady && shards.every(({ state }) => state !== 'recovering');
+    };
+    await world.until(isSettled, SERVED_MS_MAX);
+    const status = this.#random.pick(world.machines).node?.status({ limit: 0, holes: true });
+    return (await (status && world.settle(status)))?.holes ?? [];
+  }
+
+  #count(what: string): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  }
+}
