@@ -1,7 +1,10 @@
+import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/levels/index.ts';
-import { ENDS, itemsOf, type Kept, shardsOf, unpack } from '../fixtures/kept.ts';
+import { checkAccess, masterKeyFileOf } from '../fixtures/access.ts';
+import { ENDS, itemsOf, type Kept, levelOf, shardsOf, unpack } from '../fixtures/kept.ts';
+import { checkLedger, locksOf, makeTransfers } from '../fixtures/ledger.ts';
 import type { Item } from '../fixtures/writer.ts';
 import { RELEASED } from '../support/released.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
@@ -16,6 +19,11 @@ afterEach(() => cluster.stop());
 async function start(): Promise<void> {
   for (const node of cluster.nodes) cluster.startNode(node);
   await cluster.ready();
+}
+
+async function stop(): Promise<void> {
+  for (const node of cluster.nodes)
+    expect(await cluster.process(node).end('SIGTERM')).toMatchObject({ code: 0 });
 }
 
 /** Through each node, everything is as it was written, and nothing else is there. */
@@ -49,21 +57,37 @@ test.each(LEVELS.flatMap((level) => ENDS.map((end) => [level, end] as const)))(
   async (level, end) => {
     cluster = await ProcessCluster.create();
     const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
-    const { nodes, items, shards } = unpack(level, end, dirname(first.directory));
+    const { nodes, items, shards, transfers, access } = unpack(
+      level,
+      end,
+      dirname(first.directory),
+    );
     expect(cluster.nodes.map(({ name }) => name)).toEqual(nodes);
     await start();
     await expectAll(items);
     expect(await shardsOf(second)).toEqual(shards);
+    if (transfers) {
+      await until('no item is locked', async () => (await locksOf(cluster.nodes)) === 0);
+      for (const node of cluster.nodes) await checkLedger(node, transfers);
+    }
 
     const now = await write(first, items);
     await expectAll(now);
-    await until('the level of the cluster is that of this build', async () => {
-      const answer = await fetch(`http://127.0.0.1:${first.httpPort}/_flotilla/status`);
-      return ((await answer.json()) as { level: number }).level === NEWEST_LEVEL;
-    });
-    for (const node of cluster.nodes)
-      expect(await cluster.process(node).end('SIGTERM')).toMatchObject({ code: 0 });
+    await until('the level has risen', async () => (await levelOf(first)) === NEWEST_LEVEL);
+    if (transfers) await makeTransfers(second, transfers.inFlight);
+    await stop();
     await start();
     await expectAll(now);
+    if (transfers) {
+      const acknowledged = [...transfers.acknowledged, ...transfers.inFlight];
+      await checkLedger(first, { acknowledged, inFlight: [] });
+    }
+
+    if (!access) return;
+    await stop();
+    writeFileSync(masterKeyFileOf(first), access.masterKey, { mode: 0o600 });
+    cluster.nodeArguments = ['--auth', '--master-key', masterKeyFileOf(first)];
+    for (const node of cluster.nodes) cluster.startNode(node);
+    for (const node of cluster.nodes) await checkAccess(node, access);
   },
 );

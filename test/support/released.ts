@@ -12,7 +12,7 @@ const REPOSITORY = join(import.meta.dirname, '../..');
 const CACHE = join(REPOSITORY, 'node_modules/.cache/released');
 
 /** The released builds, by the highest level that they know. New builds must open their data, and nodes of both must work together. */
-export const RELEASED = { 1: '85d7bc4' } as const;
+export const RELEASED = { 1: '85d7bc4', 3: '07e9028' } as const;
 
 /**
  * Builds a released version from the history of this repository, with the packages that are installed here. Returns the directory. The

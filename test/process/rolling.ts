@@ -1,0 +1,112 @@
+import { DynamoDBClient, GetItemCommand, PutItemCommand } from '@aws-sdk/client-dynamodb';
+import { expect } from 'vitest';
+import { type ClusterNode, type ProcessCluster, until } from './processes.ts';
+
+const CLIENTS = 6;
+export const TABLE = 'Loads';
+
+/** Clients of the AWS SDK, with its own retries, that ask whatever nodes are in service, as behind a balancer. */
+export class SdkClients {
+  readonly acknowledged = new Map<string, string>();
+  readonly errors: string[] = [];
+  readonly #sdks: ReadonlyMap<ClusterNode, DynamoDBClient>;
+  readonly #inService: Set<ClusterNode>;
+  readonly #loops: Promise<void>[];
+  /** By each client, now. */
+  readonly #asked: (ClusterNode | undefined)[] = [];
+  #isStopped = false;
+
+  constructor(nodes: readonly ClusterNode[]) {
+    this.#inService = new Set(nodes);
+    this.#sdks = new Map(
+      nodes.map((node) => [
+        node,
+        new DynamoDBClient({
+          endpoint: `http://127.0.0.1:${node.httpPort}`,
+          region: 'local',
+          credentials: { accessKeyId: 'any', secretAccessKey: 'any' },
+        }),
+      ]),
+    );
+    this.#loops = Array.from({ length: CLIENTS }, (_, i) => this.#run(i));
+  }
+
+  /** A balancer takes a node out before it stops, and lets it answer what it has. */
+  async out(node: ClusterNode): Promise<void> {
+    this.#inService.delete(node);
+    await until(`${node.name} is idle`, () => !this.#asked.includes(node));
+  }
+
+  in(node: ClusterNode): void {
+    this.#inService.add(node);
+  }
+
+  async goOn(count: number): Promise<void> {
+    const wanted = this.acknowledged.size + count;
+    await until(`${count} more writes`, () => this.acknowledged.size >= wanted);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+    for (const sdk of this.#sdks.values()) sdk.destroy();
+  }
+
+  async #run(client: number): Promise<void> {
+    for (let i = 0; !this.#isStopped; i++) {
+      const nodes = [...this.#inService];
+      const node = nodes[(client + i) % nodes.length] as ClusterNode;
+      const sdk = this.#sdks.get(node);
+      this.#asked[client] = node;
+      const [pk, v] = [`${client}-${i % 50}`, `${i}`];
+      try {
+        await sdk?.send(
+          new PutItemCommand({ TableName: TABLE, Item: { pk: { S: pk }, v: { S: v } } }),
+        );
+        this.acknowledged.set(`${pk} ${i}`, v);
+        const found = await sdk?.send(
+          new GetItemCommand({ TableName: TABLE, Key: { pk: { S: pk } }, ConsistentRead: true }),
+        );
+        if (found?.Item?.['v']?.S !== v)
+          this.errors.push(`${pk} is ${found?.Item?.['v']?.S}, not ${v}`);
+      } catch (error) {
+        this.errors.push(`${error}`);
+      }
+    }
+    this.#asked[client] = undefined;
+  }
+}
+
+interface Said {
+  readonly level?: number;
+  readonly groups: readonly {
+    readonly leader: string;
+    readonly lag: Record<string, number | null>;
+  }[];
+}
+
+export async function statusOf(node: ClusterNode): Promise<Said> {
+  const answer = await fetch(`http://127.0.0.1:${node.httpPort}/_flotilla/status`);
+  return (await answer.json()) as Said;
+}
+
+/** As docs/operating.md says it: stop, start the other build, wait until it has caught up. */
+export async function replace(
+  cluster: ProcessCluster,
+  node: ClusterNode,
+  program: readonly string[],
+  clients: SdkClients,
+  signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM',
+): Promise<void> {
+  await clients.out(node);
+  const { code } = await cluster.process(node).end(signal);
+  expect(code).toBe(signal === 'SIGTERM' ? 0 : null);
+  cluster.startNode(node, undefined, program);
+  await cluster.ready([node]);
+  await until(`${node.name} has caught up`, async () => {
+    const { groups } = await statusOf(node);
+    return groups.every(({ leader, lag }) => leader !== '' && (lag[node.name] ?? 99) < 20);
+  });
+  clients.in(node);
+  await clients.goOn(100);
+}
