@@ -1,8 +1,34 @@
 // `npm test`: the checks, then everything that needs real processes or minutes. Closes with the line "N passed, N failed".
+import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
+import { delimiter, dirname } from 'node:path';
 import { runSteps } from './steps.mjs';
 
-const REPORTS = ['unit', 'mit', 'slow'].map((name) => `node_modules/.cache/${name}.json`);
+/** Further programs of Node.js, on which the tests of `ON_EVERY_NODE` are repeated. */
+const OTHER_NODES = process.env.OTHER_NODES?.split(delimiter).filter(Boolean) ?? [];
+/** What depends on the version of Node.js: sockets, files, TLS and hashes, and how real processes start, stop, die and join. */
+const ON_EVERY_NODE = [
+  'test/platform/',
+  'test/server/',
+  'test/cli/',
+  'test/auth/vectors.test.ts',
+  'test/auth/signatures.test.ts',
+  'test/http/differential.test.ts',
+  'test/http/health.test.ts',
+  'test/http/server.test.ts',
+  'test/http/tls.test.ts',
+  'test/process/encodings.slow.test.ts',
+  'test/process/everyday.slow.test.ts',
+  'test/process/failures.alone.test.ts',
+  'test/process/nodes.slow.test.ts',
+  'test/process/released-data.slow.test.ts',
+  'test/process/stop.alone.test.ts',
+  'test/process/tls.long.test.ts',
+  'test/process/volume.slow.test.ts',
+];
+
+const reportOf = (name) => `node_modules/.cache/${name}.json`;
+const REPORTS = ['unit', 'mit', 'slow', ...OTHER_NODES.map((_, i) => `node-${i}`)].map(reportOf);
 for (const report of REPORTS) rmSync(report, { force: true });
 
 const failed = runSteps([
@@ -35,6 +61,20 @@ const failed = runSteps([
       '--outputFile.json=node_modules/.cache/slow.json',
     ],
   ],
+  ...OTHER_NODES.map((node, i) => [
+    `tests on Node.js ${execFileSync(node, ['--version'], { encoding: 'utf8' }).trim()}`,
+    'env',
+    [
+      `PATH=${dirname(node)}${delimiter}${process.env.PATH}`,
+      node,
+      'node_modules/vitest/vitest.mjs',
+      'run',
+      '--reporter=default',
+      '--reporter=json',
+      `--outputFile.json=${reportOf(`node-${i}`)}`,
+      ...ON_EVERY_NODE,
+    ],
+  ]),
 ]);
 
 let passed = 0;

@@ -31,7 +31,9 @@ test.runIf(isRoot)('a file that belongs to another user is named, with both user
     process.setuid(${NOBODY});
     console.log(inaccessible(${JSON.stringify(directory)}));`;
   const args = ['--import', 'tsx', '--input-type=module', '-e', program];
-  const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  // Some builds of Node.js refuse `setuid` while io_uring may be in use.
+  const env = { ...process.env, UV_USE_IO_URING: '0' };
+  const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8', env });
   expect(stdout).toBe(
     `${file} belongs to the user 0, and the user 65534 may not read and write it\n`,
   );
