@@ -53,12 +53,13 @@ export async function rolling(stage: Stage): Promise<void> {
   verdicts.atLeast('requests a second', Math.round(during.perSecond), 0.95 * PER_SECOND, '');
 }
 
-/** The configuration in the manual, with the addresses of this run, and without repeated attempts to connect. */
+/** The configuration in the manual, with the addresses of this run, and without TLS and repeated attempts to connect. */
 function configuration(port: number, nodePorts: readonly number[]): string {
   const text = /```\n(defaults\n[^`]*)```/.exec(readFileSync(MANUAL, 'utf8'))?.[1];
   if (text === undefined) giveUp(`${MANUAL} has no configuration of HAProxy`);
   const local = text
     .replace('defaults\n', 'defaults\n  retries 0\n')
+    .replace(/^.*check-ssl.*\n/m, '')
     .replace(/bind \S+/, `bind 127.0.0.1:${port}`);
   let node = 0;
   return local.replace(/^( +server \w+) \S+/gm, (_, name) => {
