@@ -17,7 +17,7 @@ COPY --from=build /build/node_modules /opt/flotilla/node_modules
 COPY --from=build /build/dist /opt/flotilla/dist
 RUN chmod 755 /opt/flotilla/dist/cli/main.js \
   && ln -s /opt/flotilla/dist/cli/main.js /usr/local/bin/flotilla \
-  && install -d -o 10001 -g 10001 -m 700 /var/lib/flotilla
+  && install -d -o 10001 -g 10001 -m 700 /var/lib/flotilla /var/log/flotilla-audit
 
 # With `throw`, a request with a header of the name __proto__ would end the process.
 ENV NODE_OPTIONS=--disable-proto=delete

@@ -11,6 +11,7 @@ data:
     auth = true
     tls-cert = "/etc/flotilla/tls/tls.crt"
     tls-key = "/etc/flotilla/tls/tls.key"
+    # audit-log = "/var/log/flotilla-audit"
 
     # When the cluster has formed, replace this list by `join`, with which new and emptied pods enter it.
     initial-cluster = [
@@ -149,10 +150,14 @@ spec:
               drop: [ALL]
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
+            - {name: audit, mountPath: /var/log/flotilla-audit}
             - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
             - {name: master-key, mountPath: /etc/flotilla/master, readOnly: true}
             - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
       volumes:
+        # This is no claim, because Kubernetes lets none be added to a StatefulSet that exists.
+        - name: audit
+          emptyDir: {sizeLimit: 2Gi}
         - name: config
           configMap: {name: flotilla}
         - name: master-key

@@ -26,4 +26,7 @@ while [ "$1" != -- ]; do
 done
 shift
 mount -o remount,ro "$root"
-exec chroot "$root" setpriv --reuid "${user%:*}" --regid "${user#*:}" --clear-groups --no-new-privs --bounding-set -all "$@"
+# Only the steps that build an image run as root.
+if [ "$user" = 0:0 ]; then exec chroot "$root" "$@"; fi
+exec chroot "$root" setpriv --reuid "${user%:*}" --regid "${user#*:}" --clear-groups --no-new-privs --bounding-set -all \
+  --pdeathsig keep "$@"

@@ -1,5 +1,5 @@
-import { spawnSync } from 'node:child_process';
-import { chmodSync, copyFileSync, mkdirSync, realpathSync } from 'node:fs';
+import { type ChildProcess, spawnSync } from 'node:child_process';
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
 /** Whether this process may make containers, for which it must be root. */
@@ -27,6 +27,11 @@ export function inContainer(container: Container, command: readonly string[]): s
     ...['sh', join(import.meta.dirname, 'container.sh'), root, user, ...mounts, '--'],
     ...['env', '-i', ...variables, ...command],
   ];
+}
+
+/** The id that process 1 of a namespace has outside it. `unshare` is the process that has made the namespace. */
+export function initOf({ pid }: ChildProcess): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
 }
 
 /** Puts an installation of Node.js into a container. The whole of it is needed, since it may have libraries of its own. */

@@ -1,9 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { FlotillaProcess, freePorts, PROGRAM, until } from '../process/processes.ts';
+import { inContainer, mountedBuild } from './container.ts';
+import { auditDirectory } from './manual.ts';
 import { run } from './programs.ts';
 
 const PODS = ['flotilla-0', 'flotilla-1', 'flotilla-2'];
@@ -52,13 +54,16 @@ test.skipIf(!canRun)(
     const host = (pod: string) => `127.0.0.${1 + PODS.indexOf(pod)}`;
     const withPorts = (text: string) =>
       text.replaceAll(':8000', `:${http}`).replaceAll(':7000', `:${peer}`);
-    for (const name of ['root', 'config', 'master-key', ...PODS]) mkdirSync(join(work, name));
-    writeFileSync(join(work, 'config/flotilla.toml'), withPorts(toml));
+    const writable = container.volumeMounts.filter(({ readOnly }) => !readOnly);
+    const volumes = PODS.flatMap((pod) => writable.map(({ name }) => `${pod}-${name}`));
+    for (const name of ['config', 'master-key', ...volumes]) mkdirSync(join(work, name));
+    const audited = toml.replace('# audit-log = ', 'audit-log = ');
+    writeFileSync(join(work, 'config/flotilla.toml'), withPorts(audited));
     writeFileSync(
       join(work, 'hosts'),
       PODS.map((pod) => `${host(pod)} ${pod}.${domain}\n`).join(''),
     );
-    writeFileSync(join(work, 'package.json'), readFileSync('package.json'));
+    const build = mountedBuild(work);
     writeFileSync(join(work, 'nsswitch.conf'), 'hosts: files\n');
     run(process.execPath, PROGRAM, 'keys', 'master', join(work, 'master-key/master.key'));
     run(process.execPath, PROGRAM, 'certs', 'create', '--dir', join(work, 'tls'), 'tls');
@@ -68,12 +73,10 @@ test.skipIf(!canRun)(
 
     const inPod = (pod: string, args: readonly string[]) => {
       const mounts = [
-        `${process.execPath}:/node:ro`,
+        ...build.mounts,
         ...['hosts', 'nsswitch.conf'].map((name) => `${work}/${name}:/etc/${name}:ro`),
-        `${work}/package.json:/opt/flotilla/package.json:ro`,
-        ...['dist', 'node_modules'].map((name) => `${resolve(name)}:/opt/flotilla/${name}:ro`),
         ...container.volumeMounts.map(({ name, mountPath, readOnly }) =>
-          readOnly ? `${work}/${name}:${mountPath}:ro` : `${work}/${pod}:${mountPath}:rw`,
+          readOnly ? `${work}/${name}:${mountPath}:ro` : `${work}/${pod}-${name}:${mountPath}:rw`,
         ),
       ];
       const variables = [
@@ -83,19 +86,11 @@ test.skipIf(!canRun)(
         ),
         `FLOTILLA_HTTP=${host(pod)}:${http}`,
       ];
-      return new FlotillaProcess(args, [
-        ...[
-          'unshare',
-          '--mount',
-          'sh',
-          'test/deploy/container.sh',
-          join(work, 'root'),
-          user,
-          ...mounts,
-          '--',
-        ],
-        ...['env', '-i', ...variables, '/node', '/opt/flotilla/dist/cli/main.js'],
-      ]);
+      const root = join(work, 'root');
+      return new FlotillaProcess(
+        args,
+        inContainer({ root, user, mounts, variables }, build.command),
+      );
     };
     pods.push(...PODS.map((pod) => inPod(pod, container.args)));
     const isHealthy = async () => {
@@ -122,5 +117,8 @@ test.skipIf(!canRun)(
     }
     const ends = await Promise.all(pods.map((pod) => pod.end('SIGTERM')));
     expect(ends.map(({ code }) => code)).toEqual([0, 0, 0]);
+    expect(await inPod('flotilla-0', ['audit', 'verify', auditDirectory()]).finished).toMatchObject(
+      { code: 0 },
+    );
   },
 );

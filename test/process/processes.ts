@@ -205,7 +205,16 @@ export class ProcessCluster {
   }
 
   startNode(node: ClusterNode, list?: string, program?: readonly string[]): FlotillaProcess {
-    const started = new FlotillaProcess(this.argumentsOf(node, list), program);
+    return this.startWith(node, this.argumentsOf(node, list), program);
+  }
+
+  /** Starts a node with a command line that is not the usual one. */
+  startWith(
+    node: ClusterNode,
+    args: readonly string[],
+    program?: readonly string[],
+  ): FlotillaProcess {
+    const started = new FlotillaProcess(args, program);
     this.#processes.set(node.name, started);
     return started;
   }

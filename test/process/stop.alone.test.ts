@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import http from 'node:http';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import { initOf } from '../deploy/container.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 const CLIENTS = 32;
@@ -53,12 +53,6 @@ test('[H5] without a load balancer, SIGTERM resets no request on a keep-alive co
   }
 });
 
-/** The id that the child of `unshare` has outside its namespace. */
-function initOf(node: ClusterNode): number {
-  const { pid } = cluster.process(node).child;
-  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
-}
-
 test.runIf(canBeInit).each([
   ['SIGTERM', 143],
   ['SIGINT', 130],
@@ -71,7 +65,7 @@ test.runIf(canBeInit).each([
   cluster.nodeArguments = ['--config', config];
   const started = cluster.startNode(node, undefined, [...AS_INIT, process.execPath, PROGRAM]);
   const pipe = await open(config, 'w');
-  process.kill(initOf(node), signal);
+  process.kill(initOf(started.child), signal);
   await pipe.close();
   await until('the node has exited', () => !started.isRunning);
   expect(await started.finished).toMatchObject({ code });
@@ -82,7 +76,7 @@ test.runIf(canBeInit)('as process 1, a node that has started stops gracefully', 
   const [node] = cluster.nodes as [ClusterNode];
   const started = cluster.startNode(node, undefined, [...AS_INIT, process.execPath, PROGRAM]);
   await cluster.ready();
-  process.kill(initOf(node), 'SIGTERM');
+  process.kill(initOf(started.child), 'SIGTERM');
   expect(await started.finished).toMatchObject({
     code: 0,
     stderr: expect.stringContaining('SIGTERM: the node stops'),
