@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { inaccessible } from '../../src/platform/index.ts';
+import { canContain, inContainer, mountedBuild } from '../deploy/container.ts';
 
 const NOBODY = 65_534;
-const isRoot = process.geteuid?.() === 0;
 const root = mkdtempSync(join(tmpdir(), 'flotilla-access-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
@@ -18,22 +18,30 @@ test('a directory whose files can be read and written is fine', () => {
 });
 
 // Only root can give a file away, and can do everything with the files of others.
-test.runIf(isRoot)('a file that belongs to another user is named, with both users', () => {
+test.runIf(canContain)('a file that belongs to another user is named, with both users', () => {
   const directory = join(root, 'foreign');
   mkdirSync(join(directory, 'engine'), { recursive: true });
   const file = join(directory, 'engine', 'data.mdb');
   writeFileSync(file, '');
   for (const path of [root, directory, join(directory, 'engine')]) chownSync(path, NOBODY, NOBODY);
   chmodSync(file, 0o600);
-  const platform = new URL('../../src/platform/index.ts', import.meta.url).href;
+  const { mounts, command } = mountedBuild(root);
+  const [node = '', main = ''] = command;
   const program = `
-    const { inaccessible } = await import(${JSON.stringify(platform)});
-    process.setuid(${NOBODY});
+    const { inaccessible } = await import(${JSON.stringify(join(main, '../../platform/index.js'))});
     console.log(inaccessible(${JSON.stringify(directory)}));`;
-  const args = ['--import', 'tsx', '--input-type=module', '-e', program];
-  // Some builds of Node.js refuse `setuid` while io_uring may be in use.
-  const env = { ...process.env, UV_USE_IO_URING: '0' };
-  const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8', env });
+  const container = {
+    root: join(root, 'root'),
+    user: `${NOBODY}:${NOBODY}`,
+    mounts: [...mounts, `${directory}:${directory}:rw`],
+  };
+  const [first = '', ...args] = inContainer(container, [
+    node,
+    '--input-type=module',
+    '-e',
+    program,
+  ]);
+  const { stdout } = spawnSync(first, args, { encoding: 'utf8' });
   expect(stdout).toBe(
     `${file} belongs to the user 0, and the user 65534 may not read and write it\n`,
   );
