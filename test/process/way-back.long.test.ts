@@ -1,0 +1,93 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { checkAccess, grantAccess, masterKeyFileOf } from '../fixtures/access.ts';
+import { itemsOf, levelOf } from '../fixtures/kept.ts';
+import { checkLedger, createLedger, makeTransfers } from '../fixtures/ledger.ts';
+import { Writer } from '../fixtures/writer.ts';
+import { RELEASED, releasedTree } from '../support/released.ts';
+import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
+import { replace, SdkClients, TABLE } from './rolling.ts';
+
+const LEVEL = 3;
+const TRANSFERS_OF_A_STEP = 5;
+
+test('[V1] [V2] [V4] a cluster of 0.1.0 is upgraded under load, goes back from --max-level 3 with all that was written, and is upgraded for good', async () => {
+  const old = [process.execPath, join(releasedTree(RELEASED[LEVEL]), 'dist/cli/main.js')];
+  const present = [process.execPath, PROGRAM];
+  const cluster = await ProcessCluster.create();
+  onTestFinished(() => cluster.stop());
+  const { nodes } = cluster;
+  const [first, second, third] = nodes as [ClusterNode, ClusterNode, ClusterNode];
+  const levels = () => Promise.all(nodes.map(levelOf));
+  await new FlotillaProcess(['keys', 'master', masterKeyFileOf(first)], old).finished;
+  const usual = ['--master-key', masterKeyFileOf(first)];
+  cluster.nodeArguments = usual;
+  for (const node of nodes) cluster.startNode(node, undefined, old);
+  await cluster.ready();
+  await until('the level is 3', async () => (await levels()).every((level) => level === LEVEL));
+  await cluster.createTable(TABLE);
+  await createLedger(first);
+  const clients = new SdkClients(nodes);
+  onTestFinished(() => clients.stop());
+
+  // After each step, nodes of both builds run transactions and deliver updates to indexes.
+  const acknowledged = [0];
+  const replaceAll = async (
+    build: readonly string[],
+    flags: readonly string[],
+    killed?: ClusterNode,
+  ) => {
+    cluster.nodeArguments = [...usual, ...flags];
+    for (const node of nodes) {
+      await replace(cluster, node, build, clients, node === killed ? 'SIGKILL' : 'SIGTERM');
+      for (const router of nodes) {
+        const more = Array.from({ length: TRANSFERS_OF_A_STEP }, (_, i) => acknowledged.length + i);
+        await makeTransfers(router, more);
+        acknowledged.push(...more);
+      }
+    }
+    for (const node of nodes) await checkLedger(node, { acknowledged, inFlight: [] });
+  };
+
+  await replaceAll(present, ['--max-level', `${LEVEL}`]);
+  // The present build writes tables, items, keys and policies, which the old one has to read.
+  const writer = new Writer(second);
+  await writer.createTables();
+  await writer.putAll();
+  await writer.change(0);
+  const access = await grantAccess(second, present);
+  expect(await levels()).toEqual([LEVEL, LEVEL, LEVEL]);
+
+  /** The clients have no key, so the node that requires one is out of their service. */
+  const checkAll = async (build: readonly string[]) => {
+    for (const [table, items] of Object.entries(writer.acknowledged))
+      expect(new Set(await itemsOf(first, table))).toEqual(new Set(items));
+    await clients.out(third);
+    await cluster.process(third).end('SIGTERM');
+    cluster.nodeArguments = [...usual, '--auth'];
+    cluster.startNode(third, undefined, build);
+    await checkAccess(third, access);
+    cluster.nodeArguments = usual;
+    await replace(cluster, third, build, clients);
+  };
+
+  // On the node that is killed, the old build also replays a log of the present one.
+  await replaceAll(old, [], second);
+  await checkAll(old);
+
+  await replaceAll(present, []);
+  await until('the level rises', async () => (await levels()).every((one) => one === NEWEST_LEVEL));
+  await checkAll(present);
+  await clients.stop();
+  expect(clients.errors).toEqual([]);
+
+  await cluster.process(first).end('SIGTERM');
+  const refused = await cluster.startNode(first, undefined, old).finished;
+  expect(refused.code).toBe(1);
+  expect(refused.stderr).toMatch(
+    /^flotilla: the data directory has format \d+, which is not known here\n$/,
+  );
+  cluster.startNode(first);
+  await cluster.ready();
+}, 600_000);
