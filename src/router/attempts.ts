@@ -68,6 +68,11 @@ export class Attempts {
     this.#redirected = to;
   }
 
+  /** Whether a reply has named the node for the next attempt. */
+  get isRedirected(): boolean {
+    return this.#redirected !== undefined;
+  }
+
   /**
    * Whether the next attempt may follow at once. The limit is for two nodes that each name the
    * other one as the leader.

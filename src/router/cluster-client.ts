@@ -66,7 +66,7 @@ export class ClusterClient {
     this.random = random;
     this.buggify = buggify;
     this.time = new RequestTime(clock);
-    this.leaders = new Leaders(cluster);
+    this.leaders = new Leaders(cluster, clock);
     this.cluster = cluster;
   }
 

@@ -58,6 +58,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
     if (!shard) return STALE;
     const { group } = shard;
     this.#group = group;
+    if (!client.leaders.isWorthRepeating(group, this.#commandBytes, attempts)) return AGAIN;
     this.#pending ??= new PendingWrite(sessions, group, client.time.monotonic());
     this.#pending.turnTo(group, attempts.remainingMs);
     const command = this.#encode(this.#pending, shard);

@@ -60,6 +60,8 @@ export class Preparation implements Question<TransactionItem> {
     if (this.failure) return DONE;
     const { client, sessions } = this.#memory;
     if (client.buggify('router: a prepare comes late')) return AGAIN;
+    const bytes = items.reduce((sum, { action }) => sum + action.length, 0);
+    if (!client.leaders.isWorthRepeating(group, bytes, attempts)) return AGAIN;
     if (items.length > 1 && client.buggify('router: items are prepared singly')) return SINGLY;
     const { remainingMs } = attempts;
     const hasWaited = this.#wasLocked && REQUEST_TIMEOUT_MS - remainingMs >= LOCK_PATIENCE_MS;
