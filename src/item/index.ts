@@ -53,6 +53,7 @@ export type {
   Update,
   UpdateAction,
 } from './expression.ts';
+export { mapPaths, namesIn, namesInUpdate, pathsOf } from './expression-paths.ts';
 export {
   decodeIndexPlace,
   encodeIndexPlace,
@@ -113,6 +114,7 @@ export {
   parseAttributeValue,
   type ValueProblem,
 } from './parse-value.ts';
+export { PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
 export { valueAt, valuesAt } from './path.ts';
 export { project, projector } from './project.ts';
 export {

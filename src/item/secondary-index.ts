@@ -1,7 +1,9 @@
+import { byteLengthUtf8 } from '../bytes/index.ts';
 import { equalValues } from './compare.ts';
 import { encodeKeyValue } from './key.ts';
+import type { IndexUnits } from './operation.ts';
 import { project } from './project.ts';
-import { MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, sizeOfItem } from './size.ts';
+import { MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, sizeOfValue } from './size.ts';
 import type { Item, KeyType } from './value.ts';
 
 /** A secondary index, as the shards of its table know it. */
@@ -77,18 +79,47 @@ function keyProblem(
 export const WRITE_UNIT_BYTES = 1024;
 
 /**
- * The write units that a change of an item costs in an index. A new, a changed and a removed entry cost one for each KB of the entry, and
- * an entry that moves costs both (DynamoDB Developer Guide, "Local secondary indexes"). 0: the index does not change.
+ * The write units that a change of an item costs in the indexes that it changes. A new, a changed and a removed entry cost one for each KB of
+ * the entry, and an entry that moves costs both (DynamoDB Developer Guide, "Local secondary indexes").
  */
 export function indexUnits(
-  index: SecondaryIndex,
+  indexes: readonly SecondaryIndex[],
   before: Item | undefined,
   after: Item | undefined,
-): number {
-  const [old, next] = [before, after].map((item) => entryOf(index, item));
-  if (!old || !next || !haveSameKey(index, old, next)) return unitsOf(old) + unitsOf(next);
-  const isSame = equalValues({ type: 'M', value: old }, { type: 'M', value: next });
-  return isSame ? 0 : Math.max(unitsOf(old), unitsOf(next));
+): IndexUnits[] {
+  // Twenty indexes may project the same large attribute. It is measured and compared once.
+  const [sizeBefore, sizeAfter] = [sizesIn(before), sizesIn(after)];
+  const isSame = once((name) => {
+    const [one, other] = [before?.get(name), after?.get(name)];
+    return one !== undefined && other !== undefined && equalValues(one, other);
+  });
+  const unitsIn = (index: SecondaryIndex): number => {
+    const [old, next] = [entryOf(index, before), entryOf(index, after)];
+    const stays = old && next && keysOf(index).every(({ name }) => isSame(name));
+    if (stays && old.size === next.size && [...old.keys()].every(isSame)) return 0;
+    const units = [unitsOf(old, sizeBefore), unitsOf(next, sizeAfter)] as const;
+    return stays ? Math.max(...units) : units[0] + units[1];
+  };
+  return indexes
+    .map((index): IndexUnits => [index.id, unitsIn(index)])
+    .filter(([, units]) => units > 0);
+}
+
+/** Returns a function that gives the size of an attribute of the item, with its name. */
+function sizesIn(item: Item | undefined): (name: string) => number {
+  return once((name) => {
+    const value = item?.get(name);
+    return value ? byteLengthUtf8(name) + sizeOfValue(value) : 0;
+  });
+}
+
+function once<Result>(compute: (name: string) => Result): (name: string) => Result {
+  const known = new Map<string, Result>();
+  return (name) => {
+    const result = known.get(name) ?? compute(name);
+    known.set(name, result);
+    return result;
+  };
 }
 
 /**
@@ -112,17 +143,13 @@ export function entryOf(index: SecondaryIndex, item: Item | undefined): Item | u
     : item;
 }
 
-function haveSameKey(index: SecondaryIndex, a: Item, b: Item): boolean {
-  return keysOf(index).every(({ name }) => {
-    const [one, other] = [a.get(name), b.get(name)];
-    return one && other && equalValues(one, other);
-  });
-}
-
 export function keysOf({ partition, sort }: SecondaryIndex): readonly IndexKey[] {
   return [...partition, ...sort];
 }
 
-function unitsOf(entry: Item | undefined): number {
-  return entry ? Math.max(1, Math.ceil(sizeOfItem(entry) / WRITE_UNIT_BYTES)) : 0;
+function unitsOf(entry: Item | undefined, sizeOf: (name: string) => number): number {
+  if (!entry) return 0;
+  let size = 0;
+  for (const name of entry.keys()) size += sizeOf(name);
+  return Math.max(1, Math.ceil(size / WRITE_UNIT_BYTES));
 }

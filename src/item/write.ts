@@ -3,9 +3,12 @@ import type { Level } from '../levels/index.ts';
 import { supports } from '../levels/index.ts';
 import { ConditionEvaluator } from './evaluate.ts';
 import type { Condition } from './expression.ts';
+import { namesIn, namesInUpdate } from './expression-paths.ts';
 import type { StoredItem, UpdateOperation, WriteOperation, WriteOutcome } from './operation.ts';
+import { PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
+import { MAX_ITEM_BYTES } from './size.ts';
 import { decodeStoredItem, encodeAttributeMap, encodeStoredItem } from './stored-item.ts';
-import { applyUpdate, touched } from './update.ts';
+import { applyUpdate, TOO_LARGE, touched } from './update.ts';
 import type { Item } from './value.ts';
 import { ITEM_STEPS_MAX, type Meter, tooMuchWork } from './work.ts';
 
@@ -33,7 +36,9 @@ export function runWrite(
 ): WriteResult {
   const { condition } = operation;
   const needsItem = condition !== undefined || operation.kind === 'update';
-  const before = needsItem && current ? decodeStoredItem(current.json) : undefined;
+  const part = needsItem ? partOf(current, operation, level) : undefined;
+  const before =
+    needsItem && current ? (part?.attributes ?? decodeStoredItem(current.json)) : undefined;
   const isMet = condition ? meets(condition, before, level, meter) : true;
   if (isMet === undefined) {
     return { outcome: { kind: 'invalid', message: tooMuchWork('condition') }, effect: undefined };
@@ -54,8 +59,20 @@ export function runWrite(
     case 'delete':
       return written(oldItem(operation.returnValues, current), current, undefined);
     case 'update':
-      return runUpdate(operation, current, before, level);
+      return runUpdate(operation, current, before, part, level);
   }
+}
+
+/** The attributes that the operation names. Undefined if the item is to be parsed as a whole. */
+function partOf(
+  current: StoredItem | undefined,
+  operation: WriteOperation,
+  level: Level,
+): PartialItem | undefined {
+  if (!current || current.json.length < PARTIAL_BYTES_MIN || !supports(level, 'partial-updates'))
+    return undefined;
+  const updated = operation.kind === 'update' ? namesInUpdate(operation.update) : [];
+  return new PartialItem(current, new Set([...namesIn(operation.condition), ...updated]));
 }
 
 /** Undefined: the condition exceeds the budget (S7). */
@@ -76,13 +93,17 @@ function runUpdate(
   operation: UpdateOperation,
   current: StoredItem | undefined,
   before: Item | undefined,
+  part: PartialItem | undefined,
   level: Level,
 ): WriteResult {
   const result = applyUpdate(operation.update, before, operation.key, level);
   if (!result.ok) {
     return { outcome: { kind: 'invalid', message: result.message }, effect: undefined };
   }
-  const next = result.item && encodeStoredItem(result.item);
+  const next = result.item && (part?.with(result.item) ?? encodeStoredItem(result.item));
+  if (next && next.size > MAX_ITEM_BYTES) {
+    return { outcome: { kind: 'invalid', message: TOO_LARGE }, effect: undefined };
+  }
   return written(updateAttributes(operation, current, before, result.item, next), current, next);
 }
 

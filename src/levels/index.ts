@@ -46,6 +46,7 @@ export const FEATURES = {
     'policies may name any region and account, other services, and more actions and condition keys',
   ],
   'bound-policies': [4, "an Allow in a table's policy ends with the key that it names"],
+  'partial-updates': [4, 'a write parses only the attributes of a large item that it names'],
   'response-release': [4, 'stored responses are released and expire without further writes'],
   'overload-reasons': [4, 'a ThrottlingException names its reason through every node'],
   recovery: [4, '`nodes forget` repairs the map from what the groups hold; `shards reopen`'],

@@ -11,6 +11,7 @@ import {
   type SecondaryIndex,
   type StoragePlace,
   sortKeyIn,
+  WRITE_UNIT_BYTES,
   type WriteEffect,
   type WriteOutcome,
 } from '../item/index.ts';
@@ -22,8 +23,6 @@ import { itemKey } from './keys.ts';
 import { indexWrites, itemIn } from './local-indexes.ts';
 import { countersOf, type Shard } from './shards.ts';
 import { decodeStoredValue, encodeStoredValue } from './stored-value.ts';
-
-const WRITE_UNIT_BYTES = 1024;
 
 /** An item before and after a change, with the indexes of its table. */
 interface Indexed {
@@ -117,9 +116,7 @@ export class ItemChange {
 
   /** The costs in the indexes that change. */
   #unitsOf({ indexes, before, after }: Indexed): readonly IndexUnits[] {
-    this.#units ??= indexes
-      .map((index): IndexUnits => [index.id, indexUnits(index, before, after)])
-      .filter(([, count]) => count > 0);
+    this.#units ??= indexUnits(indexes, before, after);
     return this.#units;
   }
 }

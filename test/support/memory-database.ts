@@ -24,7 +24,6 @@ import {
   entryOf,
   globalEntryKey,
   hashBound,
-  type IndexUnits,
   type ItemKey,
   indexEntryKey,
   indexProblem,
@@ -163,9 +162,7 @@ export class MemoryDatabase implements Database {
     const answered = isIndexed
       ? {
           ...outcome,
-          indexUnits: indexes
-            .map((index): IndexUnits => [index.id, indexUnits(index, old, next)])
-            .filter(([, units]) => units > 0),
+          indexUnits: indexUnits(indexes, old, next),
         }
       : outcome;
     const install = () => {

@@ -4,14 +4,14 @@ import {
   type Condition,
   encodeBase64,
   type Item,
+  namesIn,
+  namesInUpdate,
   type Projection,
   type ReturnValues,
-  type SetValue,
   type Update,
 } from '../../item/index.ts';
 import { type DynamoDbAction, EVERY, type Facts, type Values } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
-import { pathsOf } from '../partiql/condition-paths.ts';
 import { keyAttributes } from '../plan/key.ts';
 import { authorize } from './authorize.ts';
 
@@ -118,35 +118,14 @@ function touchedBy(
 ): Facts {
   const { name } = spec.partitionKey;
   const isWhere = typeof subject === 'function';
-  const updated = update.flatMap((one) => [
-    one.path[0],
-    ...(one.kind === 'set' ? namesOf(one.value) : []),
-  ]);
   return {
     leadingKeys: textsOf(isWhere ? subject(name) : [subject.get(name)]),
-    attributes: [...(isWhere ? [] : subject.keys()), ...namesIn(condition), ...updated],
+    attributes: [
+      ...(isWhere ? [] : subject.keys()),
+      ...namesIn(condition),
+      ...namesInUpdate(update),
+    ],
   };
-}
-
-function namesIn(condition: Condition | undefined): string[] {
-  return condition ? pathsOf(condition).map(([head]) => head) : [];
-}
-
-function namesOf(value: SetValue): string[] {
-  switch (value.kind) {
-    case 'value':
-      return [];
-    case 'path':
-    case 'size':
-      return [value.path[0]];
-    case 'if_not_exists':
-      return [value.path[0], ...namesOf(value.otherwise)];
-    case 'list_append':
-      return [...namesOf(value.first), ...namesOf(value.second)];
-    case 'plus':
-    case 'minus':
-      return [...namesOf(value.left), ...namesOf(value.right)];
-  }
 }
 
 /** Partition keys as policies write them. A request that names no proper key counts as one for every key. */

@@ -1,6 +1,8 @@
 import {
   decodeStoredItem,
   encodeAttributeMap,
+  PARTIAL_BYTES_MIN,
+  PartialItem,
   type Projection,
   projector,
   type StoredItem,
@@ -63,7 +65,14 @@ export function returnedItems(
 ): (item: StoredItem) => Uint8Array {
   if (projection === undefined) return jsonOf;
   const project = projector(projection);
-  return ({ json }) => encodeAttributeMap(project(decodeStoredItem(json)));
+  const names = new Set(projection.map(([head]) => head));
+  return (item) => {
+    const isLarge = item.json.length >= PARTIAL_BYTES_MIN;
+    const attributes = isLarge
+      ? new PartialItem(item, names).attributes
+      : decodeStoredItem(item.json);
+    return encodeAttributeMap(project(attributes));
+  };
 }
 
 function jsonOf({ json }: StoredItem): Uint8Array {

@@ -1,6 +1,7 @@
 import type { Condition, Path } from '../../item/index.ts';
+import { mapPaths, pathsOf } from '../../item/index.ts';
 import { refuseUnprojectedFilter, type Source } from '../plan/source.ts';
-import { conjunctsOf, mapPaths, pathsOf } from './condition-paths.ts';
+import { conjunctsOf } from './condition-paths.ts';
 import { keyOf, valuesFor } from './key-values.ts';
 
 /** No attribute has an empty name, so nothing is ever at this path. */

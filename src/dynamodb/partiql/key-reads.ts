@@ -2,12 +2,13 @@ import { compareBytes, toHex } from '../../bytes/index.ts';
 import type { KeyAttribute } from '../../controller/index.ts';
 import { InvariantError } from '../../invariant/index.ts';
 import type { AttributeValue, Condition } from '../../item/index.ts';
+import { pathsOf } from '../../item/index.ts';
 import { validationError } from '../errors.ts';
 import { type PlannedFilter, refuseKeyFilter } from '../plan/filter.ts';
 import { type KeyCondition, type QueryRange, queryRange } from '../plan/key-conditions.ts';
 import type { Source } from '../plan/source.ts';
 import { type Alternative, alternativesOf, sortConditionOf } from './alternatives.ts';
-import { allOf, conjunctsOf, headsOf, nestedHeadsOf, pathsOf } from './condition-paths.ts';
+import { allOf, conjunctsOf, headsOf, nestedHeadsOf } from './condition-paths.ts';
 import { keyOf, requireKeyType, valuesFor } from './key-values.ts';
 
 /** Ranges that one statement may read. */

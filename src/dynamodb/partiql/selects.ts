@@ -1,11 +1,12 @@
 import type { Table } from '../../controller/index.ts';
 import type { Condition, Item } from '../../item/index.ts';
+import { pathsOf } from '../../item/index.ts';
 import type { Call } from '../call.ts';
 import type { Cost } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { isGlobal, type Source, sourceKeys, sourceOf } from '../plan/source.ts';
 import { projectionOf, withColumns } from './columns.ts';
-import { nestedHeadsOf, pathsOf } from './condition-paths.ts';
+import { nestedHeadsOf } from './condition-paths.ts';
 import { whereOnIndex } from './index-filters.ts';
 import { filterOf, keyReadsOf } from './key-reads.ts';
 import { keyOf } from './key-values.ts';

@@ -5,6 +5,7 @@ import {
   type Item,
   type ItemKey,
   MAX_ITEM_BYTES,
+  pathsOf,
   type WriteOperation,
 } from '../../item/index.ts';
 import type { Call } from '../call.ts';
@@ -19,7 +20,7 @@ import {
 } from '../plan/key.ts';
 import type { ClientAttempt } from '../plan/retry-token.ts';
 import { type Written, writtenOf } from '../plan/write.ts';
-import { allOf, nestedHeadsOf, pathsOf } from './condition-paths.ts';
+import { allOf, nestedHeadsOf } from './condition-paths.ts';
 import { requireKeyType } from './key-values.ts';
 import { splitWhere } from './key-where.ts';
 import type { WriteRequest } from './requests.ts';

@@ -1,7 +1,8 @@
 import type { Table } from '../../controller/index.ts';
+import { pathsOf } from '../../item/index.ts';
 import { type ApiError, validationError } from '../errors.ts';
 import { projectedItem } from '../partiql/columns.ts';
-import { allOf, nestedHeadsOf, pathsOf } from '../partiql/condition-paths.ts';
+import { allOf, nestedHeadsOf } from '../partiql/condition-paths.ts';
 import { splitWhere } from '../partiql/key-where.ts';
 import type { SelectRequest, StatementRequest } from '../partiql/requests.ts';
 import { duplicateItem, existence, planWrite } from '../partiql/writes.ts';

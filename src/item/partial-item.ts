@@ -1,0 +1,120 @@
+import { concatBytes, utf8, utf8Text } from '../bytes/index.ts';
+import { InvariantError } from '../invariant/index.ts';
+import type { StoredItem } from './operation.ts';
+import { sizeOfItem } from './size.ts';
+import { decodeStoredItem, encodeAttributeMap } from './stored-item.ts';
+import type { Item } from './value.ts';
+
+/** A smaller item is parsed as a whole about as quickly as its attributes are found, in bytes of JSON. */
+export const PARTIAL_BYTES_MIN = 2048;
+
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const OPEN_BRACE = 0x7b;
+const CLOSE_BRACE = 0x7d;
+/** Native code finds the end of a longer string sooner than a loop. */
+const SHORT_STRING_BYTES = 32;
+
+const [OPEN, COMMA, CLOSE] = ['{', ',', '}'].map(utf8) as [Uint8Array, Uint8Array, Uint8Array];
+
+/** Where a name and its value stand in the JSON. */
+interface Member {
+  readonly name: string;
+  readonly start: number;
+  readonly end: number;
+}
+
+/**
+ * Some top-level attributes of a stored item. The others are only skipped, which takes a small part of the time for parsing them, and
+ * allocates nothing. An update of one counter therefore costs little however many maps the item has besides.
+ */
+export class PartialItem {
+  /** The named attributes that the item has, in its order. */
+  readonly attributes: Item;
+  readonly #stored: StoredItem;
+  readonly #members: Member[] = [];
+
+  constructor(stored: StoredItem, names: ReadonlySet<string>) {
+    const { json } = stored;
+    this.#stored = stored;
+    for (let start = 1; start < json.length - 1; ) {
+      const nameEnd = afterString(json, start);
+      const end = afterObject(json, nameEnd + 1);
+      const name = nameIn(json, start, nameEnd);
+      if (names.has(name)) this.#members.push({ name, start, end });
+      start = end + 1;
+    }
+    const parts = this.#members.map(({ start, end }) => json.subarray(start, end));
+    this.attributes = decodeStoredItem(objectOf(parts));
+  }
+
+  /**
+   * The whole item with these attributes in the place of the named ones. Its bytes and its size are those that `encodeStoredItem` gives for
+   * the changed map: attributes keep their positions, and new ones come last. The size may exceed the limit for items.
+   */
+  with(changed: Item): StoredItem {
+    const { json, size } = this.#stored;
+    const parts: Uint8Array[] = [];
+    const add = (name: string) => {
+      const value = changed.get(name);
+      if (value) parts.push(encodeAttributeMap(new Map([[name, value]])).subarray(1, -1));
+    };
+    let from = 1;
+    for (const { name, start, end } of this.#members) {
+      if (start > from) parts.push(json.subarray(from, start - 1));
+      add(name);
+      from = end + 1;
+    }
+    if (from < json.length - 1) parts.push(json.subarray(from, -1));
+    for (const name of changed.keys()) if (!this.attributes.has(name)) add(name);
+    return {
+      json: objectOf(parts),
+      size: size - sizeOfItem(this.attributes) + sizeOfItem(changed),
+    };
+  }
+}
+
+function objectOf(members: readonly Uint8Array[]): Uint8Array {
+  return concatBytes([OPEN, ...members.flatMap((one, i) => (i > 0 ? [COMMA, one] : [one])), CLOSE]);
+}
+
+function nameIn(json: Uint8Array, start: number, end: number): string {
+  const text = utf8Text(json.subarray(start + 1, end - 1));
+  return text.includes('\\') ? (JSON.parse(`"${text}"`) as string) : text;
+}
+
+/** The position after the string that begins at `start`. */
+function afterString(json: Uint8Array, start: number): number {
+  if (json[start] !== QUOTE) throw damaged(json, start);
+  let at = start + 1;
+  for (const loopEnd = at + SHORT_STRING_BYTES; at < loopEnd; at++) {
+    const byte = json[at];
+    if (byte === QUOTE) return at + 1;
+    if (byte === BACKSLASH) at++;
+  }
+  for (;;) {
+    const quote = json.indexOf(QUOTE, at);
+    if (quote < 0) throw damaged(json, start);
+    let backslashes = 0;
+    while (json[quote - 1 - backslashes] === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 0) return quote + 1;
+    at = quote + 1;
+  }
+}
+
+/** The position after the object that begins at `start`. */
+function afterObject(json: Uint8Array, start: number): number {
+  if (json[start] !== OPEN_BRACE) throw damaged(json, start);
+  let depth = 0;
+  for (let at = start; at < json.length; ) {
+    const byte = json[at];
+    at = byte === QUOTE ? afterString(json, at) : at + 1;
+    if (byte === OPEN_BRACE) depth++;
+    else if (byte === CLOSE_BRACE && --depth === 0) return at;
+  }
+  throw damaged(json, start);
+}
+
+function damaged(json: Uint8Array, at: number): Error {
+  return new InvariantError(`a stored item is damaged at ${at} of ${json.length}`);
+}
