@@ -17,14 +17,14 @@ const ON_EVERY_NODE = [
   'test/http/health.test.ts',
   'test/http/server.test.ts',
   'test/http/tls.test.ts',
-  'test/process/encodings.slow.test.ts',
+  'test/process/encodings.long.test.ts',
   'test/process/everyday.slow.test.ts',
   'test/process/failures.alone.test.ts',
   'test/process/nodes.slow.test.ts',
   'test/process/released-data.slow.test.ts',
   'test/process/stop.alone.test.ts',
   'test/process/tls.long.test.ts',
-  'test/process/volume.slow.test.ts',
+  'test/process/volume.long.test.ts',
 ];
 
 const reportOf = (name) => `node_modules/.cache/${name}.json`;
