@@ -1,5 +1,6 @@
 import type { Budgets } from '../budgets/index.ts';
 import { CLASSES, type ClassName, classOf } from './classes.ts';
+import { COHORT_MS } from './concurrency-limiter.ts';
 import { Lane, OVERLOADED } from './lane.ts';
 import { ThrottleDelay } from './throttle-delay.ts';
 import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts';
@@ -162,8 +163,7 @@ export class Admission<Request extends Arrival> {
   #wakeLater(): void {
     if (this.#hasTimer) return;
     this.#hasTimer = true;
-    const looks = this.#lanes.flatMap(({ length, lookMs }) => (length > 0 ? lookMs : []));
-    this.#loop.after(Math.min(...looks), () => {
+    this.#loop.after(COHORT_MS, () => {
       this.#hasTimer = false;
       this.#wake();
     });

@@ -5,11 +5,8 @@ export interface RequestClass {
   /** A request counts once more for each so many bytes of its body, which cause roughly the work of one small request. */
   readonly unitBytes: number;
   readonly weightMax: number;
-  /**
-   * A request that takes several times as long as the others waits for a group that does not respond. It then stops counting, so that it does
-   * not hold up requests for other groups (Q1). These are the bounds of that time, and its value before any response was seen.
-   */
-  readonly countedMs: { readonly min: number; readonly max: number; readonly first: number };
+  /** A request counts for at most this long, so that a leader that hangs does not hold up the requests for other groups (Q1). */
+  readonly countedMs: number;
   /** So many waiting requests are no overload, since they may be a burst on a slow machine. */
   readonly burst: number;
   /** More are an overload if the first has waited for this long. */
@@ -29,7 +26,7 @@ const LARGE_BYTES = 32 * 1024;
 const SINGLE: RequestClass = {
   unitBytes: 2048,
   weightMax: 16,
-  countedMs: { min: 500, max: 2_000, first: 2_000 },
+  countedMs: 2_000,
   burst: 2048,
   lateMs: 1_000,
   waitMsMax: 8_000,
@@ -45,7 +42,7 @@ export const CLASSES = {
   large: {
     unitBytes: 2048,
     weightMax: Number.POSITIVE_INFINITY,
-    countedMs: { min: 100, max: 1_000, first: 100 },
+    countedMs: 1_000,
     burst: 1,
     lateMs: 2_000,
     waitMsMax: 4_000,

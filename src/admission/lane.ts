@@ -27,7 +27,7 @@ export interface LaneOptions<Request> {
   readonly loop: EventLoop;
   /** The bound for the waiting requests. */
   readonly bytesMax: number;
-  /** Called when a request has its response. */
+  /** Called when a request stops counting. */
   readonly onAnswer: () => void;
 }
 
@@ -65,11 +65,6 @@ export class Lane<Request extends Arrival> {
     this.#clock = options.loop;
     this.#bytesMax = options.bytesMax;
     this.#waitMsMax = requestClass.waitMsMax;
-  }
-
-  /** The time after which waiting requests must be looked at again, if nothing else happens. */
-  get lookMs(): number {
-    return this.#limiter.cohortMs;
   }
 
   get length(): number {
@@ -148,7 +143,7 @@ export class Lane<Request extends Arrival> {
   }
 
   #begin(request: Request, responder: Responder, now: number): void {
-    this.#handler(request, this.#limiter.add(request.body.length, responder, now));
+    this.#handler(request, this.#limiter.add(request, responder, now));
   }
 
   #countRefusal(now: number): void {

@@ -16,6 +16,8 @@ export interface Arrival {
   keepBody(): void;
   /** The same object for all requests of a connection. */
   readonly source: object;
+  /** Set when the request begins. See `OnBackoff` of router/. */
+  onBackoff?: (() => void) | undefined;
 }
 
 export interface Response {

@@ -1,5 +1,5 @@
 import type { Caller, DynamoDbAction, Effort, Source } from '../policy/index.ts';
-import type { Database } from '../router/index.ts';
+import type { Database, OnBackoff } from '../router/index.ts';
 import type { Trail } from './access/trail.ts';
 
 /** Everything that the requests of one endpoint share. */
@@ -46,6 +46,7 @@ export interface Call extends Omit<ApiContext, 'isAudited'> {
   /** Who sent the request. It is undefined if authentication is off, and then everything is allowed. */
   readonly caller: Caller | undefined;
   readonly source: Source | undefined;
+  readonly onBackoff?: OnBackoff;
   /** The parameter or its default, once the body is decoded. Undefined if the operation has no such parameter, or there is no caller. */
   returnConsumedCapacity: string | undefined;
   /** Undefined if there is no caller. */

@@ -8,7 +8,7 @@ import { OPERATIONS, type OperationTraits, SERVICES } from './operations.ts';
 
 /** A request as HTTP brings it. */
 export interface ApiRequest
-  extends Partial<Pick<Call, 'invocationId' | 'attempt' | 'caller' | 'source'>> {
+  extends Partial<Pick<Call, 'invocationId' | 'attempt' | 'caller' | 'source' | 'onBackoff'>> {
   /** The header X-Amz-Target: `DynamoDB_20120810.PutItem`. */
   readonly target: string | undefined;
   /**
@@ -78,7 +78,7 @@ function respond(
   context: ApiContext,
   trail: Trail | undefined,
 ): Promise<ApiResponse> {
-  const { target, body, invocationId, attempt, caller, source } = request;
+  const { target, body, invocationId, attempt, caller, source, onBackoff } = request;
   const { name, operation, access, success, failure } = BY_TARGET.get(target ?? '') ?? UNKNOWN;
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
@@ -92,6 +92,7 @@ function respond(
       attempt,
       caller,
       source,
+      onBackoff,
       returnConsumedCapacity: undefined,
       effort: caller && new Effort(),
       trail,

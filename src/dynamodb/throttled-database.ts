@@ -37,35 +37,35 @@ export function throttled(database: Database): Database {
   const units = new UnitsInHand(database);
   return {
     findTable: (name, gone) => database.findTable(name, gone),
-    async write(table, key, operation, retry) {
+    async write(table, key, operation, retry, onBackoff) {
       const exceeded = await units.writeExceeds(table);
       if (exceeded) return exceeded;
-      const outcome = await database.write(table, key, operation, retry);
+      const outcome = await database.write(table, key, operation, retry, onBackoff);
       units.useForWrite(table, outcome.kind === 'written' ? writeCost(table, outcome) : 1);
       return outcome;
     },
-    async read(table, key, consistent) {
+    async read(table, key, consistent, onBackoff) {
       const exceeded = await units.readExceeds(table);
       if (exceeded) return exceeded;
-      const found = await database.read(table, key, consistent);
+      const found = await database.read(table, key, consistent, onBackoff);
       const size = found.kind === 'found' ? (found.item?.size ?? 0) : 0;
       units.use(table.id, 'read', readUnits(size, consistent));
       return found;
     },
-    async page(table, operation, consistent): Promise<Page | Failure> {
+    async page(table, operation, consistent, onBackoff): Promise<Page | Failure> {
       const exceeded = await units.readExceeds(table);
       if (exceeded) return exceeded;
-      const page = await database.page(table, operation, consistent);
+      const page = await database.page(table, operation, consistent, onBackoff);
       units.use(table.id, 'read', readUnits(page.kind === 'page' ? page.bytesRead : 0, consistent));
       return page;
     },
     nextTurn: () => database.nextTurn(),
-    async transact(actions, identity) {
+    async transact(actions, identity, onBackoff) {
       for (const { table } of actions) {
         const exceeded = await units.writeExceeds(table);
         if (exceeded) return exceeded;
       }
-      const outcome = await database.transact(actions, identity);
+      const outcome = await database.transact(actions, identity, onBackoff);
       for (const [i, { table }] of actions.entries()) {
         const written = outcome.kind === 'committed' ? outcome.outcomes[i] : undefined;
         if (outcome.kind === 'replayed')

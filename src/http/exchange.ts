@@ -23,6 +23,7 @@ export class Exchange implements HttpRequest, Responder {
   readonly charge: number;
   caller: Caller | undefined;
   verdict: Verdict | undefined;
+  onBackoff: (() => void) | undefined;
   readonly #owner: ExchangeOwner;
   readonly #head: string;
   readonly #spans: readonly number[];

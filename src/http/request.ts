@@ -43,6 +43,8 @@ export interface HttpRequest extends SignedRequest {
   readonly verdict?: Verdict | undefined;
   /** Set when the signature was checked. */
   caller: Caller | undefined;
+  /** Set by admission. */
+  onBackoff?: (() => void) | undefined;
 }
 
 /** The answer to a request. Length, checksum, request id and date are added when it is written. */

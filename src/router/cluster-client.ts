@@ -24,6 +24,7 @@ import {
   type Verdict,
 } from './retried-request.ts';
 import { RoutingTable } from './routing-table.ts';
+import type { OnBackoff } from './types.ts';
 
 /** The memory of a request besides its item, which it has as a body and as an operation. */
 const BACKOFF_OVERHEAD_BYTES = 8 * 1024;
@@ -99,6 +100,7 @@ export class ClusterClient {
     request: RetriedRequest<Reply, Answer>,
     late: Answer,
     attempts = this.begin(),
+    onBackoff?: OnBackoff,
   ): Promise<Answer> {
     while (attempts.remainingMs > 0) {
       const sent = request.send(attempts);
@@ -111,6 +113,7 @@ export class ClusterClient {
       const bytes = request.shed ? BACKOFF_OVERHEAD_BYTES + 2 * (request.bytes ?? 0) : 0;
       if (request.shed && bytes > this.#backoffBytesFree) return request.shed();
       this.#backoffBytesFree -= bytes;
+      if (verdict.kind !== 'stale') onBackoff?.();
       try {
         const map = verdict.kind === 'stale' ? await this.refreshMap() : undefined;
         const onMap = map && request.judgeMap?.(map);

@@ -39,6 +39,7 @@ export type {
   ItemAction,
   ItemAddress,
   OldNodes,
+  OnBackoff,
   Page,
   ReadTogetherOutcome,
   TableStatistics,

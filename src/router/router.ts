@@ -44,6 +44,7 @@ import type {
   ItemAction,
   ItemAddress,
   OldNodes,
+  OnBackoff,
   Page,
   ReadTogetherOutcome,
   SetPolicyOutcome,
@@ -90,30 +91,46 @@ export class Router implements Database {
     key: ItemKey,
     operation: WriteOperation,
     retry?: ClientAttempt,
+    onBackoff?: OnBackoff,
   ): Promise<WriteOutcome | Failure> {
     this.#hotKeys?.use(table.id, key.hash);
     const request = new WriteRequest(this.#memory, table, key, operation, retry);
     try {
-      return await this.#client.run(request, UNAVAILABLE);
+      return await this.#client.run(request, UNAVAILABLE, undefined, onBackoff);
     } finally {
       request.end();
     }
   }
 
-  read(table: Table, key: ItemKey, consistent: boolean): Promise<Found | Failure> {
+  read(
+    table: Table,
+    key: ItemKey,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Found | Failure> {
     this.#hotKeys?.use(table.id, key.hash);
     const request = new ReadRequest(this.#memory, table, key, consistent);
-    return this.#client.run(request, UNAVAILABLE);
+    return this.#client.run(request, UNAVAILABLE, undefined, onBackoff);
   }
 
-  async page(table: Table, operation: PageOperation, consistent: boolean): Promise<Page | Failure> {
+  async page(
+    table: Table,
+    operation: PageOperation,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Page | Failure> {
     const hash = onlyHash(operation.from, operation.to);
     if (hash) this.#hotKeys?.use(table.id, hash);
     const pages: PageOutcome[] = [];
     let rest = withinTable(table.id, operation);
     while (rest) {
       const request = new PageRequest(this.#memory, table, rest, consistent);
-      const part: PagePart | Failure = await this.#client.run(request, UNAVAILABLE);
+      const part: PagePart | Failure = await this.#client.run(
+        request,
+        UNAVAILABLE,
+        undefined,
+        onBackoff,
+      );
       if (part.kind !== 'part') return part;
       pages.push(part.page);
       rest = afterPiece(rest, part);
@@ -124,9 +141,10 @@ export class Router implements Database {
   transact(
     actions: readonly ItemAction[],
     identity: TransactionIdentity,
+    onBackoff?: OnBackoff,
   ): Promise<TransactionOutcome> {
     for (const { table, key } of actions) this.#hotKeys?.use(table.id, key.hash);
-    return this.#coordinated((coordinator) => coordinator.transact(actions, identity));
+    return this.#coordinated((coordinator) => coordinator.transact(actions, identity, onBackoff));
   }
 
   readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome> {

@@ -147,6 +147,12 @@ export type SetPolicyOutcome =
   | OldNodes
   | Failure;
 
+/**
+ * Called, perhaps repeatedly, when a request has to wait for a group that does not respond. It causes no work meanwhile, and should not count
+ * against the requests for other groups (Q1).
+ */
+export type OnBackoff = (() => void) | undefined;
+
 /** The database as the API sees it. It is the same on every node. */
 export interface Database {
   /** Resolves after other requests have had their turn. Long work calls it between its steps (E9). */
@@ -171,18 +177,30 @@ export interface Database {
     key: ItemKey,
     operation: WriteOperation,
     retry?: ClientAttempt,
+    onBackoff?: OnBackoff,
   ): Promise<WriteOutcome | Failure>;
   /**
    * With `consistent`, the read is linearizable (D1). Otherwise it returns the state of any replica
    * that has all writes which this node has acknowledged (D2).
    */
-  read(table: Table, key: ItemKey, consistent: boolean): Promise<Found | Failure>;
+  read(
+    table: Table,
+    key: ItemKey,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Found | Failure>;
   /** Reads one page of a range of storage keys, which may span many shards. */
-  page(table: Table, operation: PageOperation, consistent: boolean): Promise<Page | Failure>;
+  page(
+    table: Table,
+    operation: PageOperation,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Page | Failure>;
   /** Carries out all actions at one moment, or none (T2). There are 1 to 100 of them, each for another item. */
   transact(
     actions: readonly ItemAction[],
     identity: TransactionIdentity,
+    onBackoff?: OnBackoff,
   ): Promise<TransactionOutcome>;
   /** Reads 1 to 100 different items at one moment (T5). */
   readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome>;

@@ -1,15 +1,12 @@
-import { type Api, type Front, requestPipeline } from '../admission/index.ts';
+import { type Api, type Arrival, type Front, requestPipeline } from '../admission/index.ts';
 import type { Budgets } from '../budgets/index.ts';
 import type { ApiRequest, ApiResponse } from '../dynamodb/index.ts';
 import type { Clock } from '../ports/index.ts';
 
 /** A request on a connection of its own. */
-interface SimRequest {
+interface SimRequest extends Arrival {
   readonly request: ApiRequest;
-  readonly body: Uint8Array;
-  readonly source: object;
   readonly reject: (error: unknown) => void;
-  keepBody(): void;
 }
 
 const FRONT: Front<SimRequest> = {
@@ -17,8 +14,8 @@ const FRONT: Front<SimRequest> = {
   targetOf: ({ request }) => request.target,
   serve:
     (api) =>
-    ({ request, reject }, responder) =>
-      void api(request).then((response) => responder.respond(response), reject),
+    ({ request, reject, onBackoff }, responder) =>
+      void api({ ...request, onBackoff }).then((response) => responder.respond(response), reject),
 };
 
 /** Puts the server's admission in front of an API. Virtual time does not pass while code runs, so the process counts as idle. */

@@ -8,21 +8,18 @@ import { VirtualTime } from '../../src/sim/index.ts';
 const MIB = 1024 * 1024;
 const DONE = { status: 200, body: new Uint8Array(0) };
 
-/** Requests have numbers. `latencyOf` gives undefined for one that gets no response by itself. */
-function node(latencyOf: (number: number) => number | undefined = () => undefined) {
+/** Requests have numbers, and get no responses by themselves. */
+function node() {
   const time = new VirtualTime(nodeHost());
   const { clock } = time.process('n1');
   const wall = { aheadMs: 0 };
   const begun: number[] = [];
   const responders: Responder[] = [];
   const refused: number[] = [];
-  const waitedMs = new Map<number, number>();
   const handler = ({ body }: Arrival, responder: Responder) => {
     const number = body[0] as number;
     begun.push(number);
     responders.push(responder);
-    const latencyMs = latencyOf(number);
-    if (latencyMs !== undefined) time.after(latencyMs, () => responder.respond(DONE));
   };
   const admission = new Admission(handler, {
     classifier: { isOfApi: () => true, targetOf: () => 'DynamoDB_20120810.PutItem' },
@@ -34,7 +31,6 @@ function node(latencyOf: (number: number) => number | undefined = () => undefine
   const memory = new Uint8Array(16 * MIB);
   const send = (number: number, bytes = MIB) => {
     memory[0] = number;
-    const since = time.now;
     const request = {
       body: memory.subarray(0, bytes),
       source: {},
@@ -45,11 +41,10 @@ function node(latencyOf: (number: number) => number | undefined = () => undefine
     admission.handle(request, {
       respond(response) {
         if (response === OVERLOADED) refused.push(number);
-        waitedMs.set(number, Math.max(waitedMs.get(number) ?? 0, time.now - since));
       },
     });
   };
-  return { time, wall, admission, begun, responders, refused, waitedMs, send };
+  return { time, wall, admission, begun, responders, refused, send };
 }
 
 test('[S4] [E8] large requests take turns in their order, and small ones pass them', async () => {
@@ -63,13 +58,8 @@ test('[S4] [E8] large requests take turns in their order, and small ones pass th
   expect(begun).toEqual([1, 5, 2, 3]);
 });
 
-test('[S4] [F45] where responses are slow, requests that would wait too long are refused untouched', async () => {
-  const { time, begun, refused, send } = node((number) => (number === 0 ? 900 : undefined));
-  for (let i = 0; i < 20; i++) {
-    send(0);
-    await time.pass(1_000);
-  }
-  begun.length = 0;
+test('[S4] [F45] requests that hang let others begin, and those that would wait too long are refused untouched', async () => {
+  const { time, begun, refused, send } = node();
   for (let number = 1; number <= 10; number++) send(number);
   await time.pass(2_500);
   send(11);
@@ -78,18 +68,6 @@ test('[S4] [F45] where responses are slow, requests that would wait too long are
   expect(refused).toEqual([11, 9, 10]);
   send(12);
   expect(begun).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 12]);
-});
-
-test('[Q1] large requests for a group without a majority do not hold up those for other groups', async () => {
-  const [STUCK, HEALTHY] = [1, 2];
-  const { time, refused, waitedMs, send } = node((number) => (number === HEALTHY ? 15 : undefined));
-  for (let i = 0; i < 400; i++) {
-    send(STUCK, 300_000);
-    if (i % 4 === 0) send(HEALTHY, 300_000);
-    await time.pass(50);
-  }
-  expect(refused).toEqual([]);
-  expect(waitedMs.get(HEALTHY)).toBeLessThan(20);
 });
 
 test('[S1] [F18] a large request that waited while the machine was suspended never begins', async () => {

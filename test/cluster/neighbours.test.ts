@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/bytes/index.ts';
+import { hashToHex } from '../../src/item/index.ts';
 import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { formedWorld, nodeOf } from '../support/world.ts';
+import { formedWorld, keyOf, nodeOf } from '../support/world.ts';
 
 const KB = 1024;
 const MIB = 1024 * KB;
@@ -200,3 +201,37 @@ test('[L4] [I6] what is owed to indexes never takes the reserve of a disk', asyn
   expect(unlikeTheirTables(world)).toEqual([]);
   expect(world.failures).toEqual([]);
 });
+
+test.each(['PutItem', 'TransactWriteItems'])(
+  '[Q1] large writes by %s to a group without a majority do not hold up those to other groups',
+  async (operation) => {
+    const world = await worldOf(0, { nodes: 5, groups: 5 });
+    const nodesOf = (id: number) =>
+      world.map?.groups.find((group) => group.id === id)?.replicas.map(({ node }) => node) ?? [];
+    const shards = world.map?.tables.find(({ spec }) => spec.name === 'noisy')?.shards ?? [];
+    const groupOf = (id: string) => {
+      const hash = hashToHex(keyOf(id).hash);
+      return shards.findLast(({ hashStart }) => hashStart <= hash)?.group ?? 0;
+    };
+    const idWith = (count: number) => {
+      const ids = Array.from({ length: 100 }, (_, i) => `${i}`);
+      return ids.find(
+        (id) =>
+          nodesOf(groupOf(id)).filter((name) => name === 'n4' || name === 'n5').length === count,
+      );
+    };
+    const [lost, healthy] = [idWith(2), idWith(0)];
+    if (lost === undefined || healthy === undefined) throw new Error('the groups lie differently');
+    for (const name of ['n4', 'n5']) world.machine(name).kill();
+    await world.run(3_000);
+    const Put = { TableName: 'noisy', Item: { id: S(lost), text: S('x'.repeat(300 * KB)) } };
+    for (let i = 0; i < 100; i++) {
+      void send(world, operation, operation === 'PutItem' ? Put : { TransactItems: [{ Put }] });
+      await world.run(50);
+      if (i % 10 !== 9) continue;
+      const began = world.time.now;
+      expect(await world.settle(putLarge(world, 300 * KB, healthy))).toBe('{}');
+      expect(world.time.now - began).toBeLessThan(100);
+    }
+  },
+);

@@ -136,7 +136,7 @@ async function run(
   reads: readonly Read[],
 ): Promise<Uint8Array> {
   const outcomes = await Promise.all(
-    reads.map((read) => call.database.read(read.table, read.key, read.consistent)),
+    reads.map((read) => call.database.read(read.table, read.key, read.consistent, call.onBackoff)),
   );
   const failures = outcomes.filter((outcome): outcome is Failure => outcome.kind !== 'found');
   refuseIfAllFailed(reads.length, failures);

@@ -139,7 +139,13 @@ async function run(
   turns: BatchTurns,
 ): Promise<Uint8Array> {
   const outcomes = await turns.map(writes, ({ table, key, planned }, i) =>
-    call.database.write(table, key, planned.operation, retry && memberAttempt(retry, i)),
+    call.database.write(
+      table,
+      key,
+      planned.operation,
+      retry && memberAttempt(retry, i),
+      call.onBackoff,
+    ),
   );
   const failures: Failure[] = [];
   const unprocessed = new Map<string, unknown[]>();

@@ -50,7 +50,9 @@ export const getItem = operation('GetItem', input, (parameters, call) => {
   return withTable(call, name, (table) => {
     authorizeGet(call, 'GetItem', table, key, projection);
     refuseNestedKeys(table, nestedHeads);
-    return call.database.read(table, keyOfKey(table, key), consistent).then(answerOf);
+    return call.database
+      .read(table, keyOfKey(table, key), consistent, call.onBackoff)
+      .then(answerOf);
   });
 });
 

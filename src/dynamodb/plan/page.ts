@@ -155,7 +155,7 @@ function pageOf(
   consistent: boolean,
 ): Promise<Page | Failure> | Page {
   if (compareBytes(operation.from, operation.to) < 0) {
-    return call.database.page(table, operation, consistent);
+    return call.database.page(table, operation, consistent, call.onBackoff);
   }
   return { kind: 'page', items: [], count: 0, scannedCount: 0, bytesRead: 0, lastKey: undefined };
 }

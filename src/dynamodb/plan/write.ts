@@ -88,7 +88,7 @@ export function write(
   operation: WriteOperation,
   retry: ClientAttempt | undefined,
 ): Promise<Uint8Array> {
-  const written = call.database.write(table, key, operation, retry);
+  const written = call.database.write(table, key, operation, retry, call.onBackoff);
   if (!wantsCollections(input.ReturnItemCollectionMetrics, table)) {
     return written.then((outcome) => answerOf(writtenOf(outcome, input.worded), input, table));
   }

@@ -56,12 +56,12 @@ export function allFitting<Member extends ItemAddress>(
 
 /** Commits the actions, and begins the answer with their capacity. Rejects with an ApiError. */
 export async function runWrites(
-  { database }: Call,
+  { database, onBackoff }: Call,
   actions: readonly PlannedAction[],
   identity: TransactionIdentity,
   asked: ReturnConsumedCapacity | undefined,
 ): Promise<JsonBody> {
-  const outcome = await database.transact(actions, identity);
+  const outcome = await database.transact(actions, identity, onBackoff);
   switch (outcome.kind) {
     case 'committed':
       return charged(actions, asked, 'WriteCapacityUnits', ({ table }, i) => {

@@ -22,10 +22,10 @@ export function callApi(request: HttpRequest, api: Service): HttpReply | Promise
     return errorReply('UnknownOperationException', message, 404);
   }
   const { invocationId, attempt } = invocationOf(request);
-  const { body, caller, source } = request;
+  const { body, caller, source, onBackoff } = request;
   // Without a signature the query does not count, since any page could send it (W1).
   const target = caller ? targetOf(request) : request.header('x-amz-target');
-  const answer = api.handle({ target, invocationId, attempt, body, caller, source });
+  const answer = api.handle({ target, invocationId, attempt, body, caller, source, onBackoff });
   if (!isJson || type === JSON_TYPE) return answer;
   return answer.then((response) => ({ ...response, contentType: type }));
 }

@@ -14,6 +14,7 @@ import type {
   Failure,
   ItemAction,
   ItemAddress,
+  OnBackoff,
   ReadTogetherOutcome,
   TransactionIdentity,
   TransactionOutcome,
@@ -55,6 +56,7 @@ export class Coordinator {
   async transact(
     actions: readonly ItemAction[],
     identity: TransactionIdentity,
+    onBackoff?: OnBackoff,
   ): Promise<TransactionOutcome> {
     const now = this.#memory.client.time.now();
     const { token, caller } = identity;
@@ -65,7 +67,7 @@ export class Coordinator {
       bytes > COMMAND_BYTES_MAX ? COMMAND_TOO_LARGE : undefined,
     );
     if (reasons.includes(COMMAND_TOO_LARGE)) return { kind: 'cancelled', reasons };
-    const outcome = await this.#run(items, identity, now + REQUEST_TIMEOUT_MS);
+    const outcome = await this.#run(items, identity, now + REQUEST_TIMEOUT_MS, onBackoff);
     const isDone = outcome.kind === 'committed' || outcome.kind === 'replayed';
     if (token && isDone) this.#tokens.add(token, caller, now);
     return outcome;
@@ -96,19 +98,21 @@ export class Coordinator {
     items: readonly TransactionItem[],
     identity: TransactionIdentity,
     until: number,
+    onBackoff?: OnBackoff,
   ): Promise<TransactionOutcome> {
     const { client } = this.#memory;
     const book = this.#book;
     const age = book.newAge();
     const places = items.map(({ place }) => place);
     do {
-      const failure = book.silent.size > 0 ? await this.#awaitSilent(items, until) : undefined;
+      const failure =
+        book.silent.size > 0 ? await this.#awaitSilent(items, until, onBackoff) : undefined;
       if (failure) return failure;
       const attempt = book.begin(age, places);
       const preparation = new Preparation(this.#memory, book, attempt, identity, until);
       try {
         this.#settler.hurry();
-        await askPlaces(client, items, preparation);
+        await askPlaces(client, items, preparation, onBackoff);
         const { votes, isUncertain } = preparation;
         if (preparation.failure && decisionOf(votes) !== 'abort') {
           if (!isUncertain && votes.every((vote) => !vote)) return preparation.failure;
@@ -174,12 +178,14 @@ export class Coordinator {
   async #awaitSilent(
     items: readonly TransactionItem[],
     until: number,
+    onBackoff: OnBackoff,
   ): Promise<Failure | undefined> {
     const { client } = this.#memory;
     const { silent } = this.#book;
     const doubted = items.filter(({ place }) =>
       silent.has(client.routing.route(place.table, place.hash)?.shard.group ?? 0),
     );
+    if (doubted.length > 0) onBackoff?.();
     const seen = await readRound(client, doubted, false, until);
     if ('kind' in seen) return seen;
     for (const { group } of seen) silent.delete(group);

@@ -5,6 +5,7 @@ import type { Attempts } from '../attempts.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, type RetriedRequest, STALE, type Verdict } from '../retried-request.ts';
 import type { RoutingTable } from '../routing-table.ts';
+import type { OnBackoff } from '../types.ts';
 
 /** Something that is sent to the group that has a place. */
 export interface Placed {
@@ -48,15 +49,16 @@ export async function askPlaces<Item extends Placed>(
   client: ClusterClient,
   items: readonly Item[],
   question: Question<Item>,
+  onBackoff?: OnBackoff,
 ): Promise<void> {
   await Promise.all(
     messagesOf(client.routing, items).map(async (some) => {
       const request = new PlacesRequest(client, some, question);
       const attempts = client.begin(question.until);
-      const end = await client.run<GroupReply, End>(request, 'done', attempts);
-      if (end === 'divided') await askPlaces(client, some, question);
+      const end = await client.run<GroupReply, End>(request, 'done', attempts, onBackoff);
+      if (end === 'divided') await askPlaces(client, some, question, onBackoff);
       if (end === 'singly')
-        await Promise.all(some.map((one) => askPlaces(client, [one], question)));
+        await Promise.all(some.map((one) => askPlaces(client, [one], question, onBackoff)));
     }),
   );
 }
