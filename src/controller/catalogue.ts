@@ -110,7 +110,7 @@ export function setTablePolicy(
   };
 }
 
-const TAGS_MAX = 50;
+export const TAGS_MAX = 50;
 
 export function tagTable(
   { map }: ControllerState,

@@ -23,7 +23,7 @@
  */
 export { mastersInUse } from './access-keys.ts';
 export { balance, type ShardMove, type WeighedShard } from './balance.ts';
-export { findShard, groupsInUse, successors } from './catalogue.ts';
+export { findShard, groupsInUse, successors, TAGS_MAX } from './catalogue.ts';
 export type { ControllerState } from './change.ts';
 export {
   type Command,

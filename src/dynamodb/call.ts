@@ -46,6 +46,8 @@ export interface Call extends Omit<ApiContext, 'isAudited'> {
   /** Who sent the request. It is undefined if authentication is off, and then everything is allowed. */
   readonly caller: Caller | undefined;
   readonly source: Source | undefined;
+  /** The header Host. A transport may leave it out except for DescribeEndpoints. */
+  readonly host?: string | undefined;
   readonly onBackoff?: OnBackoff;
   /** The parameter or its default, once the body is decoded. Undefined if the operation has no such parameter, or there is no caller. */
   returnConsumedCapacity: string | undefined;

@@ -8,7 +8,9 @@ import { OPERATIONS, type OperationTraits, SERVICES } from './operations.ts';
 
 /** A request as HTTP brings it. */
 export interface ApiRequest
-  extends Partial<Pick<Call, 'invocationId' | 'attempt' | 'caller' | 'source' | 'onBackoff'>> {
+  extends Partial<
+    Pick<Call, 'invocationId' | 'attempt' | 'caller' | 'source' | 'host' | 'onBackoff'>
+  > {
   /** The header X-Amz-Target: `DynamoDB_20120810.PutItem`. */
   readonly target: string | undefined;
   /**
@@ -78,7 +80,7 @@ function respond(
   context: ApiContext,
   trail: Trail | undefined,
 ): Promise<ApiResponse> {
-  const { target, body, invocationId, attempt, caller, source, onBackoff } = request;
+  const { target, body, invocationId, attempt, caller, source, host, onBackoff } = request;
   const { name, operation, access, success, failure } = BY_TARGET.get(target ?? '') ?? UNKNOWN;
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
@@ -92,6 +94,7 @@ function respond(
       attempt,
       caller,
       source,
+      host,
       onBackoff,
       returnConsumedCapacity: undefined,
       effort: caller && new Effort(),

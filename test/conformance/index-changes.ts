@@ -302,9 +302,11 @@ const changed: readonly Row[] = [
     { ...indexed, ...active({ IndexName: 'by-a' }, { IndexName: 'by-b' }) },
   ],
   [
-    'a known key keeps its type',
+    'a known key cannot get another type',
     add({}, 'pk:N a:S'),
-    description({ AttributeDefinitions: definitions('pk:S a:S') }),
+    invalid(
+      'One or more parameter values were invalid: Attributes cannot be redefined. Attribute: pk, existing type: S, new type: N',
+    ),
     plain,
   ],
   [

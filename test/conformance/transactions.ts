@@ -190,7 +190,7 @@ const writes = [
     [
       'keys of a wrong type',
       all(put('a', { Item: { pk: N(1) } }), put('b'), add('c', { Key: { pk: N(2) } })),
-      cancelled('ValidationError, None, ValidationError'),
+      cancelled('ValidationError, None, None'),
     ],
     [
       'an empty key',

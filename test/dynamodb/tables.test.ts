@@ -108,7 +108,7 @@ describe('[DB45] UpdateTable', () => {
     expect(TableDescription).toMatchObject({ TableStatus: 'UPDATING' });
     const provisioned = await described();
     expect(provisioned).toMatchObject({ TableStatus: 'ACTIVE', ...units(5, 6) });
-    expect(provisioned).not.toHaveProperty('BillingModeSummary');
+    expect(provisioned).toMatchObject({ BillingModeSummary: { BillingMode: 'PROVISIONED' } });
     expect(await api.invalid('UpdateTable', update(units(5, 6)))).toMatch(
       /will not change.*Current ReadCapacityUnits provisioned for the table: 5/,
     );

@@ -121,7 +121,7 @@ function describeRest(table: Table, statistics: TableStatistics | undefined): ob
     TableArn: tableArn(spec.name),
     TableId: table.uuid,
     BillingModeSummary:
-      spec.billingMode === 'PAY_PER_REQUEST'
+      spec.billingMode === 'PAY_PER_REQUEST' || spec.onDemandSince !== undefined
         ? {
             BillingMode: spec.billingMode,
             LastUpdateToPayPerRequestDateTime: seconds(spec.onDemandSince ?? table.createdAt),

@@ -191,7 +191,14 @@ function translate(
     case 'CONTAINS':
       return { kind: 'contains', operand: left, member: first };
     case 'NOT_CONTAINS':
-      return { kind: 'not', term: { kind: 'contains', operand: left, member: first } };
+      // Unlike `NOT contains()`, it needs the attribute.
+      return {
+        kind: 'and',
+        terms: [
+          { kind: 'attribute_exists', path },
+          { kind: 'not', term: { kind: 'contains', operand: left, member: first } },
+        ],
+      };
     case 'NULL':
       return { kind: 'attribute_not_exists', path };
     case 'NOT_NULL':

@@ -1,4 +1,5 @@
 import type { KeyAttribute, TableSpec } from '../../controller/index.ts';
+import { TAGS_MAX } from '../../controller/index.ts';
 import { authorize } from '../access/authorize.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
@@ -55,6 +56,11 @@ export const createTable = operation('CreateTable', input, async (parameters, ca
     stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
     tags: planTags(parameters.Tags ?? []),
   };
+  if (spec.tags.length > TAGS_MAX) {
+    throw validationError(
+      `${INVALID}A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`,
+    );
+  }
   const planned = policy === undefined ? undefined : planPolicy(policy);
   refuseLater(parameters);
   // The policy in the request gives no right to create its own table.

@@ -87,7 +87,8 @@ function planKeyConditions(parameters: Parameters, placeholders: Placeholders): 
       'Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.',
     );
   }
-  if (conditions.size !== 1 && conditions.size !== 2) {
+  // The key of a global index may have more than two attributes.
+  if (conditions.size === 0 || (conditions.size > 2 && parameters.IndexName === undefined)) {
     throw validationError('Conditions can be of length 1 or 2 only');
   }
   return legacyKeyConditionsOf(conditions);

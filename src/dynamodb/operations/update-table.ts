@@ -161,7 +161,7 @@ function isChange(value: unknown): boolean {
   return value !== undefined && !(Array.isArray(value) && value.length === 0);
 }
 
-function planChanges(parameters: Parameters, { spec }: Table): Changes {
+function planChanges(parameters: Parameters, { spec, createdAt }: Table): Changes {
   const { BillingMode: billingMode = spec.billingMode, DeletionProtectionEnabled } = parameters;
   const { OnDemandThroughput: maximum, ...others } = parameters;
   const settings = planSettings({ ...others, OnDemandThroughput: undefined }, billingMode);
@@ -169,6 +169,9 @@ function planChanges(parameters: Parameters, { spec }: Table): Changes {
   return {
     ...planThroughput(parameters, billingMode, spec),
     ...(switches && { onDemandMaximum: undefined }),
+    // The description of a table that was once on demand keeps its BillingModeSummary.
+    ...(switches &&
+      billingMode === 'PROVISIONED' && { onDemandSince: spec.onDemandSince ?? createdAt }),
     ...(maximum && {
       onDemandMaximum: planMaximum(
         maximum,

@@ -137,16 +137,23 @@ function planNewIndex(
       `Neither ReadCapacityUnits nor WriteCapacityUnits can be specified for index: ${name} when BillingMode is PAY_PER_REQUEST`,
     );
   }
+  refuseRedefinitions(defined, table);
   const throughput = planIndexThroughput(create, billingMode);
-  const spec = { ...planGlobalIndex(create, withKnownTypes(defined, table)), throughput };
+  const spec = { ...planGlobalIndex(create, defined), throughput };
   checkIndexes([...others, spec]);
   return spec;
 }
 
-/** An attribute that is a key already keeps its type, whatever the request says. */
-function withKnownTypes(defined: AttributeTypes, table: Table): AttributeTypes {
-  const known = new Map(indexedAttributes(table).map(({ name, type }) => [name, type]));
-  return new Map(Array.from(defined, ([name, type]) => [name, known.get(name) ?? type]));
+/** An attribute that is a key already cannot get another type. Throws ValidationException. */
+function refuseRedefinitions(defined: AttributeTypes, table: Table): void {
+  for (const { name, type } of indexedAttributes(table)) {
+    const wanted = defined.get(name) ?? type;
+    if (wanted !== type) {
+      throw invalid(
+        `Attributes cannot be redefined. Attribute: ${name}, existing type: ${type}, new type: ${wanted}`,
+      );
+    }
+  }
 }
 
 /** The key attributes of the table and of all its indexes. */

@@ -14,10 +14,17 @@ export const tagList = list(
 
 const INVALID = 'One or more parameter values were invalid: ';
 
-/** The tags of a request. Throws ValidationException if a key is there twice or is reserved. */
+const TAG_TEXT = /^[\p{L}\p{N}\p{Z}_.:/=+@-]*$/u;
+
+/** The tags of a request. Throws ValidationException if a key is there twice or is reserved, or a tag has characters that AWS does not allow. */
 export function planTags(tags: Decoded<typeof tagList>): readonly Tag[] {
   const keys = new Set<string>();
-  for (const { Key: key } of tags) {
+  for (const { Key: key, Value: value } of tags) {
+    if (!TAG_TEXT.test(key) || !TAG_TEXT.test(value)) {
+      throw validationError(
+        `${INVALID}The tag ${key} has invalid characters: letters, digits, spaces and _ . : / = + - @ are allowed`,
+      );
+    }
     if (keys.has(key)) throw validationError(`${INVALID}Duplicate tag key: ${key}`);
     if (key.startsWith('aws:')) {
       throw validationError(

@@ -148,10 +148,22 @@ export function planAction(
     }
     const key = keyOfKey(table, attributes);
     if (action.kind !== 'update') return { table, key, action };
+    refuseEmptyIndexKeys(table, action.update);
     const errorFor: PlannedAction['errorFor'] = (reason) =>
       reason.kind === 'invalid'
         ? validationError(wordedForExpression(reason.message, action.update))
         : undefined;
     return { table, key, action, errorFor };
   });
+}
+
+/** An empty value for the key of an index refuses the whole request, as it does in a Put. Throws ValidationException. */
+function refuseEmptyIndexKeys(table: Table, update: Update): void {
+  for (const one of update) {
+    if (one.kind !== 'set' || one.path.length > 1 || one.value.kind !== 'value') continue;
+    const { value } = one.value;
+    if ((value.type === 'S' || value.type === 'B') && value.value.length === 0) {
+      refuseIndexKeys(table, new Map([[one.path[0], value]]));
+    }
+  }
 }

@@ -51,7 +51,9 @@ export function allFitting<Member extends ItemAddress>(
   const fitting = members.filter((member): member is Member => !(member instanceof ApiError));
   refuseDuplicates(fitting, 'Transaction request cannot include multiple operations on one item');
   if (fitting.length === members.length) return fitting;
-  throw cancellation(members.map((member) => (member instanceof ApiError ? member : undefined)));
+  // DynamoDB stops at the first member that does not fit.
+  const first = members.find((member) => member instanceof ApiError);
+  throw cancellation(members.map((member) => (member === first ? first : undefined)));
 }
 
 /** Commits the actions, and begins the answer with their capacity. Rejects with an ApiError. */

@@ -25,7 +25,17 @@ export function callApi(request: HttpRequest, api: Service): HttpReply | Promise
   const { body, caller, source, onBackoff } = request;
   // Without a signature the query does not count, since any page could send it (W1).
   const target = caller ? targetOf(request) : request.header('x-amz-target');
-  const answer = api.handle({ target, invocationId, attempt, body, caller, source, onBackoff });
+  const host = target?.endsWith('.DescribeEndpoints') ? request.header('host') : undefined;
+  const answer = api.handle({
+    target,
+    invocationId,
+    attempt,
+    body,
+    caller,
+    source,
+    host,
+    onBackoff,
+  });
   if (!isJson || type === JSON_TYPE) return answer;
   return answer.then((response) => ({ ...response, contentType: type }));
 }
