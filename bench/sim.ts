@@ -31,6 +31,7 @@ const DRAWN = {
   eventualOnceIn: 0,
   transactionsPerSecond: 0,
   bulkPerSecond: 0,
+  hasLargeItems: false,
   tablesPerSecond: 0,
   buggify: [],
   // These limits are so high that shards are not split all the time.

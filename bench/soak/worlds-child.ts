@@ -27,9 +27,10 @@ const ofKind =
   process.argv[3] === 'released'
     ? { released: await releasedSoftware(), drawn: { beginsOld: true } }
     : { drawn: process.argv[3] === 'transactions' ? TRANSACTING : {} };
+const drawn = { ...ofKind.drawn, ...(process.argv[4] === 'large' && { hasLargeItems: true }) };
 for await (const line of createInterface({ input: process.stdin })) {
   const [seed = 0, nodes = 3] = line.split(' ').map(Number);
-  const report = await runWorld({ seed, nodes, minutes, host: nodeHost(), ...ofKind });
+  const report = await runWorld({ seed, nodes, minutes, host: nodeHost(), ...ofKind, drawn });
   const { outcome, wrong, simulatedMs, trace, occurred } = report;
   const happened = [...occurred].filter(([, count]) => count > 0);
   const result: WorldResult = {

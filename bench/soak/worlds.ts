@@ -2,7 +2,7 @@
  * `npm run soak -- --hours H` or `-- --seeds N` simulates worlds with all faults, one seed after the other on all cores. A failure is
  * printed at once, with the command that repeats it, and is kept in a file. At the end it prints how often each event happened, and with
  * `--write` it also writes docs/worlds.md. With `--released` all worlds begin with nodes of the released build, which are upgraded. With
- * `--transactions` most requests are transactions, from the beginning on.
+ * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
@@ -31,6 +31,8 @@ const RARE = [
   'a disk had room again',
   'a node left leading to others',
   'a node joined',
+  'a noisy table was throttled',
+  'a quiet table was served',
   'a drained node was removed',
   'a lost node was replaced',
   'nodes were forgotten',
@@ -69,6 +71,7 @@ export async function worlds(): Promise<boolean> {
       keep: { type: 'string', default: 'failed-worlds.jsonl' },
       write: { type: 'boolean', default: false },
       transactions: { type: 'boolean', default: false },
+      large: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
     },
   });
@@ -76,6 +79,8 @@ export async function worlds(): Promise<boolean> {
   const seeds = Number(values.seeds ?? Number.POSITIVE_INFINITY);
   if (!(hours > 0) || !(seeds > 0)) giveUp('--hours and --seeds are above 0');
   const kind = values.released ? 'released' : values.transactions ? 'transactions' : 'any';
+  const flags = (['released', 'transactions', 'large'] as const).filter((flag) => values[flag]);
+  const args = [values.minutes, kind, values.large ? 'large' : 'drawn'];
   const began = performance.now();
   const until = began + hours * 3_600_000;
   const occurred = new Map<string, number>();
@@ -98,9 +103,9 @@ export async function worlds(): Promise<boolean> {
     failed++;
     console.log(`seed ${result.seed}: ${result.outcome}: ${result.wrong[0]?.split('\n')[0]}`);
     console.log(
-      kind === 'any'
+      flags.length === 0
         ? `  flotilla sim --seed ${result.seed} --nodes ${result.nodes} --minutes ${values.minutes}`
-        : `  npm run soak -- --seeds 1 --from ${result.seed} --minutes ${values.minutes} --${kind}`,
+        : `  npm run soak -- --seeds 1 --from ${result.seed} --minutes ${values.minutes} --${flags.join(' --')}`,
     );
     appendFileSync(values.keep, `${JSON.stringify(result)}\n`);
   };
@@ -114,7 +119,7 @@ export async function worlds(): Promise<boolean> {
   const ticker = setInterval(tell, PROGRESS_MS);
   await Promise.all(
     Array.from({ length: availableParallelism() }, async () => {
-      let runner = new Runner(values.minutes, kind);
+      let runner = new Runner(args);
       while (next < end && performance.now() < until && !isStopped) {
         const seed = next++;
         // There are three worlds with three nodes for each one with five, because a majority is lost most easily with three.
@@ -122,7 +127,7 @@ export async function worlds(): Promise<boolean> {
         const result = await runner.run(seed, nodes);
         // The signal may have ended the child, too.
         if (!result && isStopped) break;
-        if (!result) runner = new Runner(values.minutes, kind);
+        if (!result) runner = new Runner(args);
         take(result ?? { seed, nodes, ...CRASHED });
       }
       runner.end();
@@ -150,8 +155,7 @@ class Runner {
   readonly #child: ChildProcess;
   readonly #answers: AsyncIterator<string>;
 
-  constructor(minutes: string, kind: string) {
-    const args = [minutes, kind];
+  constructor(args: readonly string[]) {
     const child = spawn(process.execPath, ['--import', 'tsx', CHILD, ...args], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });

@@ -56,7 +56,6 @@ const TAIL_MS = [20, 400] as const;
 export class SimNetwork {
   readonly #time: VirtualTime;
   readonly #random: SimRandom;
-  readonly #latencyMs: readonly [number, number];
   readonly #wire: Wire;
   readonly #bound = new Map<string, Bound>();
   readonly #endpoints = new Set<Endpoint>();
@@ -69,6 +68,8 @@ export class SimNetwork {
   readonly hosts = new Map<string, string>();
   weather = FAIR;
   /** How often each fault occurred. */
+  /** See `SimNetworkOptions`. It may change at any time. */
+  latencyMs: readonly [min: number, max: number];
   readonly counts = { lost: 0, tail: 0, corrupt: 0, reset: 0 };
   /** Called for each chunk before its process gets it. */
   onArrival: ((arrival: Arrival) => void) | undefined;
@@ -76,7 +77,7 @@ export class SimNetwork {
   constructor(time: VirtualTime, options: SimNetworkOptions) {
     this.#time = time;
     this.#random = new SimRandom(options.seed, 'network');
-    this.#latencyMs = options.latencyMs ?? [0.1, 1];
+    this.latencyMs = options.latencyMs ?? [0.1, 1];
     this.#wire = {
       time,
       latency: (from, to) => this.#latency(from, to),
@@ -251,7 +252,7 @@ export class SimNetwork {
   }
 
   #latency(from: string, to: string): number {
-    const [min, max] = this.#latencyMs;
+    const [min, max] = this.latencyMs;
     if (from === to) return min;
     const { lossOnceIn, tailOnceIn } = this.weather;
     let ms = this.#random.between(min, max);

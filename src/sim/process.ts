@@ -78,6 +78,8 @@ export class SimProcess {
   readonly clock: Clock;
   /** Called before each callback of the process. */
   onRun: (() => void) | undefined;
+  /** For how long the present callback has been running, in milliseconds. By default, code takes no time. */
+  busyMs: (() => number) | undefined;
   readonly #time: Timeline;
   #round = 0;
   readonly #options: SimProcessOptions;
@@ -105,7 +107,7 @@ export class SimProcess {
     } = options;
     this.clock = {
       monotonic: () => {
-        const now = this.#suspendedAt ?? time.now;
+        const now = this.#suspendedAt ?? time.now + (this.busyMs?.() ?? 0);
         return rate * (now - this.#startedAt - this.#suspendedMs) + monotonicOrigin;
       },
       wall: () => Math.floor(WALL_ORIGIN + time.now + wallErrorMs()),

@@ -6,6 +6,8 @@ import { TRANSACTING } from '../support/transacting.ts';
 const [directory = '', nodes = '3', seeds = '1', from = '1', kind] = process.argv.slice(2);
 const { nodeHost, runWorld } = await built(directory);
 
+const large = kind === 'large' ? { hasLargeItems: true, beginsOld: false } : {};
+
 // Whatever is thrown outside of a process of the world is found, too.
 let current = 0;
 const found = (what: string) => {
@@ -20,7 +22,7 @@ for (current = Number(from); current < Number(from) + Number(seeds); current++) 
     nodes: Number(nodes),
     minutes: 1,
     host: nodeHost(),
-    drawn: kind === 'transactions' ? TRANSACTING : {},
+    drawn: kind === 'transactions' ? TRANSACTING : large,
   });
   if (outcome !== 'clean') found(`${outcome}: ${wrong[0]}`);
 }

@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util';
 import { transformSync } from 'esbuild';
 import type { Mutant } from './mutant.ts';
 import { MUTANTS } from './mutants.ts';
+import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
 const { values } = parseArgs({
@@ -70,7 +71,7 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
     text.replace(mutant.from, () => mutant.to),
   );
   const { nodes = NODES } = mutant;
-  const kind = TRANSACTION_MUTANTS.includes(mutant) ? 'transactions' : 'any';
+  const kind = kindFor(mutant);
   const output = await run(join(directory, 'dist'), kind, nodes, values.seeds);
   rmSync(directory, { recursive: true, force: true });
   const line = foundIn(output);
@@ -81,6 +82,12 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
   cleanWorlds.set(world, isClean);
   if (!(await isClean)) throw new Error(`world ${world} is not clean without any mistake`);
   return { mutant, seeds: Number(seed), what: what.join(' ') };
+}
+
+/** The kind of the worlds in which a mutant is tried. */
+function kindFor(mutant: Mutant): string {
+  if (NEIGHBOUR_MUTANTS.includes(mutant)) return 'large';
+  return TRANSACTION_MUTANTS.includes(mutant) ? 'transactions' : 'any';
 }
 
 /** Copies the build, and compiles the one file anew. Types are not checked: what a mistake leaves over may be unused. */

@@ -1,4 +1,5 @@
 import type { Mutant } from './mutant.ts';
+import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
 /** Mistakes that real implementations made, and some that this one could: the simulator has to find each of them. */
@@ -647,5 +648,6 @@ export const MUTANTS: readonly Mutant[] = [
     from: 'missed + (isRescued ? LOST_MAPS : 0)',
     to: 'isRescued ? 0 : missed',
   },
+  ...NEIGHBOUR_MUTANTS,
   ...TRANSACTION_MUTANTS,
 ];

@@ -53,12 +53,17 @@ export class Checks {
   #looksAt = 0;
   #isOver = false;
 
-  /** `uncommittedBytesMax`: see `ReplicaLimits`. */
-  constructor(world: World, chronicle: Chronicle, uncommittedBytesMax: number) {
+  /** `uncommittedBytesMax`: see `ReplicaLimits`. `itemBytes`: see `Turns`. */
+  constructor(
+    world: World,
+    chronicle: Chronicle,
+    uncommittedBytesMax: number,
+    itemBytes = () => 0,
+  ) {
     this.#world = world;
     this.#uncommittedBytesMax = uncommittedBytesMax;
     this.#sleepers = new Sleepers(world);
-    this.#turns = new Turns(world);
+    this.#turns = new Turns(world, itemBytes);
     this.#deposed = new Deposed(world, (group) => this.#group(group).term);
     this.#chronicle = chronicle;
   }

@@ -8,6 +8,11 @@ import { InvariantError } from './raft-invariants.ts';
 /** A turn may have a slice of applying and slices of reads, and each of them ends only after the step that exceeds it. */
 const TURN_KEYS_MAX = 8_000;
 const TURN_BYTES_MAX = 4 * 1024 * 1024;
+/**
+ * A step is never divided within an item, whose JSON may have 2.8 MB. The last entry of a turn reads one, writes it and stores it as its
+ * response. The last read of an item, the last slice of a page, the estimate of a write and a step for the indexes each read one more.
+ */
+const TURN_ITEMS_MAX = 7;
 
 /**
  * Checks that no turn of a node's event loop reads, passes and writes more than a bounded number of keys and bytes (E9). Virtual time does
@@ -15,10 +20,13 @@ const TURN_BYTES_MAX = 4 * 1024 * 1024;
  */
 export class Turns {
   readonly #world: World;
+  readonly #itemBytes: () => number;
   readonly #meters = new WeakMap<SimProcess, Meter>();
 
-  constructor(world: World) {
+  /** `itemBytes` returns the length of the JSON of the largest item so far, or 0 if all are small. */
+  constructor(world: World, itemBytes = () => 0) {
     this.#world = world;
+    this.#itemBytes = itemBytes;
   }
 
   /** Must be called after each event. Throws if the check fails. */
@@ -26,7 +34,7 @@ export class Turns {
     if (!owner) return;
     const { machines, time } = this.#world;
     const meter = this.#meters.get(owner);
-    if (meter) meter.afterEvent(time.now);
+    if (meter) meter.afterEvent(time.now, TURN_BYTES_MAX + TURN_ITEMS_MAX * this.#itemBytes());
     else for (const machine of machines) if (machine.process === owner) this.#watch(machine, owner);
   }
 
@@ -60,7 +68,7 @@ class Meter {
     };
   }
 
-  afterEvent(now: number): void {
+  afterEvent(now: number, bytesMax: number): void {
     if (!this.#hasRun) return;
     this.#hasRun = false;
     const { turn, name } = this.#process;
@@ -72,9 +80,9 @@ class Meter {
     }
     this.#keys += this.#work.keys - this.#keysBefore;
     this.#bytes += this.#work.bytes - this.#bytesBefore;
-    if (this.#keys <= TURN_KEYS_MAX && this.#bytes <= TURN_BYTES_MAX) return;
+    if (this.#keys <= TURN_KEYS_MAX && this.#bytes <= bytesMax) return;
     throw new InvariantError(
-      `[E9] ${name}: one turn has taken ${this.#keys} keys and ${this.#bytes} bytes, of ${TURN_KEYS_MAX} and ${TURN_BYTES_MAX}`,
+      `[E9] ${name}: one turn has taken ${this.#keys} keys and ${this.#bytes} bytes, of ${TURN_KEYS_MAX} and ${bytesMax}`,
     );
   }
 }

@@ -7,6 +7,7 @@ import type { Client, Shared } from './client.ts';
 import { Histories } from './histories.ts';
 import { IndexClient } from './index-client.ts';
 import { Layout } from './items.ts';
+import type { LargeClient } from './large-client.ts';
 import { Requests } from './requests.ts';
 import { SingleClient } from './single-client.ts';
 import { TableClient } from './table-client.ts';
@@ -30,11 +31,14 @@ export interface ClientsOptions {
   readonly indexesPerSecond: number;
   /** The rate of some more clients that send transactions. 0 means that there are none. */
   readonly transactionsPerSecond: number;
+  readonly large?: LargeClient | undefined;
 }
 
 /** The number of clients that read all items when the world has come to rest. Each may reach another replica. */
 const READERS = 3;
 const TRANSACTION_CLIENTS = 6;
+/** The large client has so many requests or bursts in flight at most. It paces itself. */
+const LARGE_CLIENTS = 3;
 
 /** The clients of the DynamoDB API on all nodes of a world. Their histories must be linearizable (D1, S1). */
 export class Clients {
@@ -43,6 +47,7 @@ export class Clients {
   readonly #seed: number;
   readonly #shared: Shared;
   readonly #transactions: TransactionClients;
+  readonly #large: LargeClient | undefined;
   #running = 0;
 
   constructor(world: World, options: ClientsOptions) {
@@ -72,7 +77,9 @@ export class Clients {
       run('indexes', new IndexClient(requests), indexesPerSecond);
       run('backfills', new BackfillClient(requests), indexesPerSecond);
     }
-    const { transactionsPerSecond } = options;
+    const { transactionsPerSecond, large } = options;
+    this.#large = large;
+    for (let i = 1; large && i <= LARGE_CLIENTS; i++) run(`large ${i}`, large, 2);
     const hasGlobalIndex = indexesPerSecond > 0;
     this.#transactions = new TransactionClients(requests, {
       items: 3 + keys,
@@ -115,14 +122,16 @@ export class Clients {
     const read = (name: string) =>
       new SingleClient(name, this.#shared).readAtRest(this.#randomOf(name));
     const transacted = this.#transactions.readAtRest(this.#randomOf('last transaction'));
-    await Promise.all([...names.map(read), transacted]).catch((error: unknown) =>
+    const large = this.#large?.readAtRest(this.#randomOf('large reader'));
+    await Promise.all([...names.map(read), transacted, large]).catch((error: unknown) =>
       this.#isWrong(error),
     );
   }
 
   /** Returns the faults in the histories of the clients, in words. */
   faults(): string[] {
-    return [...this.#histories.faults(), ...this.#transactions.faults()];
+    const large = this.#large?.items.faults() ?? [];
+    return [...this.#histories.faults(), ...this.#transactions.faults(), ...large];
   }
 
   #randomOf(name: string): SimRandom {

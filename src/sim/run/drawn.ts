@@ -17,6 +17,8 @@ export interface Drawn {
   readonly indexesPerSecond: number;
   /** The rate of some more clients that send transactions. */
   readonly transactionsPerSecond: number;
+  /** Whether another client draws sizes up to every limit (`LargeClient`). */
+  readonly hasLargeItems: boolean;
   readonly keys: number;
   /** See `Layout`. */
   readonly partitionItems: number;
@@ -58,6 +60,29 @@ export interface Drawn {
 /** One of them replaces the machine that has lost data, at the end. */
 const NEW_MACHINES_MAX = 3;
 
+type LargeSizes = Partial<Drawn> & Pick<Drawn, 'hasLargeItems'>;
+
+/**
+ * Draws whether a world has large items, and if so the limits that fit them. `random` is a stream of its own, so that the other worlds do not
+ * depend on this.
+ */
+export function drawLarge({ hasLargeItems }: Partial<Drawn>, random: SimRandom): LargeSizes {
+  const isDrawn = random.once(4);
+  if (!(hasLargeItems ?? isDrawn)) return { hasLargeItems: false };
+  const MIB = 1024 * 1024;
+  return {
+    hasLargeItems: true,
+    logSegmentBytes: 8 * MIB,
+    memtableBytes: random.pick([0.5, 2, 16]) * MIB,
+    diskReserveBytes: MIB,
+    uncommittedBytesMax: 32 * MIB,
+    splitBytes: random.pick([1, 4, 16]) * MIB,
+    // The other clients are slow, so that the world does not take much longer than others.
+    operationsPerSecond: 10,
+    transactionsPerSecond: 1,
+  };
+}
+
 /** Draws the options of a world. Those in `given` are not drawn. */
 export function draw(
   nodes: number,
@@ -65,6 +90,7 @@ export function draw(
   given: Partial<Drawn>,
   random: SimRandom,
   buggify: SimBuggify,
+  large: LargeSizes,
 ): Drawn {
   // Some worlds have few kinds of faults, so that each kind is also tested alone, and some have all.
   const share = random.pick([3, 2, 1]);
@@ -103,6 +129,7 @@ export function draw(
     awayTicksMax: random.pick([0, 0, 3_000]),
     transactionsPerSecond: random.pick([2, 5, 20]),
     endsInDisaster: random.once(2) && faults.includes('lose-node') && nodes >= REPLICAS,
+    ...large,
     ...given,
   };
 }

@@ -20,6 +20,8 @@ export interface Request {
   readonly body: Uint8Array;
   /** The request is sent without an invocation id. */
   readonly isAnonymous?: boolean;
+  /** By default, only time limits the attempts. */
+  readonly attemptsMax?: number;
 }
 
 /**
@@ -93,7 +95,8 @@ export class Requests {
    * Sends a request to a random node. Half of the requests have an id and are repeated on other nodes until they are answered, as
    * SDKs do (F40).
    */
-  async send({ operation, body, isAnonymous }: Request, random: SimRandom): Promise<Ending> {
+  async send(sent: Request, random: SimRandom): Promise<Ending> {
+    const { operation, body, isAnonymous, attemptsMax } = sent;
     const { time } = this.#world;
     const invocationId = !isAnonymous && random.once(2) ? uuid(random) : undefined;
     const until = time.now + PATIENCE_MS;
@@ -117,6 +120,7 @@ export class Requests {
       if (this.#stopped && !mayBeDone) return 'refused';
       // Without an id, a repeated request could take effect a second time.
       if (mayBeDone && invocationId === undefined) return 'unknown';
+      if (attempts === attemptsMax) break;
       await this.sleep(random.between(...RETRY_MS));
     }
     return mayBeDone ? 'unknown' : 'refused';

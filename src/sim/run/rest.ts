@@ -2,6 +2,7 @@ import { type Level, NEWEST_LEVEL } from '../../levels/index.ts';
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
 import { inQuarantine, isEven, misplaced } from '../check/placement.ts';
+import { unreleasedResponses } from '../check/responses.ts';
 import { openTransactions } from '../check/transactions.ts';
 import type { Faults } from '../faults/faults.ts';
 import type { Operator } from '../faults/operator.ts';
@@ -75,6 +76,7 @@ function restlessOf(
   }
   if (!operator.isIdle) restless.push('an operator waits');
   restless.push(...unsettledIndexes(world), ...openTransactions(world));
+  restless.push(...unreleasedResponses(world));
   // A new member on the machine that has lost data may never become one, unless the machine reports the loss.
   restless.push(...(damaged === undefined ? misplaced(world) : inQuarantine(world)));
   return restless;

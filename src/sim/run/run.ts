@@ -12,8 +12,10 @@ import type { Host } from '../virtual-time.ts';
 import { World } from '../world.ts';
 import { SimBuggify } from './buggify.ts';
 import { Clients } from './clients.ts';
-import { type Drawn, draw } from './drawn.ts';
+import { type Drawn, draw, drawLarge } from './drawn.ts';
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE } from './items.ts';
+import { LargeClient } from './large-client.ts';
+import { Neighbours } from './neighbours.ts';
 import { comeToRest } from './rest.ts';
 
 export interface RunOptions {
@@ -82,7 +84,8 @@ export async function runWorld(options: RunOptions): Promise<Report> {
   const random = new SimRandom(seed, 'options');
   const buggify = new SimBuggify(new SimRandom(seed, 'buggify'), options.drawn?.buggify);
   const { nodes, faults: kinds = FAULTS, drawn: given = {} } = options;
-  const drawn = draw(nodes, kinds, given, random, buggify);
+  const sizes = drawLarge(given, new SimRandom(seed, 'item sizes'));
+  const drawn = draw(nodes, kinds, given, random, buggify, sizes);
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
   const world = new World({
@@ -111,13 +114,15 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     () => ({ event: time.events, at: time.now }),
     options.onHappening,
   );
-  const checks = new Checks(world, chronicle, uncommittedBytesMax);
+  const large = drawn.hasLargeItems ? new LargeClient(world, seed, !drawn.beginsOld) : undefined;
+  const checks = new Checks(world, chronicle, uncommittedBytesMax, () => large?.itemBytes ?? 0);
   time.onEvent = (owner, kind) => {
     options.onEvent?.({ event: time.events, at: time.now, kind, process: owner?.name });
     checks.onEvent(owner);
   };
   const operator = new Operator(world, new SimRandom(seed, 'operator'), chronicle, drawn);
   const disaster = new Disaster(world, new SimRandom(seed, 'disaster'), operator, chronicle);
+  const neighbours = large && new Neighbours(world, large, seed, chronicle);
   let clients: Clients | undefined;
   let faults: Faults | undefined;
   const wrong: string[] = [];
@@ -131,8 +136,9 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     await world.start();
     await world.until(() => world.isReady, FORMATION_MS_MAX);
     await createTable(world, new Layout(drawn.partitionItems, drawn.beginsOld));
+    if (!drawn.beginsOld) await neighbours?.play();
     buggify.isOn = true;
-    clients = new Clients(world, { seed, ...drawn });
+    clients = new Clients(world, { seed, ...drawn, large });
     faults = new Faults(world, new SimRandom(seed, 'faults'), drawn.faults, operator, chronicle);
     const end = world.time.now + 60_000 * minutes;
     while (world.time.now < end) {
@@ -180,6 +186,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     occurred: new Map([
       ...occurred(world, checks, buggify, operator, faults, clients),
       ...disaster.counts,
+      ...(neighbours?.counts ?? []),
     ]),
     outcomes: clients?.outcomes ?? new Map(),
   };

@@ -1,0 +1,47 @@
+import type { Mutant } from './mutant.ts';
+
+/** Mistakes in admission. They are tried in worlds with large items. */
+export const NEIGHBOUR_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'neighbours: the log takes any amount of work',
+    rule: 'Q1',
+    file: 'node/services/write-scheduler.ts',
+    from: 'const WINDOW = 2 * 1024 * 1024;',
+    to: 'const WINDOW = Number.POSITIVE_INFINITY;',
+  },
+  {
+    name: 'neighbours: a write counts by the size of its command',
+    rule: 'Q1',
+    file: 'store/write-cost.ts',
+    from: 'if (indexes === 0 && isBlind(item.action)) continue;',
+    to: 'continue;',
+  },
+  {
+    name: 'neighbours: all tables wait in one queue',
+    rule: 'Q1',
+    file: 'node/services/proposer.ts',
+    from: '.submit(queue, {',
+    to: '.submit(0, {',
+  },
+  {
+    name: 'neighbours: the limit of the outbox ignores the table',
+    rule: 'Q1',
+    file: 'node/services/backlogs.ts',
+    from: '= outbox.sizeOf(table);',
+    to: '= outbox.size;',
+  },
+  {
+    name: 'neighbours: the limit of stored responses ignores the table',
+    rule: 'Q1',
+    file: 'node/services/backlogs.ts',
+    from: 'if (retainedBytes < RETAINED_BYTES_MIN) return false;',
+    to: '',
+  },
+  {
+    name: 'neighbours: an idle router does not release its responses',
+    rule: 'S1',
+    file: 'router/response-release.ts',
+    from: 'if (debt && debt.bytes >= UNRELEASED_BYTES_MAX) this.#send(session, debt);',
+    to: '',
+  },
+];
