@@ -96,6 +96,7 @@ export function throttled(database: Database): Database {
     createIndex: (table, index) => database.createIndex(table, index),
     deleteIndex: (table, name) => database.deleteIndex(table, name),
     tagTable: (table, set, remove) => database.tagTable(table, set, remove),
+    settled: (changed) => database.settled(changed),
     describeTable: (name) => database.describeTable(name),
     listTables: (after, limit) => database.listTables(after, limit),
     tableStatistics: (table) => database.tableStatistics(table),

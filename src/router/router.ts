@@ -33,6 +33,7 @@ import { ReadRequest } from './read-request.ts';
 import { ResponseRelease } from './response-release.ts';
 import { AGAIN, type RetriedRequest } from './retried-request.ts';
 import { NO_TABLE, type RouterMemory, UNAVAILABLE } from './shard-request.ts';
+import { tableSettled } from './table-settled.ts';
 import { Coordinator } from './transactions/coordinator.ts';
 import type {
   AlterTableOutcome,
@@ -278,6 +279,10 @@ export class Router implements Database {
 
   supports(feature: Feature): boolean {
     return supports(this.#client.cluster.map.level, feature);
+  }
+
+  settled(changed: Table): Promise<void> {
+    return tableSettled(changed, this.#client);
   }
 
   async describeTable(name: string): Promise<Table | Failure> {

@@ -236,6 +236,11 @@ export interface Database {
   supports(feature: Feature): boolean;
   /** Waits for a level that has the feature. Resolves with the nodes that hold it back if that takes too long. */
   oldNodes(feature: Feature): Promise<OldNodes | undefined>;
+  /**
+   * Resolves when the map of this node shows that a change of the table is complete, or after a few seconds. `changed` is the table as the
+   * change has left it. The next request through this node then sees the final state.
+   */
+  settled(changed: Table): Promise<void>;
   /** Finds a table in any status. The read is linearizable. */
   describeTable(name: string): Promise<Table | Failure>;
   /**

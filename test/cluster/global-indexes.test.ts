@@ -203,3 +203,26 @@ describe('a table with a global index', { timeout: 60_000 }, () => {
     expect(unlikeTheirTables(world)).toEqual([]);
   });
 });
+
+test('a change of a table is complete when its response comes', async () => {
+  const world = await formedWorld(9);
+  const status = async () =>
+    JSON.parse(await call(world, 'DescribeTable', { TableName: 'orders' }, 'n2'));
+  for (let round = 0; round < 10; round++) {
+    expect(await call(world, 'CreateTable', TABLE, 'n2')).toContain('"TableStatus":"CREATING"');
+    expect(await call(world, 'PutItem', { TableName: 'orders', Item: order(1, 'new') }, 'n2')).toBe(
+      '{}',
+    );
+    const update = {
+      TableName: 'orders',
+      AttributeDefinitions: DEFINITIONS,
+      GlobalSecondaryIndexUpdates: [{ Create: INDEX }],
+    };
+    expect(await call(world, 'UpdateTable', update, 'n2')).toContain('"IndexStatus":"CREATING"');
+    expect((await status()).Table.GlobalSecondaryIndexes).toMatchObject([
+      { IndexStatus: 'ACTIVE' },
+    ]);
+    expect(await call(world, 'DeleteTable', { TableName: 'orders' }, 'n2')).toContain('DELETING');
+    expect((await status()).__type).toContain('ResourceNotFoundException');
+  }
+});

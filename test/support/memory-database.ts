@@ -259,6 +259,9 @@ export class MemoryDatabase implements Database {
   /** What is left of each table's units. A table that is not here has enough. */
   readonly units = new Map<TableId, number>();
 
+  /** Tests decide when a table changes its status. */
+  async settled(): Promise<void> {}
+
   nextTurn(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve));
   }

@@ -16,6 +16,7 @@ export const deleteTable = operation('DeleteTable', input, async (parameters, ca
   const outcome = await call.database.deleteTable(table);
   switch (outcome.kind) {
     case 'deleting':
+      await call.database.settled(outcome.table);
       return jsonBytes({ TableDescription: describeDeletedTable(outcome.table) });
     case 'busy':
       if (changesIndexes(outcome.table.spec)) {

@@ -66,6 +66,7 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   const types = defined && new Map(defined.map((one) => [one.AttributeName, one.AttributeType]));
   const indexes = planIndexChanges(updates, table, types, billingMode);
   const altered = await change(call.database, table, changes, indexes);
+  if (indexes.create || indexes.remove !== undefined) await call.database.settled(altered);
   const description = describeTable(altered, undefined);
   return jsonBytes({ TableDescription: { ...description, TableStatus: 'UPDATING' } });
 });
