@@ -9,6 +9,7 @@ const DIRECTLY = {
   invariant: [],
   levels: [],
   budgets: [],
+  timers: [],
   ports: [],
   bytes: ['invariant'],
   raft: ['invariant'],
@@ -40,7 +41,17 @@ const DIRECTLY = {
 };
 
 /** Adapters may use Node.js; everything else reaches the world through the ports. */
-const ADAPTERS = ['audit', 'auth', 'platform', 'http', 'cli', 'server', 'local-layout', 'index'];
+const ADAPTERS = [
+  'timers',
+  'audit',
+  'auth',
+  'platform',
+  'http',
+  'cli',
+  'server',
+  'local-layout',
+  'index',
+];
 const ADAPTER_FOLDERS = ['engine/lmdb'];
 
 function reachable(room, seen = new Set()) {
@@ -83,7 +94,9 @@ export function faultsOf(path, text) {
     const target = targetOf(path, specifier);
     const targetRoom = target.includes('/') ? target.split('/')[0] : target.replace(/\.ts$/, '');
     if (targetRoom === room) continue;
-    if (!allowed.has(targetRoom)) faults.push(`${path}: ${room} may not import ${targetRoom}`);
+    // Every adapter takes its timers from there, and no other code may.
+    const isAllowed = targetRoom === 'timers' ? adapter : allowed.has(targetRoom);
+    if (!isAllowed) faults.push(`${path}: ${room} may not import ${targetRoom}`);
     else if (
       !/^[^/]+\/index\.ts$/.test(target) &&
       !/^[^/]+\.ts$/.test(target) &&

@@ -1,5 +1,5 @@
-import { performance } from 'node:perf_hooks';
 import { InvariantError } from '../invariant/index.ts';
+import { performance } from '../timers/index.ts';
 import { type Answer, type Authentication, guarded } from './guard.ts';
 import { malformed } from './handlers/commands.ts';
 import { root } from './handlers/health.ts';

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { clearTimeout, setTimeout } from '../timers/index.ts';
 import type { HttpLimits } from './limits.ts';
 import { refusalText } from './refusal.ts';
 import { errorReply } from './replies.ts';

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Admission } from '../admission/index.ts';
 import type { Authenticator } from '../auth/index.ts';
+import { clearInterval, RealDate, setImmediate, setInterval } from '../timers/index.ts';
 import { Arrivals } from './arrivals.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import { FastConnection, type FastPathContext } from './fast-connection.ts';
@@ -56,7 +57,7 @@ export class FastPath implements FastPathContext {
     this.arrivals = new Arrivals(admission, authenticator);
     this.admission = admission;
     this.parser = new HeadParser(limits.headerBytes, limits.bodyBytes);
-    this.renderer = new ReplyRenderer(nextId, limits.keepAliveTimeoutMs, new Date());
+    this.renderer = new ReplyRenderer(nextId, limits.keepAliveTimeoutMs, new Date(RealDate.now()));
     const shortest = Math.min(
       limits.headersTimeoutMs,
       limits.requestTimeoutMs,
@@ -93,7 +94,7 @@ export class FastPath implements FastPathContext {
 
   #sweep(): void {
     this.#now += this.#sweepMs;
-    this.renderer.setDate(new Date());
+    this.renderer.setDate(new Date(RealDate.now()));
     for (const connection of this.#connections) connection.sweep(this.#now);
   }
 

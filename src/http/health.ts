@@ -1,3 +1,5 @@
+import { performance } from '../timers/index.ts';
+
 /** A load balancer asks more often than this, in milliseconds. */
 const BALANCER_MS = 60_000;
 

@@ -1,5 +1,5 @@
-import { setImmediate } from 'node:timers/promises';
 import { BUCKETS_MS, type Histogram } from '../monitor/index.ts';
+import { setImmediate } from '../timers/index.ts';
 
 /** A sample takes up to 10 µs, and there may be thousands of tables. */
 const SAMPLES_PER_TURN = 500;
@@ -75,7 +75,7 @@ export async function exposition(metrics: readonly Metric[]): Promise<string> {
     };
     text += await textFrom(0);
     for (let at = SAMPLES_PER_TURN; at < samples.length; at += SAMPLES_PER_TURN) {
-      await setImmediate();
+      await new Promise((resolve) => setImmediate(resolve));
       text += (await textFrom(at)).replace(/^(#.*\n)+/, '');
     }
   }

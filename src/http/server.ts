@@ -8,6 +8,7 @@ import {
 import { type Admission, type Api, requestPipeline } from '../admission/index.ts';
 import { type Budgets, budgetsOf } from '../budgets/index.ts';
 import type { Random } from '../ports/index.ts';
+import { clearTimeout, setImmediate, setTimeout } from '../timers/index.ts';
 import { type Audit, audited } from './audited.ts';
 import { busy } from './body.ts';
 import { ByteBudget } from './byte-budget.ts';

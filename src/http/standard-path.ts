@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { isThrottling, REQUEST_OVERHEAD_BYTES, type ThrottleDelay } from '../admission/index.ts';
+import { clearTimeout, setTimeout } from '../timers/index.ts';
 import { type BodyResult, busy, readBody, refused } from './body.ts';
 import { type ByteBudget, ByteLease } from './byte-budget.ts';
 import { acceptsGzip, compressed, wantsCompression } from './compression.ts';

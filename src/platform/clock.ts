@@ -1,8 +1,9 @@
 import type { Clock } from '../ports/index.ts';
+import { clearTimeout, performance, RealDate, setImmediate, setTimeout } from '../timers/index.ts';
 
 export const nodeClock: Clock = {
   monotonic: () => performance.now(),
-  wall: () => Date.now(),
+  wall: () => RealDate.now(),
   after(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);
     return { cancel: () => clearTimeout(timer) };

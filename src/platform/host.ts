@@ -1,4 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
+import { setImmediate } from '../timers/index.ts';
 
 /**
  * What a simulator needs from its environment: a call when everything else has run, and a way to run all microtasks within that

@@ -1,5 +1,6 @@
 import type { HostVitals } from '../monitor/index.ts';
 import { fileSystemRoom, openFiles, openFilesMax } from '../platform/index.ts';
+import { clearTimeout, setTimeout } from '../timers/index.ts';
 
 const LOOK_MS = 5_000;
 

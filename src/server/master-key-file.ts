@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import { MasterKeys } from '../auth/index.ts';
 import { StartError } from '../node/index.ts';
 import { readTextFile } from '../platform/index.ts';
+import { clearTimeout, setTimeout } from '../timers/index.ts';
 import type { ServerOptions } from './options.ts';
 import { isWithin } from './paths.ts';
 import { reasonOf } from './system-errors.ts';

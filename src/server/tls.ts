@@ -10,6 +10,7 @@ import {
   TlsNetwork,
 } from '../platform/index.ts';
 import type { Network } from '../ports/index.ts';
+import { clearInterval, setInterval } from '../timers/index.ts';
 import { reasonOf } from './system-errors.ts';
 
 /** The paths of PEM files, and the mode (docs/tls.md). */

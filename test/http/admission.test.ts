@@ -7,6 +7,7 @@ import { STEP_REFUSALS, ThrottleDelay } from '../../src/admission/throttle-delay
 import { budgetsOf } from '../../src/budgets/index.ts';
 import { HTTP_CLASSIFIER } from '../../src/http/classifier.ts';
 import { HttpCounters, type HttpRequest, type Responder } from '../../src/http/index.ts';
+import { RealDate } from '../../src/timers/index.ts';
 import { until } from '../process/processes.ts';
 import { answersIn, isAnswered, post, RawClient, startTestServer } from './helpers.ts';
 
@@ -307,7 +308,7 @@ function holdRefusals(): (() => void)[] {
 
 test('[H6] [H2] both ways in refuse unread, and each waiting request gets its own answer in order', async () => {
   // Time stands still, so that only the bytes of the queue decide.
-  for (const clock of [performance, Date] as { now(): number }[]) {
+  for (const clock of [performance, RealDate] as { now(): number }[]) {
     const now = clock.now();
     const stopped = vi.spyOn(clock, 'now').mockReturnValue(now);
     onTestFinished(() => stopped.mockRestore());

@@ -1,4 +1,5 @@
 import { InvariantError } from '../../invariant/index.ts';
+import { performance, setImmediate } from '../../timers/index.ts';
 import type { Write } from '../engine.ts';
 import { MAX_KEY_BYTES } from '../limits.ts';
 import { PACKED_HEADER_BYTES, pack, packedBytes } from '../packed.ts';

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
+import { clearTimeout, setTimeout } from '../../timers/index.ts';
 import { type Credentials, type Identity, MUTUAL } from './credentials.ts';
 
 /** The first byte of a TLS connection. Neither HTTP nor a node's hello begins with it. */

@@ -1,6 +1,7 @@
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import tls from 'node:tls';
+import { RealDate, setImmediate } from '../../timers/index.ts';
 import { readTextFile } from '../text-file.ts';
 import { certificatesIn, clustersOf, objectionTo, subjectOf } from './certificates.ts';
 
@@ -111,8 +112,8 @@ async function identityOf(files: TlsFiles, present: Identity | undefined): Promi
   if (!own.checkPrivateKey(keyIn(key, files.key))) {
     throw new Error(`${files.key} is not the key of ${files.cert}`);
   }
-  if (Date.parse(own.validTo) < Date.now()) throw new Error(`${files.cert} has expired`);
-  if (Date.parse(own.validFrom) > Date.now()) throw new Error(`${files.cert} is not valid yet`);
+  if (Date.parse(own.validTo) < RealDate.now()) throw new Error(`${files.cert} has expired`);
+  if (Date.parse(own.validFrom) > RealDate.now()) throw new Error(`${files.cert} is not valid yet`);
   const options = { cert, key, ca, minVersion: 'TLSv1.2' } as const;
   const context = tls.createSecureContext(options);
   const identity = { options, context, chain, authorities, clusters: clustersOf(own) };

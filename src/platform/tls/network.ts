@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
 import type { Connection, ConnectionHandler, Listener, Network } from '../../ports/index.ts';
+import { setTimeout } from '../../timers/index.ts';
 import { attach, connectionOver, listenOn, nodeNetwork, serve, splitAddress } from '../network.ts';
 import { TlsAcceptor } from './acceptor.ts';
 import { objectionTo } from './certificates.ts';
