@@ -112,6 +112,39 @@ test.each([
   expect(tryWrite(NOISY, load.pkOf(0))).toBeUndefined();
 });
 
+test.each([
+  { level: 3, refusal: undefined },
+  { level: 4, refusal: { kind: 'overloaded', reason: 'stored-responses' } },
+])(
+  '[Q1] stored responses throttle a table only if they expire without its writes: level $level',
+  async ({ level, refusal }) => {
+    const replica = await TestReplica.open();
+    const { machine, state } = replica;
+    replica.apply(0, { kind: 'raise-level', level });
+    replica.apply(0, install(NOISY, { table: NOISY }));
+    const operation = {
+      kind: 'put',
+      item: encodeStoredItem(new Map([['text', { type: 'S', value: 'x'.repeat(390_000) }]])),
+      returnValues: 'ALL_OLD',
+      condition: undefined,
+      returnItemOnConditionFailure: false,
+    } as const;
+    const key = storageKey(NOISY, keyOf('large'));
+    const put = (sequence: number) =>
+      write(1, sequence, 'large', { key, operation, shard: NOISY, lowestUnanswered: 0 });
+    for (let sequence = 1; sequence <= 5; sequence++) replica.apply(0, put(sequence));
+    expect(machine.responses.unreleasedBytes).toBeGreaterThan(MIB);
+    const backlogs = new Backlogs({
+      replicas: () => [{ machine }],
+      spareBytes: () => Number.POSITIVE_INFINITY,
+      outboxBytes: MIB,
+      responseBytes: MIB,
+    });
+    const held = { machine, replica: { state } } as DataReplica;
+    expect(backlogs.refusal(held, machine.writtenItems(put(6)))).toEqual(refusal);
+  },
+);
+
 test('[S4] the outbox takes no more of the real heap than it counts, also with long keys', () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;

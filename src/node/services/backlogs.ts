@@ -1,3 +1,4 @@
+import { supports } from '../../levels/index.ts';
 import { type Buggify, NEVER } from '../../ports/index.ts';
 import {
   type DataMachine,
@@ -86,6 +87,8 @@ export class Backlogs {
   }
 
   #areResponsesFull(machine: DataMachine, table: number): boolean {
+    // At lower levels only further writes free responses, so a table that is refused here would be refused for ever.
+    if (!supports(machine.level, 'response-release')) return false;
     const { responseBytes, spareBytes } = this.#options;
     const { responses } = machine;
     const { unreleasedBytes, retainedBytes, excessBytes } = responses.of(table);
