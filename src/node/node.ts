@@ -513,7 +513,12 @@ export class Node {
     this.#serving = true;
     if (this.#replicas.isUnsettled) this.#settle().catch(this.#options.fatal);
     this.#afterApply([]);
-    watchMap(this, clock, () => this.#stopping);
+    watchMap(
+      this,
+      clock,
+      () => this.#stopping,
+      () => this.#peers.up(),
+    );
   }
 
   /** The roster here may not be the newest. Some decisions about replicas wait until the controller has sent the newest map. */

@@ -343,6 +343,19 @@ test('[C10] a group of which nothing is left is given up only if the operator sa
   await fill(world, tableOf(world), keysIn(shard));
 });
 
+test('[C4] a node that has missed a new member of the controller learns of it, so that the two are a majority', async () => {
+  const world = await without('n1');
+  await world.join('n6');
+  await world.until(() => mapOf(world).nodes.length === 6);
+  await ask(world, { kind: 'move-replica', group: 0, from: 'n2', to: 'n6' });
+  await world.until(
+    () => nodeOf(world, 'n6').replicas.controller !== undefined && isSettled(world),
+  );
+  world.powerOff('n2', 'n3', 'n4', 'n5');
+  await world.start('n1');
+  await world.until(() => ['n1', 'n6'].some((name) => nodeOf(world, name).leadsController));
+});
+
 test('[C10] a recovery that was interrupted changes no map, is reported, and can be repeated', async () => {
   const world = await without('n1');
   await reshard(world, { kind: 'split-shard', shard: shardOn(world, 3).id });

@@ -32,15 +32,22 @@ interface Watching {
  * A controller replica that has a leader gets every change itself. One that was removed in the meantime has no leader any more, and one
  * that does not know its leader's address cannot answer and gets nothing. In these cases the node asks the controller's members in turn.
  * From time to time it asks any other node, which has a map, too: when a node comes back, all members that it knew may have been replaced.
+ * These include the connected nodes that it does not know yet. It may need one of their replicas for a majority of the controller.
  */
-export function watchMap(node: Watching, clock: Clock, stopped: () => boolean): void {
+export function watchMap(
+  node: Watching,
+  clock: Clock,
+  stopped: () => boolean,
+  connected: () => readonly NodeName[] = () => [],
+): void {
   let turn = 0;
   const ask = async () => {
     if (stopped()) return;
     const { replicas } = node;
     const { controller, roster } = replicas;
     const isForAll = turn % ASKS_OF_A_ROUND === ASKS_OF_A_ROUND - 1;
-    const known = isForAll ? roster.nodes.map(({ name }) => name) : controllersOf(roster);
+    const all = () => [...new Set([...roster.nodes.map(({ name }) => name), ...connected()])];
+    const known = isForAll ? all() : controllersOf(roster);
     const others = known.filter((name) => name !== node.self);
     const at = isForAll ? Math.floor(turn / ASKS_OF_A_ROUND) : turn;
     const other = others[at % others.length];

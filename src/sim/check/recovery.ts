@@ -55,9 +55,7 @@ export class RecoveryCheck {
     const states = nodes.flatMap(({ replicas }) => replicas.controller?.machine.state ?? []);
     const next = (name: keyof Ids) => [name, maximum(states.map((state) => state[name]))];
     this.#ids = Object.fromEntries(IDS.map(next)) as Ids;
-    for (const { id, indexOf } of states.flatMap(({ map }) => map.tables)) {
-      if (indexOf !== undefined) this.spare(id);
-    }
+    this.#spareIndexes();
     const left = nodes.filter(({ self }) => !lost.includes(self));
     for (const [group, replicas] of this.#replicas()) {
       const isLeft = (id: number) => left.some((node) => node.replicas.get(group)?.id === id);
@@ -69,6 +67,7 @@ export class RecoveryCheck {
 
   /** Must be called when the nodes that are left have caught up with each other. */
   beforeRecovery(): void {
+    this.#spareIndexes();
     for (const replicas of this.#replicas().values()) {
       const best = mostApplied(replicas);
       const { appliedIndex } = best.replica.state;
@@ -84,6 +83,15 @@ export class RecoveryCheck {
     const { map } = this.#world;
     if (!map) return ['[C10] no node has a map'];
     return [...this.#lostItems(), ...this.#unnamed(map, holes, named), ...this.#reusedIds(map)];
+  }
+
+  #spareIndexes(): void {
+    for (const { node } of this.#world.machines) {
+      const maps = [node?.map, node?.replicas.controller?.machine.map];
+      for (const { id, indexOf } of maps.flatMap((map) => map?.tables ?? [])) {
+        if (indexOf !== undefined) this.spare(id);
+      }
+    }
   }
 
   #replicas(): Map<GroupId, DataReplica[]> {
