@@ -18,6 +18,7 @@ const MESSAGES = {
     "The responses to the table's recent writes, which are kept for retries, have reached their limit. Writes that return no attributes are not affected.",
   transactions: 'Too many large transactions are open in the group of an item.',
   'lock-queue': 'Too many requests wait for items that transactions have locked.',
+  resharding: 'The shard of an item is written to faster than it can be moved or split.',
   replication: 'The replicas of the group do not keep up with its writes.',
   network: 'The connection between two nodes is congested.',
   'unknown-command': 'The leader of the group does not know the command yet.',

@@ -42,16 +42,20 @@ export class ChangeLog {
     this.#limits = limits;
   }
 
+  lengthMax({ items }: Pick<LoggedShard, 'items'>): number {
+    return Math.max(this.#limits.min, this.#limits.perItem * items);
+  }
+
   /** Adds the writes that log the newest change of the shard. `key` is the storage key of the item that changed. */
   add(shard: LoggedShard, key: Uint8Array, writes: Write[]): void {
-    const { id, sequence, items, readers } = shard;
+    const { id, sequence, readers } = shard;
     const { move } = readers;
     if (move === undefined) return;
     if (sequence <= move) {
       throw new InvariantError(`change ${sequence} of shard ${id} comes after change ${move}`);
     }
     writes.push({ key: changeKey(id, sequence), value: key });
-    const lengthMax = Math.max(this.#limits.min, this.#limits.perItem * items);
+    const lengthMax = this.lengthMax(shard);
     const dropped = Math.min(DROPPED_AT_ONCE, Math.max(0, sequence - move - lengthMax));
     for (let i = 1; i <= dropped; i++) {
       writes.push({ key: changeKey(id, move + i), value: undefined });

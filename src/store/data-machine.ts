@@ -130,6 +130,16 @@ export class DataMachine {
     return this.#group.shards.get(id);
   }
 
+  /** The shard to which items in this place belong, unless it is being deleted. */
+  shardAt(place: StoragePlace): Readonly<Shard> | undefined {
+    return this.#group.shards.at(place);
+  }
+
+  /** The number of changes that are listed for a moving shard before the oldest ones are dropped. */
+  changeLogMax(shard: Readonly<Shard>): number {
+    return this.#group.changes.lengthMax(shard);
+  }
+
   /** Counts the items of a shard. The result differs from what the shard's record says only if the record is wrong. */
   recount(id: number, state: Reader): Contents {
     const { shards } = this.#group;
@@ -358,7 +368,8 @@ export class DataMachine {
     if (shard?.epoch !== epoch || logged === undefined) return undefined;
     if (shard.state !== 'serving' && shard.state !== 'fenced') return undefined;
     const { from, changes } = cursor.items;
-    // An empty key is before all others: a new copy needs the changes from now on only.
+    // An empty key is before all others: a new copy needs the changes from now on only. With the older ones, a full log would
+    // be cut behind it by the next write (C12).
     const isNew = from?.length === 0;
     if (!isNew && changes < logged) return 'begin-anew';
     const source = {
@@ -368,7 +379,7 @@ export class DataMachine {
       range: (first: Uint8Array) => shards.range(shard, first),
       covers: (place: StoragePlace) => shards.covers(shard, place),
     };
-    const start = isNew ? { ...cursor, items: { from, changes: logged } } : cursor;
+    const start = isNew ? { ...cursor, items: { from, changes: shard.sequence } } : cursor;
     return makePart(shard, source, start, bytesMax);
   }
 

@@ -97,6 +97,7 @@ const OVERLOAD_REASONS = [
   'replication',
   'network',
   'unknown-command',
+  'resharding',
 ] as const;
 
 export type OverloadReason = (typeof OVERLOAD_REASONS)[number];

@@ -36,6 +36,11 @@ export class StoredResponses {
     return this.#group.retries.storedBytes + this.#group.tokens.storedBytes;
   }
 
+  /** Their number. */
+  get retained(): number {
+    return this.#group.retries.count + this.#group.tokens.count;
+  }
+
   of(table: number): TableResponses {
     const { sessions, retries } = this.#group;
     return { unreleasedBytes: sessions.largeBytesOf(table), ...retries.outcomesOf(table) };

@@ -478,8 +478,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'what is deleted while a shard moves stays at its new group',
     rule: 'C3',
     file: 'store/sections/items.ts',
-    from: 'copied.add(change.value, state.get(itemKey(change.value)));',
-    to: 'const value = state.get(itemKey(change.value));\n      if (value) copied.add(change.value, value);',
+    from: 'copied.add(change.key, source.state.get(itemKey(change.key)));',
+    to: 'const value = source.state.get(itemKey(change.key));\n      if (value) copied.add(change.key, value);',
   },
   {
     name: 'a group serves a shard before it has all of it',

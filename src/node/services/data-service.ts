@@ -196,6 +196,7 @@ export class DataService {
     const made = machine.part(shard, epoch, cursor, bytesMax, replica.state);
     if (!made) return { kind: 'wrong-shard' };
     if (made === 'begin-anew') return { kind: made };
+    this.#proposer.resharding.onStep(machine, shard, cursor);
     if (made.part.end) this.#copied.add(copy);
     return { kind: 'part', part: encodeShardPart(made.part), caughtUp: made.caughtUp };
   }

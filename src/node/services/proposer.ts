@@ -14,6 +14,7 @@ import {
 import type { DataReplica } from '../hosting/replicas.ts';
 import type { Backlogs } from './backlogs.ts';
 import type { Reply } from './lock-queue.ts';
+import { ShardBackpressure } from './shard-backpressure.ts';
 import { type WaitingBudget, WriteScheduler } from './write-scheduler.ts';
 
 /**
@@ -45,6 +46,7 @@ export interface ProposerOptions {
 
 /** Admits commands to the logs of the groups that this node leads, by the work, memory and disk space that they cause (Q1). */
 export class Proposer {
+  readonly resharding: ShardBackpressure;
   readonly #options: ProposerOptions;
   readonly #budget: WaitingBudget;
   readonly #estimator = new WorkEstimator();
@@ -53,6 +55,7 @@ export class Proposer {
 
   constructor(options: ProposerOptions) {
     this.#options = options;
+    this.resharding = new ShardBackpressure(options.clock);
     this.#budget = { freeBytes: options.waitingBytes };
   }
 
@@ -61,6 +64,7 @@ export class Proposer {
     const items = held.machine.writtenItems(command);
     const queue = queueOf(command, items);
     if (queue === undefined) {
+      if (command.kind === 'split-shard') this.resharding.onStep(held.machine, command.shard);
       const refusal = this.#refusal(held, command, items);
       if (refusal) reply(refusal);
       else this.#append(held, bytes, command, reply);
@@ -86,8 +90,11 @@ export class Proposer {
           done();
           reply(result);
         };
-        if (!crowdsOutTransactions(held, command, work)) this.#append(held, bytes, command, settle);
-        else this.#options.clock.endOfTurn(() => settle(TRANSACTIONS_FULL));
+        const refuse = (refusal: GroupReply) =>
+          this.#options.clock.endOfTurn(() => settle(refusal));
+        if (crowdsOutTransactions(held, command, work)) refuse(TRANSACTIONS_FULL);
+        else if (!this.resharding.admits(held.machine, command)) refuse(RESHARDING);
+        else this.#append(held, bytes, command, settle);
       },
       throttle: () => reply({ kind: 'overloaded', reason: 'table-writes' }),
     });
@@ -164,6 +171,7 @@ function queueOf(command: DataCommand, items: readonly WrittenItem[]): number | 
 }
 
 const TRANSACTIONS_FULL: GroupReply = { kind: 'overloaded', reason: 'transactions' };
+const RESHARDING: GroupReply = { kind: 'overloaded', reason: 'resharding' };
 
 function crowdsOutTransactions(
   { machine }: DataReplica,

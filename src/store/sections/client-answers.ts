@@ -48,11 +48,12 @@ function answersIn(kind: 'retries' | 'tokens'): ShardSection<ClientAnswerPlace, 
       let place = from;
       let seen = 0;
       for (const { entry, generation, position } of group[kind].entries(state, from)) {
-        if (part.isFull || seen++ === LOOKED_AT_MAX) return { place, isDone: false };
+        const bytes = covers(entry) ? OVERHEAD_BYTES + entry.outcome.length : 0;
+        if (!part.takes(bytes) || seen++ === LOOKED_AT_MAX) return { place, isDone: false };
         place = { generation, position };
-        if (!covers(entry)) continue;
+        if (bytes === 0) continue;
         part.pieces.push(entry);
-        part.count(OVERHEAD_BYTES + entry.outcome.length);
+        part.count(bytes);
       }
       return { place, isDone: true };
     },

@@ -8,6 +8,9 @@ import type { CopySource, PartRoom, PurgeTarget, ShardSection } from './section.
 
 /** The number of items in one part, which is made and taken in within 5 ms (E7). */
 const PART_ITEMS = 200;
+/** A part looks at so many changes, or at so many bytes of their keys, to find the items that change again. */
+const CHANGES_AHEAD = 500;
+const CHANGE_BYTES_AHEAD = 128 * 1024;
 
 export interface ItemPiece {
   /** Storage key (item/key.ts). */
@@ -19,7 +22,7 @@ export interface ItemPiece {
 export interface ItemPlace {
   /** Items from this storage key on, inclusive, are still to be read. Undefined: all were read. */
   readonly from: Uint8Array | undefined;
-  /** The sequence up to which the change log was read, or had been cut when the copy began. */
+  /** The sequence up to which the change log was read, or that of the shard when the copy began. */
   readonly changes: number;
 }
 
@@ -50,10 +53,10 @@ export const items: ShardSection<ItemPlace, ItemPiece> = {
 
   copy(source, place, part) {
     const copied = new CopiedItems(part);
-    let { from, changes } = place;
-    if (from) from = copyItems(source, from, copied);
-    if (!from) changes = copyChanges(source, changes, copied);
-    return { place: { from, changes }, isDone: !from && !copied.isFull };
+    const from = place.from && copyItems(source, place.from, copied);
+    if (from) return { place: { from, changes: place.changes }, isDone: false };
+    const { changes, isDone } = copyChanges(source, place.changes, copied);
+    return { place: { from, changes }, isDone };
   },
 
   take(pieces, { shard, state, writes }) {
@@ -117,18 +120,45 @@ function copyItems(
   }
 }
 
-/** Returns the sequence of the last change that was read. */
-function copyChanges({ shard, state }: CopySource, after: number, copied: CopiedItems): number {
+/**
+ * Copies the changed items as they are now. A change is skipped if its item changes again a little later, so that an item that changes
+ * all the time travels once for many changes (C12). Returns the sequence of the last change that was dealt with.
+ */
+function copyChanges(
+  source: CopySource,
+  after: number,
+  copied: CopiedItems,
+): { readonly changes: number; readonly isDone: boolean } {
+  const { ahead, isAll } = changesAhead(source, after);
+  const latest = new Map(ahead.map((change) => [change.name, change]));
   let changes = after;
-  const logged = state.range(changesAfter(shard.id, changes));
-  try {
-    while (!copied.isFull) {
-      const change = logged.next();
-      if (!change) break;
-      copied.add(change.value, state.get(itemKey(change.value)));
-      changes = sequenceIn(change.key);
+  for (const change of ahead) {
+    if (latest.get(change.name) === change) {
+      if (copied.isFull) return { changes, isDone: false };
+      copied.add(change.key, source.state.get(itemKey(change.key)));
     }
-    return changes;
+    changes = change.sequence;
+  }
+  return { changes, isDone: isAll };
+}
+
+/** The next changes of the log, each with the storage key of its item. */
+function changesAhead({ shard, state }: CopySource, after: number) {
+  const ahead: { readonly sequence: number; readonly key: Uint8Array; readonly name: string }[] =
+    [];
+  const logged = state.range(changesAfter(shard.id, after));
+  try {
+    for (let bytes = 0; ahead.length < CHANGES_AHEAD && bytes < CHANGE_BYTES_AHEAD; ) {
+      const change = logged.next();
+      if (!change) return { ahead, isAll: true };
+      ahead.push({
+        sequence: sequenceIn(change.key),
+        key: change.value,
+        name: nameOf(change.value),
+      });
+      bytes += change.value.length;
+    }
+    return { ahead, isAll: false };
   } finally {
     logged.close();
   }

@@ -3,6 +3,12 @@ import type { CopySource } from './section.ts';
 import { type MoveCursor, type Pieces, SECTION_LIST, type SectionName } from './sections.ts';
 import type { ShardPart } from './shard-part.ts';
 
+/**
+ * A full part takes small pieces up to this share of its size. Otherwise one large item that changes all the time would fill each part,
+ * and the responses to its writes would never travel (C12).
+ */
+const SLACK = 1 / 8;
+
 export interface MadePart {
   readonly part: ShardPart;
   /** There is no more for now, and the shard is not fenced yet. */
@@ -27,6 +33,7 @@ export function makePart(
     end,
   });
   let size = 0;
+  let slack = SLACK * bytesMax;
   for (const [name, section] of SECTION_LIST) {
     if (section.isLast && state !== 'fenced') return { part: made(), caughtUp: true };
     const room = {
@@ -34,7 +41,9 @@ export function makePart(
       get isFull() {
         return size >= bytesMax;
       },
+      takes: (more: number) => size < bytesMax || more <= slack,
       count(more: number) {
+        if (size >= bytesMax) slack -= more;
         size += more;
       },
     };

@@ -58,6 +58,8 @@ export interface CopySource {
 export interface PartRoom<Piece> {
   readonly pieces: Piece[];
   readonly isFull: boolean;
+  /** Whether a piece of this size may be added. A full part still takes a few small ones. */
+  takes(bytes: number): boolean;
   /** To be called with the size of each piece. */
   count(bytes: number): void;
 }
