@@ -211,7 +211,8 @@ export class ReplicaState implements Reader {
 
   /** How urgent the flush under way is, from 0 to 1. At 1, applying may soon have to pause for it. */
   get pressure(): number {
-    if (this.#states.reserve.isNear()) return 1;
+    // The frozen memtable may be so large that the limit is near although the active one is empty.
+    if (this.#states.reserve.isNear() || this.isNearlyFull) return 1;
     const own = this.#active.bytes / this.#memtableBytes;
     const deleted = this.#deleted.pressure(this.#active.deleted);
     return Math.min(1, Math.max(own, deleted, this.#states.budget.pressure));

@@ -188,6 +188,19 @@ describe('a flush that takes its time', () => {
     }
   });
 
+  // World 1 with large items: a quiet table waited for 4.8 s behind one transaction, while the flush paused most of the time.
+  it('[Q1] a flush does not pause while its own memtable keeps writes waiting', async () => {
+    const { engine, settled } = heldEngine();
+    const state = await settled(openReplicaStates(engine, { memtableBytes: 1_000 }).open(1));
+    state.apply(1, 1, [put('a', 'x'.repeat(4_000))]);
+    const flushed = state.flush({ pace: settle });
+    await settle();
+    expect(state.isFull).toBe(true);
+    expect(state.pressure).toBe(1);
+    await settled(flushed);
+    expect(state.pressure).toBeLessThan(1);
+  });
+
   it('[S4] one replica after the other is flushed for room, unless there is nearly none', async () => {
     const { engine, settled } = heldEngine();
     const states = openReplicaStates(engine, { ...SMALL, memtablesBytesMax: 26_000 });
