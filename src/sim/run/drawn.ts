@@ -73,7 +73,8 @@ export function drawLarge({ hasLargeItems }: Partial<Drawn>, random: SimRandom):
   return {
     hasLargeItems: true,
     logSegmentBytes: 8 * MIB,
-    memtableBytes: random.pick([0.5, 2, 16]) * MIB,
+    // As in production, a memtable holds a whole transaction. Otherwise every table would wait for its flush.
+    memtableBytes: random.pick([4, 16]) * MIB,
     diskReserveBytes: MIB,
     uncommittedBytesMax: 32 * MIB,
     splitBytes: random.pick([1, 4, 16]) * MIB,

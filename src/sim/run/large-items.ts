@@ -25,8 +25,9 @@ const TableName = LARGE_TABLE;
 const NUMBERS = Array.from({ length: 100 }, (_, i) => i);
 const FEW = 8;
 const BATCH_ITEMS_MAX = 25;
+const BATCH_ITEM_BYTES = [8 * 1024, 40 * 1024, 40 * 1024, ITEM_BYTES_MAX];
 /** A little less than the 4 MB of a transaction, which include its keys and expressions. */
-const TRANSACTION_BYTES = 4_000_000;
+export const TRANSACTION_BYTES = 4_000_000;
 /** An item is in fewer indexes if its copies would be larger than this together. It is enough for 400 KB in all 20. */
 const COPIES_BYTES_MAX = 21 * ITEM_BYTES_MAX;
 
@@ -120,8 +121,7 @@ export class LargeItems {
   }
 
   /** If an item is returned as unprocessed, it is not known whether it was written. */
-  async writeBatch(random: SimRandom): Promise<void> {
-    const bytes = random.pick([8 * 1024, 40 * 1024, 40 * 1024, ITEM_BYTES_MAX]);
+  async writeBatch(random: SimRandom, bytes = random.pick(BATCH_ITEM_BYTES)): Promise<void> {
     const versions = this.#several(BATCH_ITEMS_MAX, bytes, random);
     const puts = versions.map(({ item }) => ({ PutRequest: { Item: item } }));
     const calledAt = this.#histories.stamp();
@@ -135,9 +135,12 @@ export class LargeItems {
     }
   }
 
-  async transact(random: SimRandom): Promise<void> {
+  async transact(
+    random: SimRandom,
+    total = random.pick([TRANSACTION_BYTES / 4, TRANSACTION_BYTES]),
+  ): Promise<void> {
     const count = random.pick([2, 10, NUMBERS.length]);
-    const bytes = Math.floor(random.pick([TRANSACTION_BYTES / 4, TRANSACTION_BYTES]) / count);
+    const bytes = Math.floor(total / count);
     const versions = this.#several(count, Math.min(bytes, ITEM_BYTES_MAX), random);
     const parameters = {
       TransactItems: versions.map(({ item }) => ({ Put: { TableName, Item: item } })),

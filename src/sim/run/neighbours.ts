@@ -4,7 +4,8 @@ import type { Chronicle } from '../chronicle.ts';
 import { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import type { LargeClient } from './large-client.ts';
-import { LARGE_TABLE } from './large-table.ts';
+import { TRANSACTION_BYTES } from './large-items.ts';
+import { ITEM_BYTES_MAX, LARGE_TABLE } from './large-table.ts';
 import { Processors } from './processors.ts';
 import { isAnswered, Requests, requestOf } from './requests.ts';
 
@@ -73,7 +74,6 @@ export class Neighbours {
     });
     await new Processors(world).during(() => world.settle(played, PATIENCE_MS));
     world.network.latencyMs = latencyMs;
-    for (const { engine } of world.machines) engine.capacityBytes = Number.POSITIVE_INFINITY;
     const throttled = this.#noisy.caller.requests.outcomes.get('ThrottlingException') ?? 0;
     this.counts.set('a noisy table was throttled', throttled);
     this.counts.set('a quiet table was served', this.#requests.outcomes.get('answered') ?? 0);
@@ -101,11 +101,21 @@ export class Neighbours {
     await this.#beside('puts', () =>
       Promise.all(Array.from({ length: Math.min(length, 40) }, put)),
     );
+
+    // Large batches may rightly fill a small disk.
+    for (const { engine } of this.#world.machines) engine.capacityBytes = Number.POSITIVE_INFINITY;
+    const reads = () => Array.from({ length: times(HOT_BYTES) }, () => hot.read(random));
+    const [what, burst] = random.pick<readonly [string, () => Promise<unknown>]>([
+      ['reads of one item', () => Promise.all(reads())],
+      ['a batch', () => items.writeBatch(random, ITEM_BYTES_MAX)],
+      ['a transaction', () => items.transact(random, TRANSACTION_BYTES)],
+    ]);
+    await this.#beside(what, burst);
   }
 
   /** Sends quiet requests at a steady rate until the burst has ended and the indexes have caught up with it. */
   async #beside(what: string, burst: () => Promise<unknown>): Promise<void> {
-    this.#chronicle.tell(`a burst of ${what} begins beside the quiet table`);
+    this.#chronicle.tell(`beside the quiet table: ${what}`);
     let isOver = false;
     const probe = async () => {
       const asked: Promise<void>[] = [];
