@@ -144,8 +144,9 @@ export function shardServing(
     shards.every(({ state }) => state === 'serving' || state === 'lost'),
   );
   const changed = family.flatMap((one) => {
-    if (isReady && one.status === 'CREATING') return { ...one, status: 'ACTIVE' as const };
+    // After a recovery, even a table that is being created may have an index that is being filled.
     const served = isReady ? withServedIndexes(one) : one;
+    if (isReady && one.status === 'CREATING') return { ...served, status: 'ACTIVE' as const };
     return served !== one || one === next ? served : [];
   });
   return { ...DONE, tables: changed.map((one) => ({ id: one.id, next: one })) };

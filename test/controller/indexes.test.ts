@@ -105,3 +105,22 @@ test('[I5] an index that was made while all groups had left can be deleted', asy
   controller.apply({ kind: 'delete-index', request: 'b', table, name: 'later' });
   expect(controller.machine.map.tables.map(({ spec }) => spec.globalIndexes ?? [])).toEqual([[]]);
 });
+
+test('[C10] [I5] an index that a recovery builds again for a table that is being created can be read when the table can', () => {
+  const [own, other] = tableOf(1).shards;
+  if (!own || !other) throw new Error('two shards');
+  const filled = [{ hashStart: hash(0), hashEnd: '' }];
+  const base = tableOf(1, { status: 'CREATING', shards: [own] });
+  const spec = { ...base.spec, globalIndexes: [{ ...globalIndex('by-n'), table: 2, filled }] };
+  const shards = [{ ...other, state: 'creating' as const }];
+  const map = mapOf(1, [{ ...base, spec }, tableOf(2, { status: 'CREATING', indexOf: 1, shards })]);
+  const state = { map, nextReplica: 1, nextTable: 3, nextShard: 99, nextGroup: 9 };
+  const served = shardServing(state, {
+    kind: 'shard-serving',
+    shard: other.id,
+    epoch: other.epoch,
+  });
+  const [table] = stateAfter(state, served).map.tables;
+  expect(table?.status).toBe('ACTIVE');
+  expect(table?.spec.globalIndexes?.map((index) => index.filled)).toEqual([undefined]);
+});
