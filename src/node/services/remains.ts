@@ -48,9 +48,16 @@ export async function collectRemains(
   // Nodes have seen committed maps only, while a rescue also commits entries that the lost majority may have replaced by others.
   const map = own.diverges || number > controller.map.number ? cached : controller.map;
   const roster = newestRoster(surveys);
-  const groups = (roster.number > map.number ? roster : map).groups
+  const records = (roster.number > map.number ? roster : map).groups;
+  // The end of the controller's log may create a group on lost nodes. No node that is left has a replica of it, so it is not rescued.
+  const unborn = records
+    .filter(({ id }) => id !== CONTROLLER_GROUP && survivorsOf(id, surveys).length === 0)
+    .filter(({ born }) => born.some(({ node }) => lost.includes(node)))
+    .filter(({ id }) => !roster.groups.some((known) => known.id === id));
+  const gone = [...plan.gone, ...unborn.map(({ id }) => id)];
+  const groups = records
     .map(({ id }) => id)
-    .filter((id) => id !== CONTROLLER_GROUP && !plan.gone.includes(id));
+    .filter((id) => id !== CONTROLLER_GROUP && !gone.includes(id));
   const sources = new Map(groups.map((id) => [id, sourcesOf(id, surveys, plan)]));
   const patienceMs = leader ? LEADERS_MS : 0;
   const holdings = await holdingsOf(host, sources, lastKnownTable({ controller, map }), patienceMs);
@@ -76,7 +83,7 @@ export async function collectRemains(
       const replica = survivorsOf(group, surveys).find((one) => one.node === node)?.id ?? 0;
       return { group, node, replica };
     }),
-    gone: plan.gone,
+    gone,
     plans,
     lastReplica: maximum([...replicas, ...members.flat()].map(({ id }) => id)),
     holdings,
