@@ -2,6 +2,7 @@ import { toHex, utf8Text } from '../../bytes/index.ts';
 import { globalIndexesOf, type Table, type TableId } from '../../controller/index.ts';
 import { EngineDamagedError } from '../../engine/index.ts';
 import type { Node } from '../../node/index.ts';
+import { PRESENT } from '../software.ts';
 import type { World } from '../world.ts';
 
 const FIRST = new Uint8Array(0);
@@ -48,7 +49,9 @@ export function unlikeTheirTables(world: World): string[] {
 /** The changes and fillings of global indexes that are under way, in words. */
 export function unsettledIndexes({ machines }: World): string[] {
   const nodes = machines.flatMap(({ node }) => node ?? []);
-  const isPending = nodes.some(({ replicas }) =>
+  // Released builds have no such outbox. They are upgraded before a world is at rest.
+  const present = machines.flatMap(({ node, runs }) => (runs === PRESENT && node) || []);
+  const isPending = present.some(({ replicas }) =>
     [...replicas.allData()].some(({ machine }) => machine.outbox.size.changes > 0),
   );
   const isFilling = nodes.some(({ map }) =>

@@ -48,7 +48,9 @@ export async function comeToRest(
   if (again !== undefined || faults.damaged !== undefined) return again;
   return comesToRest(() => {
     if (!isAtLevel(world, NEWEST_LEVEL)) return ['the level has not risen'];
-    return isEven(world) ? restless() : ['shards are not spread evenly'];
+    if (!isEven(world)) return ['shards are not spread evenly'];
+    // Responses that have moved with a shard are kept for two minutes after its last move.
+    return [...restless(), ...unreleasedResponses(world)];
   }, EVEN_MS_MAX);
 }
 
@@ -76,7 +78,6 @@ function restlessOf(
   }
   if (!operator.isIdle) restless.push('an operator waits');
   restless.push(...unsettledIndexes(world), ...openTransactions(world));
-  restless.push(...unreleasedResponses(world));
   // A new member on the machine that has lost data may never become one, unless the machine reports the loss.
   restless.push(...(damaged === undefined ? misplaced(world) : inQuarantine(world)));
   return restless;
