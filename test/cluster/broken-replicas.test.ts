@@ -37,6 +37,7 @@ test('[V6] what no replica could apply is refused by its leader, and harms neith
   const request = { kind: 'propose', group: 1, command } as const;
   expect(await world.settle(other.askGroup(leader, request, 1_000))).toEqual({
     kind: 'overloaded',
+    reason: 'unknown-command',
   });
   const controller = world.leader(0)?.name ?? '';
   const ask = (unknown: object) =>
