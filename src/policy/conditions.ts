@@ -4,7 +4,6 @@ import type { Effort } from './effort.ts';
 import type { Needs } from './grammar.ts';
 import { membersOf, PolicyError, textsOf } from './json.ts';
 import { matches, patternOf, substituted, type Variables } from './pattern.ts';
-import { inLocalAccount } from './principals.ts';
 
 /** Undefined if it may hold for one part of the request and not for another. That is enough for a Deny, but not for an Allow. */
 type Truth = boolean | undefined;
@@ -80,9 +79,7 @@ export function conditionsOf(
 ): Condition[] {
   return [...membersOf(json, 'Condition')].flatMap(([operator, block]) =>
     [...membersOf(block, operator)].map(([key, wanted]): Condition => {
-      const texts = textsOf(wanted, key);
-      const isOfAccount = /^aws:Principal(Arn|Account)$/i.test(key);
-      const holds = testOf(operator, isOfAccount ? texts.map(inLocalAccount) : texts, variables);
+      const holds = testOf(operator, textsOf(wanted, key), variables);
       const read = readerOf(key, needs);
       return (facts, effort) => {
         const tags = (facts.requestTags?.length ?? 0) + (facts.resourceTags?.length ?? 0);

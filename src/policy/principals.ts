@@ -46,9 +46,3 @@ function coverageBy(text: string, name: string, isDeny: boolean, needs: Needs): 
   needs.keys.add(user);
   return user === name ? 'named' : undefined;
 }
-
-/** Returns a value with which a condition compares `aws:PrincipalArn` or `aws:PrincipalAccount`, with the account of the keys. */
-export function inLocalAccount(text: string): string {
-  if (/^\d{12}$/.test(text)) return ACCOUNT;
-  return text.replace(/^arn:aws[\w-]*:iam::\d{12}:/, `arn:aws:iam::${ACCOUNT}:`);
-}

@@ -132,8 +132,8 @@ describe('principals', () => {
   test.each([
     { ArnEquals: { 'aws:PrincipalArn': `${IAM}:user/ann` } },
     { StringEquals: { 'aws:PrincipalAccount': '123456789012' } },
-  ])('[Z1] in a condition may have any account: %j', (condition) => {
-    expect(verdict([EVERYTHING, deny('*', '*', condition)])).toBe('denied-by-key');
+  ])('[Z1] a foreign account in a condition grants nothing, as in 0.1.0: %j', (Condition) => {
+    expect(verdict([{ ...EVERYTHING, Condition }])).toBe('not-allowed-by-key');
   });
 });
 
