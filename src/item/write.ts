@@ -12,6 +12,9 @@ import { applyUpdate, TOO_LARGE, touched } from './update.ts';
 import type { Item } from './value.ts';
 import { ITEM_STEPS_MAX, type Meter, tooMuchWork } from './work.ts';
 
+/** A number such as 1E125 counts as 2 bytes and is stored with all its digits, so that updates could grow an item to 17 MB of JSON. */
+const JSON_BYTES_MAX = 4 * 1024 * 1024;
+
 /** The effect of a write on the stored item. */
 export type WriteEffect =
   | { readonly kind: 'put'; readonly item: StoredItem }
@@ -101,10 +104,22 @@ function runUpdate(
     return { outcome: { kind: 'invalid', message: result.message }, effect: undefined };
   }
   const next = result.item && (part?.with(result.item) ?? encodeStoredItem(result.item));
-  if (next && next.size > MAX_ITEM_BYTES) {
+  if (next && (next.size > MAX_ITEM_BYTES || outgrowsJsonLimit(current, next, level))) {
     return { outcome: { kind: 'invalid', message: TOO_LARGE }, effect: undefined };
   }
   return written(updateAttributes(operation, current, before, result.item, next), current, next);
+}
+
+/** An item that is beyond the limit already may still be changed, as long as it does not grow. */
+function outgrowsJsonLimit(
+  current: StoredItem | undefined,
+  next: StoredItem,
+  level: Level,
+): boolean {
+  const bytes = next.json.length;
+  return (
+    bytes > JSON_BYTES_MAX && bytes > (current?.json.length ?? 0) && supports(level, 'work-budget')
+  );
 }
 
 function updateAttributes(

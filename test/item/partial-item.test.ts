@@ -74,3 +74,22 @@ test('[S5] the limit of an item counts the attributes that were skipped', () => 
     message: 'Item size to update has exceeded the maximum allowed size',
   });
 });
+
+test('[S7] an update cannot grow the JSON of an item beyond 4 MiB, but may shrink it', () => {
+  const numbers = (length: number) =>
+    ({
+      type: 'L',
+      value: Array(length).fill({ type: 'N', value: `1${'0'.repeat(125)}` }),
+    }) as const;
+  const outcomeOf = (from: number, to: number, level: number) => {
+    const update = [
+      { kind: 'set', path: ['a'], value: { kind: 'value', value: numbers(to) } },
+    ] as const;
+    const stored = encodeStoredItem(new Map([['a', numbers(from)]]));
+    return runWrite({ ...PLAIN, update, condition: undefined, returnValues: 'NONE' }, stored, level)
+      .outcome.kind;
+  };
+  expect(outcomeOf(1, 40_000, LEVEL)).toBe('invalid');
+  expect(outcomeOf(1, 40_000, LEVEL - 1)).toBe('written');
+  expect(outcomeOf(40_000, 39_000, LEVEL)).toBe('written');
+});
