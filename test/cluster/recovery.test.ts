@@ -202,6 +202,14 @@ describe.each([
     await expectValues(world, table);
   });
 
+  test('[C10] a new table without items in the shards that are left, which is named', async () => {
+    const world = await without('n1');
+    const table = await createTable(world, 'later', 'n5');
+    await strike(world, restartsAll);
+    const named = restartsAll ? `table ${table.id}, whose name is lost` : 'table later has a hole';
+    expect(await recover(world)).toContainEqual(expect.stringContaining(named));
+  });
+
   test('[C10] [S6] a table that was deleted and created again under its name', async () => {
     const world = await without('n1');
     await world.settle(routerOf(world, 'n5').deleteTable(tableOf(world)));

@@ -101,10 +101,17 @@ class Rebuilder {
     const ahead = new Set(holdings.flatMap(({ group, config }) => (config > number ? group : [])));
     const all = [...this.#copies.values()].flat();
     const indexes = new Set(all.flatMap((copy) => copy.settings.globalIndexes.map(({ id }) => id)));
-    const isWanted = ({ group, items, state }: Copy) =>
-      ahead.has(group) && state !== 'purging' && (items > 0 || state === 'reclaiming');
+    const isLive = ({ group, state }: Copy) => ahead.has(group) && state !== 'purging';
+    const isWanted = (copy: Copy) =>
+      isLive(copy) && (copy.items > 0 || copy.state === 'reclaiming');
     return [...this.#copies].flatMap(([id, copies]) => {
-      if (id <= lastKnownTable || indexes.has(id) || !copies.some(isWanted)) return [];
+      if (id <= lastKnownTable || indexes.has(id) || !copies.some(isLive)) return [];
+      if (!copies.some(isWanted)) {
+        this.#findings.push(
+          `table ${id}, whose name is lost, is dropped: the shards that are left of it are empty`,
+        );
+        return [];
+      }
       let name = `recovered-${id}`;
       while (tables.some(({ spec }) => spec.name === name)) name += '_';
       this.#findings.push(`a table whose name, tags and policy are lost is kept as ${name}`);

@@ -155,7 +155,8 @@ function beyondLevel(
   if (!isBehind && plan.gone.length === 0 && !expected?.differs) return undefined;
   return (
     `the map that is left does not say what the groups hold, and its repair needs level ${levelFor('recovery')}: ` +
-    `start ${older.join(', ')} with a build that knows it, and without a lower --max-level`
+    `start ${older.join(', ')} with a build that knows it, and without a lower --max-level. ` +
+    'A node that restarts forgets the newest map that it has seen, so save the definitions of recent tables with DescribeTable first'
   );
 }
 
