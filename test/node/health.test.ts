@@ -99,6 +99,18 @@ describe('[R8] others shall lead', () => {
     expect(machine.run(TICK_MS)).toBe('the disk is full');
   });
 
+  test('[L4] and tells a disk that is only full from one that is also slow', () => {
+    const machine = new Machine();
+    machine.states.isDiskFull = true;
+    machine.run(1_000 + TICK_MS);
+    expect(machine.health.lacksRoomMs).toBe(1_000);
+    machine.states.isDiskFull = false;
+    machine.run(TICK_MS);
+    expect(machine.health).toMatchObject({ isWell: false, lacksRoomMs: 0 });
+    machine.write(5_000, 300);
+    expect(machine.health.lacksRoomMs).toBeUndefined();
+  });
+
   test('[F9] when it applies nothing for half a second, since its memtables are full, and not sooner', () => {
     const machine = new Machine();
     for (let i = 0; i < 10; i++) {

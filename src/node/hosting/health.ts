@@ -18,6 +18,7 @@ const SHORT_STALL_MS = 300;
 const SHORT_STALLS_MAX = 3;
 /** How long a node has to be without trouble before it leads again, in milliseconds. */
 const RECOVERY_MS = 30_000;
+const DISK_FULL = 'the disk is full';
 
 /** The part of `ReplicaStates` that is needed here. */
 export interface StatesView {
@@ -50,6 +51,10 @@ export class Health {
   #shortStalls: number[] = [];
   #troubleAt = -Infinity;
   #wasWell = true;
+  /** The last trouble other than a disk on which only the reserve is left. */
+  #unfitAt = -Infinity;
+  #inReserveSince: number | undefined;
+  #lacksRoomMs: number | undefined = 0;
 
   constructor(log: Pick<WriteAheadLog, 'inFlight' | 'writes' | 'isFull'>, states: StatesView) {
     this.#log = log;
@@ -61,12 +66,26 @@ export class Health {
     return this.#wasWell;
   }
 
+  /**
+   * For how long only the reserve of the disk has been left, or 0. Undefined if the node has had any other trouble recently. This is the
+   * result of the last tick.
+   */
+  get lacksRoomMs(): number | undefined {
+    return this.#lacksRoomMs;
+  }
+
   /** `lateMs` says how much later the tick came than it should have. Returns the reason if the node has just become unfit to lead. */
   tick(now: number, lateMs: number): string | undefined {
-    const trouble =
+    const unfit =
       this.#loopTrouble(now, lateMs) ??
       this.#diskTrouble(now, lateMs) ??
       this.#engineTrouble(now, lateMs);
+    if (unfit !== undefined) this.#unfitAt = now;
+    const { isDiskFull } = this.#states;
+    this.#inReserveSince = isDiskFull ? (this.#inReserveSince ?? now) : undefined;
+    this.#lacksRoomMs =
+      now - this.#unfitAt < RECOVERY_MS ? undefined : now - (this.#inReserveSince ?? now);
+    const trouble = unfit ?? (isDiskFull ? DISK_FULL : undefined);
     if (trouble !== undefined) this.#troubleAt = now;
     const isWell = now - this.#troubleAt >= RECOVERY_MS;
     const isNews = this.#wasWell && !isWell;
@@ -88,7 +107,7 @@ export class Health {
 
   #diskTrouble(now: number, lateMs: number): string | undefined {
     const { inFlight, writes, isFull } = this.#log;
-    if (isFull || this.#states.isDiskFull) return 'the disk is full';
+    if (isFull) return DISK_FULL;
     // A write may have ended during a stall of the event loop without being noticed, so that its time starts again. Stalls that are
     // frequent enough to hide a slow disk in this way are trouble by themselves.
     if (!inFlight || writes !== this.#writing || lateMs >= SHORT_STALL_MS) {

@@ -1,4 +1,4 @@
-import type { NodeName } from '../../controller/index.ts';
+import type { GroupId, NodeName } from '../../controller/index.ts';
 import type { ReplicaStates } from '../../engine/index.ts';
 import type { WriteAheadLog } from '../../log/index.ts';
 import { type Buggify, type Clock, wait } from '../../ports/index.ts';
@@ -14,6 +14,12 @@ const STEP_ASIDE_MS_MAX = 2_000;
  * moment to report it.
  */
 const STEP_DOWN_TICKS = 3;
+/**
+ * How long a leader with a full disk keeps a group, in milliseconds. Disks of one size fill up together, and a handover helps only if a
+ * majority has room. A node that cannot lead may also be slow and have room, so the leader does not wait for ever.
+ */
+const FULL_DISK_GRACE_MS = 3_000;
+const FULL_DISK_WITHOUT_MAJORITY_MS = 60_000;
 
 export interface LeadersOptions {
   readonly self: NodeName;
@@ -58,6 +64,8 @@ export class Leaders {
       this.#stepDownAt = this.#ticks + STEP_DOWN_TICKS;
     }
     if (this.#ticks !== this.#stepDownAt || this.#goes) return;
+    // If only room is lacking, `balance` decides for each group.
+    if (this.#health.lacksRoomMs !== undefined) return;
     if (nodes().some((name) => peers.canLead(name))) this.#stepDown();
   }
 
@@ -71,7 +79,7 @@ export class Leaders {
     for (const replica of replicas.all()) {
       if (!replica.isLeader) continue;
       const preferred = replicas.preferredLeader(replica.group);
-      const stays = this.#canLead(self) && !buggify('node: lead elsewhere');
+      const stays = this.#keeps(replica.group) && !buggify('node: lead elsewhere');
       const candidates = stays ? [preferred] : replicas.members(replica.group);
       const next = candidates.find((id) => {
         const node = id === undefined ? undefined : replicas.nodeOf(replica.group, id);
@@ -101,6 +109,19 @@ export class Leaders {
     for (const replica of this.#options.replicas.all()) {
       if (replica.isLeader && replica.hasPeers) replica.stepDown();
     }
+  }
+
+  #keeps(group: GroupId): boolean {
+    const { lacksRoomMs } = this.#health;
+    if (lacksRoomMs === undefined) return false;
+    if (lacksRoomMs < FULL_DISK_GRACE_MS) return true;
+    const { replicas } = this.#options;
+    const members = replicas.members(group);
+    const fit = members.filter((id) => {
+      const node = replicas.nodeOf(group, id);
+      return node !== undefined && this.#canLead(node);
+    });
+    return 2 * fit.length <= members.length && lacksRoomMs < FULL_DISK_WITHOUT_MAJORITY_MS;
   }
 
   #canLead(node: NodeName): boolean {
