@@ -24,6 +24,8 @@ const AT_DEFAULT = {
   heldRefusals: 64 * MIB,
   /** Requests that wait for a group which does not respond. */
   backoff: 128 * MIB,
+  /** The items that requests of BatchGetItem are reading. */
+  batchReads: 128 * MIB,
   /** Writes that wait at leaders for their table's turn. */
   waitingWrites: 32 * MIB,
   /** The requests that wait for locks in one group. */

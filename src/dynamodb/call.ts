@@ -1,12 +1,15 @@
 import type { Caller, DynamoDbAction, Effort, Source } from '../policy/index.ts';
 import type { Database, OnBackoff } from '../router/index.ts';
 import type { Trail } from './access/trail.ts';
+import type { BatchReads } from './plan/batch-reads.ts';
 
 /** Everything that the requests of one endpoint share. */
 export interface ApiContext {
   readonly database: Database;
   /** `host:port` under which clients reach this endpoint, for DescribeEndpoints. */
   readonly address: string;
+  /** Without it, each batch is bounded by itself. */
+  readonly batchReads?: BatchReads | undefined;
   /** Whether each response has the trail of its request. */
   readonly isAudited?: boolean;
 }

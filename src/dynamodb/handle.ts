@@ -85,7 +85,7 @@ function respond(
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
-    const { database, address } = context;
+    const { database, address, batchReads } = context;
     const call = {
       operation: name,
       access,
@@ -101,6 +101,7 @@ function respond(
       trail,
       database,
       address,
+      batchReads,
     };
     if (access.scope === 'account') authorizeAccount(call);
     const answer = operation.answer(call);

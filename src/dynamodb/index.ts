@@ -21,4 +21,5 @@ export { ApiError, ERRORS, type ErrorName } from './errors.ts';
 export { type ApiRequest, type ApiResponse, errorResponse, handle, operationOf } from './handle.ts';
 export { withKeyRates } from './key-rates.ts';
 export { isChanging, OPERATIONS, type OperationState, type OperationTraits } from './operations.ts';
+export { BatchReads } from './plan/batch-reads.ts';
 export { throttled } from './throttled-database.ts';

@@ -1,5 +1,12 @@
 import { budgetsOf } from '../budgets/index.ts';
-import { type ApiContext, ApiError, errorResponse, handle, throttled } from '../dynamodb/index.ts';
+import {
+  type ApiContext,
+  ApiError,
+  BatchReads,
+  errorResponse,
+  handle,
+  throttled,
+} from '../dynamodb/index.ts';
 import {
   type Administration,
   type Audit,
@@ -37,8 +44,13 @@ export async function startListeners(
   { administration, health, connections, tls, authentication, audit }: ListenerParts,
 ): Promise<readonly HttpServer[]> {
   const database = options.enforceThroughput ? throttled(router) : router;
-  const context: ApiContext = { database, address: options.http, isAudited: audit !== undefined };
   const budgets = budgetsOf(options.memoryLimit);
+  const context: ApiContext = {
+    database,
+    address: options.http,
+    batchReads: new BatchReads(budgets.batchReads),
+    isAudited: audit !== undefined,
+  };
   const common = {
     random: nodeRandom,
     log: (event: string, fields: Readonly<Record<string, unknown>>) =>

@@ -1,6 +1,7 @@
 import type { Api } from '../admission/index.ts';
 import { budgetsOf } from '../budgets/index.ts';
 import type { Thresholds } from '../controller/index.ts';
+import { BatchReads } from '../dynamodb/index.ts';
 import { MemoryDisk, MemoryEngine } from '../engine/index.ts';
 import type { EntryName } from '../group/index.ts';
 import { FIRST_LEVEL, type Level } from '../levels/index.ts';
@@ -239,7 +240,11 @@ export class Machine {
       );
       this.node = node;
       this.router = router;
-      const context = { database: router, address: name };
+      const context = {
+        database: router,
+        address: name,
+        batchReads: new BatchReads(budgetsOf().batchReads),
+      };
       this.api = admitted((request) => handle(request, context), clock, budgetsOf());
     } catch (error) {
       exit(error instanceof StartError ? 'refused' : 'failed', error);

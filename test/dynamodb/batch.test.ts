@@ -1,5 +1,6 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { utf8Text } from '../../src/bytes/index.ts';
+import { BatchReads } from '../../src/dynamodb/index.ts';
 import type { Failure } from '../../src/router/index.ts';
 import { type Json, N, S, TestApi } from './helpers.ts';
 
@@ -283,3 +284,24 @@ test.each([
     expect(seen).toEqual(turns);
   },
 );
+
+test('[Q1] concurrent batches read no more than their budget, and each makes progress', async () => {
+  const Keys = Array.from({ length: 20 }, (_, i) => ({ pk: S(`k${i}`) }));
+  for (const key of Keys) await api.put('tab', { ...key, v: S('x'.repeat(400_000)) });
+  const budget = 10_000_000;
+  api.batchReads = new BatchReads(budget);
+  const read = vi.spyOn(api.database, 'read');
+  const responses = await Promise.all(
+    Keys.map(() => api.ok('BatchGetItem', get({ tab: { Keys } }))),
+  );
+  expect(read.mock.calls.length).toBeLessThan(100);
+  for (const response of responses) {
+    const { Responses, UnprocessedKeys } = response as {
+      Responses: { tab: Json[] };
+      UnprocessedKeys: { tab?: { Keys: Json[] } };
+    };
+    expect(Responses.tab.length).toBeGreaterThan(0);
+    expect(Responses.tab.length + (UnprocessedKeys.tab?.Keys.length ?? 0)).toBe(Keys.length);
+  }
+  expect(api.batchReads.hasRoomFor(budget)).toBe(true);
+});

@@ -288,7 +288,7 @@ describe('[I2] a global index', () => {
 describe('[DB45] UpdateTable with global indexes', () => {
   const change = (...updates: Json[]) => ({
     TableName: 'tab',
-    AttributeDefinitions: define('x:S pk:N unused:S'),
+    AttributeDefinitions: define('x:S pk:S unused:S'),
     GlobalSecondaryIndexUpdates: updates,
   });
   const add = { Create: global('by-x', 'x:HASH pk:RANGE') };
@@ -297,7 +297,7 @@ describe('[DB45] UpdateTable with global indexes', () => {
     await api.ok('CreateTable', TABLE);
   });
 
-  test('adds one, which keeps the types of known keys, and deletes it', async () => {
+  test('adds one, which ignores an unused definition, and deletes it', async () => {
     await put('p', 1, { x: S('!') });
     api.database.slowTables = true;
     const { TableDescription: added } = await api.ok('UpdateTable', change(add));

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { handle } from '../../src/dynamodb/index.ts';
+import { type BatchReads, handle } from '../../src/dynamodb/index.ts';
 import type { Caller, Source } from '../../src/policy/index.ts';
 import type { Database } from '../../src/router/index.ts';
 import { MemoryDatabase } from '../support/memory-database.ts';
@@ -16,6 +16,7 @@ export class TestApi {
   readonly database = new MemoryDatabase();
   /** What the API uses. */
   served: Database = this.database;
+  batchReads: BatchReads | undefined;
   /** Who sends the requests, and from where. */
   caller: Caller | undefined;
   source: Source = { address: '127.0.0.1', isSecure: false };
@@ -38,7 +39,7 @@ export class TestApi {
         caller: this.caller,
         source: this.source,
       },
-      { database: this.served, address: 'node-1:8000' },
+      { database: this.served, address: 'node-1:8000', batchReads: this.batchReads },
     );
     // Nothing may read the body from here on: a socket's chunk can hold other bytes by then.
     bytes.fill(0);

@@ -238,8 +238,10 @@ export function engineContract(harness: () => EngineHarness): void {
 
   it('refuses writes that do not ascend, whole', async () => {
     const engine = await start();
-    expect(await refused(engine, [put('a', '1'), put('c', '1'), put('b', '1')])).toBe('Error');
-    expect(await refused(engine, [put('a', '1'), put('a', '2')])).toBe('Error');
+    expect(await refused(engine, [put('a', '1'), put('c', '1'), put('b', '1')])).toBe(
+      'InvariantError',
+    );
+    expect(await refused(engine, [put('a', '1'), put('a', '2')])).toBe('InvariantError');
     expect(textAt(engine, 'a')).toBeUndefined();
     await engine.commit([put('d', '1')]).durable;
     expect(textAt(engine, 'a')).toBeUndefined();

@@ -1,6 +1,6 @@
 import type { Table } from '../../controller/index.ts';
 import { attributeMapText, type Item, type Parsed, type StoredItem } from '../../item/index.ts';
-import type { Failure } from '../../router/index.ts';
+import type { Database, Failure } from '../../router/index.ts';
 import { authorizeGet } from '../access/items.ts';
 import type { Call } from '../call.ts';
 import { accept, attributeMap } from '../decode/attributes.ts';
@@ -12,6 +12,7 @@ import { readUnits } from '../encode/capacity.ts';
 import { validationError } from '../errors.ts';
 import { attributesToGet } from '../legacy/shapes.ts';
 import { BatchCapacity, type Member, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
+import { BatchReads } from '../plan/batch-reads.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { type PlannedProjection, planProjection } from '../plan/projection.ts';
@@ -130,16 +131,64 @@ function plan(request: KeysAndAttributes): PlannedProjection {
   return planned;
 }
 
+type Outcome = Awaited<ReturnType<Database['read']>>;
+
+/**
+ * The outcomes of the first reads. The others are left out because the response is full, or there is no memory for them. At least one
+ * key is read, so that every request makes progress.
+ */
+async function readInWaves(call: Call, reads: readonly Read[]): Promise<Outcome[]> {
+  const { batchReads = new BatchReads(Number.POSITIVE_INFINITY), database, onBackoff } = call;
+  const outcomes: Outcome[] = [];
+  let heldBytes = 0;
+  let reservedBytes = 0;
+  const reserveInAll = (bytes: number) => {
+    batchReads.reserve(bytes - reservedBytes);
+    reservedBytes = bytes;
+  };
+  try {
+    while (heldBytes <= RESPONSE_BYTES_MAX) {
+      const wave: Read[] = [];
+      for (const read of reads.slice(outcomes.length)) {
+        const bytes = batchReads.expectedBytes(read.table.id);
+        const isFirst = outcomes.length + wave.length === 0;
+        if (!isFirst && (!batchReads.hasRoomFor(bytes) || reservedBytes > RESPONSE_BYTES_MAX))
+          break;
+        reserveInAll(reservedBytes + bytes);
+        wave.push(read);
+      }
+      if (wave.length === 0) break;
+      const results = await Promise.all(
+        wave.map((read) => database.read(read.table, read.key, read.consistent, onBackoff)),
+      );
+      outcomes.push(...results);
+      const largest = new Map<number, number>();
+      results.forEach((outcome, i) => {
+        if (outcome.kind !== 'found') return;
+        const { id } = (wave[i] as Read).table;
+        const bytes = outcome.item?.size ?? 0;
+        heldBytes += bytes;
+        largest.set(id, Math.max(largest.get(id) ?? 0, bytes));
+      });
+      for (const [table, bytes] of largest) batchReads.learn(table, bytes);
+      reserveInAll(heldBytes);
+      // Another wave would wait for an unavailable group once more.
+      if (results.some(({ kind }) => kind === 'unavailable')) break;
+    }
+    return outcomes;
+  } finally {
+    reserveInAll(0);
+  }
+}
+
 async function run(
   call: Call,
   parameters: Decoded<typeof input>,
   reads: readonly Read[],
 ): Promise<Uint8Array> {
-  const outcomes = await Promise.all(
-    reads.map((read) => call.database.read(read.table, read.key, read.consistent, call.onBackoff)),
-  );
+  const outcomes = await readInWaves(call, reads);
   const failures = outcomes.filter((outcome): outcome is Failure => outcome.kind !== 'found');
-  refuseIfAllFailed(reads.length, failures);
+  refuseIfAllFailed(outcomes.length, failures);
 
   const found = new Map<string, Uint8Array[]>();
   for (const tableName of parameters.RequestItems.keys()) found.set(tableName, []);
