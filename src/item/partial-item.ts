@@ -61,6 +61,8 @@ export class PartialItem {
     };
     let from = 1;
     for (const { name, start, end } of this.#members) {
+      // An attribute that was only read keeps its bytes.
+      if (changed.get(name) === this.attributes.get(name)) continue;
       if (start > from) parts.push(json.subarray(from, start - 1));
       add(name);
       from = end + 1;
@@ -69,9 +71,17 @@ export class PartialItem {
     for (const name of changed.keys()) if (!this.attributes.has(name)) add(name);
     return {
       json: objectOf(parts),
-      size: size - sizeOfItem(this.attributes) + sizeOfItem(changed),
+      size:
+        size -
+        sizeOfItem(without(this.attributes, changed)) +
+        sizeOfItem(without(changed, this.attributes)),
     };
   }
+}
+
+/** The attributes of `item` whose values are not the same objects in `other`. */
+function without(item: Item, other: Item): Item {
+  return new Map([...item].filter(([name, value]) => other.get(name) !== value));
 }
 
 function objectOf(members: readonly Uint8Array[]): Uint8Array {
