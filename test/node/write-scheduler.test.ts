@@ -9,7 +9,7 @@ const [NOISY, QUIET] = [1, 2];
 /** A log that applies so many bytes of work in a millisecond, in order. */
 const WORK_PER_MS = 20_000;
 
-function group(freeBytes = 32 * MIB) {
+function group(freeBytes = 32 * MIB, workPerMs = WORK_PER_MS) {
   const time = new VirtualTime(nodeHost());
   const { clock } = time.process('n1');
   const work = new Work();
@@ -30,7 +30,7 @@ function group(freeBytes = 32 * MIB) {
         return cost;
       },
       propose(done) {
-        appliedAt = Math.max(appliedAt, time.now + 1) + cost / WORK_PER_MS;
+        appliedAt = Math.max(appliedAt, time.now + 1) + cost / workPerMs;
         time.after(appliedAt - time.now, () => {
           done();
           end(true);
@@ -65,6 +65,29 @@ test.each([10_000, 600_000, 2 * MIB, 6 * MIB])(
   },
 );
 
+test('[Q1] on a machine that is ten times as slow, the window shrinks', async () => {
+  const { time, write, of } = group(32 * MIB, WORK_PER_MS / 10);
+  for (let i = 0; i < 500; i++) {
+    for (let burst = 0; burst < 20; burst++) write(NOISY, 10_000);
+    write(QUIET, 1_200);
+    await time.pass(20);
+  }
+  const latest = of(QUIET).slice(-100);
+  expect(Math.max(...latest.map(({ ms }) => ms))).toBeLessThan(150);
+  expect(of(NOISY).filter(({ isDone }) => isDone).length).toBeGreaterThan(1_800);
+});
+
+test('[Q1] a table that is alone keeps the whole window', async () => {
+  const { time, write, of } = group(32 * MIB, WORK_PER_MS / 10);
+  for (let i = 0; i < 250; i++) {
+    for (let burst = 0; burst < 20; burst++) write(NOISY, 10_000);
+    await time.pass(20);
+  }
+  write(QUIET, 1_200);
+  await time.pass(2_000);
+  expect(of(QUIET)[0]?.ms).toBeGreaterThan(900);
+});
+
 test('[Q1] [E9] a burst is not looked at before its turn, and busy tables share the log', async () => {
   const { time, write, of, estimates } = group();
   for (const table of [1, 2, 3]) for (let i = 0; i < 500; i++) write(table, MIB);
@@ -95,16 +118,16 @@ test('[Q1] after long applying, expensive writes wait and cheap ones do not', as
   expect(of(NOISY)[0]?.ms).toBeLessThan(100);
 });
 
-test('[Q1] while flushes fall behind, a busy table gets one write at a time', async () => {
+test('[Q1] while flushes fall behind, a table gets 16 KiB of work at a time', async () => {
   const { time, replica, write, of } = group();
   replica.state.isNearlyFull = true;
-  for (let i = 0; i < 1_000; i++) write(NOISY, 3_000);
-  write(QUIET, 1_200);
+  for (let i = 0; i < 1_000; i++) write(NOISY, 9_000);
+  for (let i = 0; i < 5; i++) write(QUIET, 1_200);
   await time.pass(100);
   expect(of(NOISY).length).toBeLessThan(100);
-  expect(of(QUIET)[0]?.ms).toBeLessThan(5);
+  expect(of(QUIET)[4]?.ms).toBeLessThan(3);
   replica.state.isNearlyFull = false;
-  await time.pass(300);
+  await time.pass(600);
   expect(of(NOISY).filter(({ isDone }) => isDone)).toHaveLength(1_000);
 });
 

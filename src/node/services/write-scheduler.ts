@@ -2,17 +2,12 @@ import type { Work } from '../../engine/index.ts';
 import { invariant } from '../../invariant/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { FairQueue } from './fair-queue.ts';
+import { WINDOW_MAX, WorkWindow } from './work-window.ts';
 
-/**
- * The work that may be in a group's log without being applied, in the bytes of `WorkEstimator`. Every write waits behind that much, which
- * takes a tenth of a second for the most expensive items. It is as much as may be in flight to a follower, so a larger window would not be
- * faster.
- */
-const WINDOW = 2 * 1024 * 1024;
 /** A table may always have this much in flight, so that a quiet one does not wait for a turn. */
 const TABLE_SHARE = 64 * 1024;
 /** Many tables together must not make the log as long as they like. */
-const SHARES_MAX = 2 * WINDOW;
+const SHARES_MAX = 2 * WINDOW_MAX;
 /** A write of more work than this waits while the node rests from applying. */
 const EXPENSIVE = 8 * 1024;
 /** If the first write of a table has waited for this long, further ones are refused at once. */
@@ -63,6 +58,7 @@ export class WriteScheduler {
   readonly #replica: Capacity;
   readonly #budget: WaitingBudget;
   readonly #waiting = new FairQueue<Waiting>();
+  readonly #window = new WorkWindow();
   /** The work in flight of each table that has some, and of all. */
   readonly #ofTable = new Map<number, number>();
   #inFlight = 0;
@@ -96,12 +92,15 @@ export class WriteScheduler {
   /** `hasTurn` says that no other table waits for the window before this one. */
   #mayBegin(table: number, work: number, hasTurn: boolean): boolean {
     const own = this.#ofTable.get(table) ?? 0;
-    // While flushes fall behind, the memtables that are left go to one small write of each table at a time.
-    if (this.#replica.state.isNearlyFull) return own === 0 && work <= TABLE_SHARE;
+    // While flushes fall behind, the memtables that are left go to a few small writes of each table at a time.
+    if (this.#replica.state.isNearlyFull)
+      return own + work <= (own === 0 ? TABLE_SHARE : 2 * EXPENSIVE);
     if (own + work <= TABLE_SHARE) return true;
     if (!hasTurn || (work > EXPENSIVE && this.#restMs > 0)) return false;
     // A write that fills the window must not wait for ever behind the small ones of quiet tables.
-    return this.#inFlight + work <= WINDOW || (own === 0 && this.#inFlight <= WINDOW / 2);
+    return (
+      this.#inFlight + work <= this.#window.size || (own === 0 && this.#inFlight <= WINDOW_MAX / 2)
+    );
   }
 
   /** Whether no table may propose anything now. */
@@ -114,8 +113,12 @@ export class WriteScheduler {
   }
 
   #begin(table: number, write: ScheduledWrite, work: number): void {
+    const from = this.#clock.monotonic();
+    if (this.#inFlight > TABLE_SHARE && work <= EXPENSIVE && !this.#ofTable.has(table))
+      this.#window.noteNeighbour(from);
     this.#count(table, work);
     write.propose(() => {
+      this.#window.measure(from, this.#clock.monotonic());
       this.#count(table, -work);
       this.#wake();
     });
@@ -189,5 +192,5 @@ export class WriteScheduler {
 
 /** A write counts as no more than the window, so that the shares of quiet tables always fit beside it. */
 function workOf(write: ScheduledWrite): number {
-  return Math.min(WINDOW, write.estimate());
+  return Math.min(WINDOW_MAX, write.estimate());
 }
