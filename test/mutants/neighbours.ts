@@ -5,9 +5,9 @@ export const NEIGHBOUR_MUTANTS: readonly Mutant[] = [
   {
     name: 'neighbours: the log takes any amount of work',
     rule: 'Q1',
-    file: 'node/services/write-scheduler.ts',
-    from: 'const WINDOW = 2 * 1024 * 1024;',
-    to: 'const WINDOW = Number.POSITIVE_INFINITY;',
+    file: 'node/services/work-window.ts',
+    from: 'const WINDOW_MAX = 2 * 1024 * 1024;',
+    to: 'const WINDOW_MAX = Number.POSITIVE_INFINITY;',
   },
   {
     name: 'neighbours: a write counts by the size of its command',

@@ -114,8 +114,9 @@ export class WriteScheduler {
 
   #begin(table: number, write: ScheduledWrite, work: number): void {
     const from = this.#clock.monotonic();
-    if (this.#inFlight > TABLE_SHARE && work <= EXPENSIVE && !this.#ofTable.has(table))
-      this.#window.noteNeighbour(from);
+    const own = this.#ofTable.get(table) ?? 0;
+    const isQuiet = work <= EXPENSIVE && own + work <= TABLE_SHARE;
+    if (isQuiet && this.#inFlight - own > TABLE_SHARE) this.#window.noteNeighbour(from);
     this.#count(table, work);
     write.propose(() => {
       this.#window.measure(from, this.#clock.monotonic());
