@@ -48,11 +48,17 @@ export class PartialItem {
     this.attributes = decodeStoredItem(objectOf(parts));
   }
 
+  /** Those of the named attributes that have one of these names. */
+  only(names: Iterable<string>): Item {
+    const wanted = new Set(names);
+    return new Map([...this.attributes].filter(([name]) => wanted.has(name)));
+  }
+
   /**
-   * The whole item with these attributes in the place of the named ones. Its bytes and its size are those that `encodeStoredItem` gives for
+   * The whole item with `changed` in the place of some named attributes. Its bytes and its size are those that `encodeStoredItem` gives for
    * the changed map: attributes keep their positions, and new ones come last. The size may exceed the limit for items.
    */
-  with(changed: Item): StoredItem {
+  with(replaced: Item, changed: Item): StoredItem {
     const { json, size } = this.#stored;
     const parts: Uint8Array[] = [];
     const add = (name: string) => {
@@ -61,27 +67,18 @@ export class PartialItem {
     };
     let from = 1;
     for (const { name, start, end } of this.#members) {
-      // An attribute that was only read keeps its bytes.
-      if (changed.get(name) === this.attributes.get(name)) continue;
+      if (!replaced.has(name)) continue;
       if (start > from) parts.push(json.subarray(from, start - 1));
       add(name);
       from = end + 1;
     }
     if (from < json.length - 1) parts.push(json.subarray(from, -1));
-    for (const name of changed.keys()) if (!this.attributes.has(name)) add(name);
+    for (const name of changed.keys()) if (!replaced.has(name)) add(name);
     return {
       json: objectOf(parts),
-      size:
-        size -
-        sizeOfItem(without(this.attributes, changed)) +
-        sizeOfItem(without(changed, this.attributes)),
+      size: size - sizeOfItem(replaced) + sizeOfItem(changed),
     };
   }
-}
-
-/** The attributes of `item` whose values are not the same objects in `other`. */
-function without(item: Item, other: Item): Item {
-  return new Map([...item].filter(([name, value]) => other.get(name) !== value));
 }
 
 function objectOf(members: readonly Uint8Array[]): Uint8Array {

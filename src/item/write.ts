@@ -99,11 +99,15 @@ function runUpdate(
   part: PartialItem | undefined,
   level: Level,
 ): WriteResult {
-  const result = applyUpdate(operation.update, before, operation.key, level);
+  // What only the condition reads is neither measured nor encoded again.
+  const updated = part?.only(namesInUpdate(operation.update));
+  const result = applyUpdate(operation.update, updated ?? before, operation.key, level);
   if (!result.ok) {
     return { outcome: { kind: 'invalid', message: result.message }, effect: undefined };
   }
-  const next = result.item && (part?.with(result.item) ?? encodeStoredItem(result.item));
+  const next =
+    result.item &&
+    (part && updated ? part.with(updated, result.item) : encodeStoredItem(result.item));
   if (next && (next.size > MAX_ITEM_BYTES || outgrowsJsonLimit(current, next, level))) {
     return { outcome: { kind: 'invalid', message: TOO_LARGE }, effect: undefined };
   }
