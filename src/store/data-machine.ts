@@ -257,7 +257,7 @@ export class DataMachine {
 
   /** Yields the answers that are remembered for clients, oldest first. The bytes are views. */
   *retries(state: Reader): Generator<RetryEntry> {
-    for (const { entry } of this.#group.retries.entries(state)) yield entry;
+    for (const { entry } of this.#group.retries.entries(state)) if (entry) yield entry;
   }
 
   restore(state: AppliedState): void {

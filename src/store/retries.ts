@@ -264,13 +264,14 @@ export class Retries {
 
   /**
    * Yields all answers from a place on, oldest first, each with the place after it. A place is a generation and a position in it
-   * (retry-generation.ts). The bytes are views.
+   * (retry-generation.ts). The bytes are views. An answer that is not wanted is undefined.
    */
   *entries(
     state: Reader,
     from = { generation: 0, position: 0 },
+    wants: (place: StoragePlace) => boolean = () => true,
   ): Generator<{
-    readonly entry: RetryEntry;
+    readonly entry: RetryEntry | undefined;
     readonly generation: number;
     readonly position: number;
   }> {
@@ -278,7 +279,7 @@ export class Retries {
       const { number } = generation;
       if (number < from.generation) continue;
       const start = number === from.generation ? from.position : 0;
-      for (const { entry, end } of generation.entries(state, start)) {
+      for (const { entry, end } of generation.entries(state, start, wants)) {
         yield { entry, generation: number, position: end };
       }
     }

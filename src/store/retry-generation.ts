@@ -167,16 +167,12 @@ export class RetryGeneration {
     }
     if (!newestBlock) return undefined;
     const reader = new ByteReader(newestBlock, (newest - 1) & 0xffff);
-    const entry = this.#entryOf(reader, state);
-    return { ...entry, token: entry.token.slice(), outcome: entry.outcome.slice() };
-  }
-
-  /** Reads an entry to its end. The bytes are views. */
-  #entryOf(reader: ByteReader, state: Reader): RetryEntry {
-    const token = reader.raw(RETRY_TOKEN_BYTES);
-    const hash = { high: reader.u32(), low: reader.u32() };
-    const table = reader.varint();
-    return { token, hash, table, outcome: this.#outcomeOf(reader, state) };
+    const placed = placedTokenOf(reader);
+    return {
+      ...placed,
+      token: placed.token.slice(),
+      outcome: this.#outcomeOf(reader, state).slice(),
+    };
   }
 
   /** Adds the blocks that are full now to `writes`. `last` replaces the token's last byte. */
@@ -241,23 +237,27 @@ export class RetryGeneration {
 
   /**
    * Yields the entries in the order in which they were added, from a position on. A position is 0 or the `end` of an entry, and is the same
-   * on every replica. The bytes are views.
+   * on every replica. The bytes are views. An entry that is not wanted is undefined, and its outcome, which may be large, is not read (E9).
    */
   *entries(
     state: Reader,
-    from = 0,
-  ): Generator<{ readonly entry: RetryEntry; readonly end: number }> {
+    from: number,
+    wants: (place: StoragePlace) => boolean,
+  ): Generator<{ readonly entry: RetryEntry | undefined; readonly end: number }> {
     for (let i = from >>> 16; i <= this.#tokens.closed; i++) {
       const block = this.#blockOf(this.#tokens, i, state);
       const reader = new ByteReader(block, i === from >>> 16 ? from & 0xffff : 0);
       while (reader.remaining > 0) {
-        const entry = this.#entryOf(reader, state);
+        const placed = placedTokenOf(reader);
+        let entry: RetryEntry | undefined;
+        if (wants(placed)) entry = { ...placed, outcome: this.#outcomeOf(reader, state) };
+        else skipOutcome(reader);
         yield { entry, end: i * 0x1_0000 + reader.position };
       }
     }
   }
 
-  /** The length of the outcome of the next entry. */
+  /** Reads the rest of an entry after its table id. The bytes are a view. */
   #outcomeOf(reader: ByteReader, state: Reader): Uint8Array {
     const length = reader.varint();
     if (length <= INLINE_MAX) return reader.raw(length);
@@ -312,6 +312,18 @@ export class RetryGeneration {
       if (position !== 0) place(this.#slots, old[i] as number, position);
     }
   }
+}
+
+/** Reads an entry up to its outcome. The token is a view. */
+function placedTokenOf(reader: ByteReader): PlacedToken {
+  const token = reader.raw(RETRY_TOKEN_BYTES);
+  const hash = { high: reader.u32(), low: reader.u32() };
+  return { token, hash, table: reader.varint() };
+}
+
+function skipOutcome(reader: ByteReader): void {
+  const length = reader.varint();
+  reader.raw(length <= INLINE_MAX ? length : 4);
 }
 
 function place(slots: Uint32Array, tag: number, position: number): void {

@@ -318,6 +318,20 @@ test('[S1] a model: found for the window, forgotten a generation later, by sessi
         expect(low).toBe(2 ** 32 - 1 - high);
         expect(equalBytes(entry.outcome, model.get(high)?.outcome ?? entry.token)).toBe(true);
       }
+      // [E9] The move of another shard passes these entries without reading their outcomes.
+      let readBytes = 0;
+      const counting = {
+        ...reader,
+        get(key: Uint8Array) {
+          readBytes += reader.get(key)?.length ?? 0;
+          return reader.get(key);
+        },
+      };
+      const passed = [...retries.entries(counting, undefined, () => false)];
+      expect(passed).toEqual(
+        [...retries.entries(reader)].map((one) => ({ ...one, entry: undefined })),
+      );
+      expect(readBytes).toBeLessThan(40_000);
     }),
     { seed: 1, numRuns: 100 },
   );

@@ -47,11 +47,11 @@ function answersIn(kind: 'retries' | 'tokens'): ShardSection<ClientAnswerPlace, 
     copy({ group, state, covers }, from, part) {
       let place = from;
       let seen = 0;
-      for (const { entry, generation, position } of group[kind].entries(state, from)) {
-        const bytes = covers(entry) ? OVERHEAD_BYTES + entry.outcome.length : 0;
+      for (const { entry, generation, position } of group[kind].entries(state, from, covers)) {
+        const bytes = entry ? OVERHEAD_BYTES + entry.outcome.length : 0;
         if (!part.takes(bytes) || seen++ === LOOKED_AT_MAX) return { place, isDone: false };
         place = { generation, position };
-        if (bytes === 0) continue;
+        if (!entry) continue;
         part.pieces.push(entry);
         part.count(bytes);
       }
