@@ -313,6 +313,7 @@ test('[S1] a model: found for the window, forgotten a generation later, by sessi
         model.set(number, { time, outcome });
       }
       for (const { entry } of retries.entries(reader)) {
+        if (!entry) throw new Error('all entries are wanted');
         const { high, low } = entry.hash;
         expect(entry.table).toBe(high);
         expect(low).toBe(2 ** 32 - 1 - high);
