@@ -96,8 +96,11 @@ class Pair {
     return true;
   }
 
-  /** The part that both machines make at the cursor. */
-  part(shard: number, epoch: number, cursor: MoveCursor, bytesMax: number) {
+  /**
+   * The part that one of the machines makes at the cursor. Their pieces differ, since only the present build collapses changes (C12), but
+   * each must go on from the other's cursor, and take the other's parts with the same effect.
+   */
+  part(shard: number, epoch: number, cursor: MoveCursor, bytesMax: number, isReleased: boolean) {
     const [present, earlier] = this.#states;
     const now = this.now.part(shard, epoch, cursor, bytesMax, present);
     const { items, clientAnswers, routerAnswers } = cursor;
@@ -107,9 +110,9 @@ class Pair {
       expect(now).toEqual(before);
       return undefined;
     }
-    expect(now.caughtUp).toBe(before.caughtUp);
-    const part = orStopped(() => encodeShardPart(now.part));
-    expect(part).toEqual(orStopped(() => released.encodeShardPart(before.part)));
+    const part = orStopped(() =>
+      isReleased ? released.encodeShardPart(before.part) : encodeShardPart(now.part),
+    );
     return part === 'stopped' ? undefined : part;
   }
 
@@ -230,7 +233,13 @@ function move(drawn: Drawn, time: number, from: Pair, to: Pair): boolean {
   for (const { id: shard, epoch, state, cursor, parts } of to.now.shards()) {
     const source = from.now.shard(shard);
     if (state !== 'receiving' || source === undefined) continue;
-    const made = from.part(shard, source.epoch, cursor, 50 + drawn.below(2_000));
+    const made = from.part(
+      shard,
+      source.epoch,
+      cursor,
+      50 + drawn.below(2_000),
+      drawn.below(2) === 0,
+    );
     if (!made) continue;
     const number = parts + (drawn.below(10) === 0 ? 1 : 0);
     const place = { shard, epoch, number, from: drawn.below(10) > 0 ? cursor : START };
