@@ -184,7 +184,7 @@ report('longest collection by the garbage collector', Math.max(0, ...collections
 const kept: Uint8Array[] = [];
 let number = 0;
 for (const { entry } of retries.entries(reader)) {
-  if (number++ % 20 === 0) kept.push(entry.token.slice());
+  if (entry && number++ % 20 === 0) kept.push(entry.token.slice());
 }
 report('longest completion of the state before a flush', flushing, 'ms');
 report('written into the state by a write', flushed / all, 'bytes');
