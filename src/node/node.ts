@@ -106,6 +106,7 @@ export class Node {
   /** Resolves when the replicas are open, if this process formed or joined the cluster. */
   #opening = Promise.resolve();
   #serving = false;
+  #startedAt = 0;
   #stopping = false;
   #stopped = false;
 
@@ -142,6 +143,7 @@ export class Node {
     } else {
       this.#membership.join().catch((error) => giveUp(this.#options, error));
     }
+    this.#startedAt = this.#options.clock.monotonic();
     this.#ticker.start();
   }
 
@@ -460,6 +462,7 @@ export class Node {
       ...own,
       ...this.#services.rescuing(),
       clock: this.#options.clock,
+      startedAt: this.#startedAt,
       roster: this.#replicas.roster,
       commandBytesMax: this.#log.segmentBytes / COMMANDS_PER_SEGMENT,
     };

@@ -462,3 +462,17 @@ describe('below level 4', () => {
     await expectValues(world, tableOf(world));
   });
 });
+
+test('[C10] a node that has just started waits for one that joined while it was down', async () => {
+  const world = makeWorld(1, { nodes: 4, firstNodes: 3, limits: SMALL });
+  await world.start();
+  await world.until(() => world.isReady && mapOf(world).level === 4);
+  await world.stop('n1');
+  await world.join('n4');
+  for (const name of LOST) world.takeAway(name);
+  await world.run(6_000);
+  await world.start('n1');
+  expect(await forget(world, 'n1', LOST, true)).toMatchObject({ kind: 'done' });
+  await world.until(() => mapOf(world).nodes.every(({ name }) => !LOST.includes(name)));
+  expect(mapOf(world).nodes.map(({ name }) => name)).toEqual(['n1', 'n4']);
+});

@@ -23,6 +23,8 @@ import { nameOf, newestRoster, planRescue, type Survey, type Surveys } from './r
 /** How long a command looks for the leader of the controller, and the pause between two nodes. Milliseconds. */
 const CONTROLLER_MS = 10_000;
 const POLL_MS = 50;
+/** So long after its start, every node that runs has dropped its old link to this one and has called again (wire/peers.ts). */
+const CONNECTED_MS = 8_000;
 const PART_LENGTH_MAX = 128 * 1024;
 /** A character of a part takes at most so many bytes in its command. */
 const CHARACTER_BYTES = 6;
@@ -30,7 +32,9 @@ const CHARACTER_BYTES = 6;
 export interface RescueHost extends InventoryHost {
   readonly roster: Roster;
   /** The nodes that are connected to this one. Some of them may have joined after its roster. */
-  readonly connected: readonly NodeName[];
+  connected(): readonly NodeName[];
+  /** When this node began to listen, by the monotonic clock. */
+  readonly startedAt: number;
   /** A random token of this attempt. */
   readonly attempt: string;
   readonly commandBytesMax: number;
@@ -69,6 +73,9 @@ export async function forgetNodes(
   lost: readonly NodeName[],
   { loseData, loseGroups = false }: Consent,
 ): Promise<ControllerOutcome | undefined> {
+  // A node that joined after this node's roster would be left out, with its map and its replicas.
+  const earlyMs = host.startedAt + CONNECTED_MS - host.clock.monotonic();
+  if (earlyMs > 0) await wait(host.clock, earlyMs);
   const situation = await situationOf(host, lost, loseGroups);
   if (typeof situation === 'string') return refused(situation);
   const { surveys } = situation;
@@ -119,7 +126,9 @@ async function surveysOf(
   const asked = new Set(lost);
   for (let { roster } = host; ; roster = answers.size > 0 ? newestRoster(answers) : roster) {
     const members = roster.nodes.map(({ name }) => name);
-    const names = [...new Set([...members, ...host.connected])].filter((name) => !asked.has(name));
+    const names = [...new Set([...members, ...host.connected()])].filter(
+      (name) => !asked.has(name),
+    );
     if (names.length === 0) {
       return { surveys: new Map([...answers].filter(([name]) => members.includes(name))), roster };
     }

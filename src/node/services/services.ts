@@ -223,9 +223,12 @@ export class Services {
   }
 
   /** The requests of `nodes forget`. */
-  rescuing(): Omit<RescueHost, 'attempt' | 'forget' | 'clock' | 'roster' | 'commandBytesMax'> {
+  rescuing(): Omit<
+    RescueHost,
+    'attempt' | 'forget' | 'clock' | 'startedAt' | 'roster' | 'commandBytesMax'
+  > {
     return {
-      connected: this.#options.peers.up(),
+      connected: () => this.#options.peers.up(),
       isHeard: (node) => this.isHeard(node),
       survey: (node) => this.askForSurvey(node),
       inventory: (node, request) => this.askForInventory(node, request),
