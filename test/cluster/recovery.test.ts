@@ -469,6 +469,7 @@ test('[C10] a node that has just started waits for one that joined while it was 
   await world.until(() => world.isReady && mapOf(world).level === 4);
   await world.stop('n1');
   await world.join('n4');
+  await world.until(() => (world.machine('n4').node?.replicas.roster.nodes.length ?? 0) === 4);
   for (const name of LOST) world.takeAway(name);
   await world.run(6_000);
   await world.start('n1');
