@@ -133,7 +133,8 @@ describe('giving up nodes of builds before level 4', () => {
     const done: string[] = [];
     const host: RescueHost = {
       roster,
-      connected: [],
+      connected: () => [],
+      startedAt: Number.NEGATIVE_INFINITY,
       attempt: 'first',
       commandBytesMax: 1_000_000,
       clock: waitingClock(0).clock,
