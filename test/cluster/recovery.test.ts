@@ -477,3 +477,12 @@ test('[C10] a node that has just started waits for one that joined while it was 
   await world.until(() => mapOf(world).nodes.every(({ name }) => !LOST.includes(name)));
   expect(mapOf(world).nodes.map(({ name }) => name)).toEqual(['n1', 'n4']);
 });
+
+test('[C10] a lost node that no roster has may be named, and a misspelt name is noticed', async () => {
+  const world = await without('n1');
+  await strike(world);
+  expect(await forget(world, 'n1', ['n2', 'm3'], true)).toMatchObject({
+    reason: expect.stringContaining('node n3 does not answer'),
+  });
+  expect(await forget(world, 'n1', ['n9', ...LOST], true)).toMatchObject({ kind: 'done' });
+});

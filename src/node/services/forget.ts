@@ -106,8 +106,8 @@ async function situationOf(
   const { surveys, roster } = await surveysOf(host, lost);
   const names = roster.nodes.map(({ name }) => name);
   const known = [...names, ...roster.removed.map(({ name }) => name)];
-  const unknown = lost.find((name) => !known.includes(name));
-  if (unknown !== undefined) return `there is no node ${unknown}`;
+  // The end of the controller's log may add a node that no roster has yet. A misspelt name shows below, as a node that does not answer.
+  if (!lost.some((name) => known.includes(name))) return `there is no node ${lost.join(', ')}`;
   const silent = names.find((name) => !lost.includes(name) && !surveys.has(name));
   if (silent !== undefined) {
     return `node ${silent} does not answer: start it first, or give it up as well`;

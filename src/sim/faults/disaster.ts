@@ -165,10 +165,7 @@ export class Disaster {
         world.takeAway(name);
         lost = [...lost, name];
       }
-      // No node that is left has heard that a lost one had joined.
-      const known = lost.filter((name) => reason !== `there is no node ${name}`);
-      if (known.length > 0 && known.length < lost.length) lost = known;
-      else if (
+      if (
         outcome?.kind === 'done' ||
         [NO_NEED, NO_CONTROLLER, WAS_DONE].some((one) => one.test(reason))
       )
