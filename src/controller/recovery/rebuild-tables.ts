@@ -167,10 +167,16 @@ class Rebuilder {
     const { globalIndexes: _, ...bare } = table.spec;
     const spec = kept.length > 0 ? { ...bare, globalIndexes: kept } : bare;
     const ids = { nextTable: this.#nextTable, nextShard: this.#nextShard };
-    const made = withIndexes(this.#map, { ...table, spec }, anew, ids);
+    const made = withIndexes(this.#lastingMap, { ...table, spec }, anew, ids);
     this.#nextTable = made.nextTable;
     this.#nextShard = made.nextShard;
     this.#tables.push(made.table, ...made.indexTables);
+  }
+
+  /** The map without the groups that leave with their nodes. New shards there would have to be moved and merged, one at a time. */
+  get #lastingMap(): ClusterMap {
+    const groups = this.#map.groups.filter(({ id }) => this.#survey.groups.lasting.includes(id));
+    return groups.length > 0 ? { ...this.#map, groups } : this.#map;
   }
 
   #isIntact(entries: Table): boolean {
