@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
+/** `npm test` takes less than eight minutes. What is slower runs only with this, as in `.ci/run`. */
+const ALL = process.env['TESTS'] === 'all';
 const REAL = { pool: 'forks', testTimeout: 120_000, hookTimeout: 60_000 } as const;
 
 // `unit` is part of `npm run check` and takes less than a minute. `mit` is the MIT suite and `sim` has simulated clusters, both on virtual time.
@@ -43,6 +45,7 @@ export default defineConfig({
           name: 'sim',
           isolate: false,
           include: ['test/**/*.sim.test.ts', 'test/cluster/**/*.test.ts'],
+          exclude: ALL ? [] : ['test/sim/*-faults.sim.test.ts'],
           testTimeout: 120_000,
         },
       },
@@ -51,10 +54,7 @@ export default defineConfig({
         test: {
           ...REAL,
           name: 'slow',
-          include: [
-            'test/**/*.slow.test.ts',
-            ...(process.env['TESTS'] === 'all' ? ['test/**/*.long.test.ts'] : []),
-          ],
+          include: ['test/**/*.slow.test.ts', ...(ALL ? ['test/**/*.long.test.ts'] : [])],
           // These tests mostly wait for processes.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },
@@ -65,7 +65,7 @@ export default defineConfig({
         test: {
           ...REAL,
           name: 'alone',
-          include: ['test/**/*.alone.test.ts'],
+          include: ALL ? ['test/**/*.alone.test.ts'] : [],
           maxWorkers: 1,
           sequence: { groupOrder: 2 },
         },

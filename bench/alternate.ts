@@ -1,7 +1,7 @@
 import type { Figures } from './load/figures.ts';
 import { loadOf, quiet } from './proc.ts';
 import type { System } from './systems/system.ts';
-import { printFigures, printRatios } from './tables.ts';
+import { printFigures, printRatios, type Result } from './tables.ts';
 import { type Action, WORKS } from './work.ts';
 
 export interface Plan {
@@ -9,13 +9,6 @@ export interface Plan {
   readonly connections: readonly number[];
   readonly seconds: number;
   readonly rounds: number;
-}
-
-/** The figures of each system for one kind of request at one number of connections, one for each round. */
-export interface Result {
-  readonly action: Action;
-  readonly connections: number;
-  readonly figures: ReadonlyMap<string, readonly Figures[]>;
 }
 
 const IDLE_MS = 3000;

@@ -5,7 +5,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -13,7 +13,8 @@ import { open } from 'lmdb';
 import { compareBytes } from '../src/bytes/index.ts';
 import { openLmdb } from '../src/engine/lmdb/index.ts';
 import { ENVIRONMENT, RECORDS } from '../src/engine/lmdb/options.ts';
-import { atEnd, giveUp } from './processes.ts';
+import { enter, memoryGroup } from './control-group.ts';
+import { giveUp } from './processes.ts';
 import { makeDirectory } from './settings.ts';
 import { row } from './tables.ts';
 
@@ -21,8 +22,6 @@ const MIB = 2 ** 20;
 const VALUE = new Uint8Array(4096).fill(120);
 const COMMIT_ITEMS = 1_000;
 const RANGE_ITEMS = 20;
-const CONTROL_GROUPS = '/sys/fs/cgroup';
-const NAME = 'flotilla-bench';
 const DROP_CACHES = '/proc/sys/vm/drop_caches';
 
 /** Reads one value, or some values from a key on. Returns the number of values. */
@@ -57,7 +56,7 @@ else await measure(values.by);
 
 async function compare(): Promise<void> {
   const directory = makeDirectory(values.data);
-  const group = controlGroup();
+  const group = memoryGroup('reads', memory * MIB);
   await fill(directory);
   const size = statSync(join(directory, 'data.mdb')).size / MIB;
   console.log(`a file of ${size.toFixed(0)} MiB, ${memory} MiB of memory for it\n`);
@@ -69,22 +68,6 @@ async function compare(): Promise<void> {
     const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' });
     if (status !== 0) giveUp(`the reads by ${by} failed`);
   }
-}
-
-/** Makes a control group for this run, in version 1 or 2 of control groups, whichever the system has. */
-function controlGroup(): string {
-  const first = join(CONTROL_GROUPS, 'memory');
-  const isFirst = existsSync(first);
-  const group = join(isFirst ? first : CONTROL_GROUPS, `${NAME}-${process.pid}`);
-  const limit = isFirst ? 'memory.limit_in_bytes' : 'memory.max';
-  try {
-    mkdirSync(group);
-    atEnd(() => rmdirSync(group));
-    writeFileSync(join(group, limit), String(memory * MIB));
-  } catch (error) {
-    giveUp(`no control group can be made, which needs root: ${error}`);
-  }
-  return group;
 }
 
 async function fill(directory: string): Promise<void> {
@@ -103,7 +86,7 @@ function keyOf(i: number): Uint8Array {
 }
 
 async function measure(by: string): Promise<void> {
-  writeFileSync(join(values.group, 'cgroup.procs'), String(process.pid));
+  enter(values.group, process.pid);
   const reads = by === 'the engine' ? await throughEngine() : plain();
   for (const what of ['get', 'range'] as const) {
     const tooks: number[] = [];

@@ -7,7 +7,7 @@
  * of virtual time:
  * - a request of a client, on the node that receives it: {@link REQUEST_US};
  * - an entry of a group's log: {@link ENTRY_US}, on each replica that applies it;
- * - data from another node: {@link KIB_US} for each KiB. All values have the same size, so that a request that is passed on, its answer,
+ * - data from another node: {@link KIB_US} for each KiB. All values have the same size, so that a request that is passed on, its response,
  *   and each copy to a follower always cost the same. In addition, each chunk of bytes costs `--chunk` (60), whatever its size.
  *
  * These costs are twenty times those that `npm run bench -- --profile` shows, so that some hundred requests a second are enough to saturate

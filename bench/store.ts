@@ -18,8 +18,8 @@ import {
 } from '../src/item/index.ts';
 import { NEWEST_LEVEL } from '../src/levels/index.ts';
 import { countIn, countOut, itemHash, noContents } from '../src/store/contents.ts';
+import { IdempotencyStore } from '../src/store/idempotency-store.ts';
 import { DataMachine, encodeCommand } from '../src/store/index.ts';
-import { Retries } from '../src/store/retries.ts';
 import { encodeStoredValue } from '../src/store/stored-value.ts';
 
 const WRITES_PER_SECOND = 20_000;
@@ -133,7 +133,7 @@ async function applies(): Promise<void> {
 }
 await applies();
 
-const retries = new Retries();
+const retries = new IdempotencyStore();
 const state = new Memtable(1);
 const reader = {
   get: (key: Uint8Array) => state.get(key) ?? undefined,
@@ -192,7 +192,7 @@ const began = processor();
 for (const token of kept) if (!retries.find(token, reader)) throw new Error('lost');
 report('a repeated write: found', (1000 * (processor() - began)) / kept.length, 'µs');
 const restoring = processor();
-const restored = new Retries();
+const restored = new IdempotencyStore();
 restored.restore(reader);
 report('restored after a restart', processor() - restoring, 'ms');
 if (restored.count !== retries.count) throw new Error(`${restored.count} of ${retries.count}`);

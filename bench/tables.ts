@@ -1,7 +1,13 @@
-import type { Result } from './alternate.ts';
 import { type Figures, rate } from './load/figures.ts';
 import { medianRatio } from './ratios.ts';
-import { WORKS } from './work.ts';
+import { type Action, WORKS } from './work.ts';
+
+/** The figures of each system for one kind of request at one number of connections, one for each round. */
+export interface Result {
+  readonly action: Action;
+  readonly connections: number;
+  readonly figures: ReadonlyMap<string, readonly Figures[]>;
+}
 
 const TEXT_COLUMN = 24;
 const NUMBER_COLUMN = 13;

@@ -1,5 +1,5 @@
-import type { Result } from './alternate.ts';
 import { type Measure, medianRatio } from './ratios.ts';
+import type { Result } from './tables.ts';
 import { row } from './tables.ts';
 import { type Action, WORKS } from './work.ts';
 

@@ -1,27 +1,86 @@
 // `npm run build`: the source to dist/, and there the command line, with all that a command needs, to a file or two a command. To load
-// three hundred modules takes half of the time in which a node starts, and of one processor.
+// three hundred modules takes half of the time in which a node starts, and of one processor. The library is bundled for the same reason.
 import { spawnSync } from 'node:child_process';
-import { rmSync, writeFileSync } from 'node:fs';
-import { build } from 'esbuild';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { build, transformSync } from 'esbuild';
 
 rmSync('dist/cli', { recursive: true, force: true });
 const { status } = spawnSync('tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inherit' });
 if (status !== 0) process.exit(status ?? 1);
-const { outputFiles } = await build({
+
+await bundle({
   entryPoints: ['dist/cli/main.js'],
   outdir: 'dist/cli',
-  allowOverwrite: true,
-  write: false,
-  bundle: true,
-  splitting: true,
-  packages: 'external',
   format: 'esm',
-  platform: 'node',
-  target: 'node20',
-  logLevel: 'warning',
+  splitting: true,
 });
-// esbuild turns the constants and classes of a module into variables, which V8 cannot fold into the code that uses them. Only constants and
-// classes begin with a capital.
-for (const { path, text } of outputFiles) {
-  writeFileSync(path, text.replace(/^var (?=\[?[A-Z][\w, \]]* = )/gm, 'const '));
+
+// The library has no options for TLS, authentication and the audit log, so it never loads what the server imports for them on demand.
+const withoutProtection = {
+  name: 'without-protection',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) =>
+      kind === 'dynamic-import' && basename(resolveDir) === 'server'
+        ? { path: `./server/${basename(path)}`, external: true }
+        : { path: join(resolveDir, path), sideEffects: false },
+    );
+  },
+};
+// Triggers have a bundle of their own, which only those who use them have to parse.
+const withoutTriggers = {
+  name: 'without-triggers',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\.\/triggers\// }, () => ({
+      path: './triggers.cjs',
+      external: true,
+    }));
+  },
+};
+// Jest runs only CommonJS unless it is told otherwise, and refuses `import()`.
+for (const [entry, outfile] of [
+  ['dist/index.js', 'dist/library.cjs'],
+  ['dist/triggers/index.js', 'dist/triggers.cjs'],
+]) {
+  await bundle({
+    entryPoints: [entry],
+    outfile,
+    format: 'cjs',
+    supported: { 'dynamic-import': false },
+    define: { 'import.meta.url': '__filename' },
+    plugins: [withoutTriggers, withoutProtection],
+  });
+}
+// To parse the bundle takes a third of the start. Lines stay short, and functions, classes and public methods keep their names for stack traces.
+const compact = { minifyWhitespace: true, minifyIdentifiers: true, lineLimit: 160 };
+writeFileSync('dist/library.cjs', transformSync(readFileSync('dist/library.cjs'), compact).code);
+// `import` and `require` share the bundle. Node.js scans a CommonJS file for its exports when it is imported, so that file is a small one.
+const names = ['startCluster', 'startTrigger'];
+const lines = names.map((name) => `exports.${name} = require('./library.cjs').${name};\n`);
+writeFileSync('dist/index.cjs', lines.join(''));
+writeFileSync('dist/index.mjs', `export { ${names.join(', ')} } from './index.cjs';\n`);
+const declarations = ['dist/public-types.d.ts', 'dist/index.d.ts'].map((file) =>
+  readFileSync(file, 'utf8'),
+);
+writeFileSync(
+  'dist/index.d.cts',
+  declarations.join('').replace(/^.* from '\.\/public-types.*\n/gm, ''),
+);
+
+async function bundle(options) {
+  const { outputFiles } = await build({
+    allowOverwrite: true,
+    write: false,
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    target: 'node20',
+    logLevel: 'warning',
+    ...options,
+  });
+  // esbuild turns the constants and classes of a module into variables, which V8 cannot fold into the code that uses them. Only constants
+  // and classes begin with a capital.
+  for (const { path, text } of outputFiles) {
+    writeFileSync(path, text.replace(/^var (?=\[?[A-Z][\w, \]]* = )/gm, 'const '));
+  }
 }

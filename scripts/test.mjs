@@ -6,7 +6,7 @@ import { runSteps } from './steps.mjs';
 
 /** Further programs of Node.js, on which the tests of `ON_EVERY_NODE` are repeated. */
 const OTHER_NODES = process.env.OTHER_NODES?.split(delimiter).filter(Boolean) ?? [];
-/** What depends on the version of Node.js: sockets, files, TLS and hashes, and how real processes start, stop, die and join. */
+/** What depends on the version of Node.js: sockets, files, TLS and hashes, and how real processes start, stop and die. */
 const ON_EVERY_NODE = [
   'test/platform/',
   'test/server/',
@@ -20,8 +20,6 @@ const ON_EVERY_NODE = [
   'test/process/encodings.long.test.ts',
   'test/process/everyday.slow.test.ts',
   'test/process/failures.alone.test.ts',
-  'test/process/nodes.slow.test.ts',
-  'test/process/released-data.slow.test.ts',
   'test/process/stop.alone.test.ts',
   'test/process/tls.long.test.ts',
   'test/process/volume.long.test.ts',

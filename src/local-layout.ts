@@ -14,12 +14,20 @@ export interface LocalNode {
   readonly name: string;
   readonly http: string;
   /** The same port on the IPv6 loopback address, because `localhost` may mean either one. */
-  readonly httpAlso: string;
+  readonly httpAlso: string | undefined;
+  /** The URL at which this machine reaches the API. */
+  readonly endpoint: string;
   readonly peer: string;
   /** Undefined for a node in memory. */
   readonly directory: string | undefined;
 }
 
+const LOOPBACK = '127.0.0.1';
+/** A listener on all addresses is reached at the loopback address. */
+const OF_WILDCARDS = new Map([
+  ['0.0.0.0', LOOPBACK],
+  ['[::]', '[::1]'],
+]);
 const LAYOUT_FILE = 'layout.json';
 const PEER_PORT_OFFSET = 100;
 
@@ -28,7 +36,8 @@ interface Layout {
 }
 
 /**
- * `port` is the first port of the API; undefined takes any free ports. Rejects with
+ * `port` is the first port of the API; undefined takes any free ports. The API is on `host`, and
+ * the nodes always talk to each other over the loopback address. Rejects with
  * {@link StartError} if the directory has other files or a cluster of another size, or if one of
  * the ports is in use.
  */
@@ -36,6 +45,7 @@ export async function layOut(
   count: number,
   port: number | undefined,
   directory: string | undefined,
+  host = LOOPBACK,
 ): Promise<LocalNode[]> {
   const apiPorts = port === undefined ? [] : Array.from({ length: count }, (_, i) => port + i);
   const [taken] = await takenOf(apiPorts);
@@ -56,12 +66,21 @@ export async function layOut(
     const apiPort = apiPorts[i] ?? free[i];
     return {
       name,
-      http: `127.0.0.1:${apiPort}`,
-      httpAlso: `[::1]:${apiPort}`,
+      http: `${host}:${apiPort}`,
+      httpAlso: host === LOOPBACK ? `[::1]:${apiPort}` : undefined,
+      endpoint: `http://${OF_WILDCARDS.get(host) ?? host}:${apiPort}`,
       peer,
       directory: directory === undefined ? undefined : join(directory, name),
     };
   });
+}
+
+/** The archives of a cluster on one machine follow the writes closely, since tests restore what they have just written. Milliseconds. */
+export const LOCAL_ARCHIVE_MS = 1_000;
+
+/** The backup store of the cluster in this directory. */
+export function localStoreIn(directory: string): string {
+  return join(directory, 'backups');
 }
 
 function keptPeers(directory: string, newPeers: readonly string[]): readonly string[] {

@@ -1,13 +1,13 @@
 import type { Cluster } from './cluster.ts';
 import { createTable, itemOf, keyIn, keyOf, put, TABLE, write } from './data.ts';
 
-/** An operation whose answer is the same at every size. */
+/** An operation whose response is the same at every size. */
 export interface Operation {
   readonly name: string;
   /** How often it is done in one round, one after the other. */
   readonly count: number;
   readonly writes?: boolean;
-  /** Whether its work goes on after the answer, until the tables are at rest. */
+  /** Whether its work goes on after the response, until the tables are at rest. */
   readonly goesOn?: boolean;
   /** `number` counts the calls. `item` is the number of some item of the table. */
   run(cluster: Cluster, number: number, item: number): Promise<unknown>;

@@ -5,7 +5,7 @@ export interface Answer {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** Rejects if there is no answer. */
+/** Rejects if there is no response. */
 export async function ask(port: number, operation: string, content: unknown): Promise<Answer> {
   const answer = await fetch(`http://127.0.0.1:${port}`, {
     method: 'POST',

@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { ClusterStatus } from '../../src/node/index.ts';
+import { enter, memoryGroup } from '../control-group.ts';
 import { mayEnd, stop } from '../processes.ts';
 import type { Settings } from '../settings.ts';
 import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
@@ -36,6 +37,8 @@ export class SoakCluster {
   readonly #nodeOptions: readonly string[];
   /** More arguments for each node that is started from now on. */
   nodeArguments: readonly string[];
+  /** The memory of each node that is started from now on, its page cache included, in bytes. A limit needs root. */
+  memoryBytes: number | undefined;
   readonly #processes = new Map<SoakNode, ChildProcess>();
   readonly #installed = new Map<SoakNode, number>();
 
@@ -94,6 +97,7 @@ export class SoakCluster {
     );
     const all = [...args, ...this.nodeArguments];
     const child = launchNode(`flotilla ${node.name}`, this.tree, this.#nodeOptions, all);
+    if (this.memoryBytes) enter(memoryGroup(node.name, this.memoryBytes), child.pid ?? 0);
     this.#processes.set(node, child);
     this.#installed.set(node, 0);
     if (!child.stderr) throw new Error('what a node says must be readable');
@@ -122,7 +126,7 @@ export class SoakCluster {
     mayEnd(this.#processOf(node));
   }
 
-  /** Calls back with the signal or the exit code when the present process of the node ends. That does not end the run. */
+  /** Calls back with the signal or the exit code when the present process of the node exits. That does not end the run. */
   onExit(node: SoakNode, exited: (how: string) => void): void {
     this.mayEnd(node);
     this.#processOf(node).once('exit', (code, signal) => exited(`${signal ?? code}`));

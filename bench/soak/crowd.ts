@@ -14,7 +14,7 @@ import type { Verdicts } from './verdicts.ts';
 const KEPT_PERCENT = 90;
 const P99_MS = 2_500;
 
-/** Requests under way that keep three nodes busy, and are too few to be refused. */
+/** Requests in progress that keep three nodes busy, and are too few to be refused. */
 const PEAK_REQUESTS = 1536;
 const PEAK_BATCHES = 192;
 /** A crowd has room for many more requests than the nodes let wait, so that it can keep sending. */
@@ -34,7 +34,7 @@ export function separateCores({ cluster, loader }: Stage, ...others: LoadProcess
   for (const { pid } of [process, loader, ...others]) pin(1, pid);
 }
 
-/** Clients that send at a rate, without regard to the answers. */
+/** Clients that send at a rate, without regard to the responses. */
 export function crowdLoad(stage: Stage, work: Work, keys: Keys, perSecond: number): Load {
   const { depth } = stage.options;
   const usable = (perSecond * UNUSED_SECONDS) / Math.min(depth, OPEN_BATCH);
@@ -52,7 +52,7 @@ export function peakLoad(stage: Stage, work: Work, keys: Keys): Load {
   return { ...crowdLoad(stage, work, keys, UNLIMITED), connections };
 }
 
-/** The requests a second that have really reached the nodes, as their answers show. */
+/** The requests a second that have really reached the nodes, as their responses show. */
 export function offeredOf({ successes, failures, seconds }: Summary): number {
   const answers = Object.entries(failures).filter(([why]) => /^\d{3} /.test(why));
   return answers.reduce((sum, [, count]) => sum + count, successes) / seconds;

@@ -6,13 +6,17 @@
 import { cpus } from 'node:os';
 import { releasedTree } from '../../test/support/released.ts';
 import { away } from './away.ts';
+import { backup, storeOf } from './backup.ts';
 import { catchUp, catchUpArguments } from './catch-up.ts';
+import { expiry } from './expiry.ts';
 import { GROW_ARGUMENTS, grow } from './grow.ts';
 import { idle } from './idle.ts';
+import { large } from './large/large.ts';
 import { largeItems } from './large-items.ts';
 import { neighbours } from './neighbours/neighbours.ts';
 import { readOptions, type Scenario } from './options.ts';
 import { overload } from './overload.ts';
+import { RACES_ARGUMENTS, races } from './races.ts';
 import { reconnect } from './reconnect.ts';
 import { restart } from './restart.ts';
 import { rolling } from './rolling.ts';
@@ -32,6 +36,8 @@ const PLAYS: Readonly<
   'catch-up': catchUp,
   restart,
   idle,
+  expiry,
+  backup,
   steady,
   overload,
   saturation,
@@ -41,9 +47,11 @@ const PLAYS: Readonly<
   grow,
   upgrade,
   away,
+  large,
   'large-items': largeItems,
   rolling,
   'hot-item': hotItem,
+  races,
 };
 
 const isSimulation = process.argv.some((argument) => /^--(hours|seeds)\b/.test(argument));
@@ -61,7 +69,9 @@ if (options.scenario === 'transactions')
   process.exit((await transactionsUnderFaults(options)) ? 0 : 1);
 const NODE_ARGUMENTS: Partial<Record<Scenario, readonly string[]>> = {
   'catch-up': catchUpArguments(options),
+  backup: ['--backup-store', storeOf(options)],
   grow: GROW_ARGUMENTS,
+  races: RACES_ARGUMENTS,
 };
 const tree = options.scenario === 'upgrade' ? releasedTree(options.release) : options.tree;
 const stage = await Stage.set(options, NODE_ARGUMENTS[options.scenario], tree);

@@ -12,6 +12,10 @@ npm run soak -- SCENARIO [options]
   catch-up    a node is away while --items 200000 are written, and comes back under load; it gets what it
               lacks --by snapshot, for its peers keep a short log, or --by log, which they have all of
   away        a node is away for --seconds 60 under writes of --size 8192 to --items 100000, and catches up while they go on
+  large       each node stores --gigabytes 0.4 of random items of --size 1000; --rows chooses among disk-use, crash, cold-reads,
+              cached-key, replace, in-memory and many-groups; --filled DIR keeps the filled directories, so that the next run begins
+              with a copy of them; from 2 gigabytes on, the nodes' memory is limited to a quarter of that; --device-reads N
+              lets each node read the disk N times a second during cold reads (both need root)
   large-items 8, 32 and 150 clients write items of --size 400000 as fast as they can
   rolling     all nodes are restarted in turn behind HAProxy, under 1000 requests a second that nobody repeats
   transactions  lists and a bank for --minutes 10, while nodes are killed, paused and cut off
@@ -19,7 +23,11 @@ npm run soak -- SCENARIO [options]
   neighbours  ten noisy tables, each on a fresh cluster beside a quiet table; --memory-limit MIB is passed to the nodes; --rows
               chooses among bulk-load, full-volumes (needs root), hot-counter, failed-puts, stored-responses, move,
               expressions, local-index, no-majority and hot-index
+  races       each sequence that tests of applications rely on, such as CreateTable then PutItem or a write then a Query of a global
+              index, --times 1000 through one node while other processes keep all cores busy, or with --idle without them
   restart     one node, then all, are killed with --items 1000000 and started again
+  expiry      --items 1000000 expire in the same second, beside another table with 1000 requests a second
+  backup      --items 200000 of --size 1000 are loaded, backed up and restored; then backups run beside a load
   idle        three nodes that nobody asks
   steady      full-speed writes for --minutes 10
   overload    ten times the load that the cluster can bear, then a normal one
@@ -38,6 +46,8 @@ export const SCENARIOS = [
   'catch-up',
   'restart',
   'idle',
+  'expiry',
+  'backup',
   'steady',
   'overload',
   'saturation',
@@ -47,11 +57,13 @@ export const SCENARIOS = [
   'grow',
   'upgrade',
   'away',
+  'large',
   'large-items',
   'rolling',
   'transactions',
   'hot-item',
   'neighbours',
+  'races',
 ] as const;
 export type Scenario = (typeof SCENARIOS)[number];
 
@@ -59,6 +71,8 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   'catch-up': 200_000,
   restart: 1_000_000,
   idle: 10_000,
+  expiry: 1_000_000,
+  backup: 200_000,
   steady: 100_000,
   // With fewer, all items would stay in the memtables, and only the time after the overload would have flushes.
   overload: 30_000,
@@ -69,17 +83,21 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   grow: 100_000,
   upgrade: 100_000,
   away: 100_000,
+  large: 1,
   'large-items': 1_000,
   rolling: 10_000,
   transactions: 1,
   'hot-item': 1,
   neighbours: 1,
+  races: 1,
 };
 
 const VALUE_BYTES = 256;
 const OTHER_VALUE_BYTES: Partial<Record<Scenario, number>> = {
   away: 8192,
   overload: 2048,
+  large: 1_000,
+  backup: 1_000,
   'large-items': 400_000,
 };
 
@@ -88,6 +106,8 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   'catch-up': 15,
   restart: 60,
   idle: 60,
+  expiry: 10,
+  backup: 10,
   steady: 5,
   overload: 20,
   saturation: 10,
@@ -97,16 +117,24 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   grow: 10,
   upgrade: 10,
   away: 60,
+  large: 8,
   'large-items': 12,
   rolling: 3,
   transactions: 1,
   'hot-item': 1,
   neighbours: 1,
+  races: 1,
 };
 
 export interface Options {
   readonly scenario: Scenario;
   readonly items: number;
+  /** The size of the items on each node in `large`. */
+  readonly gigabytes: number;
+  /** The directory in which `large` keeps what it has filled. */
+  readonly filled: string | undefined;
+  /** The reads a second to which `large` throttles the disk of each node. */
+  readonly deviceReads: number | undefined;
   readonly minutes: number;
   readonly connections: number;
   /** The normal load, as a part of the measured capacity. */
@@ -124,10 +152,13 @@ export interface Options {
   readonly release: string;
   /** How a node that was down gets what it lacks. */
   readonly by: 'snapshot' | 'log';
-  /** The rows of `neighbours` to play. Undefined means all. */
+  /** The rows of `neighbours` or `large` to play. Undefined means all. */
   readonly rows: readonly string[] | undefined;
   /** The `--memory-limit` of the nodes in `neighbours`. Undefined leaves them their default. */
   readonly memoryLimitMib: number | undefined;
+  /** How often `races` plays each sequence, and whether it leaves the cores to the nodes meanwhile. */
+  readonly times: number;
+  readonly isIdle: boolean;
 }
 
 /** Reads the command line. Ends the run with one line if it is wrong, and with the usage if that was requested. */
@@ -139,6 +170,10 @@ export function readOptions(): Options {
   return {
     scenario,
     items: positive(values.items ?? String(ITEMS[scenario])),
+    gigabytes: positive(values.gigabytes),
+    filled: values.filled,
+    deviceReads:
+      values['device-reads'] === undefined ? undefined : positive(values['device-reads']),
     minutes: positive(values.minutes),
     connections: positive(values.connections),
     depth: positive(values.depth),
@@ -151,6 +186,8 @@ export function readOptions(): Options {
     tree: values.tree,
     by: way(values.by),
     release: values.release,
+    times: positive(values.times),
+    isIdle: values.idle,
     rows: values.rows?.split(','),
     memoryLimitMib:
       values['memory-limit'] === undefined ? undefined : positive(values['memory-limit']),
@@ -160,6 +197,9 @@ export function readOptions(): Options {
 function parse() {
   const options = {
     items: { type: 'string' },
+    gigabytes: { type: 'string', default: '0.4' },
+    filled: { type: 'string' },
+    'device-reads': { type: 'string' },
     minutes: { type: 'string', default: '10' },
     connections: { type: 'string', default: '64' },
     depth: { type: 'string', default: '16' },
@@ -172,6 +212,8 @@ function parse() {
     by: { type: 'string', default: 'snapshot' },
     release: { type: 'string', default: RELEASED[1] },
     tree: { type: 'string', default: join(import.meta.dirname, '..', '..') },
+    times: { type: 'string', default: '1000' },
+    idle: { type: 'boolean', default: false },
     rows: { type: 'string' },
     'memory-limit': { type: 'string' },
     help: { type: 'boolean' },

@@ -10,7 +10,7 @@ import { printPhase, printPhaseHeader, progress, type Stage } from './stage.ts';
 
 const MANUAL = join(import.meta.dirname, '..', '..', 'docs', 'operating.md');
 const PER_SECOND = 1000;
-/** Each waits for its answer. There are so many that slow answers do not lower the load. */
+/** Each waits for its response. There are so many that slow answers do not lower the load. */
 const CONNECTIONS = 400;
 /** Under load a replica is always some entries behind. */
 const LAG_MAX = 20;

@@ -20,7 +20,7 @@ interface ShardStatus {
   readonly hashEnd: string;
   readonly group: number;
   readonly movingTo: number;
-  /** `split` or `merge` while that is under way. Otherwise empty. */
+  /** `split` or `merge` while that is in progress. Otherwise empty. */
   readonly becomes: string;
   readonly items: number;
   readonly bytes: number;
@@ -114,7 +114,7 @@ function failuresOf(failures: Readonly<Record<string, number>>): number {
 
 /** Clients that write to one shard. Each sends its next write as soon as the last one is answered. */
 class Writers {
-  /** The longest time in which no client got an answer, in milliseconds. */
+  /** The longest time in which no client got a response, in milliseconds. */
   gapMs = 0;
   failures = 0;
   #lastAt = performance.now();

@@ -50,7 +50,9 @@ export class Stage {
     ports: readonly number[] = this.cluster.ports,
   ): Load {
     const { table } = this.settings;
-    return { table, ports, connections, valueBytes: this.options.valueBytes, work, keys, pace };
+    const { valueBytes, scenario } = this.options;
+    const isRealistic = scenario === 'large';
+    return { table, ports, connections, valueBytes, isRealistic, work, keys, pace };
   }
 
   /**

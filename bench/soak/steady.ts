@@ -121,7 +121,6 @@ function changes(before: Vitals, after: Vitals): string[] {
   const found: string[] = [];
   if (after.flushedAt > before.flushedAt) found.push('flush');
   if (after.segments !== before.segments) found.push('segment');
-  if (after.snapshots !== before.snapshots) found.push('snapshot');
   return found;
 }
 
@@ -154,7 +153,7 @@ function judgeLatency({ verdicts }: Stage, moments: readonly Moment[]): void {
     row([`  second ${at}`], [`${ms(p99)} ms`, `${elsewhere.toFixed(1)} cores`], 16);
     console.log(`    ${events.join(', ') || 'nothing of the nodes'}`);
   }
-  // Seconds without a flush, a segment or a snapshot show the noise of the machine, including the nodes' garbage collection.
+  // Seconds without a flush or a new segment show the noise of the machine, including the nodes' garbage collection.
   const quiet = moments.filter(({ events }) => events.length === 0).map(({ p99 }) => p99);
   const eventful = moments.filter(({ events }) => events.length > 0).map(({ p99 }) => p99);
   if (quiet.length < QUIET_SECONDS_MIN || eventful.length === 0) {

@@ -12,7 +12,7 @@ const SETTLE_SECONDS = 5;
 const STOP_MS = 1_200;
 
 /**
- * One node has as many clients as it accepts. Like SDKs, they have one request each under way. Unlike SDKs, they do not back
+ * One node has as many clients as it accepts. Like SDKs, they have one request each in progress. Unlike SDKs, they do not back
  * off, so that their retries alone could keep up the overload.
  */
 export async function storm(stage: Stage): Promise<void> {

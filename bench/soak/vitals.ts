@@ -20,7 +20,6 @@ export interface Vitals {
   readonly flushedAt: number;
   /** The names of the log's segments. They change when a segment is begun or used again. */
   readonly segments: string;
-  readonly snapshots: number;
 }
 
 export function vitalsOf(cluster: SoakCluster, node: SoakNode): Vitals {
@@ -38,7 +37,6 @@ export function vitalsOf(cluster: SoakCluster, node: SoakNode): Vitals {
       .map(({ name }) => name)
       .sort()
       .join(),
-    snapshots: filesIn(join(node.directory, 'snapshots')).length,
   };
 }
 

@@ -1,7 +1,7 @@
 /**
  * `npm run soak -- --hours H` or `-- --seeds N` simulates worlds with all faults, one seed after the other on all cores. A failure is
  * printed at once, with the command that repeats it, and is kept in a file. At the end it prints how often each event happened, and with
- * `--write` it also writes docs/worlds.md. With `--released` all worlds begin with nodes of the released build, which are upgraded. With
+ * `--write` it also writes docs/internals/worlds.md. With `--released` all worlds begin with nodes of the released build, which are upgraded. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -17,7 +17,7 @@ import type { WorldResult } from './worlds-child.ts';
 import { worldsTable } from './worlds-table.ts';
 
 const CHILD = join(import.meta.dirname, 'worlds-child.ts');
-const DOCUMENT = join(import.meta.dirname, '../../docs/worlds.md');
+const DOCUMENT = join(import.meta.dirname, '../../docs/internals/worlds.md');
 const PROGRESS_MS = 30_000;
 /** Only few worlds take these paths. In a run with many seeds, each of them should occur. */
 const RARE = [

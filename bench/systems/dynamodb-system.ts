@@ -62,6 +62,7 @@ export class DynamoDbSystem implements System {
   readonly isFrozenBetween: boolean;
   readonly #settings: Settings;
   readonly #ports: readonly number[];
+  readonly #agent = new Agent({ keepAlive: true });
 
   constructor(
     name: string,
@@ -87,7 +88,7 @@ export class DynamoDbSystem implements System {
   }
 
   /** Creates the table of the settings, with a global index on each of these attributes, and waits until it can be used. */
-  async createTable(indexed: readonly string[] = []): Promise<void> {
+  async createTable(indexed: readonly string[] = [], more: object = {}): Promise<void> {
     const [port = 0] = this.#ports;
     const { table } = this.#settings;
     const made = await this.#once(port, 'CreateTable', {
@@ -99,6 +100,7 @@ export class DynamoDbSystem implements System {
       KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
       BillingMode: 'PAY_PER_REQUEST',
       ...(indexed.length > 0 && { GlobalSecondaryIndexes: indexed.map(indexOf) }),
+      ...more,
     });
     if (made.status !== 200) throw new Error(`${this.name} made no table: ${made.text}`);
     await until(`${this.name} has the table`, async () => {
@@ -136,6 +138,13 @@ export class DynamoDbSystem implements System {
       work(ports[i % ports.length] ?? 0),
     );
     await Promise.all(workers).finally(() => agent.destroy());
+  }
+
+  /** One request to the node at this position, on a connection that stays open. Throws unless it succeeds. */
+  async call<Body>(node: number, operation: string, content: unknown): Promise<Body> {
+    const { status, text } = await ask(this.#agent, this.#ports[node] ?? 0, operation, content);
+    if (status !== 200) throw new Error(`${this.name} answered ${operation} with ${text}`);
+    return JSON.parse(text) as Body;
   }
 
   load(action: Action, connections: number, seconds: number): Promise<Figures> {

@@ -125,7 +125,7 @@ spec:
               containerPort: 8000
             - name: peer
               containerPort: 7000
-          # After an unclean end, a node reads its whole storage engine before it listens.
+          # After repeated crashes, a node reads its whole storage engine before it listens.
           startupProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
             periodSeconds: 2

@@ -65,6 +65,49 @@ groups:
           summary: The disk of {{ $labels.instance }} has less than a tenth of its room left, or only its reserve.
           description: Enlarge it, or add nodes.
 
+      - alert: FlotillaBackupStore
+        expr: flotilla_backup_store_up == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its backup store."
+          description: Backups and archives wait. flotilla doctor shows the error.
+
+      - alert: FlotillaBackupLate
+        expr: max by (job) (flotilla_backup_age_seconds - 2 * flotilla_backup_interval_seconds) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The newest scheduled backup is older than two intervals.
+          description: flotilla status shows what the backup waits for.
+
+      - alert: FlotillaBackupFailed
+        expr: max by (job) (flotilla_backup_recent_failures + increase(flotilla_archive_gaps_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A backup or a restore was given up, or an archive has lost changes.
+          description: flotilla status and the log name it. Check the store with flotilla backup verify.
+
+      - alert: FlotillaArchiveBehind
+        expr: max by (job, table) (flotilla_archive_lag_seconds) > 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The archive of table {{ $labels.table }} is {{ $value | humanizeDuration }} behind.
+          description: Newer changes could not be restored. flotilla doctor names the store, the group or the shard.
+
+      - alert: FlotillaStreamRetention
+        expr: min by (job, group) (flotilla_stream_retention_seconds) < 23 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: Group {{ $labels.group }} keeps the records of streams for only {{ $value | humanizeDuration }}.
+          description: Slow consumers lose records. Raise --stream-size, enlarge the disks, or choose a smaller view.
+
       - alert: FlotillaCertificateExpires
         expr: flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels:

@@ -8,7 +8,7 @@ import type { MapCheck } from './map-check.ts';
 import { type KnownSigner, PlainCheck } from './plain-check.ts';
 import { EXPIRED, invalid, MISMATCH, Refusal, UNDECIDED, UNKNOWN_KEY } from './refusal.ts';
 import { SignerCache } from './signer-cache.ts';
-import { isSame, SigningKey } from './signing-key.ts';
+import { isSame, SERVICE, SigningKey } from './signing-key.ts';
 import { timeOf, timeRefusal } from './signing-time.ts';
 
 /** Everything for checking a signature that is the same in all requests of a client. */
@@ -65,14 +65,37 @@ export class Authenticator {
   }
 
   /** The body of the request must stay valid until the promise is settled. */
-  async identifyLater(request: SignedRequest, takesPassword = false): Promise<Verdict> {
+  identifyLater(request: SignedRequest, takesPassword = false): Promise<Verdict> {
+    return this.#withNewMap((now) => this.#judge(request, takesPassword, now));
+  }
+
+  /**
+   * Does the same for a request that is signed for another service than DynamoDB. Its signer is neither looked up nor remembered, so that
+   * a signature for one service never counts for the other (A11).
+   */
+  identifyFor(service: string, request: SignedRequest): Promise<Verdict> {
+    return this.#withNewMap((now) => {
+      this.#updateKeys();
+      const signed = readSigned(request, { region: this.#region, service });
+      if (signed instanceof Refusal) return signed;
+      return this.#verify(
+        request,
+        this.#signerOf(signed.claim),
+        signed.time,
+        signed.signature,
+        now,
+      );
+    });
+  }
+
+  async #withNewMap(judge: (now: number) => Verdict): Promise<Verdict> {
     if (!this.#map.admit(this.#clock.wall())) {
       await this.#map.latest;
-      const early = this.#judge(request, takesPassword, this.#clock.wall());
+      const early = judge(this.#clock.wall());
       if (early !== UNKNOWN_KEY) return early;
     }
     const isNewest = await this.#map.check();
-    const verdict = this.#judge(request, takesPassword, this.#clock.wall());
+    const verdict = judge(this.#clock.wall());
     return verdict === UNKNOWN_KEY && !isNewest ? UNDECIDED : verdict;
   }
 
@@ -108,12 +131,10 @@ export class Authenticator {
       const time = timeIn(request, known.claim.isDateSigned) ?? '';
       return this.#verify(request, known, time, header.slice(-HEX_DIGITS), now);
     }
-    const signed = readSigned(request, this.#region);
+    const signed = readSigned(request, { region: this.#region, service: SERVICE });
     if (signed instanceof Refusal) return signed;
     const { claim, time, signature } = signed;
-    const identity = this.#ring.find(claim.keyId, claim.token);
-    // An unknown key is checked like a known one (A5).
-    const key = new SigningKey(identity instanceof Refusal ? '' : identity.secret, claim.scope);
+    const { identity, key } = this.#signerOf(claim);
     const credential = header.slice(0, -HEX_DIGITS);
     const signer = { name, credential, claim, identity, key, plainCheck: undefined };
     const verdict = this.#verify(request, signer, time, signature, now);
@@ -123,9 +144,16 @@ export class Authenticator {
     return verdict;
   }
 
+  #signerOf(claim: Claim): Pick<Signer, 'claim' | 'identity' | 'key'> {
+    const identity = this.#ring.find(claim.keyId, claim.token);
+    // An unknown key is checked like a known one (A5).
+    const key = new SigningKey(identity instanceof Refusal ? '' : identity.secret, claim.scope);
+    return { claim, identity, key };
+  }
+
   #verify(
     request: SignedRequest,
-    { claim, identity, key }: Signer,
+    { claim, identity, key }: Pick<Signer, 'claim' | 'identity' | 'key'>,
     time: string,
     signature: string,
     now: number,

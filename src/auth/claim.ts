@@ -1,7 +1,7 @@
 import { REGION } from '../dynamodb/index.ts';
 import { HeaderList, type SignedRequest } from './canonical-request.ts';
 import { incomplete, invalid, Refusal, UNSIGNED } from './refusal.ts';
-import { ALGORITHM, SERVICE, TERMINATOR } from './signing-key.ts';
+import { ALGORITHM, TERMINATOR } from './signing-key.ts';
 import { SKEW_MS, timeOfDate } from './signing-time.ts';
 
 /** The signer that a request names. It is the same in all requests of a client on one day. */
@@ -25,6 +25,12 @@ export interface Signed {
   readonly signature: string;
 }
 
+/** What a signature must be made for. Without a `region`, any is accepted. */
+export interface Scope {
+  readonly region: string | undefined;
+  readonly service: string;
+}
+
 /** The parameters of a signature, by their names without `X-Amz-`. */
 type Parameters = (name: string) => string | undefined;
 
@@ -33,12 +39,12 @@ const REQUIRED = ['Credential', 'SignedHeaders', 'Signature', 'Date'];
 const EXPIRES_SECONDS_MAX = 7 * 24 * 3_600;
 const SIGNED_HEADERS_MAX = 64;
 
-/** Reads the signature from the headers or the query. Without a `region`, any is accepted. */
-export function readSigned(request: SignedRequest, region: string | undefined): Signed | Refusal {
+/** Reads the signature from the headers or the query. */
+export function readSigned(request: SignedRequest, scope: Scope): Signed | Refusal {
   const header = request.headerValues('authorization');
   const query = new URLSearchParams(request.query);
   if (!query.has('X-Amz-Algorithm') && !query.has('X-Amz-Signature')) {
-    return header === undefined ? UNSIGNED : signedBy(inHeaders(header, request), SKEW_MS, region);
+    return header === undefined ? UNSIGNED : signedBy(inHeaders(header, request), SKEW_MS, scope);
   }
   if (header !== undefined) {
     return invalid(
@@ -49,7 +55,7 @@ export function readSigned(request: SignedRequest, region: string | undefined): 
   if (!Number.isInteger(seconds) || seconds < 1 || seconds > EXPIRES_SECONDS_MAX) {
     return incomplete(`X-Amz-Expires must be from 1 to ${EXPIRES_SECONDS_MAX} seconds.`);
   }
-  return signedBy((name) => query.get(`X-Amz-${name}`) ?? undefined, seconds * 1_000, region);
+  return signedBy((name) => query.get(`X-Amz-${name}`) ?? undefined, seconds * 1_000, scope);
 }
 
 function inHeaders(authorization: string, request: SignedRequest): Parameters {
@@ -76,7 +82,7 @@ export function timeIn(request: SignedRequest, isDateSigned: boolean): string | 
   return date && timeOfDate(date);
 }
 
-function signedBy(get: Parameters, lifeMs: number, region: string | undefined): Signed | Refusal {
+function signedBy(get: Parameters, lifeMs: number, scope: Scope): Signed | Refusal {
   if (get('Algorithm') !== ALGORITHM) return incomplete(`The algorithm must be ${ALGORITHM}.`);
   const [credential, list, signature, time] = REQUIRED.map(get);
   if (!credential || !list || !signature || !time) {
@@ -85,7 +91,7 @@ function signedBy(get: Parameters, lifeMs: number, region: string | undefined): 
       missing.map((name) => `Authorization requires one '${name}' parameter.`).join(' '),
     );
   }
-  const scoped = readCredential(credential, region);
+  const scoped = readCredential(credential, scope);
   if (scoped instanceof Refusal) return scoped;
   const names = list.split(';');
   // Without these bounds, a short list could make a long text to hash.
@@ -111,18 +117,18 @@ function signedBy(get: Parameters, lifeMs: number, region: string | undefined): 
 
 function readCredential(
   text: string,
-  wanted: string | undefined,
+  wanted: Scope,
 ): Pick<Claim, 'keyId' | 'scope' | 'day'> | Refusal {
   const [keyId = '', ...scope] = text.split('/');
   const [day = '', region, service, terminator] = scope;
   if (scope.length !== 4 || !/^\d{8}$/.test(day)) {
     return incomplete('Credential must have the form keyid/date/region/service/term.');
   }
-  if (!region || (wanted !== undefined && region !== wanted && region !== REGION)) {
+  if (!region || (wanted.region !== undefined && region !== wanted.region && region !== REGION)) {
     return invalid('Credential should be scoped to a valid region.');
   }
-  if (service !== SERVICE)
-    return invalid(`Credential should be scoped to correct service: '${SERVICE}'.`);
+  if (service !== wanted.service)
+    return invalid(`Credential should be scoped to correct service: '${wanted.service}'.`);
   if (terminator !== TERMINATOR) {
     return invalid(`Credential should be scoped with a valid terminator: '${TERMINATOR}'.`);
   }

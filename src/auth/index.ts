@@ -25,3 +25,4 @@ export { Refusal } from './refusal.ts';
 export { openSession, SESSION_POLICY_BYTES_MAX } from './session.ts';
 export { signedHeaders } from './sign.ts';
 export { type Credentials, SigningKey } from './signing-key.ts';
+export { timeText } from './signing-time.ts';

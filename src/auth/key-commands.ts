@@ -169,7 +169,7 @@ export class KeyCommands {
   }
 }
 
-/** The secrets that stay valid after a rotation. All of them do, since a rotation is repeated if its answer was lost. */
+/** The secrets that stay valid after a rotation. All of them do, since a rotation is repeated if its response was lost. */
 function inGrace(secrets: readonly SealedSecret[], now: number, seconds: number): SealedSecret[] {
   const end = now + seconds * 1_000;
   return secrets

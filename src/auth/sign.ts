@@ -16,6 +16,7 @@ export function signedHeaders(
   { method, url, headers: given, body }: Unsigned,
   { accessKeyId, secretAccessKey, sessionToken }: Credentials,
   now: number,
+  region: string = REGION,
 ): Record<string, string> {
   const time = timeText(now);
   const headers: Record<string, string> = { ...given, host: url.host, 'x-amz-date': time };
@@ -29,7 +30,7 @@ export function signedHeaders(
     sentBody: body,
     headerValues: (name: string) => headers[name],
   };
-  const scope = `${time.slice(0, 8)}/${REGION}/${SERVICE}/${TERMINATOR}`;
+  const scope = `${time.slice(0, 8)}/${region}/${SERVICE}/${TERMINATOR}`;
   const signature = new SigningKey(secretAccessKey, scope).sign(
     time,
     canonicalRequest(request, new HeaderList(names)),

@@ -1,5 +1,6 @@
 // The parsers and options that commands share. A parser returns the value of an argument, or throws what commander prints.
 
+import { isIPv6 } from 'node:net';
 import { type Command, InvalidArgumentError } from 'commander';
 import { MEMORY_LIMIT_MIN } from '../budgets/index.ts';
 import type { EntryName } from '../group/index.ts';
@@ -29,7 +30,7 @@ export function asking(command: Command): Command {
     .hook('preAction', () => setSender(command.opts()));
 }
 
-function endpoint(text: string): string {
+export function endpoint(text: string): string {
   if (!/^https?:\/\//.test(text) || !URL.canParse(text)) {
     throw new InvalidArgumentError('It must be http://HOST:PORT.');
   }
@@ -89,6 +90,24 @@ export function address(text: string): string {
   } catch {}
   if (port === 0) throw new InvalidArgumentError('It must be HOST:PORT.');
   return text;
+}
+
+/** Returns a name or an IP address as it stands before a port. */
+export function host(text: string): string {
+  const bare = text.replace(/^\[(.*)\]$/, '$1');
+  if (isIPv6(bare)) return `[${bare}]`;
+  if (/^[\w.-]+$/.test(text)) return text;
+  throw new InvalidArgumentError('It must be a name or an IP address, without a port.');
+}
+
+/** Parses an argument that can be given several times. */
+export function assignments(
+  text: string,
+  before: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  const at = text.indexOf('=');
+  if (at < 1) throw new InvalidArgumentError('It must be NAME=VALUE.');
+  return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
 }
 
 /** Parses origins in the form in which browsers write them in the header `Origin`. */

@@ -8,14 +8,19 @@ export async function credentialsOf(
 ): Promise<Credentials | undefined> {
   // During a rotation, the oldest key is the one that all nodes have.
   if (masterKey !== undefined) return (await readMasterKeys(masterKey)).oldest.root;
-  // Variables that were filled from files often end in a line break, which no header can have.
-  const variable = (name: string) => process.env[name]?.trim() || undefined;
-  const accessKeyId = variable('AWS_ACCESS_KEY_ID');
-  const secretAccessKey = variable('AWS_SECRET_ACCESS_KEY');
-  if (!accessKeyId || !secretAccessKey) return undefined;
+  const credentials = credentialsIn('AWS');
   // Keys of AWS itself begin like this. Their session tokens must not be sent anywhere else.
-  if (/^A[KS]IA/.test(accessKeyId)) return undefined;
-  return { accessKeyId, secretAccessKey, sessionToken: variable('AWS_SESSION_TOKEN') };
+  return /^A[KS]IA/.test(credentials?.accessKeyId ?? '') ? undefined : credentials;
+}
+
+/** The credentials in the variables that have this prefix in place of `AWS`, if any. */
+export function credentialsIn(prefix: string): Credentials | undefined {
+  // Variables that were filled from files often end in a line break, which no header can have.
+  const variable = (name: string) => process.env[`${prefix}_${name}`]?.trim() || undefined;
+  const accessKeyId = variable('ACCESS_KEY_ID');
+  const secretAccessKey = variable('SECRET_ACCESS_KEY');
+  if (!accessKeyId || !secretAccessKey) return undefined;
+  return { accessKeyId, secretAccessKey, sessionToken: variable('SESSION_TOKEN') };
 }
 
 export async function readMasterKeys(file: string): Promise<MasterKeys> {

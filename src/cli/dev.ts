@@ -1,8 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { startCluster } from '../index.ts';
-import { type LocalNode, layOut } from '../local-layout.ts';
+import { connect, type Send } from '../client/index.ts';
+import { startLocalCluster } from '../library/index.ts';
+import { LOCAL_ARCHIVE_MS, type LocalNode, layOut, localStoreIn } from '../local-layout.ts';
+import { createTables, declareTables, localClient } from '../tables/index.ts';
+import { AWAITS_TABLES } from './dev-child.ts';
 import { fail } from './fail.ts';
 import { withoutSettings } from './settings.ts';
 import { styled } from './style.ts';
@@ -10,10 +13,14 @@ import { styled } from './style.ts';
 export interface DevOptions {
   readonly nodes: number;
   readonly port: number;
+  readonly host: string;
   readonly data: string;
+  readonly tables?: string;
+  readonly parameters?: Readonly<Record<string, string>>;
   readonly memory?: boolean;
   readonly corsOrigins?: readonly string[];
   readonly enforceThroughput?: boolean;
+  readonly waitForIndexes: boolean;
 }
 
 const READY_MS_MAX = 30_000;
@@ -21,32 +28,41 @@ const POLL_MS = 50;
 const RESTART_MS = 1_000;
 /** `flotilla dev`: runs each node in a process of its own, so that one can be killed to see what the cluster does. */
 export async function dev(options: DevOptions): Promise<void> {
+  if (options.parameters && options.tables === undefined) fail('--parameters needs --tables');
   if (options.memory) return devInMemory(options);
-  const nodes = await layOut(options.nodes, options.port, options.data).catch(giveUp);
+  const tables = await declareTables(options, say).catch(giveUp);
+  const nodes = await layOut(options.nodes, options.port, options.data, options.host).catch(giveUp);
   say(`starting ${nodes.length} node${nodes.length > 1 ? 's' : ''}, data in ${options.data}`);
   const family = new Family(nodes, options);
   family.start();
   const stop = () => void family.stop().then(() => process.exit(family.failed ? 1 : 0));
   process.once('SIGINT', stop);
   process.once('SIGTERM', stop);
-  if (!(await Promise.all(nodes.map(({ http }) => ready(http)))).every(Boolean)) {
-    console.error(`flotilla: the cluster was not ready within ${READY_MS_MAX / 1000} seconds`);
+  const endpoints = nodes.map(({ endpoint }) => endpoint);
+  try {
+    const senders = endpoints.map((endpoint) => connect({ endpoint }).send);
+    await Promise.all(senders.map(whenReady));
+    await createTables(senders.map(localClient), tables, say);
+    await family.release();
+  } catch (error) {
+    if (family.isStopping) return;
+    console.error(`flotilla: ${(error as Error).message}`);
     family.failed = true;
     stop();
     return;
   }
-  welcome(nodes.map(({ http }) => http));
+  welcome(endpoints);
 }
 
 async function devInMemory(options: DevOptions): Promise<void> {
-  say(`starting ${options.nodes} nodes in memory: nothing is kept`);
-  const { nodes, port, corsOrigins, enforceThroughput } = options;
-  const settings = { nodes, port, corsOrigins, enforceThroughput };
-  const cluster = await startCluster({ ...settings, notice: say }).catch(giveUp);
+  say(
+    `starting ${options.nodes} ${options.nodes === 1 ? 'node' : 'nodes'} in memory: nothing is kept`,
+  );
+  const cluster = await startLocalCluster({ ...options, notice: say }, options.host).catch(giveUp);
   const stop = () => void cluster.stop().then(() => process.exit(0));
   process.once('SIGINT', stop);
   process.once('SIGTERM', stop);
-  welcome(cluster.endpoints.map((url) => url.replace('http://', '')));
+  welcome(cluster.endpoints);
 }
 
 /** The processes of a local cluster. It starts a node again that ends. */
@@ -56,6 +72,7 @@ class Family {
   readonly #children = new Map<string, ChildProcess>();
   readonly #wasReady = new Set<string>();
   #stopping = false;
+  #hasTables = false;
   failed = false;
 
   constructor(nodes: readonly LocalNode[], options: DevOptions) {
@@ -65,6 +82,24 @@ class Family {
 
   start(): void {
     for (const node of this.#nodes) this.#spawn(node);
+  }
+
+  get isStopping(): boolean {
+    return this.#stopping;
+  }
+
+  /** Tells the nodes that the tables are there. Resolves when they report that they are ready. */
+  async release(): Promise<void> {
+    this.#hasTables = true;
+    const confirmations = [...this.#children.values()].map(
+      (child) =>
+        new Promise((done) => {
+          child.once('message', done).once('exit', done);
+          // If the node has just ended, its successor does not wait.
+          child.send(AWAITS_TABLES, () => {});
+        }),
+    );
+    await Promise.all(confirmations);
   }
 
   async stop(): Promise<void> {
@@ -82,16 +117,24 @@ class Family {
     const list = this.#nodes.map(({ name, peer }) => `${name}=${peer}`).join(',');
     const program = fileURLToPath(new URL('./main.js', import.meta.url));
     const args = ['start', '--node', node.name, '--data', node.directory ?? ''];
-    args.push('--http', node.http, '--http-also', node.httpAlso);
+    args.push('--http', node.http);
+    if (node.httpAlso) args.push('--http-also', node.httpAlso);
     args.push('--peer', node.peer, '--initial-cluster', list, '--stop-delay', '0s');
     const { corsOrigins, enforceThroughput } = this.#options;
+    args.push(
+      '--backup-store',
+      localStoreIn(this.#options.data),
+      '--archive-interval',
+      `${LOCAL_ARCHIVE_MS / 1000}s`,
+    );
     if (corsOrigins) args.push('--cors-origins', corsOrigins.join(','));
     if (enforceThroughput) args.push('--enforce-throughput');
+    if (this.#options.waitForIndexes) args.push('--wait-for-indexes');
     // Each node is in a process group of its own. Ctrl-C in the terminal therefore reaches only this process, which stops the nodes.
     const child = spawn(process.execPath, [program, ...args], {
       stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
       detached: true,
-      env: withoutSettings(process.env),
+      env: { ...withoutSettings(process.env), ...(!this.#hasTables && { [AWAITS_TABLES]: '1' }) },
     });
     this.#children.set(node.name, child);
     if (child.stderr) {
@@ -131,32 +174,20 @@ class Family {
   }
 }
 
-async function ready(http: string): Promise<boolean> {
+async function whenReady(send: Send): Promise<void> {
   const until = performance.now() + READY_MS_MAX;
   while (performance.now() < until) {
-    try {
-      const answer = await fetch(`http://${http}/`, {
-        method: 'POST',
-        headers: {
-          'content-type': 'application/x-amz-json-1.0',
-          'x-amz-target': 'DynamoDB_20120810.ListTables',
-          authorization: 'AWS4-HMAC-SHA256 Credential=dev/19700101/local/dynamodb/aws4_request',
-        },
-        body: '{}',
-        signal: AbortSignal.timeout(5_000),
-      });
-      if (answer.ok) return true;
-    } catch {
-      // The node does not listen yet.
-    }
+    // This rejects while the node does not listen yet.
+    const response = await send('DynamoDB_20120810.ListTables', '{}').catch(() => undefined);
+    if (response?.status === 200) return;
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
-  return false;
+  throw new Error(`the cluster was not ready within ${READY_MS_MAX / 1000} seconds`);
 }
 
-function welcome(addresses: readonly string[]): void {
-  const [first] = addresses;
-  const endpoints = addresses.map((address) => `  http://${address}`).join('\n');
+function welcome(urls: readonly string[]): void {
+  const [first] = urls;
+  const endpoints = urls.map((url) => `  ${url}`).join('\n');
   console.log(`
 ${styled(['bold', 'green'], 'ready')}: the DynamoDB API, on any of
 ${endpoints}
@@ -164,11 +195,11 @@ ${endpoints}
 Try it (any credentials do):
 
   AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=local \\
-  aws dynamodb list-tables --endpoint-url http://${first}
+  aws dynamodb list-tables --endpoint-url ${first}
 
 or, without the AWS CLI:
 
-  npx flotilla status --endpoint http://${first}
+  npx flotilla status --endpoint ${first}
 
 Ctrl-C stops the cluster.`);
 }

@@ -6,7 +6,7 @@ import { send } from './send.ts';
 export const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 
 /**
- * Gets the output of `status --json` from a node. If there is no answer, the process ends with one line. A node of the first released build
+ * Gets the output of `status --json` from a node. If there is no response, the process exits with one line. A node of the first released build
  * lists all tables, whatever the page is, and has no totals.
  */
 export async function fetchStatus(endpoint: string, page: StatusPage = {}): Promise<ClusterStatus> {
@@ -33,7 +33,7 @@ function complete(status: ClusterStatus): ClusterStatus {
   };
 }
 
-/** Sends a command of the operator. Prints `done` if it took effect. Otherwise the process ends with the reason in one line. */
+/** Sends a command of the operator. Prints `done` if it took effect. Otherwise the process exits with the reason in one line. */
 export async function command(
   endpoint: string,
   wanted: OperatorCommand,
@@ -43,7 +43,7 @@ export async function command(
   console.log([done, ...findings].join('\n'));
 }
 
-/** Returns the answer if its outcome is `done`. Otherwise the process ends with the reason in one line. */
+/** Returns the response if its outcome is `done`. Otherwise the process exits with the reason in one line. */
 export async function answerTo<Answer extends CommandAnswer>(
   endpoint: string,
   path: string,
@@ -65,7 +65,7 @@ function answerIn<Answer>(text: string): Partial<Answer> {
   }
 }
 
-/** Sends a GET, or a POST with the document. If there is no answer, the process ends with one line. */
+/** Sends a GET, or a POST with the document. If there is no response, the process exits with one line. */
 export async function ask(
   endpoint: string,
   path: string,

@@ -3,6 +3,8 @@ const READS = [
   'ConditionCheckItem',
   'Describe*',
   'GetItem',
+  'GetRecords',
+  'GetShardIterator',
   'List*',
   'PartiQLSelect',
   'Query',

@@ -1,8 +1,13 @@
 import type { NodeName } from '../controller/index.ts';
-import type { ClusterStatus } from '../node/index.ts';
+import type { ClusterStatus, CopyProgress } from '../node/index.ts';
 import { command, fetchStatus } from './endpoint.ts';
+import { fail } from './fail.ts';
+import { progressText } from './progress.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
+
+const LOOK_MS = 1_000;
+const LOOKS_FOR_MAP = 5;
 
 interface Asked {
   readonly endpoint: string;
@@ -19,6 +24,7 @@ interface ListedNode {
   readonly replicas: number;
   /** The number of groups that it leads. */
   readonly leads: number;
+  readonly drain?: CopyProgress | undefined;
 }
 
 /** `flotilla nodes list` */
@@ -28,9 +34,41 @@ export async function listNodes(options: Asked & { readonly json?: boolean }): P
 }
 
 /** `flotilla nodes drain` */
-export async function drainNode(node: NodeName, { endpoint }: Asked): Promise<void> {
+export async function drainNode(
+  node: NodeName,
+  { endpoint, wait }: Asked & { readonly wait?: true },
+): Promise<void> {
   const done = `node ${node} is being emptied: flotilla nodes list shows the replicas that it still has`;
   await command(endpoint, { kind: 'drain-node', node }, done);
+  if (wait) await followDrain(node, endpoint);
+}
+
+/** Prints what is left until the node is empty. */
+async function followDrain(name: NodeName, endpoint: string): Promise<void> {
+  let shown = '';
+  for (let looks = 0; ; looks++) {
+    const status = await fetchStatus(endpoint, { limit: 0 });
+    const node = nodesOf(status).find((one) => one.name === name);
+    if (!node || node.replicas === 0) break;
+    // The node that is asked may not have the new map at once.
+    if (node.state === 'up' && looks >= LOOKS_FOR_MAP)
+      fail(`node ${name} is not being drained any more`);
+    const line = node.drain ? progressText(node.drain) : `${node.replicas} replicas left`;
+    if (line !== shown) console.log(line);
+    shown = line;
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
+  console.log(`node ${name} is empty and can be removed`);
+}
+
+/** `flotilla nodes limit`. The limit is in MiB a second. */
+export async function limitNodes(limit: number | 'none', { endpoint }: Asked): Promise<void> {
+  const bytesPerSecond = limit === 'none' ? null : limit * 1024 * 1024;
+  const done =
+    limit === 'none'
+      ? 'background work takes what clients leave'
+      : `background work is limited to ${limit} MiB/s on each node`;
+  await command(endpoint, { kind: 'limit-background', bytesPerSecond }, done);
 }
 
 /** `flotilla nodes undrain` */

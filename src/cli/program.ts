@@ -3,10 +3,12 @@ import { Option } from 'commander';
 import {
   address,
   asking,
+  assignments,
   duration,
   eachNodeName,
   entries,
   hash,
+  host,
   lazily,
   memorySize,
   minutes,
@@ -23,15 +25,19 @@ import {
   wholeNumbers,
 } from './arguments.ts';
 import { addAuditCommand, addAuditFlags } from './audit.ts';
+import { addBackupCommands } from './backup-commands.ts';
 import { addCertsCommand } from './certs/command.ts';
 import { addDoctor } from './doctor/doctor.ts';
 import { joinGroup, leaveGroups, listGroups } from './groups.ts';
 import { addKeysCommands } from './keys-commands.ts';
-import { drainNode, forgetNodes, listNodes, removeNode, undrainNode } from './nodes.ts';
+import { drainNode, forgetNodes, limitNodes, listNodes, removeNode, undrainNode } from './nodes.ts';
 import { ConfigurableCommand } from './settings.ts';
 import { listShards, mergeShards, moveShard, reopenShard, splitShard } from './shards.ts';
 import { status } from './status.ts';
+import { addStoreFlags } from './store-flags.ts';
+import { addStreamsCommands } from './streams-commands.ts';
 import { addTlsFlags } from './tls-flags.ts';
+import { addTransferCommands } from './transfer/commands.ts';
 
 const ID_MAX = 0xffff_ffff;
 
@@ -54,7 +60,7 @@ const ENFORCE_THROUGHPUT = [
 export const program = new ConfigurableCommand('flotilla')
   .description('A distributed, persistent, fault-tolerant NoSQL database with the DynamoDB API')
   .version(version)
-  // The process ends by itself, when its output is written. All commands below inherit this.
+  // The process exits by itself, when its output is written. All commands below inherit this.
   .exitOverride();
 
 program
@@ -71,8 +77,15 @@ program
     new Option('--data <dir>', 'directory of the data').default('./flotilla-data').conflicts([]),
   )
   .option('--memory', 'run all nodes in one process and keep the data in memory')
+  .option('--host <host>', 'address of the API; 0.0.0.0 in a container', host, '127.0.0.1')
+  .option(
+    '--tables <file>',
+    'create these tables: CreateTable inputs or a CloudFormation template, in JSON or YAML',
+  )
+  .option('--parameters <pairs...>', 'parameters of that template: NAME=VALUE …', assignments)
   .option(...CORS_ORIGINS)
   .option(...ENFORCE_THROUGHPUT)
+  .option('--no-wait-for-indexes', 'let reads of global indexes miss recent writes, as in DynamoDB')
   .option('--console-port <port>', 'accepted and not used: there is no web console yet', port, 8080)
   .action(lazily(async () => (await import('./dev.ts')).dev));
 
@@ -98,6 +111,10 @@ const start = program
   )
   .option(...CORS_ORIGINS)
   .option(...ENFORCE_THROUGHPUT)
+  .option(
+    '--wait-for-indexes',
+    'let reads of global indexes wait for the writes that this node has acknowledged',
+  )
   .option('--auth', 'refuse requests that are not signed with an access key (docs/security.md)')
   .option(
     '--master-key <file>',
@@ -139,6 +156,22 @@ const start = program
   )
   .addOption(
     new Option(
+      '--group-size <MiB>',
+      'groups are added so that none holds more items than this; the same on each node',
+    )
+      .argParser(wholeNumber(4, 1024 * 1024))
+      .default(4096),
+  )
+  .addOption(
+    new Option(
+      '--stream-size <MiB>',
+      'a group that has more stream records than this deletes the oldest before they are 24 hours old; the same on each node',
+    )
+      .argParser(wholeNumber(4, 1024 * 1024))
+      .default(1024),
+  )
+  .addOption(
+    new Option(
       '--replace-after <duration>',
       'how long a node may be unreachable before other nodes take over its replicas: 90s, 5m, 1h; the same on each node',
     )
@@ -176,6 +209,14 @@ const start = program
   .action(lazily(async () => (await import('./start.ts')).start));
 addTlsFlags(start);
 addAuditFlags(start);
+addStoreFlags(start).addOption(
+  new Option(
+    '--archive-interval <duration>',
+    'how often the changes of tables with point-in-time recovery are written to the store; the same on each node',
+  )
+    .argParser(duration)
+    .default(duration('10s'), '10s'),
+);
 
 asking(program.command('status'))
   .description('show the nodes, groups, tables and shards of a cluster')
@@ -214,7 +255,14 @@ asking(nodesCommand.command('list'))
 asking(nodesCommand.command('drain'))
   .description('move all replicas of a node to the other nodes')
   .argument('<name>', 'name of the node', nodeName)
+  .option('--wait', 'show bytes left, rate and estimated time until the node is empty')
   .action(drainNode);
+asking(nodesCommand.command('limit'))
+  .description('limit the rate at which each node copies, moves and deletes data in the background')
+  .argument('<MiB/s>', 'the limit, or none', (text) =>
+    text === 'none' ? text : wholeNumber(1, 1_000_000)(text),
+  )
+  .action(limitNodes);
 asking(nodesCommand.command('undrain'))
   .description('end the draining of a node, which gets its share of the replicas again')
   .argument('<name>', 'name of the node', nodeName)
@@ -261,6 +309,9 @@ asking(shards.command('reopen'))
   .argument('<shard>', 'number of the shard', wholeNumber(1, ID_MAX))
   .action(reopenShard);
 
+addBackupCommands(program);
+addStreamsCommands(program);
+addTransferCommands(program);
 addCertsCommand(program);
 addAuditCommand(program);
 addKeysCommands(program);

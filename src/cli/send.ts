@@ -7,7 +7,7 @@ import type { Credentials } from '../auth/index.ts';
 import { credentialsOf } from './credentials.ts';
 import { readText } from './user-files.ts';
 
-/** How long a command waits for an answer, in milliseconds. The node that was asked gives up much earlier. */
+/** How long a command waits for a response, in milliseconds. The node that was asked gives up much earlier. */
 const ANSWER_MS_MAX = 30_000;
 const REDIRECTS_MAX = 20;
 const REDIRECTS_WITH_BODY = [307, 308];
@@ -45,7 +45,7 @@ export function setSender(options: Sender): void {
   trust = undefined;
 }
 
-/** Sends a GET, or a POST with the document as JSON, and follows redirects. Rejects if there is no answer. */
+/** Sends a GET, or a POST with the document as JSON, and follows redirects. Rejects if there is no response. */
 export async function send(named: URL, document?: object): Promise<Answer> {
   trust ??= trustOf(sender);
   let { credentials, ca } = await trust;
@@ -59,7 +59,7 @@ export async function send(named: URL, document?: object): Promise<Answer> {
     }
     response.destroy();
     url = destination(headers.location, url);
-    // These redirects ask for a GET, whose answer could be taken for the success of the change.
+    // These redirects ask for a GET, whose response could be taken for the success of the change.
     if (document && !REDIRECTS_WITH_BODY.includes(status)) {
       throw new Error(`a POST cannot follow the redirect ${status} to ${url}`);
     }

@@ -2,6 +2,7 @@ import { Command, InvalidArgumentError, type Option, type ParseOptionsResult } f
 import { parse, TomlError } from 'smol-toml';
 import { readTextFileSync, UNDECODABLE } from '../platform/index.ts';
 import { asking } from './arguments.ts';
+import { STORE_FLAGS } from './store-flags.ts';
 
 const PREFIX = 'FLOTILLA_';
 /** The option that names the file. */
@@ -43,7 +44,8 @@ export class ConfigurableCommand extends Command {
     const names = this.options.map((option) => option.name());
     if (names.includes(CONFIG)) return this.options;
     const shared = asking(new Command()).options.map((option) => option.name());
-    if (!shared.every((name) => names.includes(name))) return [];
+    if (!shared.every((name) => names.includes(name)))
+      return this.options.filter((option) => STORE_FLAGS.includes(option.name()));
     return this.options.filter((option) => shared.includes(option.name()));
   }
 

@@ -15,7 +15,7 @@ export function shardCells(shard: ShardStatus): string[] {
   return [hashStart, hashEnd || 'end', placeOf(shard), shownState, ...numbers];
 }
 
-/** The group of a shard, and what is under way with it. For a move, a bar shows how much of the shard has arrived. */
+/** The group of a shard, and what is in progress with it. For a move, a bar shows how much of the shard has arrived. */
 function placeOf({ group, movingTo, becomes, progress }: ShardStatus): string {
   if (movingTo !== 0) return `${group} -> group ${movingTo} ${bar(progress ?? 0)}`;
   if (becomes === '') return `${group}`;

@@ -1,19 +1,27 @@
 import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { pino } from 'pino';
+import { withGroupBytes } from '../controller/index.ts';
 import type { EntryName } from '../group/index.ts';
+import { spaceOutCollections } from '../platform/index.ts';
 import { type Server, StartError, startServer } from '../server/index.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
+import { tablesOfParent } from './dev-child.ts';
 import { fail } from './fail.ts';
+import type { StoreFlags } from './store-flags.ts';
+import { storeOf } from './store-flags.ts';
 import { type TlsFlags, tlsOf } from './tls-flags.ts';
 
-export interface StartOptions extends AuditFlags, TlsFlags {
+export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags {
+  /** Milliseconds. */
+  readonly archiveInterval: number;
   readonly node: string;
   readonly data: string;
   readonly http: string;
   readonly httpAlso?: string;
   readonly corsOrigins?: readonly string[];
   readonly enforceThroughput?: boolean;
+  readonly waitForIndexes?: boolean;
   readonly auth?: boolean;
   readonly masterKey?: string;
   readonly authRegion?: string;
@@ -26,6 +34,10 @@ export interface StartOptions extends AuditFlags, TlsFlags {
   readonly connectionsPerAddress?: number;
   /** Milliseconds. */
   readonly replaceAfter: number;
+  /** In MiB. */
+  readonly groupSize: number;
+  /** In MiB. */
+  readonly streamSize: number;
   readonly stopDelay: number;
   /** Bytes. */
   readonly memoryLimit?: number;
@@ -82,6 +94,7 @@ export async function start(options: StartOptions): Promise<void> {
       httpAlso: options.httpAlso,
       corsOrigins: options.corsOrigins,
       enforceThroughput: options.enforceThroughput,
+      waitForIndexes: options.waitForIndexes,
       auth: options.auth,
       masterKey: options.masterKey,
       authRegion: options.authRegion,
@@ -90,6 +103,12 @@ export async function start(options: StartOptions): Promise<void> {
       initialCluster: options.initialCluster ?? [],
       join: options.join ?? [],
       replaceAfterMs: options.replaceAfter,
+      resharding: {
+        ...withGroupBytes(options.groupSize * 1024 * 1024),
+        journalBytes: options.streamSize * 1024 * 1024,
+        archiveMs: options.archiveInterval,
+      },
+      backupStore: storeOf(options),
       stopDelayMs: options.stopDelay,
       initialGroups: options.initialGroups,
       admin: options.admin,
@@ -100,6 +119,7 @@ export async function start(options: StartOptions): Promise<void> {
       maxLevel: options.maxLevel,
       skippedEntries: options.skipEntry ?? [],
       limits: options.logSegment === undefined ? {} : { logSegmentBytes: options.logSegment * MIB },
+      notReady: tablesOfParent(),
       notice: (message) => log.info(message),
       warn: (message, error) => log.warn({ err: error }, message),
       refuse: fail,
@@ -109,8 +129,9 @@ export async function start(options: StartOptions): Promise<void> {
     if (error instanceof StartError) return fail(error.message);
     return fatal(error);
   }
-  log.info(`the DynamoDB API is on ${tls ? 'https' : 'http'}://${server.http}`);
 
+  // This comes after the start, since V8 does not use its cache of compiled code once a flag has changed.
+  spaceOutCollections();
   let stopping = false;
   const stop = (signal: string) => {
     if (stopping) {
@@ -132,6 +153,8 @@ export async function start(options: StartOptions): Promise<void> {
       else void server.reloadTls();
     });
   }
+  // Whoever waits for this line may send a signal at once.
+  log.info(`the DynamoDB API is on ${tls ? 'https' : 'http'}://${server.http}`);
   if (!process.send) return;
   // When that process is gone, however it ended, the node stops, too.
   process.off('disconnect', endOrphan);

@@ -1,5 +1,7 @@
 import type { ClusterStatus } from '../node/index.ts';
+import { backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
+import { progressText, sizeText } from './progress.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { hotKeys, slowRequests } from './status-load.ts';
 import { styled } from './style.ts';
@@ -14,6 +16,8 @@ export interface StatusOptions {
 }
 
 const WATCH_MS = 1_000;
+/** A job that still fails has done so within this time, in milliseconds. */
+const RECENT_MS = 5 * 60_000;
 /** So many tables are listed for a person by default. The others are summed up. */
 const TABLES_SHOWN = 20;
 
@@ -64,6 +68,31 @@ function troubles({ nodes, groups }: ClusterStatus): string[] {
       styled('yellow', `group ${id} is changing its members: stop none of its nodes`),
     );
   const lines = [...full, ...behind, ...changing];
+  return lines.length > 0 ? [lines.join('\n')] : [];
+}
+
+/** Says what is left to copy, and which background work has failed lately. */
+function background(cluster: ClusterStatus): string[] {
+  const { nodes, backgroundLimit } = cluster;
+  const lines = nodes.flatMap(({ name, receiving, drain, vitals }) => [
+    ...(receiving ? [`${name} receives copies: ${progressText(receiving)}`] : []),
+    ...(drain
+      ? [
+          `${name} is ${drain.groups === 0 ? 'empty and can be removed' : `drained: ${progressText(drain)}`}`,
+        ]
+      : []),
+    ...(vitals?.jobs ?? []).flatMap(({ name: job, lastError }) =>
+      lastError && Date.now() - lastError.time < RECENT_MS
+        ? styled(
+            'yellow',
+            `${name}: the job ${job} has failed and is tried again: ${lastError.message}`,
+          )
+        : [],
+    ),
+  ]);
+  lines.push(...backupLines(cluster));
+  if (backgroundLimit)
+    lines.push(`background work is limited to ${sizeText(backgroundLimit)}/s on each node`);
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 
@@ -141,6 +170,7 @@ function render(cluster: ClusterStatus): string {
     ...contention(cluster),
     ...slowRequests(cluster),
     ...hotKeys(cluster),
+    ...background(cluster),
     ...troubles(cluster),
     ...damage(cluster),
     ...(cluster.tables.length > 0 ? [shards] : []),

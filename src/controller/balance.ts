@@ -8,6 +8,8 @@ export interface WeighedShard {
   readonly group: GroupId;
   /** Above 0. All weights are the same if size and load of the shards are not known. */
   readonly weight: number;
+  /** Whether the shard counts for its group, but cannot move now. */
+  readonly isPinned?: boolean;
 }
 
 export interface ShardMove {
@@ -82,7 +84,9 @@ export function* stepsToBalance(
     yield { shard: shard.id, from: shard.group, to: to.group };
   }
   const mean = shards.reduce((sum, { weight }) => sum + weight, 0) / groups.length;
-  const choose = shards.every(({ weight }) => weight === 1) ? amongEqualShards() : bestShard;
+  const choose = shards.every(({ weight, isPinned }) => weight === 1 && !isPinned)
+    ? amongEqualShards()
+    : bestShard;
   const best = () => bestMove(all, tolerance * mean, choose);
   for (let next = best(); next; next = best()) {
     const { shard, from, to } = next;
@@ -115,7 +119,7 @@ function bestShard(from: Load, to: Load): WeighedShard | undefined {
   let bestRest = gap;
   let bestSpread = 0;
   for (const shard of from.shards) {
-    if (shard.weight * (1 + WORTH) > gap) continue;
+    if (shard.isPinned || shard.weight * (1 + WORTH) > gap) continue;
     const rest = Math.abs(gap - 2 * shard.weight);
     const spread = countOf(from, shard.table) - countOf(to, shard.table);
     if (rest > bestRest) continue;

@@ -1,11 +1,12 @@
 import { InvariantError } from '../invariant/index.ts';
 import { supports } from '../levels/index.ts';
+import { headWith } from './backups.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command, ControllerOutcome } from './command.ts';
 import { deleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
 import { initialShards } from './placement.ts';
 import { recordWith } from './records.ts';
-import { changesIndexes } from './rest.ts';
+import { awaitsCopy, changesIndexes } from './rest.ts';
 import { lookupOf } from './table-lookup.ts';
 import {
   type ClusterMap,
@@ -20,7 +21,7 @@ import {
 
 export function createTable(
   { map, nextTable, nextShard }: ControllerState,
-  { spec, uuid, createdAt, shards: wanted }: Command<'create-table'>,
+  { spec, uuid, createdAt, shards: wanted, restore }: Command<'create-table'>,
 ): Change {
   const existing = lookupOf(map.tables).named(spec.name);
   if (existing) {
@@ -39,14 +40,28 @@ export function createTable(
     deletion: '',
     shards,
   };
-  const made = withIndexes(map, bare, globalIndexes ?? [], {
+  const restored = restore && {
+    ...bare,
+    origin: restore.origin,
+    restore: {
+      source: restore.source,
+      loaded: [],
+      globalIndexes: globalIndexes ?? [],
+      finally: restore.finally,
+    },
+  };
+  const made = withIndexes(map, restored ?? bare, (!restored && globalIndexes) || [], {
     nextTable: localIndexId(nextTable, spec.localIndexes?.length ?? 0),
     nextShard: nextShard + shards.length,
   });
   const { table, indexTables } = made;
   return {
     outcome: { kind: 'created', table },
-    head: { nextTable: made.nextTable, nextShard: made.nextShard },
+    head: {
+      ...(restore && headWith(map, {})),
+      nextTable: made.nextTable,
+      nextShard: made.nextShard,
+    },
     tables: [table, ...indexTables].map((next) => ({ id: next.id, next })),
   };
 }
@@ -61,10 +76,16 @@ export function deleteTable(
   if (table.status === 'DELETING' && table.deletion === deletion) {
     return { outcome: { kind: 'deleting', table } };
   }
-  if (table.status !== 'ACTIVE' || changesIndexes(table.spec)) {
+  // A restore can be given up, since its store may never come back.
+  if (
+    (table.status !== 'ACTIVE' && !table.restore) ||
+    changesIndexes(table.spec) ||
+    awaitsCopy(table)
+  ) {
     return { outcome: { kind: 'busy', table } };
   }
-  if (table.spec.deletionProtection) return { outcome: { kind: 'protected', table } };
+  if (table.spec.deletionProtection && !table.restore)
+    return { outcome: { kind: 'protected', table } };
   const next = deleted(table, deletion, supports(map.level, 'moves-of-deleted-tables'));
   const entries = lookupOf(map.tables).indexesOf(id);
   return {
@@ -83,7 +104,11 @@ export function alterTable(
   const table = recordWith(map.tables, id);
   if (!table) return { outcome: { kind: 'no-table' } };
   if (table.status !== 'ACTIVE') return refused('The table is being created or deleted');
-  const settings = Object.entries({ ...table.spec, ...set });
+  const { timeToLive: old } = table.spec;
+  if (old && set.timeToLive && old.attribute !== set.timeToLive.attribute)
+    return refused('Time to live is on for another attribute');
+  const timeToLive = set.timeToLive && (old ?? { ...set.timeToLive, id: map.number + 1 });
+  const settings = Object.entries({ ...table.spec, ...set, ...(timeToLive && { timeToLive }) });
   const spec = Object.fromEntries(
     settings.filter(([name]) => !(clear as readonly string[]).includes(name)),
   ) as unknown as TableSpec;
@@ -146,7 +171,8 @@ export function shardServing(
   const changed = family.flatMap((one) => {
     // After a recovery, even a table that is being created may have an index that is being filled.
     const served = isReady ? withServedIndexes(one) : one;
-    if (isReady && one.status === 'CREATING') return { ...served, status: 'ACTIVE' as const };
+    if (isReady && one.status === 'CREATING' && !one.restore)
+      return { ...served, status: 'ACTIVE' as const };
     return served !== one || one === next ? served : [];
   });
   return { ...DONE, tables: changed.map((one) => ({ id: one.id, next: one })) };

@@ -1,19 +1,28 @@
 import { utf8, utf8Text } from '../bytes/index.ts';
 import { InvariantError } from '../invariant/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
+import type {
+  ArchivePointer,
+  BackupJob,
+  BackupSchedule,
+  CopiedPart,
+  HashRange,
+  TableOrigin,
+} from './backup-types.ts';
 import type {
   ConfigNumber,
   GlobalIndexSpec,
   GroupId,
-  HashRange,
   IndexThroughput,
   KeySettings,
   NodeName,
   NodeRecord,
+  ShardEpoch,
   ShardId,
   Table,
   TableId,
   TablePolicy,
+  TableRestore,
   TableSettings,
   TableSpec,
   Tag,
@@ -25,13 +34,20 @@ import type {
  */
 type RequestToken = string;
 
+/** A command that may begin or close segments of a stream has the time of day, in milliseconds since the Unix epoch. Released builds send none. */
+interface Timed {
+  readonly time?: number | undefined;
+}
+
 /**
  * The controller's commands. They are encoded as JSON, since there are few of them, and an operator can read them in a log.
  *
  * Each command is idempotent, since senders repeat it until it is answered. A repeated command finds that its work is done, and has
  * the same outcome as the first time.
  */
-export type ControllerCommand =
+export type ControllerCommand = Timed & UntimedCommand;
+
+type UntimedCommand =
   /** Forms the cluster. This is its first entry, with the nodes in the order of the list with which they were started. */
   | {
       readonly kind: 'form';
@@ -47,6 +63,10 @@ export type ControllerCommand =
       readonly createdAt: number;
       /** The number of shards at the beginning. By default, the controller chooses it. */
       readonly shards?: number;
+      /** The table is filled from the backup store before it becomes ACTIVE. Only in clusters of level 4 or higher. */
+      readonly restore?: Pick<TableRestore, 'source' | 'finally'> & {
+        readonly origin: TableOrigin;
+      };
     }
   /**
    * Deletes a table. `deletion` is a random token of the request. The table is named by its id, so that a repeated command does not
@@ -102,6 +122,17 @@ export type ControllerCommand =
       readonly replaces: number | undefined;
     }
   | { readonly kind: 'delete-key'; readonly id: number }
+  /** These shards write to the stream, or have stopped to do so. This command and the next: only in clusters of level 4 or higher. */
+  | {
+      readonly kind: 'segments-settled';
+      readonly stream: number;
+      readonly isOn: boolean;
+      readonly shards: readonly ShardEpoch[];
+      readonly time: number;
+    }
+  /** Forgets the segments of streams that were closed before this time. */
+  | { readonly kind: 'expire-segments'; readonly before: number }
+  | BackupCommand
   /** A group now serves the shard. */
   | { readonly kind: 'shard-serving'; readonly shard: ShardId; readonly epoch: number }
   /** A group has deleted its data of the shard, whose table is being deleted. */
@@ -163,7 +194,7 @@ export type ControllerCommand =
       readonly kind: 'renew-replicas';
       readonly replicas: readonly { readonly group: GroupId; readonly replica: number }[];
     }
-  /** Reports that these replicas are the voters of the group according to this plan, and that no change is under way. */
+  /** Reports that these replicas are the voters of the group according to this plan, and that no change is in progress. */
   | {
       readonly kind: 'members-settled';
       readonly group: GroupId;
@@ -171,11 +202,11 @@ export type ControllerCommand =
       readonly replicas: readonly number[];
     }
   /**
-   * Adds a node to the cluster, or changes its addresses. A new node gets a data group that it should lead. The incarnation of its
-   * data directory decides whether it may use the name (R7).
+   * Adds a node to the cluster, or changes its addresses. A new node gets a data group if it would have none to lead. The
+   * incarnation of its data directory decides whether it may use the name (R7).
    */
   | { readonly kind: 'add-node'; readonly node: NodeRecord }
-  /** Drains a node: its replicas move to other nodes, and the shards of the group that was created for it move to other groups. */
+  /** Drains a node: its replicas move to other nodes. Below level 4, the group that was created for it is dissolved as well. */
   | {
       readonly kind: 'drain-node';
       readonly node: NodeName;
@@ -234,14 +265,87 @@ export type ControllerCommand =
       readonly down: readonly NodeName[];
       readonly dead: readonly NodeName[];
     }
+  /** Adds an empty data group, unless so many have joined. It gets no replica on a node that is `down`. Only at level 4 or higher. */
+  | { readonly kind: 'add-group'; readonly upTo: number; readonly down: readonly NodeName[] }
+  /** Limits the background work of each node; null: no limit. Only at level 4 or higher. */
+  | {
+      readonly kind: 'limit-background';
+      readonly request?: RequestToken;
+      readonly bytesPerSecond: number | null;
+    }
   /**
    * Raises the level of the cluster (V4). `incarnations` lists the nodes that know the level and have written this to their disks.
    * This is refused if the map has other nodes by then.
    */
   | {
       readonly kind: 'raise-level';
-      readonly level: Level;
+      readonly level: FeatureLevel;
       readonly incarnations: readonly string[];
+    };
+
+/** Only in clusters of level 4 or higher. Times are in milliseconds since the Unix epoch. */
+type BackupCommand =
+  /** Begins an attempt to cut these tables. It replaces an earlier attempt of the same backup. */
+  | {
+      readonly kind: 'begin-backup';
+      readonly request: RequestToken;
+      readonly job: Pick<BackupJob, 'id' | 'name' | 'header' | 'isScheduled'>;
+      readonly folder: string;
+      readonly tables: readonly TableId[];
+      readonly time: number;
+    }
+  /** All groups have taken the cut, so that the tables can be copied. */
+  | { readonly kind: 'backup-cut'; readonly cut: number; readonly time: number }
+  | {
+      readonly kind: 'part-copied';
+      readonly table: TableId;
+      readonly copy: number;
+      readonly part: CopiedPart;
+    }
+  /** `uncut` has no effect if the cut has been taken meanwhile. */
+  | {
+      readonly kind: 'end-backup';
+      readonly cut: number;
+      readonly end: 'completed' | 'uncut' | { readonly reason: string };
+      readonly time: number;
+    }
+  | {
+      readonly kind: 'schedule-backups';
+      readonly request: RequestToken;
+      readonly schedule: BackupSchedule | undefined;
+      readonly time: number;
+    }
+  /** Switches point-in-time recovery on, changes its period, or switches it off. */
+  | {
+      readonly kind: 'set-recovery';
+      readonly request: RequestToken;
+      readonly table: TableId;
+      readonly days: number | undefined;
+    }
+  /** Replaces the head of the archives, unless it is another one than `from` by now. Archives are named by their ids. */
+  | {
+      readonly kind: 'archive-advanced';
+      readonly request: RequestToken;
+      readonly from: ArchivePointer | undefined;
+      readonly to: ArchivePointer;
+      /** The bases that are to be copied now, and the ids of the copies that are no longer needed. */
+      readonly begun: readonly {
+        readonly archive: number;
+        readonly folder: string;
+        readonly after: number;
+      }[];
+      readonly ended: readonly number[];
+      readonly restorable: readonly number[];
+      /** Deleted tables whose last records are in the store. */
+      readonly drained: readonly number[];
+    }
+  | ({ readonly kind: 'range-loaded'; readonly table: TableId; readonly time: number } & HashRange)
+  /** The table is deleted, since its source is damaged. */
+  | {
+      readonly kind: 'restore-failed';
+      readonly table: TableId;
+      readonly reason: string;
+      readonly time: number;
     };
 
 /** The commands that operators send directly, each with the token of its request. */
@@ -255,6 +359,7 @@ export const OPERATOR_KINDS = [
   'drain-node',
   'undrain-node',
   'remove-node',
+  'limit-background',
 ] as const satisfies readonly ControllerCommand['kind'][];
 
 export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;

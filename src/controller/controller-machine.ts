@@ -1,9 +1,11 @@
 import { ByteWriter, crc32c, utf8, utf8Text } from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
-import { FIRST_LEVEL, type Level, supports } from '../levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL, supports } from '../levels/index.ts';
 import { deleteKey, putKey } from './access-keys.ts';
 import { Answers } from './answers.ts';
+import { archiveAdvanced, setRecovery, withArchives } from './archives.ts';
 import { join, leave, moveShard, shardMoved } from './assignment.ts';
+import { backupCut, beginBackup, endBackup, partCopied, scheduleBackups } from './backups.ts';
 import {
   alterTable,
   createTable,
@@ -24,14 +26,24 @@ import {
 } from './command.ts';
 import { History } from './history.ts';
 import { createIndex, deleteIndex, indexFilled } from './indexes.ts';
-import { changesBetween, EMPTY_MAP } from './map-changes.ts';
+import { changesBetween, EMPTY_MAP, optionalsOf } from './map-changes.ts';
 import { form, membersSettled, moveReplica, renewReplicas } from './members.ts';
-import { addNode, drainNode, forgetNodes, raiseLevel, removeNode, undrainNode } from './nodes.ts';
+import {
+  addNode,
+  drainNode,
+  forgetNodes,
+  limitBackground,
+  raiseLevel,
+  removeNode,
+  undrainNode,
+} from './nodes.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
 import { isRecoveryCommand, RECOVERING, Recovery } from './recovery/recovery.ts';
 import { mergeShards, shardReshaped, splitShard } from './resharding.ts';
-import { place, stateAfter } from './steps.ts';
+import { rangeLoaded, restoreFailed, withRestores } from './restores.ts';
+import { addGroup, place, stateAfter } from './steps.ts';
+import { expireSegments, segmentsSettled, withStreams } from './streams.ts';
 import { lookupOf } from './table-lookup.ts';
 import type {
   AccessKey,
@@ -39,24 +51,26 @@ import type {
   ConfigNumber,
   Configuration,
   GroupRecord,
+  Stream,
   Table,
 } from './types.ts';
 
-// The keys of the controller's state. The values are JSON. docs/on-disk.md describes all of them.
+// The keys of the controller's state. The values are JSON. docs/internals/on-disk.md describes all of them.
 const HEAD_KEY = Uint8Array.of(0x01);
 const TABLE = 0x02;
 const GROUP = 0x05;
 const ACCESS_KEY = 0x06;
+const STREAM = 0x08;
 
 function recordKey(space: number, id: number): Uint8Array {
   return new ByteWriter(5).u8(space).u32(id).take();
 }
 
-/** The state except the groups, tables and keys, each of which has a record of its own. */
+/** The state except the groups, tables, keys and streams, each of which has a record of its own. */
 interface Head extends Omit<ControllerState, 'map'> {
-  readonly map: Omit<ClusterMap, 'groups' | 'tables' | 'keys' | 'level'> & {
+  readonly map: Omit<ClusterMap, 'groups' | 'tables' | 'keys' | 'streams' | 'level'> & {
     /** Undefined at level 1, so that the first released build finds the same record that it would write itself. */
-    readonly level?: Level;
+    readonly level?: FeatureLevel;
     /** All groups, in states of builds in which they had no records of their own. */
     readonly groups?: readonly GroupRecord[];
   };
@@ -87,7 +101,7 @@ export class ControllerMachine {
 
   /** Whether the map is about to be replaced (C10). It may be outdated, so that no node must get it. */
   get isRecovering(): boolean {
-    return this.#awaitsRecovery || this.#recovery.isUnderWay;
+    return this.#awaitsRecovery || this.#recovery.isInProgress;
   }
 
   /** The replica has been rescued, and `begin-recovery` follows the entries that it has not applied yet. */
@@ -109,7 +123,9 @@ export class ControllerMachine {
       const groups = map.groups ?? records<GroupRecord>(state, GROUP);
       const tables = records<Table>(state, TABLE);
       const keys = records<AccessKey>(state, ACCESS_KEY);
-      this.#state = { ...ids, map: { ...map, groups, tables, ...(keys.length > 0 && { keys }) } };
+      const streams = records<Stream>(state, STREAM);
+      const optional = { ...(keys.length > 0 && { keys }), ...(streams.length > 0 && { streams }) };
+      this.#state = { ...ids, map: { ...map, groups, tables, ...optional } };
     } else {
       this.#hasGroupRecords = true;
       this.#state = EMPTY;
@@ -154,7 +170,9 @@ export class ControllerMachine {
 
   #decide(command: ControllerCommand): Change {
     if (isRecoveryCommand(command)) return this.#recovery.decide(this.#state, command);
-    return this.#recovery.isUnderWay ? refused(RECOVERING) : decide(this.#state, command);
+    if (this.#recovery.isInProgress) return refused(RECOVERING);
+    const change = withArchives(this.#state, decide(this.#state, command), command.time);
+    return withStreams(this.#state, change, command.time);
   }
 
   #remember(command: ControllerCommand, outcome: ControllerOutcome): Write[] {
@@ -162,7 +180,7 @@ export class ControllerMachine {
       this.#awaitsRecovery = false;
       return outcome.kind === 'done' ? this.#recovery.take(command) : [];
     }
-    return this.#recovery.isUnderWay ? [] : this.#answers.remember(command, outcome);
+    return this.#recovery.isInProgress ? [] : this.#answers.remember(command, outcome);
   }
 
   /** Returns the outcome of a command that was applied before. */
@@ -181,19 +199,20 @@ export class ControllerMachine {
     this.#state = { ...ids, map: after };
     this.recent.remember(after);
 
-    const { groups, tables, keys } = changesBetween(
+    const { groups, tables, keys, streams } = changesBetween(
       this.#hasGroupRecords ? before : { ...before, groups: [] },
       after,
     );
     this.#hasGroupRecords = true;
     const { digest, clusterId, level, nodes, removed } = after;
-    const newer = supports(level, 'level-records') ? { level } : {};
+    const newer = supports(level, 'level-records') ? { level, ...optionalsOf(after) } : {};
     const head: Head = { ...ids, map: { number, digest, clusterId, ...newer, nodes, removed } };
     return [
       { key: HEAD_KEY, value: json(head) },
       ...recordWrites(TABLE, tables),
       ...recordWrites(GROUP, groups),
       ...(keys ? recordWrites(ACCESS_KEY, keys) : []),
+      ...(streams ? recordWrites(STREAM, streams) : []),
       ...this.#history.record(before, after),
     ];
   }
@@ -218,13 +237,35 @@ function decide(state: ControllerState, command: ControllerCommand): Change {
     case 'delete-index':
       return deleteIndex(state, command);
     case 'index-filled':
-      return indexFilled(state, command);
+      return withRestores(state, indexFilled(state, command));
     case 'put-key':
       return putKey(state, command);
     case 'delete-key':
       return deleteKey(state, command);
+    case 'segments-settled':
+      return segmentsSettled(state, command);
+    case 'expire-segments':
+      return expireSegments(state, command);
+    case 'begin-backup':
+      return beginBackup(state, command);
+    case 'backup-cut':
+      return backupCut(state, command);
+    case 'part-copied':
+      return partCopied(state, command);
+    case 'end-backup':
+      return endBackup(state, command);
+    case 'schedule-backups':
+      return scheduleBackups(state, command);
+    case 'set-recovery':
+      return setRecovery(state, command);
+    case 'archive-advanced':
+      return archiveAdvanced(state, command);
+    case 'range-loaded':
+      return rangeLoaded(state, command);
+    case 'restore-failed':
+      return restoreFailed(state, command);
     case 'shard-serving':
-      return shardServing(state, command);
+      return withRestores(state, shardServing(state, command));
     case 'reopen-shard':
       return reopenShard(state, command);
     case 'shard-gone':
@@ -261,6 +302,10 @@ function decide(state: ControllerState, command: ControllerCommand): Change {
       return forgetNodes(state, command);
     case 'place':
       return place(state, command);
+    case 'add-group':
+      return addGroup(state, command);
+    case 'limit-background':
+      return limitBackground(state, command);
     case 'raise-level':
       return raiseLevel(state, command);
     default:

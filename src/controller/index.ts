@@ -16,12 +16,33 @@
  * | which group has which shard                                | assignment.ts, with balance.ts for the smallest changes |
  * | which shards are split, merged or moved for their load     | weights.ts decides, resharding.ts carries it out        |
  * | which tables exist, and the states of their shards         | catalogue.ts, with indexes.ts for global indexes        |
+ * | which streams exist, and their segments                    | streams.ts                                              |
  * | which nodes belong to the cluster                          | nodes.ts                                                |
  * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
  * | which map follows the loss of a majority                   | recovery/, beginning with rebuild-state.ts              |
  */
 export { mastersInUse } from './access-keys.ts';
+export { archivingGroups } from './archives.ts';
+export type { BackupProgress } from './backup-progress.ts';
+export { backupProgressOf } from './backup-progress.ts';
+export type {
+  ArchivePointer,
+  BackupFailure,
+  BackupJob,
+  BackupSchedule,
+  BackupState,
+  CopiedPart,
+  DataFile,
+  FileList,
+  FileRef,
+  HashRange,
+  RestoreSource,
+  TableArchive,
+  TableCopy,
+  TableOrigin,
+} from './backup-types.ts';
+export { backupsOf, copiesOfCut, isCopied, obstacleToBackup } from './backups.ts';
 export { balance, type ShardMove, type WeighedShard } from './balance.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './catalogue.ts';
 export type { ControllerState } from './change.ts';
@@ -37,7 +58,7 @@ export {
   type OperatorRequest,
 } from './command.ts';
 export { ControllerMachine } from './controller-machine.ts';
-export { missingIn } from './indexes.ts';
+export { FIRST_HASH, missingIn, united } from './indexes.ts';
 export {
   EMPTY_MAP,
   type MapChanges,
@@ -53,10 +74,11 @@ export {
   initialShards,
   newGroup,
   REPLICAS,
+  shardsOfNewTable,
 } from './placement.ts';
 export type { ControllerReply, ControllerRequest } from './protocol.ts';
 export { RecentMaps } from './recent-maps.ts';
-export { recordChanges, recordWith } from './records.ts';
+export { firstNotBelow, recordChanges, recordWith } from './records.ts';
 export {
   type HeldShard,
   type Holdings,
@@ -73,10 +95,11 @@ export {
   rebuildState,
 } from './recovery/rebuild-state.ts';
 export { commandsFor, isRecoveryCommand, RECOVERING } from './recovery/recovery.ts';
-export { changesIndexes, isShardAtRest } from './rest.ts';
-export { nextSteps, type Step, type Troubles } from './spread.ts';
+export { awaitsCopy, changesIndexes, isShardAtRest } from './rest.ts';
+export { arrivingOf, nextSteps, type Step, type Troubles } from './spread.ts';
+export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './streams.ts';
 export { lookupOf } from './table-lookup.ts';
-export type { AccessKey, KeySettings, SealedSecret } from './types.ts';
+export type { AccessKey, KeySettings, SealedSecret, TableRestore } from './types.ts';
 export {
   type ClusterMap,
   CONTROLLER_GROUP,
@@ -86,7 +109,6 @@ export {
   type GroupId,
   type GroupRecord,
   globalIndexesOf,
-  type HashRange,
   type IndexProjection,
   type IndexThroughput,
   type KeyAttribute,
@@ -100,8 +122,13 @@ export {
   policyRevision,
   type RemovedNode,
   type ReplicaRecord,
+  type SegmentRecord,
+  type ShardEpoch,
   type ShardId,
   type ShardRecord,
+  type Stream,
+  type StreamView,
+  streamSettingsOf,
   type Table,
   type TableId,
   type TablePolicy,
@@ -113,7 +140,8 @@ export {
 export {
   canSplit,
   coldPairs,
-  eveningMove,
+  eveningMoves,
+  groupsNeeded,
   heavinessOf,
   isAtRest,
   mergingOf,
@@ -122,4 +150,5 @@ export {
   type Thresholds,
   tablesToWeigh,
   type Weights,
+  withGroupBytes,
 } from './weights.ts';

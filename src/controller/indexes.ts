@@ -1,17 +1,10 @@
+import type { HashRange } from './backup-types.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
 import { initialShards } from './placement.ts';
 import { recordWith } from './records.ts';
 import { changesIndexes } from './rest.ts';
-import type {
-  ClusterMap,
-  GlobalIndexSpec,
-  HashRange,
-  ShardId,
-  Table,
-  TableId,
-  TableSpec,
-} from './types.ts';
+import type { ClusterMap, GlobalIndexSpec, ShardId, Table, TableId, TableSpec } from './types.ts';
 
 // The tables that have the entries of global indexes. Their shards are created, moved, split and merged like all others.
 
@@ -115,7 +108,8 @@ export function deleted(table: Table, deletion: string, keepsMoves = false): Tab
     const movingTo = keepsMoves ? shard.movingTo : 0;
     return { ...shard, movingTo, home: movingTo || shard.group, becomes: undefined };
   });
-  return { ...table, status: 'DELETING', deletion, shards };
+  const { restore: _, ...bare } = table;
+  return { ...bare, status: 'DELETING', deletion, shards };
 }
 
 /** All entries of an index are deleted, so that its table has it no longer. */
@@ -160,7 +154,7 @@ function unlessComplete(filled: readonly HashRange[]): readonly HashRange[] | un
   return isComplete ? undefined : filled;
 }
 
-const FIRST_HASH = '0000000000000000';
+export const FIRST_HASH = '0000000000000000';
 
 /** The part of a range of hashes that has no entries in the index yet, from its first missing hash on. Undefined: it has all. */
 export function missingIn(
@@ -176,7 +170,7 @@ export function missingIn(
 }
 
 /** The same hashes in as few ranges as possible, in order. */
-function united(ranges: readonly HashRange[]): readonly HashRange[] {
+export function united(ranges: readonly HashRange[]): readonly HashRange[] {
   const all: HashRange[] = [];
   for (const range of [...ranges].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1))) {
     const last = all.at(-1);
@@ -203,6 +197,6 @@ function withIndex(
   return { ...table, spec: { ...table.spec, globalIndexes } };
 }
 
-function changed(tables: readonly Table[]): NonNullable<Change['tables']> {
+export function changed(tables: readonly Table[]): NonNullable<Change['tables']> {
   return tables.map((next) => ({ id: next.id, next }));
 }

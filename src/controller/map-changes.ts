@@ -1,5 +1,6 @@
 import { MalformedError } from '../bytes/index.ts';
-import { FIRST_LEVEL, type Level } from '../levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../levels/index.ts';
+import type { BackupState } from './backup-types.ts';
 import { type RecordChanges, recordChanges, withRecordChanges } from './records.ts';
 import { withTableChanges } from './table-lookup.ts';
 import type {
@@ -9,6 +10,7 @@ import type {
   GroupRecord,
   MemberRecord,
   RemovedNode,
+  Stream,
   Table,
 } from './types.ts';
 
@@ -34,7 +36,11 @@ export interface MapChanges extends MapVersion {
   readonly from: ConfigNumber;
   readonly clusterId: string;
   /** Undefined if the sender is a node of the first released build. */
-  readonly level?: Level;
+  readonly level?: FeatureLevel;
+  /** That of the new map, whether or not it has changed. */
+  readonly backgroundLimit?: number | undefined;
+  /** Likewise. */
+  readonly backups?: BackupState | undefined;
   /** Undefined if the nodes have not changed. */
   readonly nodes: readonly MemberRecord[] | undefined;
   readonly removed: readonly RemovedNode[] | undefined;
@@ -42,6 +48,8 @@ export interface MapChanges extends MapVersion {
   readonly tables: RecordChanges<Table>;
   /** Undefined if no key has changed. */
   readonly keys?: RecordChanges<AccessKey>;
+  /** Undefined if no stream has changed. */
+  readonly streams?: RecordChanges<Stream>;
 }
 
 /**
@@ -55,11 +63,15 @@ export function changesBetween(before: ClusterMap, after: ClusterMap): MapChange
     digest: after.digest,
     clusterId: after.clusterId,
     level: after.level,
+    ...optionalsOf(after),
     nodes: after.nodes === before.nodes ? undefined : after.nodes,
     removed: after.removed === before.removed ? undefined : after.removed,
     groups: recordChanges(before.groups, after.groups),
     tables: recordChanges(before.tables, after.tables),
     ...(after.keys !== before.keys && { keys: recordChanges(before.keys ?? [], after.keys ?? []) }),
+    ...(after.streams !== before.streams && {
+      streams: recordChanges(before.streams ?? [], after.streams ?? []),
+    }),
   };
 }
 
@@ -85,15 +97,28 @@ export function withChanges(known: ClusterMap, changes: MapChanges): ClusterMap 
   }
   const { keys: old = [] } = before;
   const keys = changes.keys ? withRecordChanges(old, changes.keys) : old;
+  const streams = changes.streams
+    ? withRecordChanges(before.streams ?? [], changes.streams)
+    : before.streams;
   return {
     number,
     digest,
     clusterId,
     level,
+    ...optionalsOf(changes),
     nodes: nodes ?? before.nodes,
     removed: removed ?? before.removed,
     groups: withRecordChanges(before.groups, groups),
     tables: withTableChanges(before.tables, tables),
     ...(keys.length > 0 && { keys }),
+    ...(streams && streams.length > 0 && { streams }),
   };
+}
+
+/** These members are left out unless they are set, so that older builds find what they would write themselves. */
+export function optionalsOf({
+  backgroundLimit,
+  backups,
+}: Pick<ClusterMap, 'backgroundLimit' | 'backups'>) {
+  return { ...(backgroundLimit !== undefined && { backgroundLimit }), ...(backups && { backups }) };
 }

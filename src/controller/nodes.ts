@@ -57,6 +57,18 @@ export function raiseLevel({ map }: ControllerState, command: Command<'raise-lev
   return { ...DONE, head: { map: { ...map, level } } };
 }
 
+export function limitBackground(
+  { map }: ControllerState,
+  command: Command<'limit-background'>,
+): Change {
+  if (!supports(map.level, 'background-limit')) {
+    return refused('some nodes of the cluster have a build without it');
+  }
+  const backgroundLimit = command.bytesPerSecond ?? undefined;
+  if (backgroundLimit === map.backgroundLimit) return DONE;
+  return { ...DONE, head: { map: { ...map, backgroundLimit } } };
+}
+
 export function drainNode(state: ControllerState, { node: name }: Command<'drain-node'>): Change {
   const { map } = state;
   const node = map.nodes.find((other) => other.name === name);
@@ -77,10 +89,14 @@ export function undrainNode(
   const node = map.nodes.find((other) => other.name === name);
   if (!node) return refused(`there is no node ${name}`);
   if (!node.draining) return DONE;
-  // If its group is gone already, it gets another one.
+  // If its group is gone already, it may get another one.
   const group = node.group === NO_GROUP ? 0 : node.group;
   const back = { ...node, draining: false, group };
   const nodes = map.nodes.map((other) => (other === node ? back : other));
+  const isRetiring = map.groups.some(({ id, retiring }) => id === node.group && retiring);
+  if (supports(map.level, 'bounded-groups') && !isRetiring) {
+    return { ...DONE, head: { map: { ...map, nodes } } };
+  }
   const groups = map.groups.map((group) =>
     group.id === node.group ? { ...group, joined: true, retiring: false } : group,
   );
@@ -143,8 +159,9 @@ function without(state: ControllerState, gone: readonly MemberRecord[]): Change 
   return withoutGroupsOf({ ...state, map: { ...map, nodes, removed } }, gone);
 }
 
-/** Removes the groups that were created for these nodes. */
+/** Below level 4, the groups that were created for these nodes go with them. From then on, only their replicas move. */
 function withoutGroupsOf(state: ControllerState, gone: readonly MemberRecord[]): Change {
+  if (supports(state.map.level, 'bounded-groups')) return { ...DONE, head: { map: state.map } };
   const brought = gone.map(({ group }) => group).filter((group) => group > 0);
   const groups = state.map.groups.map((group) =>
     brought.includes(group.id) ? { ...group, joined: false, retiring: true } : group,

@@ -10,6 +10,7 @@ interface Step extends MapVersion, Pick<ClusterMap, 'nodes' | 'removed'> {
   readonly groups: readonly number[];
   readonly tables: readonly number[];
   readonly keys: readonly number[];
+  readonly streams: readonly number[];
 }
 
 /** The latest maps. A receiver that knows one of them needs only the changes since then. */
@@ -24,7 +25,7 @@ export class RecentMaps {
 
   remember(map: ClusterMap): void {
     const { number, digest, nodes, removed } = map;
-    const { groups, tables, keys } = changesBetween(this.#last, map);
+    const { groups, tables, keys, streams } = changesBetween(this.#last, map);
     this.#steps.push({
       number,
       digest,
@@ -33,6 +34,7 @@ export class RecentMaps {
       groups: idsIn(groups),
       tables: idsIn(tables),
       keys: keys ? idsIn(keys) : [],
+      streams: streams ? idsIn(streams) : [],
     });
     if (this.#steps.length > this.#lengthMax) this.#steps.shift();
     this.#last = map;
@@ -56,6 +58,7 @@ export class RecentMaps {
     const steps = this.#steps.slice(Math.min(from, to) + 1, Math.max(from, to) + 1);
     const { number, nodes, removed } = first;
     const keys = steps.flatMap((step) => step.keys);
+    const streams = steps.flatMap((step) => step.streams);
     return {
       ...changesBetween({ ...map, number, nodes, removed }, map),
       groups: changesOf(
@@ -67,6 +70,7 @@ export class RecentMaps {
         steps.flatMap(({ tables }) => tables),
       ),
       ...(keys.length > 0 && { keys: changesOf(map.keys ?? [], keys) }),
+      ...(streams.length > 0 && { streams: changesOf(map.streams ?? [], streams) }),
     };
   }
 

@@ -1,6 +1,7 @@
 import { findShard, startMove, successors, withShards } from './catalogue.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
+import { hasStream } from './streams.ts';
 import type { ShardRecord, Table } from './types.ts';
 
 const HASH = /^[0-9a-f]{16}$/;
@@ -35,6 +36,9 @@ export function mergeShards(state: ControllerState, command: Command<'merge-shar
   }
   const reason = busyWith(table, lower) ?? busyWith(table, upper);
   if (reason !== undefined) return refused(reason);
+  if (hasStream(state.map, table)) {
+    return refused(`the shards of table ${table.spec.name} are not merged while it has a stream`);
+  }
   if (lower.hashEnd !== upper.hashStart) {
     return refused(`shard ${upper.id} does not begin where shard ${lower.id} ends`);
   }

@@ -10,7 +10,12 @@ export function changesIndexes({ globalIndexes }: TableSpec): boolean {
   return globalIndexes?.some(({ filled, isDeleted }) => filled || isDeleted) ?? false;
 }
 
-/** Whether nothing is under way with the table, its indexes and its shards. */
-export function isTableAtRest({ status, spec, shards }: Table): boolean {
-  return status === 'ACTIVE' && !changesIndexes(spec) && shards.every(isShardAtRest);
+/** Whether nothing is in progress with the table, its indexes and its shards. */
+export function isTableAtRest({ status, spec, shards, copies }: Table): boolean {
+  return status === 'ACTIVE' && !copies && !changesIndexes(spec) && shards.every(isShardAtRest);
+}
+
+/** Whether a backup or the first base of an archive still needs the table's items. The table cannot be deleted meanwhile. */
+export function awaitsCopy({ copies = [], archive }: Table): boolean {
+  return archive?.isRestorable === false || copies.some(({ kind }) => kind === 'backup');
 }

@@ -1,3 +1,4 @@
+import { supports } from '../levels/index.ts';
 import { groupsInUse } from './catalogue.ts';
 import { REPLICAS } from './placement.ts';
 import type {
@@ -56,9 +57,7 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
     const step = neededStep(board, group);
     if (step) board.take(step);
   }
-  for (const node of board.takers) {
-    if (node.group === 0 && board.isUp(node.name)) board.take(newGroupFor(board, node.name));
-  }
+  if (!board.followsData) addGroupsToLead(board);
   // The placement is improved only if all nodes are up. Otherwise, there is more urgent work, and the missing nodes may return
   // soon.
   if (board.takers.every(({ name }) => board.isUp(name))) {
@@ -67,8 +66,37 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
       for (let step = find(board); step; step = find(board)) board.take(step);
     }
   }
+  // Moving shards to a new group copies them three times. It comes last, so that it is left out if a drain follows the join.
+  const isQuiet = board.groups.every(({ changing }) => !changing);
+  if (board.followsData && isQuiet) addGroupsToLead(board);
   return board.steps;
 }
+
+function addGroupsToLead(board: Board): void {
+  for (const { name, group } of board.takers) {
+    if (group !== 0 || !board.isUp(name)) continue;
+    // The controller's group is among the groups.
+    if (board.followsData && board.groups.length > board.takers.length) return;
+    board.take({ kind: 'new-group', nodes: nodesBeside(board, name) });
+  }
+}
+
+/** The nodes for a group that is added for more data. Undefined if too few are up. */
+export function nodesOfNewGroup(
+  map: ClusterMap,
+  down: readonly NodeName[],
+): readonly NodeName[] | undefined {
+  const board = new Board(map, { down, dead: [] });
+  const first = board.target([]);
+  const nodes = first === undefined ? [] : nodesBeside(board, first);
+  return nodes.length >= Math.max(1, Math.min(REPLICAS, board.takers.length)) ? nodes : undefined;
+}
+
+/**
+ * Replicas that move only for the balance go to a node a few at a time: one for so many groups of the cluster. A drain that follows a join
+ * then finds most of them in their old places, so that the data is copied about once.
+ */
+const GROUPS_PER_ARRIVAL = 16;
 
 /** The placement of a group during planning. */
 interface Seats {
@@ -88,6 +116,8 @@ class Board {
   readonly groups: Seats[];
   /** The nodes that may have replicas. */
   readonly takers: readonly MemberRecord[];
+  /** Whether groups are independent of nodes, as from level 4 on. */
+  readonly followsData: boolean;
   readonly #draining: ReadonlySet<NodeName>;
   readonly #down: ReadonlySet<NodeName>;
   readonly #dead: ReadonlySet<NodeName>;
@@ -98,8 +128,10 @@ class Board {
    */
   readonly #loads = new Map<NodeName, number>();
   readonly #leads = new Map<NodeName, number>();
+  readonly #arrivals = new Map<NodeName, number>();
 
-  constructor({ nodes, groups }: ClusterMap, { down, dead }: Troubles) {
+  constructor({ nodes, groups, level }: ClusterMap, { down, dead }: Troubles) {
+    this.followsData = supports(level, 'bounded-groups');
     this.#down = new Set([...down, ...dead]);
     this.#dead = new Set(dead);
     this.#draining = new Set(nodes.filter(({ draining }) => draining).map(({ name }) => name));
@@ -107,6 +139,17 @@ class Board {
     this.takers = nodes.filter(({ name, draining }) => !draining && !this.#dead.has(name));
     this.groups = groups.filter(({ retiring }) => !retiring).map(seatsOf);
     for (const group of this.groups) this.#count(group, 1);
+    for (const name of this.groups.flatMap(({ arriving }) => arriving)) this.#arrives(name);
+  }
+
+  /** Whether another replica may move to the node for the balance. */
+  hasTimeFor(name: NodeName): boolean {
+    const arrivals = this.#arrivals.get(name) ?? 0;
+    return !this.followsData || arrivals * GROUPS_PER_ARRIVAL < this.groups.length;
+  }
+
+  #arrives(name: NodeName): void {
+    this.#arrivals.set(name, 1 + (this.#arrivals.get(name) ?? 0));
   }
 
   isUp(name: NodeName): boolean {
@@ -138,7 +181,7 @@ class Board {
     return new Set(names.map((name) => this.zone(name))).size;
   }
 
-  /** The number of replicas that a node has when all changes under way are complete. */
+  /** The number of replicas that a node has when all changes in progress are complete. */
   load(name: NodeName): number {
     return this.#loads.get(name) ?? 0;
   }
@@ -172,6 +215,7 @@ class Board {
     group.nodes = nodesAfter(group.nodes, step);
     this.#count(group, 1);
     if (step.kind !== 'prefer') group.changing = true;
+    if ('to' in step) this.#arrives(step.to);
   }
 
   #count({ id, nodes }: Seats, by: 1 | -1): void {
@@ -254,14 +298,15 @@ function neededStep(board: Board, group: Seats): Step | undefined {
   return to === undefined ? undefined : { kind: 'add', group: id, to };
 }
 
-function newGroupFor(board: Board, name: NodeName): Step {
+/** The nodes of a new group, beginning with this one. */
+function nodesBeside(board: Board, name: NodeName): readonly NodeName[] {
   const nodes = [name];
   while (nodes.length < REPLICAS) {
     const next = board.target(nodes);
     if (next === undefined) break;
     nodes.push(next);
   }
-  return { kind: 'new-group', nodes };
+  return nodes;
 }
 
 /** Returns a step for a group that has two replicas in one zone while another zone has none. */
@@ -292,6 +337,11 @@ function evenStep(board: Board): Step | undefined {
   for (const from of byLoad.toReversed()) {
     for (const to of byLoad) {
       if (from.load - to.load < 2) break;
+      // It waits for its turn. A move to a node with more replicas would have to be made up for later.
+      if (!board.hasTimeFor(to.name)) {
+        if (byLoad[byLoad.indexOf(to) + 1]?.load === to.load) continue;
+        return undefined;
+      }
       const step = evenStepBetween(board, from.name, to.name);
       if (step) return step;
     }

@@ -1,9 +1,11 @@
 import { InvariantError } from '../invariant/index.ts';
+import { archivingGroups } from './archives.ts';
 import { assigned } from './assignment.ts';
-import { type Change, type ControllerState, DONE } from './change.ts';
+import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
 import { newGroup, replicaOn } from './placement.ts';
-import { nextSteps, type Step } from './spread.ts';
+import { nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
+import { hasSegmentsIn } from './streams.ts';
 import { withTableChanges } from './table-lookup.ts';
 import {
   type ClusterMap,
@@ -26,6 +28,16 @@ export function place(state: ControllerState, { down, dead }: Command<'place'>):
   }
   if (steps.length === 0) return DONE;
   return { ...DONE, head: now, tables: [...changed.values()] };
+}
+
+/** Adds a group because the others have grown too large. It stays empty until shards are moved there by their weights. */
+export function addGroup(state: ControllerState, { upTo, down }: Command<'add-group'>): Change {
+  const { map } = state;
+  if (map.groups.filter(({ joined }) => joined).length >= upTo) return DONE;
+  const nodes = nodesOfNewGroup(map, down);
+  if (!nodes) return refused('too few nodes are up for a new group');
+  const { groups, ...counters } = withGroupOn(state, nodes);
+  return { ...DONE, head: { map: { ...map, groups }, ...counters } };
 }
 
 /**
@@ -83,7 +95,11 @@ function taken(state: ControllerState, step: Step): Change {
       return { ...DONE, head: { map: withGroup(map, { ...group, replicas }) } };
     }
     case 'drop-group': {
-      const groups = map.groups.filter(({ id }) => id !== group.id);
+      // A drain from before level 4 may end after the group has written records. It then stays like a group that has left.
+      const groups =
+        hasSegmentsIn(map, group.id) || archivingGroups(map).has(group.id)
+          ? withGroup(map, { ...group, retiring: false }).groups
+          : map.groups.filter(({ id }) => id !== group.id);
       const nodes = map.nodes.map((node) =>
         node.group === group.id ? { ...node, group: NO_GROUP } : node,
       );
@@ -93,14 +109,18 @@ function taken(state: ControllerState, step: Step): Change {
 }
 
 function withNewGroup(state: ControllerState, names: readonly NodeName[]): Change {
-  const { map, nextGroup, nextReplica } = state;
-  const replicas = names.map((name, i) => replicaOn(nodeOf(map, name), nextReplica + i));
+  const { map, nextGroup } = state;
   const nodes = map.nodes.map((node) =>
     node.name === names[0] ? { ...node, group: nextGroup } : node,
   );
-  const counters = { nextReplica: nextReplica + names.length, nextGroup: nextGroup + 1 };
-  const groups = [...map.groups, newGroup(nextGroup, replicas)];
+  const { groups, ...counters } = withGroupOn(state, names);
   return assigned({ ...state, map: { ...map, nodes } }, groups, counters);
+}
+
+function withGroupOn({ map, nextGroup, nextReplica }: ControllerState, names: readonly NodeName[]) {
+  const replicas = names.map((name, i) => replicaOn(nodeOf(map, name), nextReplica + i));
+  const groups = [...map.groups, newGroup(nextGroup, replicas)];
+  return { groups, nextReplica: nextReplica + names.length, nextGroup: nextGroup + 1 };
 }
 
 /** Returns the state after a change. The map keeps its number, since a command may consist of several changes. */

@@ -12,7 +12,7 @@ import type { GroupId, ShardId, Table, TableId } from './types.ts';
 const LOOKUPS = new WeakMap<readonly Table[], TableLookup>();
 
 /**
- * Answers questions about the tables of a map without going through all of them. The answers depend on the list alone. The result must be
+ * Answers questions about the tables of a map without going through all of them. The responses depend on the list alone. The result must be
  * used at once, because the next call may turn it to another list.
  */
 export function lookupOf(tables: readonly Table[]): TableLookup {

@@ -1,5 +1,13 @@
 import type { KeyType, SecondaryIndex } from '../item/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
+import type {
+  BackupState,
+  HashRange,
+  RestoreSource,
+  TableArchive,
+  TableCopy,
+  TableOrigin,
+} from './backup-types.ts';
 
 /** The number of a state of the controller's map. It increases by one with every change (MIT 6.5840 lab 5: `Num`). */
 export type ConfigNumber = number;
@@ -28,7 +36,7 @@ export interface NodeRecord {
 export interface MemberRecord extends NodeRecord {
   /** Whether the node is being drained: it gets no new replicas, and its replicas move to other nodes. */
   readonly draining: boolean;
-  /** The data group that was created for this node and is removed when it is drained. 0 if it has yet to be created. */
+  /** The data group that was created for this node, or 0 if there is none yet. Below level 4, it is removed when the node is drained. */
   readonly group: GroupId;
 }
 
@@ -79,7 +87,7 @@ export interface ShardRecord {
   /** The group that is fetching the shard, which it will serve under the next epoch. 0 if the shard does not move. */
   readonly movingTo: GroupId;
   /**
-   * The group that the newest configuration assigns to the shard. A move that is under way is completed first. 0 if no group has
+   * The group that the newest configuration assigns to the shard. A move that is in progress is completed first. 0 if no group has
    * joined.
    */
   readonly home: GroupId;
@@ -91,7 +99,7 @@ export interface ShardRecord {
    * reopens it (C10).
    */
   readonly state: 'creating' | 'serving' | 'recovering' | 'lost';
-  /** The split or merge under way, during which the shard does not move. Undefined if there is none. */
+  /** The split or merge in progress, during which the shard does not move. Undefined if there is none. */
   readonly becomes: Split | Merge | undefined;
   /** The shards from which this one was made by a split or merge. Empty if the table was created with it. */
   readonly parents: readonly ShardId[];
@@ -136,6 +144,10 @@ export interface TableSpec {
   readonly globalIndexes?: readonly GlobalIndexSpec[] | undefined;
   /** Only in clusters of level 3 or higher. */
   readonly policy?: TablePolicy | undefined;
+  /** Only in clusters of level 4 or higher. */
+  readonly timeToLive?: TimeToLive | undefined;
+  /** The contents of the records of the table's stream. Undefined: it has no stream. Below level 4, this has no effect. */
+  readonly stream?: StreamView | undefined;
 
   // The following properties are returned and have no effect. They are optional, since tables of earlier builds do not have them.
   // Those builds keep the specification complete.
@@ -148,12 +160,17 @@ export interface TableSpec {
     | undefined;
   /** The maximum number of request units per second. -1 means no limit. It has an effect like `readCapacity`. */
   readonly onDemandMaximum?: { readonly read: number; readonly write: number } | undefined;
-  /** The contents of the records of the table's stream. Undefined: it has no stream. */
-  readonly stream?: 'NEW_IMAGE' | 'OLD_IMAGE' | 'NEW_AND_OLD_IMAGES' | 'KEYS_ONLY' | undefined;
   /** The units per second that the request specified. */
   readonly warmThroughput?:
     | { readonly read: number | undefined; readonly write: number | undefined }
     | undefined;
+}
+
+/** Items expire at the time in this attribute. */
+export interface TimeToLive {
+  readonly attribute: string;
+  /** The number of the map in which time to live was switched on. The controller fills it in. */
+  readonly id: ConfigNumber;
 }
 
 /** The resource policy of a table. */
@@ -213,9 +230,6 @@ export interface IndexThroughput extends Pick<TableSpec, 'onDemandMaximum' | 'wa
   readonly writeCapacity: number;
 }
 
-/** Hashes as in `ShardRecord`. */
-export type HashRange = Pick<ShardRecord, 'hashStart' | 'hashEnd'>;
-
 export type IndexProjection =
   | { readonly kind: 'ALL' | 'KEYS_ONLY' }
   | { readonly kind: 'INCLUDE'; readonly names: readonly string[] };
@@ -271,6 +285,7 @@ export type TableSettings = Pick<
   | 'writeCapacity'
   | 'onDemandSince'
   | 'deletionProtection'
+  | 'timeToLive'
   | 'tableClass'
   | 'namesTableClass'
   | 'encryption'
@@ -294,8 +309,80 @@ export interface Table {
   readonly indexOf?: TableId | undefined;
   /** The token of the deletion, so that a repeated request has the same outcome. Empty if the table is not being deleted. */
   readonly deletion: string;
+  /** The newest stream that the table has had. It is enabled if `spec.stream` is set. */
+  readonly latestStream?: Pick<Stream, 'id' | 'createdAt'> | undefined;
+  /** This member and the next three: only in clusters of level 4 or higher. */
+  readonly copies?: readonly TableCopy[] | undefined;
+  readonly archive?: TableArchive | undefined;
+  /** Set while the table is being restored. It is CREATING until then. */
+  readonly restore?: TableRestore | undefined;
+  readonly origin?: TableOrigin | undefined;
   /** In the order of their hash ranges. If the table is being deleted, these are the shards whose data still exists. */
   readonly shards: readonly ShardRecord[];
+}
+
+export interface TableRestore {
+  readonly source: RestoreSource;
+  /** The ranges of hashes whose items are in the table, in order. They do not touch each other. */
+  readonly loaded: readonly HashRange[];
+  /** They are added when all items are loaded, and are filled like any new index. */
+  readonly globalIndexes: readonly GlobalIndexSpec[];
+  /** The settings that the table gets when it becomes ACTIVE, since they must not act on the load. */
+  readonly finally: {
+    readonly stream?: StreamView | undefined;
+    readonly expiryAttribute?: string | undefined;
+    readonly recoveryDays?: number | undefined;
+  };
+}
+
+export type StreamView = 'NEW_IMAGE' | 'OLD_IMAGE' | 'NEW_AND_OLD_IMAGES' | 'KEYS_ONLY';
+
+/** The changes of one table from the moment that they were asked for. It stays in the map for a day after its end, even without the table. */
+export interface Stream extends Pick<TableSpec, 'partitionKey' | 'sortKey'> {
+  /** It is counted together with the ids of shards, and never used again. */
+  readonly id: number;
+  readonly table: TableId;
+  readonly tableName: string;
+  readonly view: StreamView;
+  /** Whole milliseconds since the Unix epoch. It differs from that of all other streams with this `tableName`. */
+  readonly createdAt: number;
+  /** ENABLED: every shard of the table writes to the stream. DISABLED: none does (Y4). */
+  readonly status: 'ENABLING' | 'ENABLED' | 'DISABLING' | 'DISABLED';
+  /** In the order of their births. */
+  readonly segments: readonly SegmentRecord[];
+  /** What has decided on the rights to the table when it was deleted. */
+  readonly guard?: Pick<TableSpec, 'tags' | 'policy'> | undefined;
+}
+
+export interface ShardEpoch {
+  readonly shard: ShardId;
+  readonly epoch: number;
+}
+
+/** The records that one shard has written to a stream under one epoch. Clients see it as a shard of the stream. */
+export interface SegmentRecord extends ShardEpoch {
+  /** The group that has the records in its journal. They never move. */
+  readonly group: GroupId;
+  /** `opening` until the group has reported that the shard writes to the stream. A segment that is `closed` gets no more records. */
+  readonly state: 'opening' | 'open' | 'closed';
+  /** Whole milliseconds since the Unix epoch. Each segment of a stream is born later than the one before. */
+  readonly bornAt: number;
+  readonly closedAt?: number | undefined;
+  /** The segment that has the earlier changes of the same items. */
+  readonly parent?: (ShardEpoch & { readonly bornAt: number }) | undefined;
+  /** The shard was being split into these when its table was deleted. */
+  readonly splitsInto?: Split['into'] | undefined;
+}
+
+/** The stream of a table, as its shards need it. */
+export function streamSettingsOf({ spec: { stream: view }, latestStream }: Table) {
+  if (!view || !latestStream) return undefined;
+  const hasBoth = view === 'NEW_AND_OLD_IMAGES';
+  return {
+    id: latestStream.id,
+    hasOldImages: hasBoth || view === 'OLD_IMAGE',
+    hasNewImages: hasBoth || view === 'NEW_IMAGE',
+  };
 }
 
 /**
@@ -353,13 +440,19 @@ export interface ClusterMap {
   readonly digest: number;
   readonly clusterId: string;
   /** Every node of the cluster knows this level (V4). It never falls. */
-  readonly level: Level;
+  readonly level: FeatureLevel;
   readonly nodes: readonly MemberRecord[];
   readonly removed: readonly RemovedNode[];
+  /** The operator's limit for the background work of each node, in bytes per second. Undefined if there is none, as always below level 4. */
+  readonly backgroundLimit?: number | undefined;
+  /** Undefined until a backup, an archive or a restore is first asked for, as always below level 4. */
+  readonly backups?: BackupState | undefined;
   /** In ascending order of their ids: first the controller's own group, which has no shards, and then the data groups. */
   readonly groups: readonly GroupRecord[];
   /** In ascending order of their ids. */
   readonly tables: readonly Table[];
   /** In ascending order of their ids. Undefined if there are none, as always below level 3. */
   readonly keys?: readonly AccessKey[] | undefined;
+  /** In ascending order of their ids. Undefined if there are none, as always below level 4. */
+  readonly streams?: readonly Stream[] | undefined;
 }

@@ -4,6 +4,7 @@ import { findShard } from './catalogue.ts';
 import type { Command } from './command.ts';
 import { shardsOfNewTable } from './placement.ts';
 import { isShardAtRest } from './rest.ts';
+import { hasStream } from './streams.ts';
 import { lookupOf } from './table-lookup.ts';
 import type { ClusterMap, GroupId, ShardId, ShardRecord, Table } from './types.ts';
 
@@ -17,21 +18,43 @@ export interface ShardWeight {
 
 export type Weights = ReadonlyMap<ShardId, ShardWeight>;
 
-/** The limits at which shards are split and merged. */
+/** The limits at which shards are split and merged, and groups are added. */
 export interface Thresholds {
+  /** The bound for the items of a group, which is the unit of repair. */
+  readonly groupBytes: number;
   readonly splitBytes: number;
   readonly splitPerSecond: number;
   /** How long a shard must exceed `splitPerSecond` before it is split. */
   readonly splitAfterMs: number;
   /** How long two neighbours must be small and idle before they are merged. */
   readonly mergeAfterMs: number;
+  /** The bound for the records of streams in a group, and how long they are kept within it. */
+  readonly journalBytes: number;
+  readonly journalMs: number;
+  /** The time between two rounds of the archives. */
+  readonly archiveMs: number;
+  /** The size of the records in a data file of the backup store. */
+  readonly backupFileBytes: number;
+  /** An archive takes a new base because of its changes only if these have at least this size, and the old base has this age. */
+  readonly rebaseBytes: number;
+  readonly rebaseMs: number;
+  /** For how long a file of the store must have been unused before it is deleted. */
+  readonly garbageMs: number;
 }
 
 export const THRESHOLDS: Thresholds = {
+  groupBytes: 4 * 1024 ** 3,
   splitBytes: 1024 ** 3,
   splitPerSecond: 2_000,
   splitAfterMs: 30_000,
   mergeAfterMs: 60 * 60_000,
+  journalBytes: 1024 ** 3,
+  journalMs: 24 * 60 * 60_000,
+  archiveMs: 10_000,
+  backupFileBytes: 2 * 1024 ** 2,
+  rebaseBytes: 64 * 1024 ** 2,
+  rebaseMs: 60 * 60_000,
+  garbageMs: 60 * 60_000,
 };
 
 /**
@@ -49,6 +72,27 @@ const TOLERANCE = 0.2;
 const LEAST_GAP = 1 / 4;
 /** If a table has more shards than this for each group, further splits would not distribute its load any better. */
 const SHARDS_PER_GROUP = 4;
+
+/** Groups are added when they are so full on average, since they may differ by `TOLERANCE`. */
+const FULL = 0.8;
+/** The moves that may be in progress for the balance: to one group, and in all. */
+const MOVES_PER_GROUP = 2;
+const MOVES_MAX = 8;
+
+/** The thresholds for groups of another size. A group holds at least four shards when it is full. */
+export function withGroupBytes(groupBytes: number): Partial<Thresholds> {
+  return { groupBytes, splitBytes: Math.min(THRESHOLDS.splitBytes, groupBytes / 4) };
+}
+
+/** The number of groups that keep this much data within their bound (C13). More groups than shards would be of no use. */
+export function groupsNeeded(
+  { tables, level }: ClusterMap,
+  bytes: number,
+  { groupBytes }: Thresholds,
+): number {
+  if (!supports(level, 'bounded-groups')) return 0;
+  return Math.min(Math.ceil(bytes / (FULL * groupBytes)), lookupOf(tables).shards);
+}
 
 const NOTHING: ShardWeight = { bytes: 0, perSecond: 0 };
 
@@ -87,7 +131,7 @@ export function isAtRest({ groups, tables }: ClusterMap): boolean {
 }
 
 /**
- * The tables whose shards must be weighed for {@link eveningMove} and {@link coldPairs}; undefined: all of them. `sums` has the weights of
+ * The tables whose shards must be weighed for {@link eveningMoves} and {@link coldPairs}; undefined: all of them. `sums` has the weights of
  * whole groups. While these are about the same, only tables matter whose shards might be merged.
  */
 export function tablesToWeigh(
@@ -110,26 +154,42 @@ export function tablesToWeigh(
 }
 
 /**
- * Returns the move of one shard that improves the balance of the load most. Returns undefined if the loads are about the same or if
- * a weight is not known.
+ * Returns the next moves that improve the balance of the load, in addition to those in progress. There are none if the loads are about the
+ * same or if a weight is not known. Groups that change their members neither give nor take.
  */
-export function eveningMove(
+export function eveningMoves(
   { groups, tables }: ClusterMap,
   weights: Weights,
   thresholds: Thresholds,
-): Command<'move-shard'> | undefined {
+): Command<'move-shard'>[] {
   const joined = groups.filter((group) => group.joined).map(({ id }) => id);
   const lookup = lookupOf(tables);
-  if (weights.size < joined.reduce((sum, id) => sum + lookup.shardsAt(id), 0)) return undefined;
+  if (weights.size < joined.reduce((sum, id) => sum + lookup.shardsAt(id), 0)) return [];
   const living = livingShards(tables);
-  if (living.some(({ shard }) => !weights.has(shard.id))) return undefined;
-  const shards = living.map(({ table, shard: { id, group } }) => {
+  if (living.some(({ shard }) => !weights.has(shard.id) || !joined.includes(shard.home))) return [];
+  const steady = groups.filter((group) => group.joined && !group.changing).map(({ id }) => id);
+  if (steady.length === 0) return [];
+  const movable = living.filter(({ shard }) => steady.includes(shard.home));
+  const shards = movable.map(({ table, shard }) => {
+    const { id, home: group } = shard;
     const weight = LEAST + shareOf(weights.get(id) ?? NOTHING, thresholds);
-    return { id, table: table.id, group, weight };
+    return { id, table: table.id, group, weight, isPinned: !isShardAtRest(shard) };
   });
-  const mean = shards.reduce((sum, { weight }) => sum + weight, 0) / joined.length;
-  const [move] = stepsToBalance(shards, joined, Math.max(TOLERANCE, LEAST_GAP / mean));
-  return move && { kind: 'move-shard', shard: move.shard, to: move.to };
+  const mean = shards.reduce((sum, { weight }) => sum + weight, 0) / steady.length;
+  const targets = living.flatMap(({ shard }) => (shard.home === shard.group ? [] : shard.home));
+  const moves: Command<'move-shard'>[] = [];
+  for (const { shard, to } of stepsToBalance(
+    shards,
+    steady,
+    Math.max(TOLERANCE, LEAST_GAP / mean),
+  )) {
+    const isBusy =
+      targets.length >= MOVES_MAX || targets.filter((id) => id === to).length >= MOVES_PER_GROUP;
+    if (isBusy || moves.some((move) => move.shard === shard)) break;
+    targets.push(to);
+    moves.push({ kind: 'move-shard', shard, to });
+  }
+  return moves;
 }
 
 /**
@@ -137,13 +197,14 @@ export function eveningMove(
  * would get. Shards without a known weight are not included.
  */
 export function coldPairs(
-  { groups, tables }: ClusterMap,
+  map: ClusterMap,
   weights: Weights,
   thresholds: Thresholds,
 ): (readonly [lower: ShardRecord, upper: ShardRecord])[] {
-  const large = lookupOf(tables).largerThan(shardsOfNewTable(groups));
-  return large.flatMap(({ status, shards }) => {
-    if (status !== 'ACTIVE') return [];
+  const large = lookupOf(map.tables).largerThan(shardsOfNewTable(map.groups));
+  return large.flatMap((table) => {
+    const { status, shards } = table;
+    if (status !== 'ACTIVE' || hasStream(map, table)) return [];
     return shards.slice(1).flatMap((upper, i) => {
       const lower = shards[i] as ShardRecord;
       const pair = [weights.get(lower.id), weights.get(upper.id)];

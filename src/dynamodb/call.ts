@@ -1,4 +1,5 @@
-import type { Caller, DynamoDbAction, Effort, Source } from '../policy/index.ts';
+import type { Backups } from '../backup/index.ts';
+import type { Caller, DynamoDbAction, EvaluationBudget, Source } from '../policy/index.ts';
 import type { Database, OnBackoff } from '../router/index.ts';
 import type { Trail } from './access/trail.ts';
 import type { BatchReads } from './plan/batch-reads.ts';
@@ -6,6 +7,8 @@ import type { BatchReads } from './plan/batch-reads.ts';
 /** Everything that the requests of one endpoint share. */
 export interface ApiContext {
   readonly database: Database;
+  /** Without it, the endpoint behaves like that of a node without a backup store. */
+  readonly backups?: Backups | undefined;
   /** `host:port` under which clients reach this endpoint, for DescribeEndpoints. */
   readonly address: string;
   /** Without it, each batch is bounded by itself. */
@@ -34,7 +37,7 @@ export interface Call extends Omit<ApiContext, 'isAudited'> {
   readonly access: Access;
   /**
    * The body as it was sent. It is empty as soon as the operation has returned its promise: it lies
-   * in a chunk of the socket, which may be large and must not stay in memory until the answer is
+   * in a chunk of the socket, which may be large and must not stay in memory until the response is
    * there.
    */
   readonly body: Uint8Array;
@@ -55,7 +58,7 @@ export interface Call extends Omit<ApiContext, 'isAudited'> {
   /** The parameter or its default, once the body is decoded. Undefined if the operation has no such parameter, or there is no caller. */
   returnConsumedCapacity: string | undefined;
   /** Undefined if there is no caller. */
-  readonly effort: Effort | undefined;
+  readonly budget: EvaluationBudget | undefined;
   /** Undefined if the node has no audit log. */
   readonly trail: Trail | undefined;
 }

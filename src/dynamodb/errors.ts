@@ -1,5 +1,5 @@
 /**
- * Every error that the API answers with, in one table: the name that SDKs see, the prefix of
+ * Every error that the API responses with, in one table: the name that SDKs see, the prefix of
  * `__type`, the HTTP status, and whether a client may send the same request again. Source: the
  * DynamoDB API reference, "Error handling with DynamoDB".
  */
@@ -15,9 +15,12 @@ const VALIDATE = 'com.amazon.coral.validate#';
 
 export const ERRORS = {
   AccessDeniedException: { prefix: SERVICE, status: 400, retryable: false },
+  BackupInUseException: { prefix: DYNAMODB, status: 400, retryable: false },
   BackupNotFoundException: { prefix: DYNAMODB, status: 400, retryable: false },
   ConditionalCheckFailedException: { prefix: DYNAMODB, status: 400, retryable: false },
+  ContinuousBackupsUnavailableException: { prefix: DYNAMODB, status: 400, retryable: false },
   DuplicateItemException: { prefix: DYNAMODB, status: 400, retryable: false },
+  ExpiredIteratorException: { prefix: DYNAMODB, status: 400, retryable: false },
   ExpiredTokenException: { prefix: SERVICE, status: 400, retryable: false },
   ExportNotFoundException: { prefix: DYNAMODB, status: 400, retryable: false },
   GlobalTableNotFoundException: { prefix: DYNAMODB, status: 400, retryable: false },
@@ -25,10 +28,12 @@ export const ERRORS = {
   ImportNotFoundException: { prefix: DYNAMODB, status: 400, retryable: false },
   IncompleteSignatureException: { prefix: SERVICE, status: 400, retryable: false },
   InternalServerError: { prefix: DYNAMODB, status: 500, retryable: true },
+  InvalidRestoreTimeException: { prefix: DYNAMODB, status: 400, retryable: false },
   InvalidSignatureException: { prefix: SERVICE, status: 400, retryable: false },
   LimitExceededException: { prefix: DYNAMODB, status: 400, retryable: false },
   MalformedHttpRequestException: { prefix: SERVICE, status: 400, retryable: false },
   MissingAuthenticationTokenException: { prefix: SERVICE, status: 400, retryable: false },
+  PointInTimeRecoveryUnavailableException: { prefix: DYNAMODB, status: 400, retryable: false },
   PolicyNotFoundException: { prefix: DYNAMODB, status: 400, retryable: false },
   ProvisionedThroughputExceededException: { prefix: DYNAMODB, status: 400, retryable: true },
   RequestEntityTooLargeException: { prefix: SERVICE, status: 413, retryable: false },
@@ -36,11 +41,14 @@ export const ERRORS = {
   ResourceInUseException: { prefix: DYNAMODB, status: 400, retryable: false },
   ResourceNotFoundException: { prefix: DYNAMODB, status: 400, retryable: false },
   SerializationException: { prefix: SERVICE, status: 400, retryable: false },
+  TableAlreadyExistsException: { prefix: DYNAMODB, status: 400, retryable: false },
+  TableInUseException: { prefix: DYNAMODB, status: 400, retryable: false },
   TableNotFoundException: { prefix: DYNAMODB, status: 400, retryable: false },
   ThrottlingException: { prefix: DYNAMODB, status: 400, retryable: true },
   TransactionCanceledException: { prefix: DYNAMODB, status: 400, retryable: false },
   TransactionConflictException: { prefix: DYNAMODB, status: 400, retryable: false },
   TransactionInProgressException: { prefix: DYNAMODB, status: 400, retryable: true },
+  TrimmedDataAccessException: { prefix: DYNAMODB, status: 400, retryable: false },
   UnknownOperationException: { prefix: SERVICE, status: 400, retryable: false },
   UnrecognizedClientException: { prefix: SERVICE, status: 400, retryable: false },
   ValidationException: { prefix: VALIDATE, status: 400, retryable: false },
@@ -53,7 +61,7 @@ const V8_ERROR: ErrorConstructor & { stackTraceLimit?: number | undefined } = Er
 
 /**
  * An error for the client. An operation can throw it at any depth, and handle.ts turns it into the
- * answer. No other exception reaches a client.
+ * response. No other exception reaches a client.
  */
 export class ApiError extends Error {
   override readonly name: ErrorName;
@@ -103,7 +111,7 @@ export function notBuilt(what: string): ApiError {
   return validationError(`${what} is not supported yet: see docs/compatibility.md`);
 }
 
-/** The name of an error within an answer: `DuplicateItem`, `ValidationError`. */
+/** The name of an error within a response: `DuplicateItem`, `ValidationError`. */
 export function codeOf(name: ErrorName): string {
   const short = name.replace(/Exception$/, '');
   return short === 'Validation' || short === 'Throttling' ? `${short}Error` : short;

@@ -1,4 +1,4 @@
-import { Effort } from '../policy/index.ts';
+import { EvaluationBudget } from '../policy/index.ts';
 import { authorizeAccount } from './access/authorize.ts';
 import { Trail } from './access/trail.ts';
 import type { ApiContext, Call } from './call.ts';
@@ -24,7 +24,7 @@ export interface ApiResponse {
   readonly status: number;
   /** JSON. */
   readonly body: Uint8Array;
-  /** Undefined for an answer without error. */
+  /** Undefined for a response without error. */
   readonly error: ErrorName | undefined;
   /** The name of the operation; empty for one that DynamoDB does not have. */
   readonly operation?: string | undefined;
@@ -85,7 +85,7 @@ function respond(
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
-    const { database, address, batchReads } = context;
+    const { database, backups, address, batchReads } = context;
     const call = {
       operation: name,
       access,
@@ -97,9 +97,10 @@ function respond(
       host,
       onBackoff,
       returnConsumedCapacity: undefined,
-      effort: caller && new Effort(),
+      budget: caller && new EvaluationBudget(),
       trail,
       database,
+      backups,
       address,
       batchReads,
     };
@@ -137,7 +138,7 @@ const CAPITAL: readonly ErrorName[] = [
   'TransactionInProgressException',
 ];
 
-/** The answer to a request that failed. */
+/** The response to a request that failed. */
 export function errorResponse(error: ApiError, operation?: string): ApiResponse {
   const { prefix, status } = ERRORS[error.name];
   // The framework's own errors spell the member with a capital, and so do most errors of transactions.

@@ -1,22 +1,34 @@
 import type { DynamoDbAction } from '../policy/index.ts';
 import type { Access } from './call.ts';
+import { ABSENT_FROM_ACCOUNT, ABSENT_FROM_TABLES } from './operations/absent-features.ts';
 import {
-  ABSENT_FROM_ACCOUNT,
-  ABSENT_FROM_TABLES,
-  ABSENT_STREAMS,
-} from './operations/absent-features.ts';
+  createBackup,
+  deleteBackup,
+  describeBackup,
+  listBackups,
+  restoreTableFromBackup,
+} from './operations/backups.ts';
 import { batchExecuteStatement } from './operations/batch-execute-statement.ts';
 import { batchGetItem } from './operations/batch-get-item.ts';
 import { batchWriteItem } from './operations/batch-write-item.ts';
+import {
+  describeContinuousBackups,
+  restoreTableToPointInTime,
+  updateContinuousBackups,
+} from './operations/continuous-backups.ts';
 import { createTable } from './operations/create-table.ts';
 import { deleteItem } from './operations/delete-item.ts';
 import { deleteTable } from './operations/delete-table.ts';
 import { describeEndpoints } from './operations/describe-endpoints.ts';
 import { describeLimits } from './operations/describe-limits.ts';
+import { describeStream } from './operations/describe-stream.ts';
 import { describeTable } from './operations/describe-table.ts';
 import { executeStatement } from './operations/execute-statement.ts';
 import { executeTransaction } from './operations/execute-transaction.ts';
 import { getItem } from './operations/get-item.ts';
+import { getRecords } from './operations/get-records.ts';
+import { getShardIterator } from './operations/get-shard-iterator.ts';
+import { listStreams } from './operations/list-streams.ts';
 import { listTables } from './operations/list-tables.ts';
 import { listTagsOfResource } from './operations/list-tags-of-resource.ts';
 import type { Operation } from './operations/operation.ts';
@@ -29,6 +41,7 @@ import {
 } from './operations/resource-policies.ts';
 import { scan } from './operations/scan.ts';
 import { tagResource } from './operations/tag-resource.ts';
+import { describeTimeToLive, updateTimeToLive } from './operations/time-to-live.ts';
 import { transactGetItems } from './operations/transact-get-items.ts';
 import { transactWriteItems } from './operations/transact-write-items.ts';
 import { untagResource } from './operations/untag-resource.ts';
@@ -77,7 +90,7 @@ const DESCRIBE: Kind = {
 };
 const MANAGE: Kind = { ...DESCRIBE, mayChange: true };
 const ACCOUNT: Kind = { ...DESCRIBE, scope: 'account' };
-const STREAMS: Kind = { ...ACCOUNT, service: 'DynamoDBStreams_20120810' };
+const STREAMS: Kind = { ...DESCRIBE, service: 'DynamoDBStreams_20120810' };
 const READ: Kind = { ...DESCRIBE, admission: 'single' };
 const READ_MANY: Kind = { ...READ, hasLongResponse: true };
 const WRITE: Kind = { ...READ, mayChange: true };
@@ -88,6 +101,8 @@ const STATEMENTS: Kind = {
 };
 
 const LEGACY = 'Legacy parameters are translated into expressions.';
+const OF_STREAMS = 'See [Streams](streams.md).';
+const OF_BACKUPS = 'See [Backup and restore](backup.md).';
 const PARTIQL = 'PartiQL, as described below.';
 
 function entry(
@@ -125,17 +140,27 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(batchExecuteStatement, STATEMENTS, PARTIQL),
   built(batchGetItem, { ...READ_MANY, admission: 'batch-read' }),
   built(batchWriteItem, { ...WRITE, admission: 'batch-write' }),
+  built(createBackup, MANAGE, OF_BACKUPS),
   built(createTable, MANAGE),
+  built(deleteBackup, MANAGE, OF_BACKUPS),
   built(deleteItem, WRITE, LEGACY),
   built(deleteResourcePolicy, MANAGE),
   built(deleteTable, MANAGE),
+  built(describeBackup, DESCRIBE, OF_BACKUPS),
+  built(describeContinuousBackups, DESCRIBE, OF_BACKUPS),
   built(describeEndpoints, ACCOUNT, 'Names the node that was asked.'),
   built(describeLimits, ACCOUNT, "AWS's default quotas; none is enforced."),
+  built(describeStream, STREAMS, OF_STREAMS),
   built(describeTable, DESCRIBE),
+  built(describeTimeToLive, DESCRIBE),
   built(executeStatement, STATEMENTS, PARTIQL),
   transaction(executeTransaction, STATEMENTS, PARTIQL),
   built(getItem, READ, LEGACY),
+  built(getRecords, { ...STREAMS, admission: 'single', hasLongResponse: true }, OF_STREAMS),
   built(getResourcePolicy, DESCRIBE),
+  built(getShardIterator, STREAMS, OF_STREAMS),
+  built(listBackups, ACCOUNT, OF_BACKUPS),
+  built(listStreams, { ...STREAMS, scope: 'account' }, OF_STREAMS),
   built(listTables, ACCOUNT),
   built(listTagsOfResource, DESCRIBE),
   built(putItem, WRITE, LEGACY),
@@ -145,6 +170,8 @@ export const OPERATIONS: readonly OperationEntry[] = [
     'For tables. It has an effect only with [authentication](policies.md).',
   ),
   built(query, READ_MANY, LEGACY),
+  built(restoreTableFromBackup, MANAGE, OF_BACKUPS),
+  built(restoreTableToPointInTime, MANAGE, OF_BACKUPS),
   built(scan, READ_MANY, LEGACY),
   built(tagResource, MANAGE),
   transaction(transactGetItems, { ...READ_MANY, actions: ['GetItem'] }),
@@ -153,33 +180,27 @@ export const OPERATIONS: readonly OperationEntry[] = [
     actions: ['PutItem', 'UpdateItem', 'DeleteItem', 'ConditionCheckItem'],
   }),
   built(untagResource, MANAGE),
+  built(updateContinuousBackups, MANAGE, OF_BACKUPS),
   built(updateItem, WRITE, LEGACY),
   built(updateTable, MANAGE),
+  built(updateTimeToLive, MANAGE, 'Items are deleted [within seconds](ttl.md).'),
   ...empty(ABSENT_FROM_ACCOUNT, ACCOUNT),
   ...empty(ABSENT_FROM_TABLES, DESCRIBE),
-  ...empty(ABSENT_STREAMS, STREAMS),
-  later('GetRecords', { ...STREAMS, admission: 'single', hasLongResponse: true }),
-  later('GetShardIterator', STREAMS),
   later('SearchVectors', READ_MANY),
   later('StartBulkPutItems', WRITE),
   ...[
     'CancelBulkOperation',
-    'CreateBackup',
     'CreateGlobalTable',
-    'DeleteBackup',
     'DisableKinesisStreamingDestination',
     'EnableKinesisStreamingDestination',
     'ExportTableToPointInTime',
     'ImportTable',
-    'RestoreTableFromBackup',
-    'RestoreTableToPointInTime',
-    'UpdateContinuousBackups',
+
     'UpdateContributorInsights',
     'UpdateGlobalTable',
     'UpdateGlobalTableSettings',
     'UpdateKinesisStreamingDestination',
     'UpdateTableReplicaAutoScaling',
-    'UpdateTimeToLive',
   ].map((name) => later(name)),
 ];
 

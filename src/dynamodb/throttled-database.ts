@@ -34,8 +34,9 @@ const AHEAD_SECONDS = 0.1;
  * after it. It is served if there are any left, and a large one may use up those of the next seconds.
  */
 export function throttled(database: Database): Database {
-  const units = new UnitsInHand(database);
+  const units = new CapacityLease(database);
   return {
+    streams: database.streams,
     findTable: (name, gone) => database.findTable(name, gone),
     async write(table, key, operation, retry, onBackoff) {
       const exceeded = await units.writeExceeds(table);
@@ -99,7 +100,7 @@ export function throttled(database: Database): Database {
     settled: (changed) => database.settled(changed),
     describeTable: (name) => database.describeTable(name),
     listTables: (after, limit) => database.listTables(after, limit),
-    tableStatistics: (table) => database.tableStatistics(table),
+    tableStatistics: (table, localIndex) => database.tableStatistics(table, localIndex),
   };
 }
 
@@ -111,7 +112,7 @@ interface InHand {
   taking: Promise<void> | undefined;
 }
 
-class UnitsInHand {
+class CapacityLease {
   readonly #database: Database;
   readonly #inHand = new Map<string, InHand>();
 

@@ -1,5 +1,5 @@
 import { toHex } from '../bytes/index.ts';
-import type { DiskError } from '../ports/index.ts';
+import type { DiskError, Pace } from '../ports/index.ts';
 
 /**
  * The engine port: one ordered key-value store per node. Keys are compared as unsigned bytes.
@@ -16,12 +16,21 @@ export interface Engine extends Reader {
    */
   onDamage: ((damage: EngineDamage) => void) | undefined;
   /**
+   * Says whether a record is about to be deleted. If it fails its checksum, a read of it throws, but this is not reported, and the engine
+   * stays in use. Damage in the tree always counts.
+   */
+  isGarbage: (key: Uint8Array) => boolean;
+  /**
    * Called once if nothing can be read or written any more although the data on the disk is intact. An engine that is opened again
    * finds all of it. Until then, commits and reads fail with the same error.
    */
   onFailure: ((error: DiskError) => void) | undefined;
-  /** Called after each complete pass of the scrub, with the number of records. */
+  /** Called at the end of each pass of the scrub that found no damage, with the number of records that this process has read in it. */
   onScrubbed: ((records: number) => void) | undefined;
+  /** The scrub waits for this after each step, besides its own pauses. */
+  scrubPace: Pace;
+  /** Undefined if the engine has no disk to scrub. */
+  readonly scrub: ScrubStatus | undefined;
   /**
    * Returns the newest visible value, in memory that belongs to the caller. Like every read, it throws {@link EngineDamagedError},
    * or DiskError after a failure.
@@ -37,6 +46,13 @@ export interface Engine extends Reader {
    * disk.
    */
   snapshot(): EngineSnapshot;
+  /** Whether reads often go to the disk at present, and stop the event loop meanwhile. It costs next to nothing to ask. */
+  readonly isCold: boolean;
+  /**
+   * Brings into memory what reads of a key or a range will need, without stopping the event loop (E12). It changes nothing, and never
+   * fails. `done` is called later, never within the call, unless the engine is closed first. At most {@link FETCHES_MAX} may be in flight.
+   */
+  fetch(wanted: Wanted, done: () => void): void;
   /**
    * Commits writes, which must be in ascending order of their keys, with each key at most once. Commits become visible and durable
    * in the order of the calls. The iterable may be read over several turns. The data behind it must not change until the commit is
@@ -49,10 +65,16 @@ export interface Engine extends Reader {
    * again.
    */
   commitStored(keys: readonly Uint8Array[]): Commit;
-  /** Estimates how many more bytes the engine can store, including the room that deletes have freed. Never rejects. */
-  room(): Promise<number>;
-  /** Closes the engine after the commits under way. */
+  /** Estimates how many more bytes the engine can store, including the free space that deletes have freed. Never rejects. */
+  freeSpace(): Promise<number>;
+  /** Closes the engine after the commits in progress. */
   close(): Promise<void>;
+}
+
+export interface ScrubStatus {
+  /** The time since the last pass ended, in milliseconds. Before the first one has ended, it is the time since that began. */
+  readonly ageMs: number;
+  readonly hasCompleted: boolean;
 }
 
 /** Data on the disk that is not what was written (F4, F5). */
@@ -103,6 +125,17 @@ export interface Range {
   readonly keysOnly?: boolean;
 }
 
+export const FETCHES_MAX = 128;
+
+/** A key or a range that is about to be read. */
+export type Wanted = Uint8Array | WantedRange;
+
+/** The beginning of a range, up to so many keys or so many bytes of values, whichever comes first. */
+export interface WantedRange extends Range {
+  readonly keys: number;
+  readonly bytes: number;
+}
+
 /** A range of a replica's state. */
 export interface StateRange extends Range {
   /**
@@ -131,5 +164,11 @@ export interface Reader {
 }
 
 export interface EngineSnapshot extends Reader {
+  /**
+   * Begins a read of a whole range that also notices records which have vanished, or are old versions (E13). The bounds have at most
+   * `DIGEST_PREFIX_BYTES`. The ranges of the reader must ascend and end where the whole range does, and each begins at or before the
+   * first record that has not been read. A cursor throws {@link EngineDamagedError} at the latest when it reaches the end.
+   */
+  verified(whole: Pick<Range, 'from' | 'to'>): Reader;
   close(): void;
 }

@@ -15,7 +15,6 @@ import {
 
 /** The maximum number of writes in one part. Each write may change another page, and writes to the log wait while these are written. */
 const PART_WRITES = 256;
-const PARTS_AT_START = 32;
 /** An urgent flush commits so many parts at once. Each commit takes some turns of the event loop, in which a busy node applies megabytes. */
 const URGENT_PARTS = 16;
 /**
@@ -36,7 +35,7 @@ const PIECE_BYTES = 8128;
  * 3. It applies the pieces part by part. Meanwhile, readers find the data in the memtable.
  * 4. The last commit has the new applied index, and deletes the pieces and the seal.
  *
- * If a start finds a seal, it completes steps 3 and 4 before the state is used.
+ * If a start finds a seal, it reads the pieces into a memtable again, and the next flush continues with step 3.
  */
 export class PartedFlush {
   readonly #engine: Engine;
@@ -144,7 +143,7 @@ export function sealedRecord(engine: Engine, replica: number): StateRecord | und
   return sealed && decodeSeal(sealed).record;
 }
 
-/** A sealed flush that cannot be completed yet, because the disk is full. */
+/** A sealed flush that is not complete. */
 export interface SealedFlush {
   readonly seal: FlushSeal;
   /** The keys have the prefix of the space. */
@@ -172,32 +171,6 @@ function* writesOf(engine: Engine, replica: number, { parts }: FlushSeal): Itera
     yield* unpacked(concatBytes(part));
     first = end;
   }
-}
-
-/**
- * Completes a flush that a crash interrupted. Resolves with the new state. Returns undefined if no flush was interrupted. Rejects
- * with DiskError.
- */
-export function finishFlush(engine: Engine, replica: number): Promise<StateRecord> | undefined {
-  const sealed = engine.get(flushSealKey(replica));
-  return sealed && finish(engine, replica, decodeSeal(sealed));
-}
-
-async function finish(
-  engine: Engine,
-  replica: number,
-  { record, parts }: FlushSeal,
-): Promise<StateRecord> {
-  let first = 0;
-  // During the start, nothing else uses the disk, and fewer, larger commits are faster.
-  for (let part = 0; part < parts.length; part += PARTS_AT_START) {
-    const some = parts.slice(part, part + PARTS_AT_START);
-    const end = some.reduce((sum, pieces) => sum + pieces, first);
-    await engine.commitStored(pieceKeys(replica, first, end)).durable;
-    first = end;
-  }
-  await engine.commit([recordWrite(replica, record), ...withoutPieces(replica, first)]).durable;
-  return record;
 }
 
 function piecesFor(bytes: number): number {

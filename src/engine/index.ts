@@ -13,13 +13,14 @@
  * - It applies every index exactly once and in order. It pauses while `isFull` is true, and accepts no entries while
  *   `isBacklogFull` is true. It reports the size of waiting entries by `waits` (S4).
  * - It proposes and appends entries only while `mayPropose` and `mayAppend` are true. If the disk is full, this keeps memory free
- *   for entries that are under way (L4).
+ *   for entries that are in progress (L4).
  * - It calls `flush` when `needsFlush` is true or when the log must be trimmed, and again after a while if the disk was full
  *   (`isDiskFull`). Afterwards, it trims the log up to `durableIndex` (L3).
  * - It calls `tick` regularly, so that deleted keys are flushed after a quiet time.
  * - It closes a range, or reads it to its end, in the turn in which it was opened. It closes views soon, since they keep memory and
  *   pages of the disk in use.
- * - It calls `deleteSpaces` regularly with a small limit, which sets the rate at which old states are deleted.
+ * - It calls `deleteSpaces` when `hasDeletedSpaces` is true, with the pace at which old states are deleted.
+ * - While `isCold` is true, it calls `prefetch` before it reads, since a read from the disk stops the event loop (E12).
  * - It sets `onDamage`, and stops serving a replica whose state is reported as damaged. Reads that meet damage throw (F4).
  *
  * The engine uses this much memory outside the JavaScript heap, whatever the number of replicas:
@@ -31,6 +32,7 @@
  *   of small items that are spread over more pages than that take 350 MiB, and a million items in four replicas take 120 MiB.
  */
 
+export { CacheModel } from './cache-model.ts';
 export { SLICE_DELETED_MAX } from './deleted-keys.ts';
 export {
   type Commit,
@@ -44,6 +46,8 @@ export {
   type Range,
   type Reader,
   type StateRange,
+  type Wanted,
+  type WantedRange,
   type Write,
 } from './engine.ts';
 export type { ReplicaView } from './layers.ts';
@@ -56,6 +60,7 @@ export {
 export { MemoryEngine, type MemoryEngineOptions } from './memory-engine.ts';
 export { SECTOR_BYTES } from './memory-inode.ts';
 export { Memtable } from './memtable.ts';
+export type { FetchFor, Prefetch } from './prefetcher.ts';
 export {
   type FlushOptions,
   ReplicaState,
@@ -67,7 +72,7 @@ export {
   type ReplicaStatesOptions,
 } from './replica-states.ts';
 export { SnapshotDamagedError, type SnapshotHead } from './snapshot-format.ts';
-export { readSnapshotHead, SnapshotReader, verifySnapshot } from './snapshot-reader.ts';
-export { writeSnapshot } from './snapshot-writer.ts';
+export { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
+export { snapshotBytes } from './snapshot-writer.ts';
 export { STATE_KEY_BYTES_MAX } from './space.ts';
 export { Work } from './work.ts';

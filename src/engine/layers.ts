@@ -1,10 +1,15 @@
+import { readU32 } from '../bytes/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import type { Cursor, Engine, Reader, StateRange } from './engine.ts';
 import { type Memtable, NOW } from './memtable.ts';
 import { MergedCursor } from './merged-cursor.ts';
+import type { Prefetcher } from './prefetcher.ts';
 import { inSpace, spacePrefix } from './space.ts';
 import { SpaceCursor } from './space-cursor.ts';
 import type { Work } from './work.ts';
+
+/** Few records are shorter with their keys. */
+const RECORD_BYTES_MIN = 16;
 
 /** The layers of a replica's state at one moment. Reads search the memtables and the engine in this order. */
 export interface Layers {
@@ -14,6 +19,7 @@ export interface Layers {
   /** That of the replica's space in the engine. */
   readonly prefix: Uint8Array;
   readonly work: Work;
+  readonly prefetcher: Prefetcher;
 }
 
 /**
@@ -23,8 +29,13 @@ export interface Layers {
 export interface ReplicaView extends Reader {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
-  /** Returns everything in the order of the keys, or the rest from a key on. */
-  all(rest?: Pick<StateRange, 'from' | 'deletedMax'>): Cursor;
+  /**
+   * Returns everything in the order of the keys. If the cursor has paused, a call with the key after `pausedAt` returns the rest. The
+   * end is reached only if the engine has lost no record (E13).
+   */
+  all(rest?: Partial<Pick<StateRange, 'from' | 'deletedMax'>>): Cursor;
+  /** Brings about so many bytes from a key on into memory (E12). Returns undefined if there is nothing to wait for. */
+  prefetch(from: Uint8Array, bytes: number): Promise<void> | undefined;
   close(): void;
 }
 
@@ -46,6 +57,7 @@ export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number
   const epoch = active.pin();
   const tables = retained(layers, epoch);
   const snapshot = engine.snapshot();
+  let whole: Reader | undefined;
   let open = true;
   const check = () => {
     if (!open) throw new InvariantError('the view is closed');
@@ -67,7 +79,18 @@ export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number
     },
     all: (rest) => {
       check();
-      return mergedRange(layers, tables, snapshot, rest ?? {}, () => {});
+      if (!whole || !rest?.from) whole = snapshot.verified({ from: prefix, to: endOf(prefix) });
+      return mergedRange(layers, tables, whole, rest ?? {}, () => {});
+    },
+    // This follows the present tree. The pages that a flush has replaced since the view was made were in memory for that.
+    prefetch: (from, bytes) => {
+      const keys = Math.ceil(bytes / RECORD_BYTES_MIN);
+      return layers.prefetcher.forJob({
+        from: inSpace(prefix, from),
+        to: endOf(prefix),
+        keys,
+        bytes,
+      });
     },
     close: () => {
       if (!open) return;
@@ -77,6 +100,10 @@ export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number
       snapshot.close();
     },
   };
+}
+
+function endOf(prefix: Uint8Array): Uint8Array {
+  return spacePrefix(readU32(prefix, 0) + 1);
 }
 
 interface TableAt {
@@ -100,10 +127,9 @@ function mergedRange(
 ): Cursor {
   const { from, to, reverse = false, keysOnly = false, deletedMax = Infinity } = range;
   const cursors = tables.map(({ table, epoch }) => table.cursor(from, to, reverse, epoch));
-  const space = new DataView(prefix.buffer, prefix.byteOffset).getUint32(0);
   const engine = new SpaceCursor(reader, {
     from: from ? inSpace(prefix, from) : prefix,
-    to: to ? inSpace(prefix, to) : spacePrefix(space + 1),
+    to: to ? inSpace(prefix, to) : endOf(prefix),
     reverse,
     keysOnly,
   });

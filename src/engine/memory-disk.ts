@@ -40,9 +40,9 @@ const NOTHING = new Uint8Array(0);
  *
  * `crash()` is a power cut: of each write that was not made durable (by `sync`, or by completing on a file opened with
  * `durableWrites`) any subset of the 512-byte sectors stays; of the names created, renamed and removed without
- * `syncDirectory` any subset holds; calls under way never settle and handles of before the crash never answer again.
+ * `syncDirectory` any subset holds; calls in flight never settle and handles of before the crash never answer again.
  * `kill()` is the end of the process alone: the operating system keeps every completed write, durable or not, and any
- * subset of the sectors under way.
+ * subset of the sectors in progress.
  *
  * Calls complete in order, each a microtask later, or while `hold()` is on only when `release` lets them.
  */
@@ -123,7 +123,7 @@ export class MemoryDisk implements Disk {
     this.#restart();
   }
 
-  /** The process ends; what it wrote stays in the operating system's cache. */
+  /** The process exits; what it wrote stays in the operating system's cache. */
   kill(): void {
     this.#landInFlight((write, sector) => {
       if (this.#chance()) write.inode.landCached(write.position, write.bytes, sector);

@@ -1,6 +1,7 @@
 import { compareBytes, concatBytes, copyBytes, toHex } from '../bytes/index.ts';
 import { InvariantError } from '../invariant/index.ts';
-import { DiskError } from '../ports/index.ts';
+import { AT_ONCE, DiskError } from '../ports/index.ts';
+import type { CacheModel } from './cache-model.ts';
 import {
   type Commit,
   type Cursor,
@@ -9,6 +10,8 @@ import {
   EngineDamagedError,
   type EngineSnapshot,
   type Range,
+  type Reader,
+  type Wanted,
   type Write,
 } from './engine.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
@@ -50,11 +53,17 @@ export class MemoryEngine implements Engine {
   /** Called before each commit. If it returns an error code, the commit fails with it. */
   fault: (() => 'full' | 'failed' | undefined) | undefined;
   capacityBytes: number;
+  /** While this is set, the engine is larger than its memory. A crash removes it. */
+  cache: CacheModel | undefined;
   onDamage: ((damage: EngineDamage) => void) | undefined;
   onFailure: ((error: DiskError) => void) | undefined;
   onScrubbed: ((records: number) => void) | undefined;
+  isGarbage: (key: Uint8Array) => boolean = () => false;
+  scrubPace = AT_ONCE;
+  readonly scrub = undefined;
   #failure: DiskError | undefined;
   readonly #damagedKeys = new Map<string, Uint8Array>();
+  #lostKeys: readonly Uint8Array[] = [];
   readonly #options: MemoryEngineOptions;
   #visible: Version;
   #durable: Version;
@@ -71,7 +80,7 @@ export class MemoryEngine implements Engine {
     this.#durable = this.#visible;
   }
 
-  room(): Promise<number> {
+  freeSpace(): Promise<number> {
     return Promise.resolve(Math.max(0, this.capacityBytes - this.bytes));
   }
 
@@ -81,7 +90,7 @@ export class MemoryEngine implements Engine {
   }
 
   /**
-   * Simulates the end of the node. Returns the engine that the next start finds. Of the commits under way, the oldest `survivors`
+   * Simulates the end of the node. Returns the engine that the next start finds. Of the commits in progress, the oldest `survivors`
    * have become durable. No promise of this engine settles any more, so that code of the dead node does not continue.
    */
   crash(survivors = 0): MemoryEngine {
@@ -89,6 +98,7 @@ export class MemoryEngine implements Engine {
     const next = new MemoryEngine(this.#options);
     next.capacityBytes = this.capacityBytes;
     for (const [hex, key] of this.#damagedKeys) next.#damagedKeys.set(hex, key);
+    next.#lostKeys = this.#lostKeys;
     let version = this.#durable;
     const pending = [...this.#undurable, ...this.#invisible];
     for (const { writes } of pending.slice(0, survivors)) version = applied(version, writes());
@@ -109,8 +119,17 @@ export class MemoryEngine implements Engine {
   damage(key: Uint8Array): void {
     this.#damagedKeys.set(toHex(key), key.slice());
     (this.#options.schedule ?? later)('visible', () => {
-      if (this.#state === 'open') this.onDamage?.(damageAt(key));
+      if (this.#state === 'open' && !this.isGarbage(key)) this.onDamage?.(damageAt(key));
     });
+  }
+
+  /** The record at this key vanishes, as from a damaged page. Only a verified read notices it, since the scrub has yet to come. */
+  lose(key: Uint8Array): void {
+    this.#lostKeys = [...this.#lostKeys, key.slice()];
+    const without = (version: Version) => applied(version, [{ key, value: undefined }]);
+    this.#visible = without(this.#visible);
+    this.#durable = without(this.#durable);
+    for (const commit of this.#undurable) commit.version &&= without(commit.version);
   }
 
   /** From now on, every read and every commit fails, although nothing is damaged. The next start finds everything that was durable. */
@@ -142,11 +161,30 @@ export class MemoryEngine implements Engine {
 
   snapshot(): EngineSnapshot {
     this.#check();
+    const lostKeys = this.#lostKeys;
     return new MemorySnapshot(
       this.#visible.tree,
       () => this.#check(),
       (key) => this.#checkRecord(key),
+      ({ from, to }) => {
+        const lost = lostKeys.find(
+          (key) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0,
+        );
+        if (lost) throw this.#damaged(lost);
+      },
     );
+  }
+
+  get isCold(): boolean {
+    return this.cache !== undefined;
+  }
+
+  fetch(wanted: Wanted, done: () => void): void {
+    const end = () => {
+      if (this.#state === 'open') done();
+    };
+    if (this.cache) this.cache.fetch(() => keysIn(this.#visible.tree, wanted), end);
+    else (this.#options.schedule ?? later)('visible', end);
   }
 
   commit(writes: Iterable<Write>): Commit {
@@ -230,6 +268,7 @@ export class MemoryEngine implements Engine {
       commit.reject(new DiskError(code, `commit of ${writes.length} writes refused`));
       return;
     }
+    if (this.cache) for (const { key } of writes) this.cache.keep(key);
     this.#visible = version;
     commit.version = version;
     commit.resolve();
@@ -246,9 +285,15 @@ export class MemoryEngine implements Engine {
   }
 
   #checkRecord(key: Uint8Array): void {
+    this.cache?.read(key);
     if (this.#damagedKeys.size === 0 || !this.#damagedKeys.has(toHex(key))) return;
+    throw this.isGarbage(key) ? new EngineDamagedError(damageAt(key)) : this.#damaged(key);
+  }
+
+  /** Reports damage. The caller throws the result. */
+  #damaged(key: Uint8Array): EngineDamagedError {
     this.onDamage?.(damageAt(key));
-    throw new EngineDamagedError(damageAt(key));
+    return new EngineDamagedError(damageAt(key));
   }
 
   #check(): void {
@@ -261,8 +306,15 @@ class MemorySnapshot implements EngineSnapshot {
   #tree: Tree | undefined;
   readonly #check: () => void;
   readonly #checkRecord: (key: Uint8Array) => void;
+  readonly #checkComplete: (range: Range) => void;
 
-  constructor(tree: Tree, check: () => void, checkRecord: (key: Uint8Array) => void) {
+  constructor(
+    tree: Tree,
+    check: () => void,
+    checkRecord: (key: Uint8Array) => void,
+    checkComplete: (range: Range) => void,
+  ) {
+    this.#checkComplete = checkComplete;
     this.#tree = tree;
     this.#check = check;
     this.#checkRecord = checkRecord;
@@ -288,6 +340,21 @@ class MemorySnapshot implements EngineSnapshot {
     };
   }
 
+  verified(whole: Pick<Range, 'from' | 'to'>): Reader {
+    return {
+      get: (key) => this.get(key),
+      range: (range) => {
+        const cursor = this.range(range);
+        const next = () => {
+          const pair = cursor.next();
+          if (!pair) this.#checkComplete(whole);
+          return pair;
+        };
+        return { next, close: () => cursor.close() };
+      },
+    };
+  }
+
   close(): void {
     this.#tree = undefined;
   }
@@ -296,6 +363,21 @@ class MemorySnapshot implements EngineSnapshot {
     this.#check();
     if (!this.#tree) throw new InvariantError('the snapshot is closed');
     return this.#tree;
+  }
+}
+
+/** Like a cursor, a fetch reads one record more than is asked for. */
+function* keysIn(tree: Tree, wanted: Wanted): Generator<Uint8Array> {
+  if (wanted instanceof Uint8Array) {
+    yield wanted;
+    return;
+  }
+  let { keys, bytes } = wanted;
+  const cursor = tree.range({ ...wanted, keysOnly: false });
+  for (let pair = cursor.next(); pair; pair = cursor.next()) {
+    yield pair.key;
+    if (keys-- <= 0 || bytes <= 0) return;
+    bytes -= pair.value.length;
   }
 }
 

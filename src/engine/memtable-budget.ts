@@ -13,10 +13,10 @@ export const NEARLY_FULL = 3 / 4;
  *
  * Usually, applying pauses at `limit` until a flush is complete. If the disk is full, no flush succeeds for a long time. Committed
  * entries must still be applied, since consistent reads would fail otherwise (L4). Therefore, there is a reserve from the flush
- * that finds the disk full to the one that finds room again:
+ * that finds the disk full to the one that finds free space again:
  *
- * - Leaders accept no new proposals (`mayPropose`), except those that make room, which count like the entries of followers.
- * - Followers do not know what their leaders have accepted, and the leader's disk may have room. They accept entries until half of
+ * - Leaders accept no new proposals (`mayPropose`), except those that free space, which count like the entries of followers.
+ * - Followers do not know what their leaders have accepted, and the leader's disk may have free space. They accept entries until half of
  *   the reserve is used (`mayAppend`). The effects of these entries fit into the other half.
  * - Applying pauses at `limit + reserve`. Memtables can exceed this only by the effects of the last entry, and once for each
  *   replica by what a flush adds to its memtable (the state machine's data in memory).
@@ -24,7 +24,7 @@ export const NEARLY_FULL = 3 / 4;
  * A leader may accept proposals before it knows that the disk is full. Their effects fit as long as they do not exceed `reserve`. A
  * slow flush does not change this: while applying pauses at `limit`, at most a quarter of the reserve may wait in entries, and a
  * put changes at most twice as many bytes as its entry has. The reserve can be too small only for hundreds of simultaneous updates
- * that are much smaller than their items of 400 KB. Then consistent reads are sent to other replicas until there is room.
+ * that are much smaller than their items of 400 KB. Then consistent reads are sent to other replicas until there is free space.
  */
 export class MemtableBudget {
   readonly #limit: number;
@@ -44,6 +44,11 @@ export class MemtableBudget {
     return this.#bytes;
   }
 
+  /** The size of all entries that wait to be applied. */
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
   /** Adds the bytes by which the memtables have grown. The number is negative if they have freed memory. */
   grew(bytes: number): void {
     this.#bytes += bytes;
@@ -56,7 +61,7 @@ export class MemtableBudget {
     if (this.#waitingBytes < 0) throw belowZero('entries to apply', this.#waitingBytes, bytes);
   }
 
-  /** Takes note whether the last flush of a replica's state found room on the disk. */
+  /** Takes note whether the last flush of a replica's state found free space on the disk. */
   found(state: object, hasRoom: boolean): void {
     if (hasRoom) this.#withoutRoom.delete(state);
     else this.#withoutRoom.add(state);

@@ -132,6 +132,11 @@ export class Memtable {
     this.#setValue(at, value);
   }
 
+  /** Whether the table has a value or a tombstone for the key. */
+  knows(key: Uint8Array): boolean {
+    return this.#slots[this.#slot(key, hash32(key, this.#seed)) + 1] !== 0;
+  }
+
   /** Returns a copy of the value, null if the key is deleted, or undefined if the table does not know it. */
   get(key: Uint8Array, epoch = NOW): Uint8Array | null | undefined {
     const entry = this.#slots[this.#slot(key, hash32(key, this.#seed)) + 1] as number;

@@ -4,9 +4,9 @@ import type { Write } from './engine.ts';
 /**
  * The format of packed writes, in which they travel to the thread of LMDB and in which large flushes store them:
  *
- *     length of the key, u16 · length of the value or 0xffffffff for a delete, u32 · key · value · room for a checksum, 4 bytes
+ *     length of the key, u16 · length of the value or 0xffffffff for a delete, u32 · key · value · space for a checksum, 4 bytes
  *
- * All numbers are little-endian. A delete has neither a value nor the room after it.
+ * All numbers are little-endian. A delete has neither a value nor the free space after it.
  */
 export const PACKED_HEADER_BYTES = 6;
 export const PACKED_DELETE = 0xffff_ffff;
@@ -16,7 +16,7 @@ export function packedBytes({ key, value }: Write): number {
   return PACKED_HEADER_BYTES + key.length + (value ? value.length + PACKED_ROOM_BYTES : 0);
 }
 
-/** Packs one write at `at`, where there must be enough room. `view` must show the same bytes as `target`. */
+/** Packs one write at `at`, where there must be enough free space. `view` must show the same bytes as `target`. */
 export function pack(target: Uint8Array, view: DataView, at: number, { key, value }: Write): void {
   view.setUint16(at, key.length, true);
   view.setUint32(at + 2, value?.length ?? PACKED_DELETE, true);

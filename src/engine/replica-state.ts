@@ -1,16 +1,19 @@
 import { InvariantError } from '../invariant/index.ts';
-import { type Disk, DiskError, type Pace } from '../ports/index.ts';
+import { DiskError, type Pace } from '../ports/index.ts';
 import type { ChunkPool } from './arena.ts';
 import { DeletedKeys } from './deleted-keys.ts';
 import type { DiskReserve } from './disk-reserve.ts';
-import type { Cursor, Engine, Reader, StateRange, Write } from './engine.ts';
+import type { Cursor, Engine, Range, Reader, StateRange, Wanted, Write } from './engine.ts';
 import { PartedFlush, type SealedFlush } from './flush.ts';
 import { type Layers, type ReplicaView, rangeOf, viewOf } from './layers.ts';
 import { Memtable } from './memtable.ts';
 import type { MemtableBudget } from './memtable-budget.ts';
 import { NEARLY_FULL } from './memtable-budget.ts';
+import type { FetchFor, Prefetch, Prefetcher } from './prefetcher.ts';
 import { fillSpace } from './snapshot-install.ts';
+import { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
 import { inSpace, recordWrite, SPACE_BYTES, type StateRecord, spacePrefix } from './space.ts';
+import { verifyRange } from './verify-range.ts';
 import type { Work } from './work.ts';
 
 export interface ReplicaStateOptions {
@@ -51,9 +54,10 @@ export interface SharedStates {
   readonly budget: MemtableBudget;
   readonly work: Work;
   readonly reserve: DiskReserve;
+  readonly prefetcher: Prefetcher;
   /**
-   * Whether this replica should flush before all others: no other one could flush more, and none is flushing, which will make room.
-   * A flush under way does not count if it may end too late.
+   * Whether this replica should flush before all others: no other one could flush more, and none is flushing, which will free space.
+   * A flush in progress does not count if it may end too late.
    */
   isNext(state: ReplicaState): boolean;
   /** Takes note that the flush with this record is durable. */
@@ -141,13 +145,12 @@ export class ReplicaState implements Reader {
     if (interrupted) this.#resume(interrupted);
   }
 
-  /** Reads find the writes of the interrupted flush in a memtable, until there is room to complete it. */
+  /** Reads find the writes of the interrupted flush in a memtable, until the next flush has completed it. */
   #resume({ seal, writes }: SealedFlush): void {
     const table = this.#newTable();
     for (const { key, value } of writes) table.put(key.subarray(SPACE_BYTES), value);
     this.#frozen = { table, record: seal.record };
     this.#parted.resume(seal);
-    this.#found(false);
     this.#count();
   }
 
@@ -195,7 +198,7 @@ export class ReplicaState implements Reader {
 
   /**
    * Whether a flush should start. It is true if the memtable has reached its size, if its deleted keys cost too much, if the memtables of all
-   * replicas need room and this replica should flush first, or if the last flush failed. It is false during a flush.
+   * replicas need space and this replica should flush first, or if the last flush failed. It is false during a flush.
    */
   get needsFlush(): boolean {
     if (this.#flushing || this.#installing) return false;
@@ -209,7 +212,7 @@ export class ReplicaState implements Reader {
     return this.#active.size > 0 && this.#states.reserve.isNear();
   }
 
-  /** How urgent the flush under way is, from 0 to 1. At 1, applying may soon have to pause for it. */
+  /** How urgent the flush in progress is, from 0 to 1. At 1, applying may soon have to pause for it. */
   get pressure(): number {
     // The frozen memtable may be so large that the limit is near although the active one is empty.
     if (this.#states.reserve.isNear() || this.isNearlyFull) return 1;
@@ -218,12 +221,17 @@ export class ReplicaState implements Reader {
     return Math.min(1, Math.max(own, deleted, this.#states.budget.pressure));
   }
 
-  /** Whether a flush is under way, for ReplicaStates. */
+  /** Whether a flush is in progress, for ReplicaStates. */
   get isFlushing(): boolean {
     return this.#flushing !== undefined;
   }
 
-  /** Whether the last flush found the disk full. It must be tried again, and succeeds when there is room (F7). */
+  /** See `Engine.freeSpace`. */
+  freeSpace(): Promise<number> {
+    return this.#engine.freeSpace();
+  }
+
+  /** Whether the last flush found the disk full. It must be tried again, and succeeds when there is free space (F7). */
   get isDiskFull(): boolean {
     return this.#diskFull;
   }
@@ -281,15 +289,42 @@ export class ReplicaState implements Reader {
     return this.#engine.get(inSpace(this.#prefix, key));
   }
 
+  /** Whether reads should call `prefetch` first. */
+  get isCold(): boolean {
+    return this.#engine.isCold;
+  }
+
+  /** Brings into memory what is about to be read, without stopping the event loop (E12). The state may change meanwhile. */
+  prefetch(wanted: readonly Wanted[], purpose: FetchFor, done: () => void): Prefetch {
+    const prefix = this.#prefix;
+    const inEngine: Wanted[] = [];
+    for (const one of wanted) {
+      if (!(one instanceof Uint8Array)) {
+        inEngine.push({ ...one, from: inSpace(prefix, one.from), to: inSpace(prefix, one.to) });
+      } else if (!this.#active.knows(one) && !this.#frozen?.table.knows(one)) {
+        inEngine.push(inSpace(prefix, one));
+      }
+    }
+    return this.#states.prefetcher.prefetch(inEngine, purpose, done);
+  }
+
   /** Returns a cursor that must be closed or read to its end in this turn. For a longer read, use a view. */
   range(range: StateRange): Cursor {
     return rangeOf(this.#layers, range, (passed) => this.#deleted.pass(passed));
   }
 
+  /**
+   * Rejects with `EngineDamagedError` if records of this range have vanished from the engine, which `get` and `range` do not notice (E13).
+   * It may have to read beyond both ends, and resolves with the key below which it has verified everything.
+   */
+  verify(range: Range, pace: Pace): Promise<Uint8Array> {
+    return verifyRange(this.#layers, range, pace);
+  }
+
   get #layers(): Layers {
     const frozen = this.#frozen?.table;
-    const { engine, work } = this.#states;
-    return { active: this.#active, frozen, engine, prefix: this.#prefix, work };
+    const { engine, work, prefetcher } = this.#states;
+    return { active: this.#active, frozen, engine, prefix: this.#prefix, work, prefetcher };
   }
 
   /**
@@ -331,7 +366,7 @@ export class ReplicaState implements Reader {
   }
 
   /**
-   * Makes everything that is applied so far durable, completely or not at all (E1), and resolves then. If a flush is under way, its
+   * Makes everything that is applied so far durable, completely or not at all (E1), and resolves then. If a flush is in progress, its
    * promise is returned. If it rejects with DiskError, nothing is lost, and the next call writes the same memtable again.
    */
   flush({
@@ -349,17 +384,13 @@ export class ReplicaState implements Reader {
   }
 
   /**
-   * Replaces the whole state by that of a snapshot file (E3). It fills a new space in small commits at the given pace, and then
+   * Replaces the whole state by that of a snapshot (E3). It fills a new space in small commits as the bytes arrive, and then
    * switches to this space in one commit. Until it resolves, and if it rejects, the old state stays in force. Nothing may be
    * applied meanwhile.
    *
-   * Rejects with {@link SnapshotDamagedError} or DiskError.
+   * Rejects with `SnapshotDamagedError`, DiskError or the source's errors.
    */
-  async installSnapshot(
-    disk: Disk,
-    path: string,
-    pace?: Pace,
-  ): Promise<{ index: number; term: number }> {
+  async installSnapshot(source: SnapshotSource): Promise<{ index: number; term: number }> {
     this.#assertUsable();
     if (this.#installing)
       throw new InvariantError(`replica ${this.replica}: two installs at a time`);
@@ -367,15 +398,20 @@ export class ReplicaState implements Reader {
     try {
       // A flush that completes after the switch would bring the old space back.
       await this.#flushing?.catch(() => {});
+      const reader = new SnapshotReader(source);
+      const { index, term } = await reader.head();
       const space = await this.#states.allocate();
       try {
-        const { index, term } = await fillSpace(this.#engine, space, disk, path, pace);
         if (index < this.#appliedIndex) {
           const applied = this.#appliedIndex;
           throw new InvariantError(
             `replica ${this.replica}: a snapshot up to ${index} after ${applied}`,
           );
         }
+        const { reserve } = this.#states;
+        // If a node with a full disk has missed the deletes, only a snapshot frees its old state.
+        const makesRoom = this.#durable.index > 0 && reserve.isReached;
+        await fillSpace(this.#engine, space, reader, (bytes) => reserve.claim(bytes, makesRoom));
         const record = { space, index, term };
         const removal = this.#parted.removal();
         await this.#states.switchTo(this.replica, record, this.#durable.space, removal);

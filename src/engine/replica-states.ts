@@ -1,10 +1,17 @@
 import { InvariantError } from '../invariant/index.ts';
-import { DiskError } from '../ports/index.ts';
+import { AT_ONCE, type Pace } from '../ports/index.ts';
 import { ChunkPool } from './arena.ts';
 import { DiskReserve } from './disk-reserve.ts';
-import type { Engine, EngineDamage, Write } from './engine.ts';
-import { finishFlush, type SealedFlush, sealedFlush, sealedRecord } from './flush.ts';
+import {
+  type Engine,
+  type EngineDamage,
+  EngineDamagedError,
+  type Range,
+  type Write,
+} from './engine.ts';
+import { sealedFlush, sealedRecord } from './flush.ts';
 import { MemtableBudget } from './memtable-budget.ts';
+import { Prefetcher } from './prefetcher.ts';
 import { ReplicaState, type ReplicaStateOptions, type SharedStates } from './replica-state.ts';
 import {
   DELETED_SPACE_RANGE,
@@ -23,8 +30,12 @@ import {
 } from './space.ts';
 import { Work } from './work.ts';
 
-/** The maximum number of keys that one commit deletes. It is small, so that the commits of flushes do not wait long. */
+/**
+ * One commit deletes so many keys or bytes. They are few, so that the commits of flushes do not wait long: the engine reads each value
+ * that it deletes.
+ */
 const DELETE_KEYS_MAX = 500;
+const DELETE_BYTES_MAX = 512 * 1024;
 
 const ONE = Uint8Array.of(1);
 
@@ -44,7 +55,7 @@ export interface ReplicaStatesOptions extends ReplicaStateOptions {
 const MEMTABLES_BYTES_MAX = 48 * 1024 * 1024;
 /**
  * More than twice the limit above. A follower's memtables may be full when those of its leader are empty after a flush. The rest is
- * for entries under way.
+ * for entries in progress.
  */
 const MEMTABLES_RESERVE_BYTES = 128 * 1024 * 1024;
 
@@ -63,6 +74,7 @@ export class ReplicaStates implements SharedStates {
   readonly work = new Work();
   readonly budget: MemtableBudget;
   readonly reserve: DiskReserve;
+  readonly prefetcher: Prefetcher;
   readonly #options: ReplicaStateOptions;
   readonly #records = new Map<number, StateRecord>();
   readonly #opened = new Map<number, ReplicaState | undefined>();
@@ -80,7 +92,12 @@ export class ReplicaStates implements SharedStates {
       options.memtablesReserveBytes ?? MEMTABLES_RESERVE_BYTES,
     );
     this.reserve = new DiskReserve(engine, this.budget, options.diskReserveBytes);
+    this.prefetcher = new Prefetcher(engine, options.hashSeed ?? 0);
     this.#options = options;
+    engine.isGarbage = (key) => {
+      const space = spaceOf(key);
+      return space !== undefined && this.#deleted.has(space) && !this.#filling.has(space);
+    };
     const snapshot = engine.snapshot();
     try {
       const replicas = snapshot.range(REPLICA_RANGE);
@@ -111,17 +128,17 @@ export class ReplicaStates implements SharedStates {
 
   /**
    * Opens the state of a replica. It is empty and at index 0 if the replica is new. Each replica may be open only once. If a crash
-   * interrupted a flush, it is completed first, or later if there is no room.
+   * interrupted a flush, the state has its writes, and needs a flush that completes it.
    *
-   * Rejects with DiskError if there is no room for the record of a new replica.
+   * Rejects with DiskError if there is no space for the record of a new replica.
    */
   async open(replica: number, options: ReplicaStateOptions = {}): Promise<ReplicaState> {
     if (this.#opened.has(replica)) throw new InvariantError(`replica ${replica} is open already`);
     this.#opened.set(replica, undefined);
     try {
       const sizes = { ...this.#options, ...options };
-      const finishing = finishFlush(this.engine, replica);
-      const interrupted = finishing && (await this.#finished(replica, finishing));
+      const interrupted = sealedFlush(this.engine, replica);
+      if (interrupted) this.#records.set(replica, interrupted.seal.record);
       const record = this.#records.get(replica) ?? (await this.#create(replica));
       const state = new ReplicaState(this, replica, record, sizes, interrupted);
       this.#opened.set(replica, state);
@@ -134,13 +151,11 @@ export class ReplicaStates implements SharedStates {
 
   /**
    * Sets the function that is called for all damage that is found in the engine. It gets the replica whose state is damaged. If
-   * that is undefined, the engine's own records are damaged.
+   * that is undefined, the engine's own records are damaged, or the tree among those of no replica.
    */
   onDamage(listener: (replica: number | undefined, damage: EngineDamage) => void): void {
     this.engine.onDamage = (damage) => {
-      const space = damage.key.length < SPACE_BYTES ? undefined : decodeSpace(damage.key);
-      // Damage in a space that will be deleted does not matter.
-      if (space !== undefined && this.#deleted.has(space) && !this.#filling.has(space)) return;
+      const space = spaceOf(damage.key);
       let holder: number | undefined;
       for (const [replica, record] of this.#records) if (record.space === space) holder = replica;
       listener(holder, damage);
@@ -154,12 +169,11 @@ export class ReplicaStates implements SharedStates {
   }
 
   /**
-   * Deletes the data of replaced and removed replicas in small commits. Resolves when nothing is left or after `commitsMax`
-   * commits, so that the caller can limit the rate. After a crash, the next call continues. If a call is under way, its promise is
-   * returned. Rejects with DiskError, and must then be called again later.
+   * Deletes the data of replaced and removed replicas in small commits, at this pace. Resolves when nothing is left. After a crash, the
+   * next call continues. If a call is in flight, its promise is returned. Rejects with DiskError, and must then be called again later.
    */
-  deleteSpaces(commitsMax = Number.POSITIVE_INFINITY): Promise<void> {
-    this.#deleting ??= this.#deleteSpaces(commitsMax).finally(() => {
+  deleteSpaces(pace: Pace = AT_ONCE): Promise<void> {
+    this.#deleting ??= this.#deleteSpaces(pace).finally(() => {
       this.#deleting = undefined;
     });
     return this.#deleting;
@@ -234,23 +248,6 @@ export class ReplicaStates implements SharedStates {
     this.#deleted.add(space);
   }
 
-  /** Resolves with the flush if there is no room to complete it. What is there can be read nevertheless (F7). */
-  async #finished(
-    replica: number,
-    finishing: Promise<StateRecord>,
-  ): Promise<SealedFlush | undefined> {
-    try {
-      this.#records.set(replica, await finishing);
-      return undefined;
-    } catch (error) {
-      const isFull = error instanceof DiskError && error.code === 'full';
-      const interrupted = isFull ? sealedFlush(this.engine, replica) : undefined;
-      if (!interrupted) throw error;
-      this.#records.set(replica, interrupted.seal.record);
-      return interrupted;
-    }
-  }
-
   async #create(replica: number): Promise<StateRecord> {
     const record = { space: this.#nextSpace++, index: 0, term: 0 };
     await this.engine.commit([
@@ -261,36 +258,48 @@ export class ReplicaStates implements SharedStates {
     return record;
   }
 
-  async #deleteSpaces(commitsMax: number): Promise<void> {
-    for (let commits = 0; commits < commitsMax; commits++) {
+  async #deleteSpaces(pace: Pace): Promise<void> {
+    for (;;) {
       const space = [...this.#deleted].find((listed) => !this.#filling.has(listed));
       if (space === undefined) return;
-      if (await this.#deleteSome(space)) continue;
+      const range = { from: spacePrefix(space), to: spacePrefix(space + 1) };
+      for (;;) {
+        await this.prefetcher.forJob({ ...range, keys: DELETE_KEYS_MAX, bytes: DELETE_BYTES_MAX });
+        const { writes, bytes } = this.#firstIn(range);
+        const last = writes.at(-1);
+        if (!last) break;
+        await this.engine.commit(writes).durable;
+        range.from = last.key;
+        await pace(bytes);
+      }
       await this.engine.commit([{ key: deletedSpaceKey(space), value: undefined }]).durable;
       this.#deleted.delete(space);
     }
   }
 
-  /** Returns whether there may be more to delete. */
-  async #deleteSome(space: number): Promise<boolean> {
+  /** Returns the writes that delete the first records of a range, and the size of these records. */
+  #firstIn(range: Range): { readonly writes: readonly Write[]; readonly bytes: number } {
     const writes: Write[] = [];
-    const snapshot = this.engine.snapshot();
+    let bytes = 0;
+    const cursor = this.engine.range(range);
     try {
-      const cursor = snapshot.range({
-        from: spacePrefix(space),
-        to: spacePrefix(space + 1),
-        keysOnly: true,
-      });
-      while (writes.length < DELETE_KEYS_MAX) {
+      while (writes.length < DELETE_KEYS_MAX && bytes < DELETE_BYTES_MAX) {
         const pair = cursor.next();
         if (!pair) break;
         writes.push({ key: pair.key, value: undefined });
+        bytes += pair.key.length + pair.value.length;
       }
-      cursor.close();
+    } catch (error) {
+      // The values are read only for their sizes, and may be damaged.
+      if (!(error instanceof EngineDamagedError) || range.keysOnly) throw error;
+      return this.#firstIn({ ...range, keysOnly: true });
     } finally {
-      snapshot.close();
+      cursor.close();
     }
-    if (writes.length > 0) await this.engine.commit(writes).durable;
-    return writes.length === DELETE_KEYS_MAX;
+    return { writes, bytes };
   }
+}
+
+function spaceOf(key: Uint8Array): number | undefined {
+  return key.length < SPACE_BYTES ? undefined : decodeSpace(key);
 }

@@ -1,17 +1,17 @@
 import { ByteReader, ByteWriter, crc32c } from '../bytes/index.ts';
 
 /*
- * The format of a snapshot file, which has the whole state of a replica after one applied entry (E3). All numbers are big-endian.
+ * The format of a snapshot, which has the whole state of a replica after one applied entry (E3). All numbers are big-endian.
  *
  *     head    magic u32 · format u32 · index u64 · term u64 · length of meta u32 · checksum of these 28 bytes u32 ·
  *             meta · checksum of meta u32
  *     chunks  length u32 · number of pairs u32 · checksum of the pairs u32 · checksum of these 12 bytes u32 · the pairs,
  *             each: length of the key as a varint · key · length of the value as a varint · value
- *     end     a chunk header with length 0 and with the number of all pairs · the file's checksum u32
+ *     end     a chunk header with length 0 and with the number of all pairs · the snapshot's checksum u32
  *
- * Keys ascend over the whole file. The checksums of the chunk headers form a chain: each one starts from that of the header before
- * it, and the first one from that of the head. Therefore, no chunk can be left out, repeated or taken from another file. The last
- * checksum is that of the whole file.
+ * Keys ascend over the whole snapshot. The checksums of the chunk headers form a chain: each one starts from that of the header before
+ * it, and the first one from that of the head. Therefore, no chunk can be left out, repeated or taken from another snapshot. The last
+ * checksum is that of the whole snapshot.
  */
 
 export const HEAD_BYTES = 32;
@@ -27,24 +27,22 @@ export const CHUNK_BYTES_MAX = 64 * 1024 * 1024;
 const MAGIC = 0x464c_534e;
 const FORMAT = 1;
 
-/** The description of a snapshot in its file. */
+/** The description of a snapshot. */
 export interface SnapshotHead {
   /** The last entry whose effects are in the state. */
   readonly index: number;
   readonly term: number;
-  /** Data that the writer of the file adds. */
+  /** Empty in every snapshot so far. */
   readonly meta: Uint8Array;
 }
 
-/** A snapshot file does not have the content that was written. */
+/** A snapshot does not have the content that was sent. */
 export class SnapshotDamagedError extends Error {
   override readonly name = 'SnapshotDamagedError';
-  readonly file: string;
-  /** The position of the damage, in bytes from the start of the file. */
+  /** The position of the damage, in bytes from the start of the snapshot. */
   readonly offset: number;
-  constructor(file: string, offset: number, reason: string) {
-    super(`${file} is damaged at byte ${offset}: ${reason}`);
-    this.file = file;
+  constructor(offset: number, reason: string) {
+    super(`the snapshot is damaged at byte ${offset}: ${reason}`);
     this.offset = offset;
   }
 }

@@ -1,5 +1,4 @@
-import { ByteReader, compareBytes, crc32c, MalformedError } from '../bytes/index.ts';
-import type { Disk, DiskFile } from '../ports/index.ts';
+import { ByteReader, ByteWriter, compareBytes, crc32c, MalformedError } from '../bytes/index.ts';
 import type { Pair } from './engine.ts';
 import {
   CHUNK_BYTES_MAX,
@@ -12,83 +11,77 @@ import {
   type SnapshotHead,
 } from './snapshot-format.ts';
 
-/** Reads a snapshot file chunk by chunk, and checks everything that it returns. */
+/** Resolves with the next bytes of a snapshot, which the reader may keep, or with undefined at its end. */
+export type SnapshotSource = () => Promise<Uint8Array | undefined>;
+
+/** Reads a snapshot chunk by chunk, and checks everything that it returns. Rejects with {@link SnapshotDamagedError} or the source's errors. */
 export class SnapshotReader {
-  readonly head: SnapshotHead;
-  readonly #path: string;
-  readonly #file: DiskFile;
-  #position: number;
-  #chain: number;
+  readonly #source: SnapshotSource;
+  /** What has come from the source and was not read yet. */
+  #rest: Uint8Array = new Uint8Array(0);
+  #position = 0;
+  #chain = 0;
   #pairs = 0;
   #lastKey: Uint8Array | undefined;
-  #checksum: number | undefined;
+  #isEnded = false;
 
-  private constructor(
-    path: string,
-    file: DiskFile,
-    head: SnapshotHead,
-    position: number,
-    chain: number,
-  ) {
-    this.#path = path;
-    this.#file = file;
-    this.head = head;
-    this.#position = position;
-    this.#chain = chain;
+  constructor(source: SnapshotSource) {
+    this.#source = source;
   }
 
-  /** Opens a snapshot file. Rejects with {@link SnapshotDamagedError} or DiskError. */
-  static async open(disk: Disk, path: string): Promise<SnapshotReader> {
-    const file = await disk.open(path);
-    try {
-      const length = headLength(await file.read(0, HEAD_BYTES));
-      const bytes = length === undefined ? undefined : await file.read(0, length);
-      const decoded = bytes?.length === length && bytes ? decodeHead(bytes) : undefined;
-      if (!decoded || !length) throw new SnapshotDamagedError(path, 0, 'bad head');
-      return new SnapshotReader(path, file, decoded.head, length, decoded.chain);
-    } catch (error) {
-      await file.close();
-      throw error;
-    }
+  /** Must be called first. */
+  async head(): Promise<SnapshotHead> {
+    const first = await this.#read(HEAD_BYTES);
+    const length = headLength(first);
+    if (length === undefined || length > CHUNK_BYTES_MAX) throw this.#damaged(0, 'bad head');
+    const rest = await this.#read(length - HEAD_BYTES);
+    const decoded = decodeHead(new ByteWriter(length).raw(first).raw(rest).take());
+    if (!decoded) throw this.#damaged(0, 'bad head');
+    this.#chain = decoded.chain;
+    return decoded.head;
   }
 
-  /** The checksum of the whole file. It is known when `next` has returned undefined. */
-  get checksum(): number | undefined {
-    return this.#checksum;
-  }
-
-  /** The number of bytes that have been read. */
-  get position(): number {
-    return this.#position;
-  }
-
-  /**
-   * Returns the pairs of the next chunk, or undefined at the end. Their bytes are views of the chunk.
-   *
-   * Rejects with {@link SnapshotDamagedError} or DiskError.
-   */
+  /** Returns the pairs of the next chunk, or undefined at the end. Their bytes are views of the chunk. */
   async next(): Promise<readonly Pair[] | undefined> {
-    if (this.#checksum !== undefined) return undefined;
+    if (this.#isEnded) return undefined;
     const at = this.#position;
-    const header = decodeChunkHeader(await this.#file.read(at, CHUNK_HEADER_BYTES), this.#chain);
+    const header = decodeChunkHeader(await this.#read(CHUNK_HEADER_BYTES), this.#chain);
     if (!header || header.length > CHUNK_BYTES_MAX) throw this.#damaged(at, 'bad chunk header');
-    const start = at + CHUNK_HEADER_BYTES;
-    const bytes = await this.#file.read(start, header.length);
-    if (bytes.length < header.length || crc32c(bytes) !== header.checksum) {
-      throw this.#damaged(start, 'bad chunk');
-    }
+    const start = this.#position;
+    const bytes = await this.#read(header.length);
+    if (crc32c(bytes) !== header.checksum) throw this.#damaged(start, 'bad chunk');
     this.#chain = header.chain;
-    this.#position = start + header.length;
-    if (header.length === 0) {
-      if (header.pairs !== this.#pairs) throw this.#damaged(at, `${this.#pairs} pairs`);
-      this.#checksum = header.chain;
-      return undefined;
+    if (header.length > 0) return this.#decode(bytes, header.pairs, start);
+    if (header.pairs !== this.#pairs) throw this.#damaged(at, `${this.#pairs} pairs`);
+    // The sender lets go of its state when it has come to the end.
+    if (this.#rest.length > 0 || (await this.#source())?.length) {
+      throw this.#damaged(this.#position, 'it goes on after its end');
     }
-    return this.#decode(bytes, header.pairs, start);
+    this.#isEnded = true;
+    return undefined;
   }
 
-  async close(): Promise<void> {
-    await this.#file.close();
+  async #read(length: number): Promise<Uint8Array> {
+    if (length <= this.#rest.length) return this.#take(length);
+    const bytes = new Uint8Array(length);
+    for (let filled = 0; filled < length; ) {
+      if (this.#rest.length === 0) {
+        const next = await this.#source();
+        if (!next) throw this.#damaged(this.#position, 'it ends early');
+        this.#rest = next;
+      }
+      const taken = this.#take(length - filled);
+      bytes.set(taken, filled);
+      filled += taken.length;
+    }
+    return bytes;
+  }
+
+  #take(lengthMax: number): Uint8Array {
+    const taken = this.#rest.subarray(0, lengthMax);
+    this.#rest = this.#rest.subarray(taken.length);
+    this.#position += taken.length;
+    return taken;
   }
 
   #decode(bytes: Uint8Array, count: number, start: number): readonly Pair[] {
@@ -113,31 +106,6 @@ export class SnapshotReader {
   }
 
   #damaged(offset: number, reason: string): SnapshotDamagedError {
-    return new SnapshotDamagedError(this.#path, offset, reason);
-  }
-}
-
-/** Reads the description of the snapshot. Rejects with {@link SnapshotDamagedError} or DiskError. */
-export async function readSnapshotHead(disk: Disk, path: string): Promise<SnapshotHead> {
-  const reader = await SnapshotReader.open(disk, path);
-  await reader.close();
-  return reader.head;
-}
-
-/**
- * Reads and checks the whole file before it is sent or installed.
- *
- * Rejects with {@link SnapshotDamagedError} or DiskError.
- */
-export async function verifySnapshot(
-  disk: Disk,
-  path: string,
-): Promise<SnapshotHead & { readonly bytes: number; readonly checksum: number }> {
-  const reader = await SnapshotReader.open(disk, path);
-  try {
-    while (await reader.next());
-    return { ...reader.head, bytes: reader.position, checksum: reader.checksum as number };
-  } finally {
-    await reader.close();
+    return new SnapshotDamagedError(offset, reason);
   }
 }

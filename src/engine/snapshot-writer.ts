@@ -1,79 +1,59 @@
 import { afterKey, ByteWriter, crc32c } from '../bytes/index.ts';
-import { AT_ONCE, type Disk, type Pace } from '../ports/index.ts';
 import { SLICE_DELETED_MAX } from './deleted-keys.ts';
 import type { Cursor } from './engine.ts';
 import type { ReplicaView } from './layers.ts';
 import { CHUNK_BYTES, encodeChunkHeader, encodeHead } from './snapshot-format.ts';
 
-/** For the pace, a slice of deleted keys counts as so many bytes, which take about as long. */
-const DELETED_SLICE_BYTES = 256 * 1024;
-
 /**
- * Copies a view into a file (E3). The file exists under `path` only when it is complete, and replaces an older one. It is not
- * synced. A snapshot is not needed after the end of the process. If it is deleted before the operating system writes it to the
- * disk, it never delays the log. After each chunk, the function waits as `pace` requires. The caller closes the view.
- *
- * Resolves to the length of the file in bytes and its checksum. Rejects with DiskError.
+ * Yields the bytes of a snapshot of the view (E3). Each step does a bounded amount of work, and yields no bytes if it has only passed deleted
+ * keys. The bytes are valid until the next step. The caller closes the view, after it has ended the generator. `onKey` is
+ * told how far the view has been read. If records have vanished from the engine, it throws before it yields the end (E13).
  */
-export async function writeSnapshot(
+export function* snapshotBytes(
   view: ReplicaView,
-  disk: Disk,
-  path: string,
-  meta: Uint8Array,
-  pace: Pace = AT_ONCE,
-): Promise<{ bytes: number; checksum: number }> {
-  const unfinished = `${path}.unfinished`;
-  await disk.remove(unfinished);
-  const file = await disk.open(unfinished, { create: true });
-  const restFrom = (from: Uint8Array) => view.all({ from, deletedMax: SLICE_DELETED_MAX });
-  let cursor = restFrom(new Uint8Array(0));
+  onKey: (key: Uint8Array) => void = () => {},
+): Generator<Uint8Array, void> {
+  const meta = new Uint8Array(0);
+  const head = encodeHead({ index: view.appliedIndex, term: view.appliedTerm, meta });
+  let { chain } = head;
+  let total = 0;
+  const headerOf = (bytes: Uint8Array, pairs: number) => {
+    const header = encodeChunkHeader(bytes.length, pairs, crc32c(bytes), chain);
+    chain = header.chain;
+    return header.bytes;
+  };
+  yield head.bytes;
+  const chunk = new ByteWriter(CHUNK_BYTES + 4096);
+  let cursor = view.all({ deletedMax: SLICE_DELETED_MAX });
   try {
-    const head = encodeHead({ index: view.appliedIndex, term: view.appliedTerm, meta });
-    let { chain } = head;
-    let position = 0;
-    let total = 0;
-    const write = async (bytes: Uint8Array) => {
-      await file.write(position, bytes);
-      position += bytes.length;
-    };
-    const writeChunk = async (chunk: Uint8Array, pairs: number) => {
-      const header = encodeChunkHeader(chunk.length, pairs, crc32c(chunk), chain);
-      chain = header.chain;
-      await write(header.bytes);
-      if (chunk.length > 0) await write(chunk);
-    };
-    await write(head.bytes);
-    const chunk = new ByteWriter(CHUNK_BYTES + 4096);
     for (;;) {
-      const pairs = fillChunk(chunk.reset(), cursor);
+      const pairs = fillChunk(chunk.reset(), cursor, onKey);
       const { pausedAt } = cursor;
       if (pairs === 0 && !pausedAt) break;
       total += pairs;
-      // A chunk without pairs would end the file.
-      if (pairs > 0) await writeChunk(chunk.view(), pairs);
-      await pace(chunk.length + (pausedAt ? DELETED_SLICE_BYTES : 0));
-      if (pausedAt) cursor = restFrom(afterKey(pausedAt));
+      // A chunk without pairs would end the snapshot.
+      if (pairs > 0) {
+        yield headerOf(chunk.view(), pairs);
+        yield chunk.view();
+      }
+      if (!pausedAt) continue;
+      yield new Uint8Array(0);
+      cursor = view.all({ from: afterKey(pausedAt), deletedMax: SLICE_DELETED_MAX });
     }
-    await writeChunk(new Uint8Array(0), total);
-    await file.close();
-    await disk.rename(unfinished, path);
-    return { bytes: position, checksum: chain };
-  } catch (error) {
-    await file.close().catch(() => {});
-    await disk.remove(unfinished).catch(() => {});
-    throw error;
   } finally {
     cursor.close();
   }
+  yield headerOf(new Uint8Array(0), total);
 }
 
 /** Fills a chunk with pairs and returns their number. */
-function fillChunk(chunk: ByteWriter, cursor: Cursor): number {
+function fillChunk(chunk: ByteWriter, cursor: Cursor, onKey: (key: Uint8Array) => void): number {
   let pairs = 0;
   while (chunk.length < CHUNK_BYTES) {
     const pair = cursor.next();
     if (!pair) break;
     chunk.bytes(pair.key).bytes(pair.value);
+    onKey(pair.key);
     pairs++;
   }
   return pairs;

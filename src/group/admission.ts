@@ -5,7 +5,7 @@ import type { Backlog } from './backlog.ts';
 
 /**
  * A leader that has committed nothing for this many ticks accepts no more proposals. It still hears a quorum, or it would have
- * stepped down, so its followers must be refusing entries because they have no room.
+ * stepped down, so its followers must be refusing entries because they have no free space.
  */
 const STALLED_TICKS = 20;
 /**

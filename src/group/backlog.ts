@@ -25,6 +25,11 @@ export class Backlog {
     return this.#entries[this.#at];
   }
 
+  /** The entry that comes so many after the oldest. */
+  at(offset: number): Entry | undefined {
+    return this.#entries[this.#at + offset];
+  }
+
   add(entries: readonly Entry[]): void {
     const rest = this.#entries.slice(this.#at);
     this.#entries = rest.length > 0 ? [...rest, ...entries] : entries;

@@ -10,8 +10,7 @@ import {
 import type { Backlog } from './backlog.ts';
 import type { Compaction } from './compaction.ts';
 import type { ReplicaHost } from './options.ts';
-import { isNeededToCommit } from './retention.ts';
-import type { InstallPaces } from './snapshot-work.ts';
+import { isNeededToCommit, restoresRedundancy } from './retention.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -38,7 +37,7 @@ export interface CatchUpOptions {
   /** A follower that has been silent for so many ticks is taken to be down. */
   readonly silentTicksMax: number;
   readonly isClosed: () => boolean;
-  /** Called when an install failed for another reason than a damaged file or a full disk. */
+  /** Called when an install failed for another reason than a damaged snapshot or a full disk. */
   readonly onError: (error: unknown) => void;
   /** Called when Raft has something to do at the end of this turn. */
   readonly schedule: () => void;
@@ -69,7 +68,7 @@ export class CatchUp {
     return this.#isInstalling;
   }
 
-  /** Resolves when no install is under way any more. */
+  /** Resolves when no install is in progress any more. */
   get installWork(): Promise<void> {
     return this.#installWork;
   }
@@ -77,8 +76,8 @@ export class CatchUp {
   /** On a follower: installs a snapshot of the replica `from` when its turn comes. */
   install(from: ReplicaId, meta: SnapshotMeta): void {
     this.#awaitsSnapshot = true;
-    this.#installWork = this.#options.host.snapshotWork.installing((paces) =>
-      this.#install(from, meta, paces),
+    this.#installWork = this.#options.host.snapshotWork.installing(this.#options.group, () =>
+      this.#install(from, meta),
     );
   }
 
@@ -97,25 +96,34 @@ export class CatchUp {
     const cost = bytes - further + LARGE_BYTE_COST * further;
     // Clients wait for a follower without which nothing can be committed, so it gets the entries without a pause.
     const isNeeded = () => isNeededToCommit(to, raft.status(), silentTicksMax);
-    await host.readBackPace.turn(cost, () => isClosed() || isNeeded());
+    await host.paceReadBack(cost, () => isClosed() || isNeeded());
     if (isClosed()) return;
     if (entries.length > 0) raft.entriesRead(to, entries);
     else raft.entriesUnavailable(to);
     schedule();
   }
 
-  /** On a leader: makes a snapshot for a follower, or offers the one that is there already. */
+  /** On a leader: offers a follower a snapshot when its turn has come. */
   async offerSnapshot(to: ReplicaId): Promise<void> {
-    const { raft, snapshots, compaction, isClosed, schedule } = this.#options;
-    // A snapshot is of no use if the log does not reach back to its end any more.
-    const made = await snapshots.make(to, raft.storedIndex, () => compaction.caches());
-    if (isClosed()) return;
+    const { raft, snapshots, compaction, silentTicksMax, isClosed, schedule } = this.#options;
+    const { term } = raft;
+    const isWanted = () => {
+      const follower = raft.status().followers.find(({ id }) => id === to);
+      return raft.term === term && follower?.state === 'snapshot' && follower.snapshotIndex === 0;
+    };
+    const made = await snapshots.offer(to, () => compaction.caches(), {
+      term,
+      storedIndex: raft.status().storedIndex,
+      isWanted,
+      restoresRedundancy: () => restoresRedundancy(to, raft, silentTicksMax),
+    });
+    if (isClosed() || !isWanted()) return;
     if (made) raft.snapshotReady(to, { ...made, config: raft.configAt(made.index) });
     else raft.snapshotUnavailable(to);
     schedule();
   }
 
-  async #install(from: ReplicaId, meta: SnapshotMeta, paces: InstallPaces): Promise<void> {
+  async #install(from: ReplicaId, meta: SnapshotMeta): Promise<void> {
     const { host, group, raft, machine, state, backlog, snapshots, compaction } = this.#options;
     const { isClosed, onError, schedule } = this.#options;
     if (isClosed()) return;
@@ -125,7 +133,7 @@ export class CatchUp {
       if (isClosed()) return; // a log that is closing accepts no more writes
       // An engine that has a state, while the log knows nothing of the replica, would be taken for one that lost its log (F31).
       await compaction.logDurable();
-      const isInstalled = await snapshots.install(from, meta.index, paces);
+      const isInstalled = await snapshots.install(from, meta.index);
       if (isClosed()) return;
       if (isInstalled) {
         this.#checkInstalled(meta);

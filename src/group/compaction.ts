@@ -6,7 +6,6 @@ import type { Index, Raft, ReplicaId, Term } from '../raft/index.ts';
 import { flushPace } from './flush-pace.ts';
 import type { ReplicaHost, ReplicaLimits } from './options.ts';
 import { neededByFollowers } from './retention.ts';
-import type { Snapshots } from './snapshots.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** A flush that found the disk full is tried again after this many ticks. */
@@ -24,7 +23,6 @@ export interface CompactionOptions {
   readonly raft: Raft;
   readonly state: ReplicaState;
   readonly machine: StateMachine;
-  readonly snapshots: Snapshots;
   readonly limits: ReplicaLimits;
   /** A follower that has been silent for so many ticks is taken to be down. */
   readonly silentTicksMax: number;
@@ -54,7 +52,7 @@ export class Compaction {
     this.#options = options;
   }
 
-  /** The flush under way. */
+  /** The flush in progress. */
   get flushing(): Promise<void> | undefined {
     return this.#flushing;
   }
@@ -230,17 +228,16 @@ export class Compaction {
     host.log.trim(id, index, term);
   }
 
-  /** The log after this index is kept for a snapshot that is being made and for the followers. */
+  /** The log after this index is kept for the followers. */
   #neededAfter(): Index {
-    const { host, raft, snapshots, limits, silentTicksMax } = this.#options;
-    if (this.#keepsNothing) return snapshots.makingIndex ?? Number.POSITIVE_INFINITY;
-    const byFollowers = neededByFollowers({
+    const { host, raft, limits, silentTicksMax } = this.#options;
+    if (this.#keepsNothing) return Number.POSITIVE_INFINITY;
+    return neededByFollowers({
       followers: raft.status().followers,
       log: host.log,
       offeredBytes: host.snapshotWork.offeredBytes,
       silentTicksMax: Math.max(silentTicksMax, host.log.cannotGrow ? 0 : limits.awayTicksMax),
     });
-    return Math.min(snapshots.makingIndex ?? byFollowers, byFollowers);
   }
 
   #termAt(index: Index): Term {

@@ -12,7 +12,7 @@ const REST_MS_MIN = 1;
 
 /**
  * Returns the pace of a flush. A flush takes processor time and disk bandwidth from clients. Therefore, it pauses most of the time
- * while the memtables have room. `pressure`, from 0 to 1, shortens the pauses as they fill.
+ * while the memtables have free space. `pressure`, from 0 to 1, shortens the pauses as they fill.
  */
 export function flushPace(clock: Clock, pressure: () => number): Pace {
   let beganAt = clock.monotonic();

@@ -16,11 +16,10 @@
 export { ApplySlice } from './apply-slice.ts';
 export { type MemberPlan, nextMembership } from './membership.ts';
 export type { EntryName, ReplicaHost, ReplicaLimits, ReplicaOptions } from './options.ts';
-export { ReadBackPace } from './read-back-pace.ts';
 export { readRecovered } from './recovered-log.ts';
 export { Replica } from './replica.ts';
+export type { PieceReply, PieceRequest } from './snapshot-pieces.ts';
 export { SnapshotWork } from './snapshot-work.ts';
-export { SNAPSHOT_DIRECTORY } from './snapshots.ts';
 export type { Applied, StateMachine } from './state-machine.ts';
 export { TICK_MS } from './tuning.ts';
 export type { ProposalResult } from './waiters.ts';

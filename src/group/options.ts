@@ -2,8 +2,8 @@ import type { ReplicaState } from '../engine/index.ts';
 import type { WriteAheadLog } from '../log/index.ts';
 import type { Buggify, Clock, Disk, Pace, Random } from '../ports/index.ts';
 import type { Config, Index, Message, ReplicaId, Term } from '../raft/index.ts';
-import type { ReadBackPace } from './read-back-pace.ts';
 import type { RecoveredLog } from './recovered-log.ts';
+import type { PieceReply, PieceRequest } from './snapshot-pieces.ts';
 import type { SnapshotWork } from './snapshot-work.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -45,24 +45,21 @@ export interface ReplicaHost {
   readonly disk: Disk;
   readonly log: WriteAheadLog;
   readonly snapshotWork: SnapshotWork;
-  readonly readBackPace: ReadBackPace;
+  /** For the snapshots that are sent and those that arrive. */
+  readonly paceSnapshot: Pace;
+  /** For entries that are read back from the log. There is no pause if they are or become urgent. */
+  paceReadBack(bytes: number, isUrgent: () => boolean): Promise<void>;
   readonly buggify: Buggify;
   send(group: number, message: Message): void;
-  /**
-   * Copies a snapshot file from another replica of the group to `path` on this disk. Errors of `pace` are passed on. Returns false
-   * if the snapshot is not available there.
-   */
-  fetchSnapshot(
-    group: number,
-    from: ReplicaId,
-    index: Index,
-    path: string,
-    pace: Pace,
-  ): Promise<boolean>;
+  /** The name of the node that has a replica. */
+  nodeOf(group: number, replica: ReplicaId): string | undefined;
+  askForPiece(node: string, piece: PieceRequest): Promise<PieceReply>;
   /** Called when a replica leads and has applied all entries of earlier terms (`isCurrent`). */
   onLeading(): void;
   /** Logs one line for the operator. */
   notice(message: string): void;
+  /** The same, for something that the operator has to act on. */
+  warn(message: string): void;
   /** Ends the process, since something has failed that all replicas need. */
   fatal(error: unknown): void;
 }

@@ -19,7 +19,8 @@ import type { ApplySlice } from './apply-slice.ts';
 import { Backlog } from './backlog.ts';
 import { CatchUp } from './catch-up.ts';
 import { CONFIG_KEY, Compaction } from './compaction.ts';
-import { Laggards } from './laggards.ts';
+import { EntryPrefetch } from './entry-prefetch.ts';
+import { FollowerFlowControl } from './follower-flow-control.ts';
 import { electionCalls, type MemberPlan, nextMembership } from './membership.ts';
 import {
   type EntryName,
@@ -30,6 +31,7 @@ import {
 } from './options.ts';
 import { reconcile } from './reconcile.ts';
 import { isSnapshotAwaited } from './retention.ts';
+import type { PieceRequest } from './snapshot-pieces.ts';
 import { Snapshots } from './snapshots.ts';
 import type { StateMachine } from './state-machine.ts';
 import {
@@ -67,7 +69,8 @@ export class Replica {
   readonly #limits: ReplicaLimits;
   readonly #admission: Admission;
   readonly #backlog: Backlog;
-  readonly #laggards: Laggards;
+  readonly #prefetch: EntryPrefetch;
+  readonly #flowControl: FollowerFlowControl;
   readonly #skipped: readonly EntryName[];
   #applying: Entry | undefined;
   #leads = false;
@@ -87,7 +90,8 @@ export class Replica {
     const { unappliedBytesMax } = this.#limits;
     this.#skipped = options.skipped ?? [];
     this.#backlog = new Backlog(state);
-    this.#laggards = new Laggards(host.clock, ELECTION_TICKS);
+    this.#prefetch = new EntryPrefetch(state, machine, this.#backlog, options.schedule);
+    this.#flowControl = new FollowerFlowControl(host.clock, ELECTION_TICKS);
     const backlog = this.#backlog;
     this.#admission = new Admission({ log: host.log, state, backlog, unappliedBytesMax });
     const { hardState, compacted, stored, entries, reset } = reconcile(
@@ -125,7 +129,7 @@ export class Replica {
     });
     this.#reads = new Reads(1 + host.random.uint32());
     this.#isPreferredLeader = options.isPreferredLeader;
-    this.#snapshots = new Snapshots(host, group, id, state);
+    this.#snapshots = new Snapshots(host, group, state);
     this.#compaction = new Compaction({
       host,
       group,
@@ -133,7 +137,6 @@ export class Replica {
       raft: this.#raft,
       state,
       machine,
-      snapshots: this.#snapshots,
       limits: this.#limits,
       silentTicksMax: ELECTION_TICKS,
       isStateBusy: () => this.#catchUp.isInstalling || this.#closed,
@@ -219,8 +222,8 @@ export class Replica {
   }
 
   /** On a leader: the followers that are behind. */
-  get behind(): Laggards['behind'] {
-    return this.#laggards.behind;
+  get behind(): FollowerFlowControl['behind'] {
+    return this.#flowControl.behind;
   }
 
   /** On a leader: whether it has applied all entries of earlier terms. The clock of the state machine can then be continued. */
@@ -235,7 +238,7 @@ export class Replica {
 
   /** Whether a proposal would be refused now for a reason that usually passes within a moment. */
   get isCongested(): boolean {
-    return this.#admission.isCongested || this.#laggards.isBraking;
+    return this.#admission.isCongested || this.#flowControl.isBraking;
   }
 
   /** Proposes a command. `settle` is called exactly once, never within this call. `usesReserve`: neither a full disk nor load refuses it (L4). */
@@ -245,7 +248,7 @@ export class Replica {
       return;
     }
     const hasRoom = usesReserve ? this.#admission.takesIntoReserve : this.#admission.takesProposals;
-    if (!hasRoom || (!usesReserve && (this.isLate || !this.#laggards.admits()))) {
+    if (!hasRoom || (!usesReserve && (this.isLate || !this.#flowControl.admits()))) {
       this.#host.clock.endOfTurn(() => settle({ kind: 'overloaded' }));
       return;
     }
@@ -315,12 +318,11 @@ export class Replica {
   tickCompaction(): void {
     if (this.#closed) return;
     if (this.#snapshots.isOffered) {
-      const isAwaited = (index: Index) =>
-        isSnapshotAwaited(index, this.#raft.status().followers, ELECTION_TICKS);
-      this.#snapshots.tick(isAwaited).catch((error) => this.#fail(error));
+      const { followers } = this.#raft.status();
+      this.#snapshots.tick((to, index) => isSnapshotAwaited(to, index, followers, ELECTION_TICKS));
     }
     this.#compaction.tick();
-    this.#laggards.tick(this.#raft);
+    this.#flowControl.tick(this.#raft);
   }
 
   /** Whether the replica needs no ticks until it asks for a turn again. */
@@ -337,14 +339,16 @@ export class Replica {
     this.#schedule();
   }
 
-  /** Lets the preferred leader of a new group campaign at once, and again at each tick until there is a leader. */
-  campaignIfNew(): void {
-    if (!this.#isPreferredLeader || this.#raft.lastIndex > 0 || this.leader !== 0) return;
+  /** Lets the preferred leader of a new group campaign at once, and at each tick until there is a leader. An only voter does when it opens. */
+  campaignIfNew(isOpening = false): void {
+    const { lastIndex, config } = this.#raft;
+    const isAlone = isOpening && config.incoming.length + config.outgoing.length === 1;
+    if (!(lastIndex === 0 ? this.#isPreferredLeader : isAlone) || this.leader !== 0) return;
     this.#raft.campaign();
     this.#schedule();
   }
 
-  /** On a leader: the group's configuration if it has no learners and no change is under way. */
+  /** On a leader: the group's configuration if it has no learners and no change is in progress. */
   get settledConfig(): Config | undefined {
     const { config, configIndex, commit } = this.#raft;
     if (!this.isCurrent || config.outgoing.length + config.learners.length > 0) return undefined;
@@ -396,14 +400,13 @@ export class Replica {
     this.#schedule();
   }
 
-  /** Calls `use` with a part of the snapshot that ends at `index`, or with undefined if there is no such snapshot. */
+  /** Calls `use` with a piece of the snapshot for this node, or with undefined if there is none. The bytes are valid only within that call. */
   readSnapshot(
-    index: Index,
-    offset: number,
-    length: number,
+    node: string,
+    piece: PieceRequest,
     use: (bytes: Uint8Array | undefined) => void,
-  ): Promise<void> {
-    return this.#snapshots.read(index, offset, length, use);
+  ): void {
+    this.#snapshots.read(node, piece.index, piece.offset, use).catch((error) => this.#fail(error));
   }
 
   /** The first half of a turn: gives new writes to the log and sends messages. */
@@ -477,7 +480,7 @@ export class Replica {
     // If the memtables are full, applying continues after the next flush.
     while (!this.#state.isFull && !slice.isOver) {
       const entry = this.#backlog.first;
-      if (!entry) break;
+      if (!entry || this.#prefetch.holds(entry)) break;
       if (!this.#prepares(entry)) {
         this.#backlog.take();
         this.#applyEntry(entry);
@@ -492,7 +495,7 @@ export class Replica {
     this.#announceLeading();
     const goesOn = !this.#backlog.isEmpty && !this.#state.isFull;
     if (!goesOn && !this.#admission.takesEntries) this.#reads.stopWaiting();
-    if (goesOn || this.#raft.hasReady()) this.#schedule();
+    if ((goesOn && !this.#prefetch.isWaiting) || this.#raft.hasReady()) this.#schedule();
   }
 
   /** Makes everything that is applied durable in the engine, so that a restart has nothing to replay. */
@@ -512,12 +515,12 @@ export class Replica {
   }
 
   /**
-   * Handles an error of background work. If the disk or the engine failed, which all replicas share, the process ends. Any other
-   * error stops this replica alone (V7).
+   * Handles an error of background work. If the disk or the engine failed, which all replicas share, the process exits. Any other
+   * error stops this replica alone (V7). A node that stops closes log and engine without waiting for this work, as a crash would.
    */
   #fail(error: unknown): void {
-    const isShared = error instanceof DiskError || error instanceof EngineDamagedError;
-    if (isShared || this.#closed) this.#host.fatal(error);
+    if (this.#closed) return;
+    if (error instanceof DiskError || error instanceof EngineDamagedError) this.#host.fatal(error);
     else this.#break(error);
   }
 

@@ -1,5 +1,5 @@
 import type { WriteAheadLog } from '../log/index.ts';
-import type { Index, RaftStatus, ReplicaId } from '../raft/index.ts';
+import type { Index, Raft, RaftStatus, ReplicaId } from '../raft/index.ts';
 
 /** If the log has more segments than this, it is not kept for followers. Those that are behind then need snapshots. */
 const FOLLOWERS_SEGMENTS_MAX = 16;
@@ -13,7 +13,7 @@ const LOG_PER_SNAPSHOT = 8;
 export interface Retention {
   readonly followers: RaftStatus['followers'];
   readonly log: Pick<WriteAheadLog, 'hasRoom' | 'liveSegments' | 'segmentBytes'>;
-  /** The size of all snapshots that this node offers to followers at present, in bytes. */
+  /** See `SnapshotWork.offeredBytes`. */
   readonly offeredBytes: number;
   /** A follower that has been silent for so many ticks is taken to be down. */
   readonly silentTicksMax: number;
@@ -56,13 +56,25 @@ export function isNeededToCommit(
   return 1 + others.length <= (followers.length + 1) / 2;
 }
 
+/** Whether the group has fewer working voters than it should until this follower has caught up. Otherwise a replica only moves. */
+export function restoresRedundancy(id: ReplicaId, raft: Raft, silentTicksMax: number): boolean {
+  const voters = new Set(raft.config.incoming.map((member) => member.id));
+  return raft
+    .status()
+    .followers.some(
+      (one) =>
+        voters.has(one.id) &&
+        (one.id === id || one.quarantine > 0 || one.silentTicks >= silentTicksMax),
+    );
+}
+
 /** Whether a reachable follower has yet to install this snapshot. It may have to wait for its turn. */
 export function isSnapshotAwaited(
+  to: ReplicaId,
   index: Index,
   followers: RaftStatus['followers'],
   silentTicksMax: number,
 ): boolean {
-  return followers.some(
-    ({ snapshotIndex, silentTicks }) => snapshotIndex === index && silentTicks < silentTicksMax,
-  );
+  const follower = followers.find(({ id }) => id === to);
+  return follower?.snapshotIndex === index && follower.silentTicks < silentTicksMax;
 }

@@ -1,71 +1,103 @@
+import { Turns } from '../budgets/index.ts';
 import { InvariantError } from '../invariant/index.ts';
-import { type Clock, type Pace, type PaceLimits, paceOf } from '../ports/index.ts';
+import type { Clock } from '../ports/index.ts';
 
-/** The rate of each step: making, fetching and installing. It is higher than the rate of a node's writes, so that replicas catch up. */
-const BYTES_PER_SECOND = 16 * 1024 * 1024;
-/** On a busy machine, the rate may fall to this part of BYTES_PER_SECOND. */
-const SLOWEST = 1 / 5;
-/** A step that has taken this long does not give way to clients any more, since their writes would outrun it. Milliseconds. */
-const PATIENT_MS = 10_000;
+/** Snapshots from several nodes keep a node's disk busy while one of the senders pauses. Each takes about 2 MiB of memory. */
+const INSTALLS_MAX = 4;
 
-/**
- * The part of the time that each step may work. Making a snapshot takes processor time from clients. An install mostly waits for
- * the disk.
- */
-const MAKING_SHARE = 0.12;
-const FETCHING_SHARE = 0.3;
-const INSTALLING_SHARE = 0.3;
+/** The rate at which snapshots arrive is an average over about this time, in milliseconds. */
+const RATE_MS = 5_000;
 
-export interface InstallPaces {
-  readonly fetching: Pace;
-  readonly installing: Pace;
-}
+/** A group whose snapshot was not refused for so long, in milliseconds, is not offered one any more, or has begun another attempt. */
+const REFUSED_MS = 60_000;
+
+const NO_TURN = Promise.resolve(() => {});
 
 /**
- * Limits the work of a node for the snapshots of all its groups (E3). The node makes one snapshot and installs one at a time, at a
- * limited rate, so that clients are not delayed. One object lives as long as the node.
+ * Orders the snapshots of all groups of a node (E3). A snapshot that is offered keeps old pages of the engine from being used again, so each
+ * other node is offered one at a time. One object lives as long as the node.
  */
 export class SnapshotWork {
-  readonly #clock: Clock;
-  readonly #bytesPerSecond: number;
-  #making: Promise<unknown> = Promise.resolve();
-  #installing: Promise<unknown> = Promise.resolve();
+  /** The bytes that have arrived of the snapshots that are being installed, by group. */
+  readonly arriving = new Map<number, number>();
+  readonly #sending = new Map<string, Turns>();
+  readonly #installing = new Turns(INSTALLS_MAX);
+  /** When a snapshot was last refused for lack of free space, by group. */
+  readonly #refusedAt = new Map<number, number>();
   #offeredBytes = 0;
+  #receivedBytes = 0;
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  /** The bytes and the time of the present transfers, both of which count less as they get older. */
+  #recent = { bytes: 0, ms: 0, at: Number.NEGATIVE_INFINITY };
 
-  /** `bytesPerSecond` limits each step. The default is 16 MiB. */
-  constructor(clock: Clock, bytesPerSecond = BYTES_PER_SECOND) {
+  readonly #smallGroup: number | undefined;
+
+  /** The snapshots of `smallGroup` wait for no others, which may take minutes. */
+  constructor(clock: Pick<Clock, 'monotonic'>, smallGroup?: number) {
+    this.#smallGroup = smallGroup;
     this.#clock = clock;
-    this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** Runs the work when all earlier snapshots have been made. */
-  making<T>(work: (pace: Pace) => Promise<T>): Promise<T> {
-    const made = this.#making.then(() => work(this.#paceOf(MAKING_SHARE)));
-    this.#making = made.catch(() => {});
-    return made;
+  /** Resolves when a snapshot may be offered to the node, with a function that must be called once when it is sent or withdrawn. */
+  turnToSend(group: number, node: string, isUrgent: () => boolean): Promise<() => void> {
+    if (group === this.#smallGroup) return NO_TURN;
+    const turns = this.#sending.get(node) ?? new Turns(1);
+    this.#sending.set(node, turns);
+    return turns.take(isUrgent);
   }
 
-  /**
-   * Runs the work when all earlier snapshots have been installed. It does not wait for making one, since two nodes might then wait
-   * for each other.
-   */
-  installing<T>(work: (paces: InstallPaces) => Promise<T>): Promise<T> {
-    const installed = this.#installing.then(() =>
-      work({
-        fetching: this.#paceOf(FETCHING_SHARE),
-        installing: this.#paceOf(INSTALLING_SHARE),
-      }),
-    );
-    this.#installing = installed.catch(() => {});
-    return installed;
+  /** Runs the work when its turn has come. It does not wait for snapshots that are sent, since two nodes might then wait for each other. */
+  async installing(group: number, work: () => Promise<void>): Promise<void> {
+    const end = await (group === this.#smallGroup ? NO_TURN : this.#installing.take());
+    try {
+      await work();
+    } finally {
+      this.arriving.delete(group);
+      end();
+    }
   }
 
-  /** The size of the files that followers may fetch from this node at present, in bytes. */
+  received(group: number, bytes: number): void {
+    const now = this.#clock.monotonic();
+    const { ms, at, bytes: before } = this.#recent;
+    const kept = Math.exp((at - now) / RATE_MS);
+    this.#recent =
+      now - at > RATE_MS
+        ? { bytes: 0, ms: 0, at: now }
+        : { bytes: kept * before + bytes, ms: kept * ms + now - at, at: now };
+    this.#receivedBytes += bytes;
+    this.arriving.set(group, bytes + (this.arriving.get(group) ?? 0));
+  }
+
+  foundRoom(group: number, hasRoom: boolean): void {
+    if (hasRoom) this.#refusedAt.delete(group);
+    else this.#refusedAt.set(group, this.#clock.monotonic());
+  }
+
+  /** The groups whose snapshots do not fit on this node's disk. */
+  get withoutRoom(): number[] {
+    const since = this.#clock.monotonic() - REFUSED_MS;
+    return [...this.#refusedAt].filter(([, at]) => at > since).map(([group]) => group);
+  }
+
+  /** The rate of the last seconds; 0 if nothing arrives. */
+  get receivedPerSecond(): number {
+    const { bytes, ms, at } = this.#recent;
+    const idleMs = this.#clock.monotonic() - at;
+    return idleMs > RATE_MS || ms === 0 ? 0 : (1000 * bytes) / (ms + idleMs);
+  }
+
+  /** The size of all that has arrived since the start, in bytes. */
+  get receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
+  /** The size of what followers have fetched of the snapshots that are offered at present, in bytes. */
   get offeredBytes(): number {
     return this.#offeredBytes;
   }
 
-  /** Adds the size of a file that is now offered, or, as a negative number, that of one that is not offered any more. */
+  /** Adds the size of a piece, or, as a negative number, that of a snapshot that is not offered any more. */
   offered(bytes: number): void {
     this.#offeredBytes += bytes;
     if (this.#offeredBytes < 0) {
@@ -73,18 +105,5 @@ export class SnapshotWork {
         `${this.#offeredBytes} bytes of snapshots are offered after ${bytes}`,
       );
     }
-  }
-
-  #paceOf(share: PaceLimits['share']): Pace {
-    const bytesPerSecond = this.#bytesPerSecond;
-    const clock = this.#clock;
-    const beganAt = clock.monotonic();
-    return paceOf(clock, {
-      perSecond: bytesPerSecond,
-      get share() {
-        return clock.monotonic() - beganAt < PATIENT_MS ? share : 1;
-      },
-      slowestPerSecond: SLOWEST * bytesPerSecond,
-    });
   }
 }

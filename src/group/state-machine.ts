@@ -1,4 +1,4 @@
-import type { Reader, Write } from '../engine/index.ts';
+import type { Reader, WantedRange, Write } from '../engine/index.ts';
 
 /** The state after the entry `appliedIndex` was applied. */
 export type AppliedState = Reader & { readonly appliedIndex: number };
@@ -19,6 +19,10 @@ export interface Applied {
 export interface StateMachine {
   /** Forgets everything and reads the state again, after a start or the installation of a snapshot. */
   restore(state: AppliedState): void;
+  /** The keys that a command will probably read, whatever comes before it, so that they can be fetched from the disk (E12). Never throws. */
+  keysOf?(data: Uint8Array): readonly Uint8Array[];
+  /** The same for the ranges of the next command. */
+  rangesOf?(data: Uint8Array): readonly WantedRange[];
   /**
    * Does one slice of the reads that the next command needs, if they may be too long for one turn (E9). It is called until it returns false,
    * and has no influence on what `apply` returns.

@@ -20,7 +20,7 @@ interface Proposal {
   readonly settle: (result: ProposalResult) => void;
 }
 
-/** The proposals under way, by the index that Raft gave them. */
+/** The proposals in flight, by the index that Raft gave them. */
 export class Proposals {
   readonly #byIndex = new Map<Index, Proposal>();
   #ticks = 0;
@@ -78,7 +78,7 @@ interface Asked {
 }
 
 /**
- * The reads under way (R6). The reads of one turn are confirmed together, and are served when the replica has applied their read
+ * The reads in flight (R6). The reads of one turn are confirmed together, and are served when the replica has applied their read
  * index.
  */
 export class Reads {
@@ -91,7 +91,7 @@ export class Reads {
   /** Reads have waited for this index for too long. */
   #missed: Index = 0;
 
-  /** Contexts count up from a random number. Otherwise, an answer to a request from before a restart could be taken for a new one. */
+  /** Contexts count up from a random number. Otherwise, a response to a request from before a restart could be taken for a new one. */
   constructor(firstContext: number) {
     this.#nextContext = firstContext;
   }
@@ -123,7 +123,7 @@ export class Reads {
   }
 
   /**
-   * Rejects reads that were requested in an earlier term. The leader of that term does not lead any more, and its answer is
+   * Rejects reads that were requested in an earlier term. The leader of that term does not lead any more, and its response is
    * ignored.
    */
   onTerm(term: Term): void {

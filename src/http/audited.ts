@@ -1,8 +1,8 @@
 import type { AuditLog } from '../audit/index.ts';
 import { type ErrorName, isChanging, operationOf } from '../dynamodb/index.ts';
 import type { Random } from '../ports/index.ts';
-import type { HttpCounters } from './counters.ts';
-import { counter, gauge, type Metric } from './metric.ts';
+import type { HttpCounters } from './metrics/counters.ts';
+import { counter, gauge, type Metric } from './metrics/metric.ts';
 import { errorReply } from './replies.ts';
 import type { HttpReply, HttpRequest, RequestHandler } from './request.ts';
 import { requestIds } from './request-ids.ts';
@@ -115,16 +115,18 @@ function recordOf(request: HttpRequest, reply: HttpReply, action: string, reques
   };
 }
 
-export function auditMetrics(log: AuditLog): readonly Metric[] {
+export function auditMetrics(
+  log: Pick<AuditLog, 'written' | 'lost' | 'isBehind'>,
+): readonly Metric[] {
   return [
     counter(
       'flotilla_audit_records_total',
-      'Records that were written to the audit log.',
+      'Records that were written to the audit log; only with an audit log.',
       log.written,
     ),
     counter(
       'flotilla_audit_lost_records_total',
-      'Records for which the audit log had no room.',
+      'Records for which the audit log had no space.',
       log.lost,
     ),
     gauge(

@@ -1,4 +1,5 @@
 import { InvariantError } from '../invariant/index.ts';
+import type { Random } from '../ports/index.ts';
 import { performance } from '../timers/index.ts';
 import { type Answer, type Authentication, guarded } from './guard.ts';
 import { malformed } from './handlers/commands.ts';
@@ -6,8 +7,10 @@ import { root } from './handlers/health.ts';
 import type { Origins } from './origins.ts';
 import { errorReply, textReply } from './replies.ts';
 import type { HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
+import { requestIds } from './request-ids.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from './routes.ts';
 import type { Administration, Service } from './service.ts';
+import { isForSts, stsAnswer } from './sts.ts';
 import { targetOf } from './target.ts';
 
 export interface DispatcherOptions extends Service {
@@ -16,6 +19,7 @@ export interface DispatcherOptions extends Service {
   /** Undefined if the node has no master key. */
   readonly authentication?: Authentication | undefined;
   readonly origins: Origins;
+  readonly random: Random;
   readonly log: HttpLog;
   /** Called when an invariant is broken, after which the process should stop. */
   readonly onFatal: (error: unknown) => void;
@@ -39,9 +43,15 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
   const anyPath = paths.get(ANY_PATH)?.get('POST');
   // A client may send this very text as its path.
   paths.delete(ANY_PATH);
+  const sts = {
+    pages: true,
+    answer: stsAnswer(options.authentication, requestIds(options.random)),
+  };
 
   const find = (request: HttpRequest): Endpoint | undefined => {
     const { method, path } = request;
+    const mayBeSts = (method === 'POST' || method === 'GET') && (path === '/' || !paths.has(path));
+    if (mayBeSts && isForSts(request) && !path.startsWith(ADMIN_PREFIX)) return sts;
     const found = paths.get(path)?.get(method);
     if (found !== undefined || method !== 'POST' || path.startsWith(ADMIN_PREFIX)) return found;
     return targetOf(request) === undefined ? undefined : anyPath;
@@ -152,7 +162,7 @@ const FOREIGN_PAGE = errorReply(
 
 const NOT_FOR_PAGES = malformed('not from a page in a browser', 403);
 
-/** Adds headers to all answers. */
+/** Adds headers to all responses. */
 function withHeaders(to: Responder, added: readonly string[]): Responder {
   return {
     respond: (reply) => to.respond({ ...reply, headers: [...(reply.headers ?? []), ...added] }),

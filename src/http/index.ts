@@ -6,7 +6,7 @@
  *
  * There are two ways in on one port. Nearly every request has one plain form, and the fast path
  * (fast-path.ts, head-parser.ts) reads exactly that from the raw socket. It does not judge a
- * request that deviates in a single byte. When every earlier answer is written, the connection goes
+ * request that deviates in a single byte. When every earlier response is written, the connection goes
  * to node:http (standard-path.ts) for good, and the bytes that were read are put back. What the
  * fast path accepts means the same to node:http (H1, H3).
  *
@@ -22,17 +22,17 @@
  */
 
 export { type Audit, type AuditScope, auditMetrics } from './audited.ts';
-export { type CertificateInfo, certificateMetrics } from './certificates.ts';
-export { HttpCounters } from './counters.ts';
 export type { HttpLog } from './dispatcher.ts';
-export type { ListenerTls } from './entrance.ts';
 export type { Authentication } from './guard.ts';
 export type { CommandAnswer } from './handlers/commands.ts';
 export type { OperatorCommand } from './handlers/operator-command.ts';
 export { Health } from './health.ts';
-export { DEFAULT_LIMITS, type HttpLimits } from './limits.ts';
-export type { Metric } from './metric.ts';
-export { nodeMetrics } from './node-metrics.ts';
+export { type CertificateInfo, certificateMetrics } from './metrics/certificate-metrics.ts';
+export { HttpCounters } from './metrics/counters.ts';
+export type { Metric } from './metrics/metric.ts';
+export { nodeMetrics } from './metrics/node-metrics.ts';
 export type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 export { type HttpServer, type HttpServerOptions, startHttpServer } from './server.ts';
 export type { Administration } from './service.ts';
+export type { ListenerTls } from './transport/connection-acceptor.ts';
+export { DEFAULT_LIMITS, type HttpLimits } from './transport/limits.ts';

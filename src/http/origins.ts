@@ -10,7 +10,7 @@ const SENT =
   'authorization, content-type, x-amz-date, x-amz-target, x-amz-user-agent, x-amz-security-token, x-amz-content-sha256, ' +
   'amz-sdk-invocation-id, amz-sdk-request';
 const READ = 'x-amzn-RequestId, x-amz-crc32, Date';
-/** No browser remembers the answer to a preflight for longer. */
+/** No browser remembers the response to a preflight for longer. */
 const PREFLIGHT_SECONDS = '86400';
 
 /**
@@ -49,7 +49,7 @@ export class Origins {
   }
 
   /**
-   * The headers to add to each answer: name, value, name, value. There are none if no site was
+   * The headers to add to each response: name, value, name, value. There are none if no site was
    * named.
    */
   headersFor(request: HttpRequest): readonly string[] {

@@ -2,7 +2,7 @@ import { utf8 } from '../bytes/index.ts';
 import { ApiError, type ErrorName, errorResponse } from '../dynamodb/index.ts';
 import type { HttpReply } from './request.ts';
 
-/** The type of the API's answers, and of every reply that names none. */
+/** The type of the API's responses, and of every reply that names none. */
 export const JSON_TYPE = 'application/x-amz-json-1.0';
 
 /**

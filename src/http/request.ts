@@ -47,7 +47,7 @@ export interface HttpRequest extends SignedRequest {
   onBackoff?: (() => void) | undefined;
 }
 
-/** The answer to a request. Length, checksum, request id and date are added when it is written. */
+/** The response to a request. Length, checksum, request id and date are added when it is written. */
 export interface HttpReply {
   readonly status: number;
   /** The default is `application/x-amz-json-1.0`. */
@@ -67,7 +67,7 @@ export interface HttpReply {
   readonly requestId?: string;
 }
 
-/** Takes the answer to one request. */
+/** Takes the response to one request. */
 export interface Responder {
   /** Must be called exactly once, at once or later. It has no effect if the client is gone. */
   respond(reply: HttpReply): void;

@@ -1,6 +1,7 @@
-import type { AdminAction } from '../policy/index.ts';
+import type { AdminAction, BackupAction } from '../policy/index.ts';
 import type { Access } from './guard.ts';
 import { callApi } from './handlers/api.ts';
+import { changeBackups, listBackups } from './handlers/backups.ts';
 import { command } from './handlers/commands.ts';
 import { alive, ready, root } from './handlers/health.ts';
 import { compareIndex, listIndexes } from './handlers/indexes.ts';
@@ -37,7 +38,10 @@ export const ADMIN_PREFIX = '/_flotilla/';
 const CLIENT = { caller: 'client', pages: true } as const;
 
 /** The columns of a route for administrators whose policies allow the action. */
-function admin(name: AdminAction, more: Omit<Exclude<Access, string>, 'action'> = {}) {
+function admin(
+  name: AdminAction | BackupAction,
+  more: Omit<Exclude<Access, string>, 'action'> = {},
+) {
   return {
     caller: 'admin',
     pages: false,
@@ -47,7 +51,7 @@ function admin(name: AdminAction, more: Omit<Exclude<Access, string>, 'action'> 
 
 /**
  * Everything that a node answers over HTTP. A new path needs a row here, and a file in handlers/ if
- * it takes more than a few lines.
+ * it takes more than a few lines. Requests for STS have no path of their own: see sts.ts.
  */
 export const ROUTES: readonly Route[] = [
   { path: '/', method: 'POST', ...CLIENT, access: 'key', handler: callApi },
@@ -65,6 +69,8 @@ export const ROUTES: readonly Route[] = [
   { path: '/_flotilla/commands', method: 'POST', ...admin('ChangeCluster'), handler: command },
   { path: '/_flotilla/indexes', method: 'GET', ...admin('CheckIndexes'), handler: listIndexes },
   { path: '/_flotilla/indexes', method: 'POST', ...admin('CheckIndexes'), handler: compareIndex },
+  { path: '/_flotilla/backups', method: 'GET', ...admin('ListBackups'), handler: listBackups },
+  { path: '/_flotilla/backups', method: 'POST', ...admin('TakeBackups'), handler: changeBackups },
   {
     path: '/_flotilla/keys',
     method: 'GET',

@@ -8,23 +8,23 @@ import {
 import { type Admission, type Api, requestPipeline } from '../admission/index.ts';
 import { type Budgets, budgetsOf } from '../budgets/index.ts';
 import type { Random } from '../ports/index.ts';
-import { clearTimeout, setImmediate, setTimeout } from '../timers/index.ts';
+import { clearTimeout, nextTick, setImmediate, setTimeout } from '../timers/index.ts';
 import { type Audit, audited } from './audited.ts';
-import { busy } from './body.ts';
-import { ByteBudget } from './byte-budget.ts';
 import { HTTP_CLASSIFIER } from './classifier.ts';
-import { HttpCounters } from './counters.ts';
 import { type DispatcherOptions, dispatcher, type HttpLog } from './dispatcher.ts';
-import { Entrance, type ListenerTls } from './entrance.ts';
 import { EVENT_LOOP } from './event-loop.ts';
-import { FastPath } from './fast-path.ts';
 import type { Authentication } from './guard.ts';
 import { Health } from './health.ts';
-import { DEFAULT_LIMITS, type HttpLimits } from './limits.ts';
+import { HttpCounters } from './metrics/counters.ts';
 import { Origins } from './origins.ts';
 import type { HttpRequest, RequestHandler } from './request.ts';
 import { requestIds } from './request-ids.ts';
-import { StandardPath } from './standard-path.ts';
+import { busy } from './transport/body.ts';
+import { ByteBudget } from './transport/byte-budget.ts';
+import { ConnectionAcceptor, type ListenerTls } from './transport/connection-acceptor.ts';
+import { FastPath } from './transport/fast-path.ts';
+import { DEFAULT_LIMITS, type HttpLimits } from './transport/limits.ts';
+import { StandardPath } from './transport/standard-path.ts';
 
 export interface HttpServerOptions
   extends Omit<DispatcherOptions, 'address' | 'origins' | 'counters' | 'health'> {
@@ -36,7 +36,6 @@ export interface HttpServerOptions
    */
   readonly corsOrigins?: readonly string[] | undefined;
   readonly limits?: Partial<HttpLimits>;
-  readonly random: Random;
   /** Undefined serves plain HTTP. */
   readonly tls?: ListenerTls | undefined;
   /** False leaves every connection to node:http. */
@@ -60,7 +59,7 @@ export interface HttpServer {
    * it cannot listen there.
    */
   listenAlso(address: string): Promise<void>;
-  /** Goes on as before, but every connection ends with its next answer, so that clients go elsewhere. */
+  /** Goes on as before, but every connection ends with its next response, so that clients go elsewhere. */
   leave(): void;
   /**
    * Accepts no more connections. Idle ones have a moment for one more request, requests in flight
@@ -135,11 +134,11 @@ export class HttpListener {
         Math.min(limits.headersTimeoutMs, limits.requestTimeoutMs) / 4,
       ),
       noDelay: true,
-      // The answer of node:http to this has no body. Ours has the form that SDKs can read.
+      // The response of node:http to this has no body. Ours has the form that SDKs can read.
       requireHostHeader: false,
     });
     this.#server.maxConnections = limits.connections;
-    // A client that has closed its side of the connection still gets its answers.
+    // A client that has closed its side of the connection still gets its responses.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.setTimeout(limits.stallTimeoutMs);
   }
@@ -168,10 +167,10 @@ export class HttpListener {
       failed: (event: string, error: unknown) => log(event, { error }),
     };
     this.#standardPath = new StandardPath(this.#server, parts);
-    const handOver = takeConnections(this.#server, (socket) => entrance.accept(socket));
+    const handOver = takeConnections(this.#server, (socket) => acceptor.accept(socket));
     if (this.#options.fastPath ?? true) this.#fastPath = new FastPath({ ...parts, handOver });
     const serve = this.#fastPath?.accept.bind(this.#fastPath) ?? handOver;
-    const entrance = new Entrance({ ...parts, tls, serve });
+    const acceptor = new ConnectionAcceptor({ ...parts, tls, serve });
     this.#server.on('connection', () => admission.accepted());
     this.#countConnections();
     return {
@@ -284,7 +283,7 @@ function takeConnections(
     // TLS delivers decrypted bytes even while it is paused, and they could overtake those that were
     // put back. With a listener for data, node:http reads from the stream, which keeps the order.
     if ('encrypted' in socket) socket.on('data', () => {});
-    process.nextTick(() => socket.resume());
+    nextTick(() => socket.resume());
   };
 }
 

@@ -1,12 +1,13 @@
 import type { KeyCommands } from '../auth/index.ts';
+import type { BackupAdministration } from '../backup/index.ts';
 import type { ControllerOutcome } from '../controller/index.ts';
 import type { ApiRequest, ApiResponse } from '../dynamodb/index.ts';
 import type { StatusPage } from '../node/index.ts';
 import type { IndexCheck } from '../service/index.ts';
-import type { HttpCounters } from './counters.ts';
 import type { OperatorCommand } from './handlers/operator-command.ts';
 import type { Health } from './health.ts';
-import type { Metric } from './metric.ts';
+import type { HttpCounters } from './metrics/counters.ts';
+import type { Metric } from './metrics/metric.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 
 /** Everything that the handlers of a listener can use. */
@@ -29,13 +30,14 @@ export interface AdminService extends Service {
 export interface Administration {
   /** Undefined if the node has no master key. */
   readonly keys?: KeyCommands | undefined;
+  readonly backups?: Pick<BackupAdministration, 'list' | 'progress' | 'run'>;
   readonly indexes?: Pick<IndexCheck, 'list' | 'compare'>;
   /** A document to be sent as JSON. */
   status(page: StatusPage): Promise<unknown>;
   /** The metrics of the node itself, without those of HTTP and of the process. */
   metrics(): readonly Metric[];
   /**
-   * The controller's answer. Undefined when there was none in time: the command may take effect or
+   * The controller's response. Undefined when there was none in time: the command may take effect or
    * not.
    */
   command(command: OperatorCommand): Promise<ControllerOutcome | undefined>;

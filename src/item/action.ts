@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, MalformedError } from '../bytes/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
 import { readCondition, writeCondition } from './codec-expression.ts';
 import { readWriteOperation, writeWriteOperation } from './codec-operation.ts';
 import type { Condition } from './expression.ts';
@@ -23,7 +23,7 @@ export type Action =
 export function runAction(
   action: Action,
   current: StoredItem | undefined,
-  level: Level,
+  level: FeatureLevel,
   meter?: Meter,
 ): WriteResult {
   if (action.kind !== 'check' && action.kind !== 'get')

@@ -40,7 +40,7 @@ export class ConditionEvaluator implements Meter {
     this.#stepsMax = stepsMax;
   }
 
-  /** Returns whether the item meets the condition, or undefined if the answer takes more than `stepsMax` steps. */
+  /** Returns whether the item meets the condition, or undefined if the response takes more than `stepsMax` steps. */
   evaluate(item: Item | undefined): boolean | undefined {
     this.steps = 0;
     this.#item = item ?? NOTHING;

@@ -114,7 +114,7 @@ export {
   parseAttributeValue,
   type ValueProblem,
 } from './parse-value.ts';
-export { PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
+export { AttributeFinder, PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
 export { valueAt, valuesAt } from './path.ts';
 export { project, projector } from './project.ts';
 export {

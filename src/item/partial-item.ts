@@ -2,13 +2,14 @@ import { concatBytes, utf8, utf8Text } from '../bytes/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import type { StoredItem } from './operation.ts';
 import { sizeOfItem } from './size.ts';
-import { decodeStoredItem, encodeAttributeMap } from './stored-item.ts';
+import { decodeStoredItem, encodeAttributeMap, quoted } from './stored-item.ts';
 import type { Item } from './value.ts';
 
 /** A smaller item is parsed as a whole about as quickly as its attributes are found, in bytes of JSON. */
 export const PARTIAL_BYTES_MIN = 2048;
 
 const QUOTE = 0x22;
+const ZERO = 0x30;
 const BACKSLASH = 0x5c;
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
@@ -16,6 +17,10 @@ const CLOSE_BRACE = 0x7d;
 const SHORT_STRING_BYTES = 32;
 
 const [OPEN, COMMA, CLOSE] = ['{', ',', '}'].map(utf8) as [Uint8Array, Uint8Array, Uint8Array];
+const NUMBER_HEAD = utf8('{"N":"');
+const NULL_HEAD = utf8('{"NULL"');
+/** A double holds every whole number of so many digits. */
+const EXACT_DIGITS = 15;
 
 /** Where a name and its value stand in the JSON. */
 interface Member {
@@ -79,6 +84,51 @@ export class PartialItem {
       size: size - sizeOfItem(replaced) + sizeOfItem(changed),
     };
   }
+}
+
+/**
+ * Finds one top-level attribute in stored items by comparing bytes. That takes a small part of the time of a {@link PartialItem}, which matters for
+ * an attribute that is looked at with every write.
+ */
+export class AttributeFinder {
+  /** The name as it is stored, with its quotes. */
+  readonly #name: Uint8Array;
+
+  constructor(name: string) {
+    this.#name = utf8(quoted(name));
+  }
+
+  /** The attribute's value if it is a number, rounded to a double, and otherwise `null` or `other`. Undefined: the item lacks it. */
+  numberIn({ json }: StoredItem): number | 'null' | 'other' | undefined {
+    for (let start = 1; start < json.length - 1; ) {
+      const value = afterString(json, start) + 1;
+      const end = afterObject(json, value);
+      if (standsAt(json, start, this.#name)) {
+        if (standsAt(json, value, NUMBER_HEAD))
+          return numberAt(json, value + NUMBER_HEAD.length, end - 2);
+        return standsAt(json, value, NULL_HEAD) ? 'null' : 'other';
+      }
+      start = end + 1;
+    }
+    return undefined;
+  }
+}
+
+function standsAt(json: Uint8Array, start: number, text: Uint8Array): boolean {
+  for (let i = 0; i < text.length; i++) if (json[start + i] !== text[i]) return false;
+  return true;
+}
+
+/** Most numbers are short and whole, and are read without making a string. */
+function numberAt(json: Uint8Array, start: number, end: number): number {
+  let number = 0;
+  for (let at = start; at < end; at++) {
+    const digit = (json[at] as number) - ZERO;
+    if (digit < 0 || digit > 9 || at - start === EXACT_DIGITS)
+      return Number(utf8Text(json.subarray(start, end)));
+    number = 10 * number + digit;
+  }
+  return number;
 }
 
 function objectOf(members: readonly Uint8Array[]): Uint8Array {

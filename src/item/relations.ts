@@ -5,7 +5,7 @@ import { hasMember, isSet } from './sets.ts';
 import type { AttributeValue } from './value.ts';
 import { byteSteps, type Meter, STEPS, textSteps } from './work.ts';
 
-/** The questions that a condition asks about two values. Each answer adds its work to a meter. */
+/** The questions that a condition asks about two values. Each response adds its work to a meter. */
 export interface Relations {
   equal(a: AttributeValue, b: AttributeValue, meter: Meter): boolean;
   /** See `compareValues`. */
@@ -14,7 +14,7 @@ export interface Relations {
   contains(value: AttributeValue, member: AttributeValue, meter: Meter): boolean;
 }
 
-/** Computes every answer from the values, in linear time. */
+/** Computes every response from the values, in linear time. */
 export const DIRECT: Relations = {
   equal: equalValues,
 

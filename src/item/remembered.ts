@@ -81,7 +81,7 @@ export class RememberedRelations implements Relations {
 class Answers<T> {
   readonly #answers = new Map<AttributeValue, Map<AttributeValue, T>>();
 
-  /** `compute` gets the answers that are known for `a`. */
+  /** `compute` gets the responses that are known for `a`. */
   get(
     a: AttributeValue,
     b: AttributeValue,

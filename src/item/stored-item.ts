@@ -47,7 +47,8 @@ function encodeText(text: string): Uint8Array {
 // pass without backtracking.
 const NEEDS_ESCAPES = /[^ !#-[\]-\uffff]/;
 
-function quoted(text: string): string {
+/** A name or a string as it is stored. */
+export function quoted(text: string): string {
   return NEEDS_ESCAPES.test(text) ? JSON.stringify(text) : `"${text}"`;
 }
 

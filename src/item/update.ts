@@ -1,4 +1,4 @@
-import { type Level, NEWEST_LEVEL, supports } from '../levels/index.ts';
+import { type FeatureLevel, NEWEST_LEVEL, supports } from '../levels/index.ts';
 import { MAX_VALUE_LEVELS } from './compare.ts';
 import type { Path, SetValue, Update, UpdateAction } from './expression.ts';
 import { addNumbers, subtractNumbers } from './number.ts';
@@ -23,7 +23,7 @@ export function applyUpdate(
   update: Update,
   item: Item | undefined,
   key: KeyAttributes,
-  level: Level = NEWEST_LEVEL,
+  level: FeatureLevel = NEWEST_LEVEL,
 ): UpdateResult {
   if (!item && update.length > 0 && update.every(onlyTakesAway))
     return { ok: true, item: undefined };

@@ -1,5 +1,5 @@
 import { equalBytes } from '../bytes/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
 import { supports } from '../levels/index.ts';
 import { ConditionEvaluator } from './evaluate.ts';
 import type { Condition } from './expression.ts';
@@ -34,7 +34,7 @@ export interface WriteResult {
 export function runWrite(
   operation: WriteOperation,
   current: StoredItem | undefined,
-  level: Level,
+  level: FeatureLevel,
   meter?: Meter,
 ): WriteResult {
   const { condition } = operation;
@@ -70,7 +70,7 @@ export function runWrite(
 function partOf(
   current: StoredItem | undefined,
   operation: WriteOperation,
-  level: Level,
+  level: FeatureLevel,
 ): PartialItem | undefined {
   if (!current || current.json.length < PARTIAL_BYTES_MIN || !supports(level, 'partial-updates'))
     return undefined;
@@ -82,7 +82,7 @@ function partOf(
 function meets(
   condition: Condition,
   item: Item | undefined,
-  level: Level,
+  level: FeatureLevel,
   meter: Meter | undefined,
 ): boolean | undefined {
   const stepsMax = supports(level, 'work-budget') ? ITEM_STEPS_MAX : Number.POSITIVE_INFINITY;
@@ -97,7 +97,7 @@ function runUpdate(
   current: StoredItem | undefined,
   before: Item | undefined,
   part: PartialItem | undefined,
-  level: Level,
+  level: FeatureLevel,
 ): WriteResult {
   // What only the condition reads is neither measured nor encoded again.
   const updated = part?.only(namesInUpdate(operation.update));
@@ -118,7 +118,7 @@ function runUpdate(
 function outgrowsJsonLimit(
   current: StoredItem | undefined,
   next: StoredItem,
-  level: Level,
+  level: FeatureLevel,
 ): boolean {
   const bytes = next.json.length;
   return (

@@ -28,7 +28,7 @@ interface Batch {
 }
 
 export interface Sent {
-  /** The keys of the entries that were taken in, by `nameOf`. It grows until {@link Sent.late} resolves. */
+  /** The keys of the entries that were applied, by `nameOf`. It grows until {@link Sent.late} resolves. */
   readonly taken: ReadonlySet<string>;
   /**
    * A group has refused entries only because the sender did not know its session time. It is known
@@ -45,7 +45,7 @@ export interface Sent {
 export class EntrySender {
   readonly #known: Known;
 
-  /** `patienceMs` is how long one message waits for the answers of the groups. Without it, a message waits for all of them. */
+  /** `patienceMs` is how long one message waits for the responses of the groups. Without it, a message waits for all of them. */
   constructor(client: ClusterClient, patienceMs?: number) {
     this.#known = { client, patienceMs, times: new Map(), silent: new Set(), fullUntil: new Map() };
   }

@@ -1,17 +1,21 @@
+import { Turns } from '../budgets/index.ts';
 import { nameOf } from '../bytes/index.ts';
 import type { GroupId, TableId } from '../controller/index.ts';
-import { type Clock, wait } from '../ports/index.ts';
+import type { Clock } from '../ports/index.ts';
 import {
   encodeCommand,
   type GlobalEntry,
   type PendingEntries,
+  pendingEntries,
   type RestOfChange,
 } from '../store/index.ts';
 import { DISK_FULL_MS, EntrySender } from './entry-sender.ts';
 import type { JobContext } from './job-context.ts';
+import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
-import { OnePerKey } from './one-per-key.ts';
-import { StepSlots } from './step-slots.ts';
+
+/** The longest pause after messages that came too late, in milliseconds. */
+const CONGESTED_MS_MAX = 5_000;
 
 /** The limits of one step: numbers of changes and of entries, and the size in bytes of all that is read and sent. One change may exceed them. */
 const CHANGES_MAX = 1_000;
@@ -19,8 +23,10 @@ const ENTRIES_MAX = 2_000;
 const STEP_BYTES = 1024 * 1024;
 /** The steps that all tables of the node have in flight together. */
 const STEPS_MAX = 8;
-/** The pause after a step in which some index has not taken in everything, in milliseconds. */
+/** The pause after a step in which some index has not applied everything, in milliseconds. */
 const PAUSE_MS = 50;
+/** The same while a reader waits for the changes (D3). */
+const AWAITED_PAUSE_MS = 5;
 /** It is longer by so many times what reading the changes took, since they may be in vain for long. */
 const PAUSE_SHARE = 4;
 /** An index that does not answer for so long no longer keeps the changes from the others, in milliseconds. */
@@ -28,7 +34,7 @@ const PATIENCE_MS = 500;
 
 /**
  * Brings the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends what the
- * indexes have to take in, and notes which of them have done so. The next leader continues with the rest. A change that is sent again does no
+ * indexes have to apply, and notes which of them have done so. The next leader continues with the rest. A change that is sent again does no
  * harm. Each table has steps of its own, so that a backlog of one does not delay the indexes of another (Q1).
  */
 export class IndexFeeder {
@@ -36,45 +42,68 @@ export class IndexFeeder {
   readonly #clock: Clock;
   readonly #sender: EntrySender;
   readonly #refreshMap: () => Promise<unknown>;
-  readonly #failed: JobContext['failed'];
-  readonly #tasks: OnePerKey<string>;
-  readonly #slots = new StepSlots(STEPS_MAX);
-  readonly #maps: OnePerKey<'map'>;
+  readonly #runner: JobRunner;
+  readonly #slots = new Turns(STEPS_MAX);
+  /** Ends the pause of a task, if it is one that a reader may cut short. */
+  readonly #resumes = new Map<string, () => void>();
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#clock = context.clock;
     this.#sender = new EntrySender(context.client, PATIENCE_MS);
     this.#refreshMap = () => context.client.refreshMap();
-    this.#failed = context.failed;
-    this.#tasks = new OnePerKey(context);
-    this.#maps = new OnePerKey(context);
+    this.#runner = context.runner;
     node.onPendingChange(() => this.run());
   }
 
   run(): void {
     for (const { id, outbox } of this.#node.led()) {
-      for (const table of outbox.tables())
-        this.#tasks.begin(`${id} ${table}`, () => this.#feed(id, table));
+      for (const table of outbox.tables()) {
+        this.#runner.begin(`${id} ${table}`, () => this.#feed(id, table));
+        if (outbox.isAwaited(table)) this.#resumes.get(`${id} ${table}`)?.();
+      }
     }
   }
 
   /** Works until the table has no change left or another node leads the group. */
   async #feed(id: GroupId, table: TableId): Promise<void> {
     let skipped = 0;
+    let isOldest = false;
+    let expiries = 0;
+    const isAwaited = () => this.#led(id)?.outbox.isAwaited(table) ?? false;
     for (;;) {
-      const step = await this.#slots.run(() => this.#step(id, table, skipped));
+      // A reader waits for the oldest changes. Under a steady stream of writes, the steps might never come back to them.
+      isOldest = !isOldest && skipped > 0 && isAwaited();
+      const from = isOldest ? 0 : skipped;
+      const step = await this.#slots.run(() => this.#step(id, table, from));
       const items = this.#led(id)?.outbox.itemsOf(table) ?? 0;
       if (!step || items === 0) return;
       const { left, isExpired, isDiskFull, readMs } = step;
       // An index that does not apply its changes must not keep them from the others.
-      skipped = skipped + left < items ? skipped + left : 0;
-      if (left === 0 || isExpired) continue;
+      if (!isOldest) skipped = skipped + left < items ? skipped + left : 0;
+      else if (left === 0) skipped = 0;
+      expiries = isExpired ? expiries + 1 : 0;
+      if (left === 0 || expiries % 2 === 1) continue;
+      // The second message knew the time and came too late. More of them at once would keep a congested connection congested.
+      if (isExpired) await this.#runner.pause(Math.min(PAUSE_MS * expiries, CONGESTED_MS_MAX));
       // The controller may be away, and the changes do not need it (C4).
-      this.#maps.begin('map', this.#refreshMap);
-      const pauseMs = isDiskFull && skipped === 0 ? DISK_FULL_MS : PAUSE_MS;
-      await wait(this.#clock, pauseMs + PAUSE_SHARE * readMs);
+      this.#runner.begin('map', this.#refreshMap);
+      const isFull = isDiskFull && skipped === 0;
+      await this.#runner.pause((isFull ? DISK_FULL_MS : AWAITED_PAUSE_MS) + PAUSE_SHARE * readMs);
+      if (!isFull && !isAwaited()) await this.#pause(`${id} ${table}`, PAUSE_MS - AWAITED_PAUSE_MS);
     }
+  }
+
+  #pause(task: string, ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const resume = () => {
+        timer.cancel();
+        this.#resumes.delete(task);
+        resolve();
+      };
+      const timer = this.#clock.after(ms, resume);
+      this.#resumes.set(task, resume);
+    });
   }
 
   #led(id: GroupId): LedGroup | undefined {
@@ -91,15 +120,16 @@ export class IndexFeeder {
     if (!(await group.isCurrent()))
       return { left: 1, isExpired: false, isDiskFull: false, readMs: 0 };
     const began = this.#clock.monotonic();
-    const changes = changesOf(group.pendingEntries(table, skipped));
+    const changes = changesOf(group.query(pendingEntries(table, skipped)));
     const readMs = this.#clock.monotonic() - began;
     const entries = changes.flatMap((change) => change.entries ?? []);
+    await this.#runner.spend('index', changes.at(-1)?.bytes ?? 0);
     const { taken, isExpired, isDiskFull, late } = await sending.send(
       entries,
       group.newestSettings(),
     );
-    // The answers of slow indexes count as well.
-    late?.then(() => forget(group, changes, taken)).catch(this.#failed);
+    // The responses of slow indexes count as well.
+    late?.then(() => forget(group, changes, taken)).catch((error) => this.#runner.failed(error));
     return { left: await forget(group, changes, taken), isExpired, isDiskFull, readMs };
   }
 }
@@ -114,7 +144,7 @@ interface Step {
   readonly readMs: number;
 }
 
-/** Notes which indexes have taken in the changes. Returns the number of items with changes that some index has yet to take in. */
+/** Notes which indexes have applied the changes. Returns the number of items with changes that some index has yet to apply. */
 async function forget(
   group: LedGroup,
   changes: readonly PendingEntries[],

@@ -3,11 +3,12 @@
  * node works for the groups that it leads. Every step is idempotent, so that a new leader goes on
  * from the state of the groups.
  *
- * A new job is a class in a file of its own, and a line in the table of start.ts.
+ * A new job is a class in a file of its own, and a line in the table of start.ts. It gives its tasks to a `JobRunner`, which
+ * owns pace, backoff, cancellation and progress. `scanRange` goes through the items of a shard resumably.
  */
 export { IndexFeeder } from './index-feeder.ts';
 export type { JobContext } from './job-context.ts';
 export type { LedGroup, LocalNode } from './local-node.ts';
-export { ShardKeeper } from './shard-keeper.ts';
 export { ShardMover } from './shard-mover.ts';
+export { ShardReconciler } from './shard-reconciler.ts';
 export { type JobOptions, startJobs } from './start.ts';

@@ -1,3 +1,4 @@
+import type { BackgroundBudget } from '../budgets/index.ts';
 import type {
   ClusterMap,
   GroupId,
@@ -8,18 +9,18 @@ import type {
   Thresholds,
   Weights,
 } from '../controller/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { Range } from '../engine/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
+import type { Monitor } from '../monitor/index.ts';
+import type { Pace } from '../ports/index.ts';
 import type {
   Attempt,
-  Contents,
-  FilledPart,
-  FillLimits,
+  ExpiryView,
   ItemRecord,
+  JournalView,
   OutboxView,
-  PendingEntries,
+  Query,
   Shard,
-  ShardPart,
-  ShardRange,
 } from '../store/index.ts';
 
 /** The node that the jobs run on, as they see it. `Node` in node/ has all of this. */
@@ -28,6 +29,11 @@ export interface LocalNode {
   readonly map: ClusterMap;
   /** The name, the incarnation and the addresses with which the node was started. */
   readonly record: NodeRecord;
+  readonly background: BackgroundBudget;
+  readonly monitor: Pick<Monitor, 'job' | 'expiry' | 'backups'>;
+  /** The median of the nodes' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time is safe for what cannot be undone (X1). */
+  readonly clusterClock: { now(): number; confirmed(): number | undefined };
+  readonly isStopped: boolean;
   /** Whether the node leads the controller's group. */
   readonly leadsController: boolean;
   /**
@@ -36,7 +42,7 @@ export interface LocalNode {
    */
   onChange(listener: () => void): void;
 
-  /** Calls back when a table has a change for global indexes after it had none. */
+  /** Calls back when a table has a change for global indexes after it had none, and when a reader begins to wait for one. */
   onPendingChange(listener: () => void): void;
 
   /** `onObstacle` is called with a transaction for which a request on this node has waited long enough. */
@@ -56,13 +62,23 @@ export interface LocalNode {
   quarantined(): Iterable<{ readonly group: GroupId; readonly replica: number }>;
 
   /** Says whether some group takes no more data, since disks are full. */
-  readonly room: { readonly isAnyGroupFull: boolean };
-  /** The sizes and loads of the shards whose leaders answered, as far as they may lead to a move or a merge. */
-  weights(thresholds: Thresholds): Promise<Weights>;
+  readonly diskSpace: {
+    readonly isAnyGroupFull: boolean;
+    /** The free space of this node that writes may still use, in bytes. */
+    readonly spareBytes: number;
+    /** The node whose full disk keeps a group that is led here from taking more data. */
+    fullNode(group: GroupId): NodeName | undefined;
+  };
+  /** The size of the journals in all replicas of this node. */
+  readonly journalBytes: number;
+  /** The size of each group whose leader answered, and the weights of shards as far as they may lead to a move or a merge. */
+  weights(
+    thresholds: Thresholds,
+  ): Promise<{ readonly groupBytes: readonly number[]; readonly shards: Weights }>;
   /** The highest level that a node supports; undefined if there is no connection to it. */
-  levelOf(node: NodeName): Level | undefined;
+  levelOf(node: NodeName): FeatureLevel | undefined;
   /** Resolves with true once the node has recorded the level on its disk. */
-  prepareLevel(node: NodeName, level: Level): Promise<boolean>;
+  prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean>;
 }
 
 export interface SettledGroup {
@@ -75,7 +91,7 @@ export interface SettledGroup {
 export interface LedGroup {
   readonly id: GroupId;
   /** The level whose rules the group's next entry follows (V3). */
-  readonly level: Level;
+  readonly level: FeatureLevel;
   /** The shards that the group holds, of one table or of all. The iteration may be continued in later turns. */
   shards(table?: TableId): Iterable<Readonly<Shard>>;
   /** The number of a map that is at least as new as those from which the shards have their settings. */
@@ -83,44 +99,28 @@ export interface LedGroup {
   /** The shards that were read or written lately. */
   usedShards(): Iterable<Readonly<Shard>>;
   shard(id: ShardId): Readonly<Shard> | undefined;
-  /**
-   * Whether the group holds nothing else in this range. Only then a shard may be placed there (K6).
-   */
-  hasRoomFor(range: ShardRange): boolean;
-  /**
-   * The contents that an arriving shard will have with its next part; undefined if no such shard is
-   * arriving.
-   */
-  contentsWith(id: ShardId, part: ShardPart): Contents | undefined;
+  /** Runs a query of `store/queries/` that takes one step. */
+  query<Result>(query: Query<Result>): Result;
+  /** Runs a query that takes many steps, one each turn. Resolves with undefined if the replica is closed meanwhile. */
+  inSlices<Result>(query: Query<Result | 'more'>): Promise<Result | undefined>;
+  /** See `ReplicaState.verify`. */
+  verify(range: Range, pace: Pace): Promise<Uint8Array>;
   /**
    * Resolves with true if everything is applied here that the group had committed before the call.
    */
   isCurrent(): Promise<boolean>;
   /** The changes that global indexes have yet to apply. */
   readonly outbox: OutboxView;
-  /** Those of a table, item by item, without so many of the items that have waited longest. */
-  pendingEntries(table: TableId, skippedItems: number): Iterable<PendingEntries>;
+  /** When items are due to expire. */
+  readonly expiry: ExpiryView;
+  /** The records of streams. */
+  readonly journal: JournalView;
   /** Whether an entry would free stored responses that have expired. */
   haveResponsesExpired(): boolean;
-  /**
-   * The entries that a new global index needs for the items of a shard, from a storage key on;
-   * undefined if the shard does not know the index.
-   */
-  entriesFrom(
-    id: ShardId,
-    index: TableId,
-    first: Uint8Array,
-    limits: FillLimits,
-  ): FilledPart | undefined;
   /** The records of transactions for which the group answers. */
   transactions(): Iterable<ItemRecord>;
   /** Reads and writes of a shard per second. */
   perSecond(id: ShardId): number;
-  /**
-   * The hash at which a shard should be split, 16 hex digits; undefined if it has only one
-   * partition key or the group has another leader now.
-   */
-  middle(id: ShardId): Promise<string | undefined>;
   /** The size limit of a command in bytes. It must fit into the log. */
   readonly commandBytesMax: number;
   /**

@@ -1,17 +1,17 @@
 import { supports } from '../levels/index.ts';
 import { encodeCommand } from '../store/index.ts';
 import type { JobContext } from './job-context.ts';
+import type { JobRunner } from './job-runner.ts';
 import type { LocalNode } from './local-node.ts';
-import { OnePerKey } from './one-per-key.ts';
 
 /** Lets stored responses expire in groups that get no writes, whose session time would stand still otherwise (S1). */
 export class ResponseSweeper {
   readonly #node: LocalNode;
-  readonly #tasks: OnePerKey<number>;
+  readonly #runner: JobRunner;
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
-    this.#tasks = new OnePerKey(context);
+    this.#runner = context.runner;
   }
 
   run(changed?: unknown): void {
@@ -19,7 +19,7 @@ export class ResponseSweeper {
     for (const group of this.#node.led()) {
       if (!supports(group.level, 'response-release') || !group.haveResponsesExpired()) continue;
       const command = encodeCommand({ kind: 'release-responses', session: undefined });
-      this.#tasks.begin(group.id, () => group.propose(command));
+      this.#runner.begin(group.id, () => group.propose(command));
     }
   }
 }

@@ -9,7 +9,7 @@ const PROBE = Uint8Array.of(0);
 /**
  * Whether every hash of a copy is served by a shard of the map, so that the copy may be purged (C11). That the map does not name the copy
  * is not enough: after the loss of a majority, the map may be older than the copy, or a group may have missed the shards that replace it.
- * The groups are asked by plain reads, which every build answers at every level.
+ * The groups are asked by eventually consistent reads, which every build answers at every level.
  */
 export async function isServedElsewhere(
   copy: Readonly<Shard>,

@@ -7,43 +7,34 @@ import {
   type Table,
 } from '../controller/index.ts';
 import { supports } from '../levels/index.ts';
-import { type Buggify, type Clock, type Pace, paceOf, wait } from '../ports/index.ts';
+import type { Buggify } from '../ports/index.ts';
 import type { ClusterClient, ControllerClient } from '../router/index.ts';
 import {
   type Contents,
   contentsText,
+  contentsWith,
   decodeShardPart,
   encodeCommand,
   encodeShardPart,
   isSameContents,
+  isVacant,
   type Shard,
 } from '../store/index.ts';
 import type { JobContext } from './job-context.ts';
+import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
-import { OnePerKey } from './one-per-key.ts';
 import { ShardSteps } from './shard-steps.ts';
 
-/**
- * The limit for all shards that the groups of this node fetch, together. With a higher one, clients
- * would wait. The cost is in applying the entries: the network carries only a seventh of a gigabit
- * per second. Therefore parts are not compressed, which would help with neither.
- */
-const BYTES_PER_SECOND = 16 * 1024 * 1024;
-/**
- * The share of the time that fetching may take, and the part of the speed that it keeps if
- * everything takes long. See `PaceLimits`.
- */
-const SHARE = 0.5;
-const SLOWEST = 1 / 8;
+/** Parts are not compressed, since their cost is in applying the entries and not in the network. */
 const PART_BYTES = 128 * 1024;
 const SMALL_PART_BYTES = 1024;
 /** So many parts may be on their way through the log while the next one is fetched. */
-const PARTS_UNDER_WAY = 4;
+const PARTS_IN_FLIGHT = 4;
 /** Before the id of every change for global indexes. */
 const FIRST = new Uint8Array(0);
 /** The pause after a step that failed, in milliseconds. */
 const PAUSE_MS = 100;
-/** A part that is not taken in after this time, in milliseconds, counts as lost. */
+/** A part that is not applied after this time, in milliseconds, counts as lost. */
 const PATIENCE_MS = 10_000;
 /** The delay of a late part in the simulator, in milliseconds. */
 const LATE_MS = 1_000;
@@ -57,7 +48,7 @@ const LATE_MS = 1_000;
  * 3. When almost nothing is left, the old group fences the shard, which means that it stops serving
  *    it.
  * 4. With the last part, the new group serves the shard.
- * 5. It takes over what global indexes have yet to take in, and tells the controller.
+ * 5. It takes over what global indexes have yet to apply, and tells the controller.
  *
  * If the new group was away for so long that the list is incomplete, it deletes its copy and starts
  * again. Every step is an entry in the log of one of the two groups, and repeating it does no harm.
@@ -67,17 +58,10 @@ export class ShardMover {
   readonly #node: LocalNode;
   readonly #controller: ControllerClient;
   readonly #client: ClusterClient;
-  readonly #clock: Clock;
   readonly #buggify: Buggify;
   readonly #notice: JobContext['notice'];
   readonly #steps: ShardSteps;
-  readonly #pace: Pace;
-  /**
-   * The parts of all shards wait for each other here, so that the pace holds for all of them
-   * together.
-   */
-  #turn = Promise.resolve();
-  readonly #tasks: OnePerKey<ShardId>;
+  readonly #runner: JobRunner;
   /** The epochs of shards that have everything, and which the controller does not yet know to have moved. */
   readonly #arrived = new Map<ShardId, number>();
   /** The contents of copies that differed from the contents of their shards in the old group. */
@@ -87,16 +71,10 @@ export class ShardMover {
     this.#node = node;
     this.#controller = context.controller;
     this.#client = context.client;
-    this.#clock = context.clock;
     this.#buggify = context.buggify;
-    this.#tasks = new OnePerKey(context);
+    this.#runner = context.runner;
     this.#notice = context.notice;
     this.#steps = new ShardSteps(context);
-    this.#pace = paceOf(context.clock, {
-      perSecond: BYTES_PER_SECOND,
-      share: SHARE,
-      slowestPerSecond: SLOWEST * BYTES_PER_SECOND,
-    });
   }
 
   run(changed: readonly Table[] = lookupOf(this.#node.map.tables).changing()): void {
@@ -104,7 +82,7 @@ export class ShardMover {
     for (const { id } of this.#node.led()) led.add(id);
     for (const { shards } of changed) {
       for (const { id, movingTo } of shards) {
-        if (led.has(movingTo)) this.#tasks.begin(id, () => this.#fetch(id));
+        if (led.has(movingTo)) this.#runner.begin(id, () => this.#fetch(id));
       }
     }
   }
@@ -113,7 +91,7 @@ export class ShardMover {
   async #fetch(shard: ShardId): Promise<void> {
     for (let move = this.#moveOf(shard); move; move = this.#moveOf(shard)) {
       if (await this.#step(move)) continue;
-      await this.#pause();
+      await this.#runner.pause(PAUSE_MS);
     }
     this.#arrived.delete(shard);
   }
@@ -136,8 +114,8 @@ export class ShardMover {
       const config = this.#node.map.number;
       const range = { table: table.id, hashStart, hashEnd };
       // The group may still have items in this range from another shard. It deletes them first
-      // (jobs/shard-keeper.ts).
-      if (!group.hasRoomFor({ id: shard, epoch, ...range })) return false;
+      // (jobs/shard-reconciler.ts).
+      if (!group.query(isVacant({ id: shard, epoch, ...range }))) return false;
       const command = { kind: 'receive-shard', shard, epoch, config, ...range } as const;
       return group.propose(encodeCommand(command));
     }
@@ -148,7 +126,12 @@ export class ShardMover {
         // The controller may be away for long.
         this.#arrived.set(shard, epoch);
       }
-      await this.#controller.command({ kind: 'shard-moved', shard, epoch });
+      await this.#controller.command({
+        kind: 'shard-moved',
+        shard,
+        epoch,
+        time: this.#node.clusterClock.now(),
+      });
       // The command is sent again after a pause, unless the map has changed by then.
       return false;
     }
@@ -165,10 +148,10 @@ export class ShardMover {
    */
   async #receive(record: ShardRecord, group: LedGroup, held: Readonly<Shard>): Promise<boolean> {
     const { id: shard, epoch, group: source } = record;
-    const underWay: Promise<boolean>[] = [];
+    const inFlight: Promise<boolean>[] = [];
     let { cursor } = held;
     for (let number = held.parts; ; number++) {
-      if (number > 0 && this.#buggify('jobs: a late part')) await wait(this.#clock, LATE_MS);
+      if (number > 0 && this.#buggify('jobs: a late part')) await this.#runner.pause(LATE_MS);
       const reply = await this.#client.askLeader({
         kind: 'part',
         group: source,
@@ -178,7 +161,7 @@ export class ShardMover {
         bytesMax: this.#bytesFor(group),
       });
       if (reply?.kind === 'begin-anew') {
-        await Promise.all(underWay);
+        await Promise.all(inFlight);
         this.#notice(`shard ${shard} is copied anew: group ${source} lists its changes no more`);
         return this.#beginAnew(group, held);
       }
@@ -189,30 +172,30 @@ export class ShardMover {
       const { next, end } = decodeShardPart(reply.part);
       let { part } = reply;
       if (end) {
-        // The copy can be checked only after all parts before this one have been taken in.
-        await Promise.all(underWay.splice(0));
+        // The copy can be checked only after all parts before this one have been applied.
+        await Promise.all(inFlight.splice(0));
         if (group.shard(shard)?.parts !== number) return false;
         const complete = this.#complete(group, shard, part);
         if (!complete) return this.#beginAnew(group, held);
         part = complete;
       }
       const place = { shard, epoch: epoch + 1, number, from: cursor };
-      // Parts are taken in by number. If one is lost, the ones after it are refused.
-      underWay.push(group.propose(encodeCommand({ kind: 'receive-part', ...place, part })));
+      // Parts are applied by number. If one is lost, the ones after it are refused.
+      inFlight.push(group.propose(encodeCommand({ kind: 'receive-part', ...place, part })));
       if (caughtUp || end) {
-        const taken = await Promise.all(underWay);
+        const taken = await Promise.all(inFlight);
         if (taken.includes(false) && !(await this.#isTaken(shard, number))) return false;
         if (caughtUp) await this.#atSource(record, 'fence-shard');
         return true;
       }
-      if (underWay.length === PARTS_UNDER_WAY && !(await underWay.shift())) return false;
-      await this.#paced(part.length);
+      if (inFlight.length === PARTS_IN_FLIGHT && !(await inFlight.shift())) return false;
+      await this.#runner.spend('bulk', part.length);
       cursor = next;
     }
   }
 
   /**
-   * Takes over what global indexes have yet to take in (K1). The controller does not know before that the shard has moved: afterwards it may
+   * Takes over what global indexes have yet to apply (K1). The controller does not know before that the shard has moved: afterwards it may
    * remove the old group.
    */
   async #takeChanges(
@@ -249,7 +232,7 @@ export class ShardMover {
    */
   #complete(group: LedGroup, shard: ShardId, last: Uint8Array): Uint8Array | undefined {
     const part = decodeShardPart(last);
-    const contents = group.contentsWith(shard, part);
+    const contents = group.query(contentsWith(shard, part));
     if (!contents || !part.end) return last;
     const before = this.#refused.get(shard);
     this.#refused.delete(shard);
@@ -281,24 +264,15 @@ export class ShardMover {
       const held = this.#moveOf(shard)?.group.shard(shard);
       if (!held) return false;
       if (held.state !== 'receiving' || held.parts > number) return true;
-      await this.#pause();
+      await this.#runner.pause(PAUSE_MS);
     }
     return false;
-  }
-
-  #paced(bytes: number): Promise<void> {
-    this.#turn = this.#turn.then(() => this.#pace(bytes));
-    return this.#turn;
   }
 
   /** The size of the next part. */
   #bytesFor({ commandBytesMax }: LedGroup): number {
     const bytes = this.#buggify('jobs: a small part') ? SMALL_PART_BYTES : PART_BYTES;
     return Math.min(bytes, Math.floor(commandBytesMax / 2));
-  }
-
-  #pause(): Promise<void> {
-    return wait(this.#clock, PAUSE_MS);
   }
 
   /** Sends a command to the old group. The next part of the shard shows whether it took effect. */

@@ -7,13 +7,23 @@ import {
 } from '../controller/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { ControllerClient } from '../router/index.ts';
+import { splitPointOf } from '../store/index.ts';
 import type { JobContext } from './job-context.ts';
+import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
-import { OnePerKey } from './one-per-key.ts';
+import { pacedQuery } from './paced-query.ts';
 import { ShardRounds } from './shard-rounds.ts';
 
-/** A shard that could not be split is tried again after this time, in milliseconds. */
-const AGAIN_MS = 10 * 60_000;
+/** A split that the controller has not made is tried again after this time, in milliseconds. It doubles, since each try reads half a shard. */
+const AGAIN_MS = 5_000;
+const AGAIN_MS_MAX = 10 * 60_000;
+
+interface Due {
+  /** A time of the monotonic clock. */
+  readonly at: number;
+  /** The pause if the split fails. */
+  readonly againMs: number;
+}
 
 /**
  * Has shards of the groups that this node leads split: those that have become large, and those that
@@ -24,17 +34,17 @@ export class ShardSplitter {
   readonly #controller: ControllerClient;
   readonly #clock: Clock;
   readonly #thresholds: Thresholds;
-  /** For each shard that should be split, the time of the monotonic clock at which this is due. */
-  #dueAt = new Map<ShardId, number>();
+  /** For each shard that should be split, when this is due. */
+  #due = new Map<ShardId, Due>();
   readonly #rounds = new ShardRounds();
-  readonly #tasks: OnePerKey<'split'>;
+  readonly #runner: JobRunner;
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#controller = context.controller;
     this.#clock = context.clock;
     this.#thresholds = context.thresholds;
-    this.#tasks = new OnePerKey(context);
+    this.#runner = context.runner;
   }
 
   run(changed?: readonly Table[]): void {
@@ -42,14 +52,14 @@ export class ShardSplitter {
     if (changed) return;
     const due = this.#findDue();
     // One at a time, because half of a shard is read to find its middle.
-    if (due) this.#tasks.begin('split', () => this.#split(...due));
+    if (due) this.#runner.begin('split', () => this.#split(...due));
   }
 
   #findDue(): [LedGroup, ShardId] | undefined {
     const { map } = this.#node;
     const now = this.#clock.monotonic();
-    const before = this.#dueAt;
-    this.#dueAt = new Map();
+    const before = this.#due;
+    this.#due = new Map();
     let due: [LedGroup, ShardId] | undefined;
     for (const group of this.#node.led()) {
       const heavy = [...before.keys()].flatMap((id) => group.shard(id) ?? []);
@@ -59,21 +69,23 @@ export class ShardSplitter {
         const heaviness = heavinessOf({ bytes, perSecond: group.perSecond(id) }, this.#thresholds);
         if (!heaviness) continue;
         const waitMs = heaviness === 'large' ? 0 : this.#thresholds.splitAfterMs;
-        const dueAt = before.get(id) ?? now + waitMs;
-        this.#dueAt.set(id, dueAt);
-        if (now >= dueAt && canSplit(map, id, heaviness)) due ??= [group, id];
+        const next = before.get(id) ?? { at: now + waitMs, againMs: AGAIN_MS };
+        this.#due.set(id, next);
+        if (now >= next.at && canSplit(map, id, heaviness)) due ??= [group, id];
       }
     }
     return due;
   }
 
   async #split(group: LedGroup, shard: ShardId): Promise<void> {
-    const at = await group.middle(shard);
+    const at = await pacedQuery(group, this.#runner, splitPointOf(shard));
     if (at !== undefined) {
       const outcome = await this.#controller.command({ kind: 'split-shard', shard, at });
       if (outcome?.kind === 'done') return;
     }
-    // The shard has only one partition key, or the controller is changing it.
-    this.#dueAt.set(shard, this.#clock.monotonic() + AGAIN_MS);
+    // Without a middle, the shard has only one partition key, which does not change soon.
+    const pauseMs = at === undefined ? AGAIN_MS_MAX : (this.#due.get(shard)?.againMs ?? AGAIN_MS);
+    const againMs = Math.min(2 * pauseMs, AGAIN_MS_MAX);
+    this.#due.set(shard, { at: this.#clock.monotonic() + pauseMs, againMs });
   }
 }

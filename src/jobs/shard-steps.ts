@@ -1,19 +1,29 @@
+import { Turns } from '../budgets/index.ts';
 import {
+  type GroupId,
   globalIndexesOf,
   localIndexesOf,
   type ShardId,
   type ShardRecord,
+  streamSettingsOf,
   type Table,
 } from '../controller/index.ts';
-import { supports } from '../levels/index.ts';
-import { type Buggify, type Clock, type PaceLimits, paceOf, wait } from '../ports/index.ts';
+import { levelFor, supports } from '../levels/index.ts';
+import type { Buggify } from '../ports/index.ts';
 import {
   type DataCommand,
   encodeCommand,
+  hasTaggedSettings,
+  haveSameTaggedSettings,
   isIncomplete,
+  lacksExpiryEntries,
+  lacksIndexSizes,
   type PurgeShardCommand,
   type Shard,
+  type TaggedSettings,
 } from '../store/index.ts';
+import type { JobContext } from './job-context.ts';
+import type { JobRunner } from './job-runner.ts';
 import type { LedGroup } from './local-node.ts';
 
 const MIB = 1024 * 1024;
@@ -25,20 +35,8 @@ const STEP_BYTES = MIB / 4;
 const STEP_KEYS = 500;
 /** Each item costs as much as so many bytes, in addition to its size. */
 const ITEM_BYTES = 100;
-/** Deleting is not faster than copying, because no client waits for it and all share the disk. */
-const PURGE: PaceLimits = {
-  perSecond: 16 * MIB,
-  share: 0.25,
-  slowestPerSecond: MIB,
-};
-/**
- * Faster than deleting, because a shard goes on growing until its items are counted for the split.
- */
-const RESHAPE: PaceLimits = {
-  perSecond: 64 * MIB,
-  share: 0.25,
-  slowestPerSecond: 4 * MIB,
-};
+/** So many steps of large shards are in the log of one group at a time, however many shards are deleted at once. */
+const STEPS_IN_FLIGHT = 2;
 
 /**
  * The delay of a late purge in the simulator, in milliseconds. In production, a large shard takes
@@ -46,12 +44,27 @@ const RESHAPE: PaceLimits = {
  */
 const LATE_MS = 15_000;
 
+function taggedSettingsOf(table: Table): TaggedSettings {
+  return {
+    expiry: table.spec.timeToLive,
+    stream: streamSettingsOf(table),
+    archive: table.archive?.id,
+  };
+}
+
 /** Whether the group has the settings of the table for the shard. */
 export function isConfigured(group: LedGroup, table: Table, shard: ShardId): boolean {
   const settings = group.shard(shard)?.settings;
   if (!settings || settings.localIndexes.length !== localIndexesOf(table).length) return false;
+  if (!haveSameTaggedSettings(settings, taggedSettingsOf(table))) return false;
   const ids = (indexes: readonly { readonly id: number }[]) => indexes.map(({ id }) => id).join();
   return ids(settings.globalIndexes) === ids(globalIndexesOf(table));
+}
+
+/** Whether the group should count the entries of the shard's local indexes. */
+export function isUncounted(group: LedGroup, id: ShardId): boolean {
+  const shard = group.shard(id);
+  return !!shard && lacksIndexSizes(shard) && supports(group.level, 'local-index-sizes');
 }
 
 interface ShardEpoch {
@@ -64,11 +77,12 @@ interface ShardEpoch {
  * one before it ended.
  */
 export class ShardSteps {
-  readonly #clock: Clock;
+  readonly #runner: JobRunner;
   readonly #buggify: Buggify;
+  readonly #slots = new Map<GroupId, Turns>();
 
-  constructor({ clock, buggify }: { readonly clock: Clock; readonly buggify: Buggify }) {
-    this.#clock = clock;
+  constructor({ runner, buggify }: Pick<JobContext, 'runner' | 'buggify'>) {
+    this.#runner = runner;
     this.#buggify = buggify;
   }
 
@@ -85,9 +99,15 @@ export class ShardSteps {
     if (isConfigured(group, table, shard)) return true;
     const settings = {
       map: config,
+      ...taggedSettingsOf(table),
       localIndexes: localIndexesOf(table),
       globalIndexes: globalIndexesOf(table),
     };
+    // The cluster has the level, or the table would have no such setting. In a new cluster, the group may be about to follow.
+    if (hasTaggedSettings(settings) && !supports(group.level, 'tagged-settings'))
+      await group.propose(
+        encodeCommand({ kind: 'raise-level', level: levelFor('tagged-settings') }),
+      );
     const command = { kind: 'configure-shard', shard, epoch, settings } as const;
     return (await group.propose(encodeCommand(command))) && isConfigured(group, table, shard);
   }
@@ -101,13 +121,25 @@ export class ShardSteps {
     shard: ShardEpoch,
     command: (keys: number) => DataCommand,
   ): Promise<boolean> {
-    return this.#take(group, shard, RESHAPE, command);
+    return this.#take(group, shard, command);
   }
 
   /** Counts the items of a shard that the group has reclaimed. Resolves with true when that is done. */
   recount(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
     const command = (keys: number) => ({ kind: 'recount-shard', ...shard, keys }) as const;
-    return this.#take(group, shard, RESHAPE, command, ({ state }) => state === 'reclaiming');
+    return this.#take(group, shard, command, ({ state }) => state === 'reclaiming');
+  }
+
+  /** Counts the entries of local indexes of a shard that had items before its group counted them (I8). */
+  countIndexes(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'count-indexes', ...shard, keys }) as const;
+    return this.#take(group, shard, command, lacksIndexSizes);
+  }
+
+  /** Lists the items in the expiry index that a shard had before it got its time to live (X3). */
+  listExpiry(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'list-expiry', ...shard, keys }) as const;
+    return this.#take(group, shard, command, lacksExpiryEntries);
   }
 
   /**
@@ -139,16 +171,15 @@ export class ShardSteps {
     command: Omit<PurgeShardCommand, 'keys'>,
     isDue?: (shard: Readonly<Shard>) => boolean,
   ): Promise<boolean> {
-    if (this.#buggify('jobs: a late purge')) await wait(this.#clock, LATE_MS);
+    if (this.#buggify('jobs: a late purge')) await this.#runner.pause(LATE_MS);
     const commandOf = (keys: number) => ({ ...command, keys });
-    const isDone = await this.#take(group, command, PURGE, commandOf, isDue);
+    const isDone = await this.#take(group, command, commandOf, isDue);
     return isDone && !group.shard(command.shard);
   }
 
   async #take(
     group: LedGroup,
     { shard: id, epoch }: ShardEpoch,
-    limits: PaceLimits,
     command: (keys: number) => DataCommand,
     isDue: (shard: Readonly<Shard>) => boolean = () => true,
   ): Promise<boolean> {
@@ -156,12 +187,15 @@ export class ShardSteps {
       const shard = group.shard(id);
       return shard?.epoch === epoch && isDue(shard) ? shard : undefined;
     };
-    const pace = paceOf(this.#clock, limits);
+    const slots = this.#slots.get(group.id) ?? new Turns(STEPS_IN_FLIGHT);
+    this.#slots.set(group.id, slots);
     for (let shard = held(); shard; shard = held()) {
       const itemBytes = ITEM_BYTES + shard.bytes / Math.max(shard.items, 1);
       const keys = this.#keys(itemBytes);
-      if (!(await group.propose(encodeCommand(command(keys))))) return false;
-      if (held()) await pace(keys * itemBytes);
+      const bytes = Math.min(keys, Math.max(shard.items, 0)) * itemBytes;
+      const propose = () => group.propose(encodeCommand(command(keys)));
+      if (!(await (bytes < STEP_BYTES / 16 ? propose() : slots.run(propose)))) return false;
+      if (held()) await this.#runner.spend('bulk', bytes);
     }
     return true;
   }

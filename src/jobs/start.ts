@@ -1,19 +1,29 @@
+import type { Backups } from '../backup/index.ts';
 import { recordChanges, type Table, THRESHOLDS, type Thresholds } from '../controller/index.ts';
 import { type ClusterClient, ControllerClient } from '../router/index.ts';
-import { AddressKeeper } from './address-keeper.ts';
-import { type FailureOptions, failureHandler } from './failures.ts';
+import { AddressReconciler } from './address-reconciler.ts';
+import { Archiver } from './backups/archiver.ts';
+import { BackupReconciler } from './backups/backup-reconciler.ts';
+import { CutSweeper } from './backups/cut-sweeper.ts';
+import { StoreProbe } from './backups/store-probe.ts';
+import { TableCopier } from './backups/table-copier.ts';
+import { TableLoader } from './backups/table-loader.ts';
+import { IndexBackfill } from './index-backfill.ts';
 import { IndexFeeder } from './index-feeder.ts';
-import { IndexFiller } from './index-filler.ts';
+import { ItemExpirer } from './item-expirer.ts';
 import type { JobContext } from './job-context.ts';
-import { LevelKeeper } from './level-keeper.ts';
+import { type FailureOptions, JobRunner } from './job-runner.ts';
+import { JournalTrimmer } from './journal-trimmer.ts';
+import { LevelReconciler } from './level-reconciler.ts';
 import type { LocalNode } from './local-node.ts';
-import { MemberKeeper } from './member-keeper.ts';
+import { MemberReconciler } from './member-reconciler.ts';
 import { ResponseSweeper } from './response-sweeper.ts';
 import { ShardBalancer } from './shard-balancer.ts';
-import { ShardKeeper } from './shard-keeper.ts';
 import { ShardMover } from './shard-mover.ts';
+import { ShardReconciler } from './shard-reconciler.ts';
 import { ShardSplitter } from './shard-splitter.ts';
-import { TransactionKeeper } from './transaction-keeper.ts';
+import { StreamReconciler } from './stream-reconciler.ts';
+import { TransactionReconciler } from './transaction-reconciler.ts';
 
 interface Job {
   /**
@@ -27,20 +37,29 @@ interface Job {
 /** While the map changes often, the jobs look for all their work once in so many milliseconds. */
 const COMPLETE_MS = 2_000;
 
-/** All jobs, in the order in which they run. */
-const JOBS: readonly (new (node: LocalNode, context: JobContext) => Job)[] = [
-  ShardKeeper,
-  ShardMover,
-  ShardSplitter,
-  ShardBalancer,
-  IndexFeeder,
-  IndexFiller,
-  TransactionKeeper,
-  ResponseSweeper,
-  MemberKeeper,
-  AddressKeeper,
-  LevelKeeper,
-];
+/** All jobs by their names in status and metrics, in the order in which they run. */
+const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) => Job>> = {
+  shards: ShardReconciler,
+  moves: ShardMover,
+  splits: ShardSplitter,
+  balance: ShardBalancer,
+  'index-delivery': IndexFeeder,
+  'index-backfill': IndexBackfill,
+  expiry: ItemExpirer,
+  transactions: TransactionReconciler,
+  responses: ResponseSweeper,
+  streams: StreamReconciler,
+  journal: JournalTrimmer,
+  'backup-copies': TableCopier,
+  backups: BackupReconciler,
+  cuts: CutSweeper,
+  archive: Archiver,
+  restores: TableLoader,
+  'backup-store': StoreProbe,
+  members: MemberReconciler,
+  addresses: AddressReconciler,
+  level: LevelReconciler,
+};
 
 export interface JobOptions extends FailureOptions {
   /** The sizes and loads at which shards are split and merged, if they differ from the defaults. */
@@ -51,18 +70,25 @@ export interface JobOptions extends FailureOptions {
 export function startJobs(
   node: LocalNode,
   client: ClusterClient,
+  backups: Backups,
   { resharding, ...options }: JobOptions,
 ): void {
-  const context: JobContext = {
+  const context = {
     client,
     controller: new ControllerClient(client),
+    backups,
     clock: client.clock,
     buggify: client.buggify,
     thresholds: { ...THRESHOLDS, ...resharding },
     notice: options.notice,
-    failed: failureHandler(options),
+    warn: options.warn ?? options.notice,
   };
-  const jobs = JOBS.map((Job) => new Job(node, context));
+  const { background, monitor } = node;
+  const running = { ...options, clock: client.clock, background, isStopped: () => node.isStopped };
+  const jobs = Object.entries(JOBS).map(([name, Job]) => {
+    const runner = new JobRunner(monitor.job(name), running);
+    return new Job(node, { ...context, runner });
+  });
   let known: readonly Table[] = [];
   let completeAt = 0;
   node.onChange(() => {

@@ -7,10 +7,10 @@
  * {@link FEATURES}, at the newest level if that is not released yet. A release adds at most one level. The table of levels in
  * docs/operating.md is generated from these rows.
  */
-export type Level = number;
+export type FeatureLevel = number;
 
-export const FIRST_LEVEL: Level = 1;
-export const NEWEST_LEVEL: Level = 4;
+export const FIRST_LEVEL: FeatureLevel = 1;
+export const NEWEST_LEVEL: FeatureLevel = 4;
 
 /** Each feature has its first level and a description for operators. */
 export const FEATURES = {
@@ -50,15 +50,28 @@ export const FEATURES = {
   'response-release': [4, 'stored responses are released and expire without further writes'],
   'overload-reasons': [4, 'a ThrottlingException names its reason through every node'],
   recovery: [4, '`nodes forget` repairs the map from what the groups hold; `shards reopen`'],
-} as const satisfies Record<string, readonly [Level, string]>;
+  'local-index-sizes': [4, 'DescribeTable counts the entries of each local index'],
+  'cluster-clock': [4, "nodes read each other's clocks and use their median"],
+  'time-to-live': [4, 'time to live'],
+  'index-waits': [4, '`--wait-for-indexes` takes effect'],
+  'bounded-groups': [4, 'groups are added as the data grows, and stay when a node is drained'],
+  'leader-counted-splits': [
+    4,
+    'only the leader reads a shard for its split, and not while it applies entries',
+  ],
+  'tagged-settings': [4, 'shards know more settings of their tables than indexes'],
+  streams: [4, 'tables that have a StreamSpecification record their changes in a stream'],
+  'background-limit': [4, '`nodes limit`'],
+  backups: [4, 'backups, point-in-time recovery and restores'],
+} as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;
 
 /** The first level that has the feature. */
-export function levelFor(feature: Feature): Level {
+export function levelFor(feature: Feature): FeatureLevel {
   return FEATURES[feature][0];
 }
 
-export function supports(level: Level, feature: Feature): boolean {
+export function supports(level: FeatureLevel, feature: Feature): boolean {
   return level >= FEATURES[feature][0];
 }

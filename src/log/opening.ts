@@ -37,7 +37,7 @@ export async function openLog(
     if (!options.onDamage) throw new LogDamagedError(first);
     await options.onDamage(recovered.damage);
   }
-  const files = new SegmentFiles(disk, directory);
+  const files = new SegmentFiles(disk, directory, options.isSparse);
   const segments = await openSegments(files, recovered, options);
   const log = new WriteAheadLog(files, recovered, segments, options);
   return { log, replicas: recovered.replicas, torn: recovered.torn };

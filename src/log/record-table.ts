@@ -101,7 +101,7 @@ export class RecordTable {
   }
 
   /**
-   * Makes room for another row at the end. If half of the space at the front is free, the rows move there. Otherwise, the arrays
+   * Frees space for another row at the end. If half of the space at the front is free, the rows move there. Otherwise, the arrays
    * grow.
    */
   #reserve(): void {

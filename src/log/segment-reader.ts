@@ -36,6 +36,8 @@ export class SegmentReader {
   readonly #file: DiskFile;
   readonly #generation: number;
   readonly #seed: number;
+  /** Each chunk overwrites the one before. New memory for each would cost page faults and full garbage collections. */
+  #buffer = new Uint8Array(0);
   #chunk: Chunk;
 
   private constructor(path: string, file: DiskFile, size: number, name: SegmentName) {
@@ -99,7 +101,9 @@ export class SegmentReader {
 
   async #cover(from: number, to: number): Promise<void> {
     if (this.#chunk.covers(from, Math.min(to, this.size))) return;
-    const length = Math.max(to - from, CHUNK_BYTES);
-    this.#chunk = new Chunk(await this.#file.read(from, length), from, this.#seed);
+    const length = Math.max(to - from, Math.min(CHUNK_BYTES, this.size));
+    if (this.#buffer.length < length) this.#buffer = new Uint8Array(length);
+    const bytes = await this.#file.read(from, length, this.#buffer.subarray(0, length));
+    this.#chunk = new Chunk(bytes, from, this.#seed);
   }
 }

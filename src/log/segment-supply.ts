@@ -39,7 +39,7 @@ export class SegmentSupply {
     return this.#spares.length > 0;
   }
 
-  /** Whether the disk had no room for a spare segment. `look` finds out when it has. */
+  /** Whether the disk had no space for a spare segment. `look` finds out when it has. */
   get isDiskFull(): boolean {
     return this.#isDiskFull;
   }
@@ -89,7 +89,7 @@ export class SegmentSupply {
     }
   }
 
-  /** Returns whether a disk that was full has room again. It only asks for the free space and writes nothing. */
+  /** Returns whether a disk that was full has free space again. It only asks for the free space and writes nothing. */
   async look(): Promise<boolean> {
     if (this.#looking || !this.#isDiskFull) return false;
     this.#looking = true;

@@ -22,10 +22,12 @@ const URGENT_SLICE_BYTES = 4 * 1024 * 1024;
 export class SegmentFiles {
   readonly disk: Disk;
   readonly #directory: string;
+  readonly #isSparse: boolean;
 
-  constructor(disk: Disk, directory: string) {
+  constructor(disk: Disk, directory: string, isSparse = false) {
     this.disk = disk;
     this.#directory = directory;
+    this.#isSparse = isSparse;
   }
 
   path(name: SegmentName): string {
@@ -58,7 +60,8 @@ export class SegmentFiles {
     const file = await this.disk.open(this.path(name), { create: true, durableWrites: true });
     try {
       const zeros = new Uint8Array(Math.min(URGENT_SLICE_BYTES, capacity));
-      for (let at = 0; at < capacity; ) {
+      if (this.#isSparse) await file.truncate(capacity);
+      for (let at = this.#isSparse ? capacity : 0; at < capacity; ) {
         const length = Math.min(
           isUrgent(at / capacity) ? URGENT_SLICE_BYTES : SLICE_BYTES,
           capacity - at,

@@ -27,7 +27,8 @@ import {
 } from './types.ts';
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
-const SEGMENTS_MAX = 4;
+/** A start reads all segments, and applies again what the engine lacks of them. More are kept only for followers that are behind. */
+const SEGMENTS_MAX = 2;
 /**
  * At most this part of a segment is carried forward so that the segment can be used again. More would cost more than the space is
  * worth. If only replicas that stopped need the segment, more is carried, in steps of this size.
@@ -48,7 +49,7 @@ export interface OpenSegments {
 }
 
 /**
- * The write-ahead log of a node. `flush` writes everything that is queued as one batch. At most one batch is under way. When it is
+ * The write-ahead log of a node. `flush` writes everything that is queued as one batch. At most one batch is in flight. When it is
  * durable, its `done` callbacks run in order, and the next batch has everything that was queued meanwhile.
  *
  * A batch goes through these steps:
@@ -136,7 +137,7 @@ export class WriteAheadLog {
     return this.#queuedBytes;
   }
 
-  /** Whether a write is under way. */
+  /** Whether a write is in flight. */
   get inFlight(): boolean {
     return this.#writing !== undefined;
   }
@@ -162,8 +163,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Whether there is room besides the reserve. If the disk is full or slow, there may not be. Then entries must be refused (L4),
-   * but hard states can still be written. It becomes true again without a restart, when a segment is reused or `tick` finds room on
+   * Whether there is free space besides the reserve. If the disk is full or slow, there may not be. Then entries must be refused (L4),
+   * but hard states can still be written. It becomes true again without a restart, when a segment is reused or `tick` finds free space on
    * the disk.
    */
   get hasRoom(): boolean {
@@ -175,12 +176,12 @@ export class WriteAheadLog {
     return this.#hasRoomFor(bytes, 1 / (2 * RESERVE_DIVISOR));
   }
 
-  /** Whether there is a next segment or no room for one. On a busy disk, a new log needs some seconds to make it. */
+  /** Whether there is a next segment or no space for one. On a busy disk, a new log needs some seconds to make it. */
   get isPrepared(): boolean {
     return this.#supply.hasSpare || this.cannotGrow;
   }
 
-  /** Whether entries are refused until an old segment can be reused or the disk has room. */
+  /** Whether entries are refused until an old segment can be reused or the disk has free space. */
   get isFull(): boolean {
     return this.cannotGrow && !this.hasRoom;
   }
@@ -191,7 +192,7 @@ export class WriteAheadLog {
     return this.#isDiskTight && this.#segments.length > 1 && !this.#waitsForSegment;
   }
 
-  /** Whether there is room for so many bytes. The part `spared` of the last segment must remain free. */
+  /** Whether there is space for so many bytes. The part `spared` of the last segment must remain free. */
   #hasRoomFor(bytes: number, spared: number): boolean {
     if (this.#refused) return false;
     const { capacity } = this.#active;
@@ -200,7 +201,7 @@ export class WriteAheadLog {
   }
 
   /**
-   * Must be called a few times a second, since a disk that was full may have room again. While `isDiskTight`, others need the room that
+   * Must be called a few times a second, since a disk that was full may have free space again. While `isDiskTight`, others need the free space that
    * is left, and the log gives back what it can.
    */
   tick(isDiskTight = false): void {
@@ -282,7 +283,7 @@ export class WriteAheadLog {
     return this.#live.get(replica)?.termAt(index);
   }
 
-  /** Starts to write everything that is queued. If a write is under way, the next one follows by itself. */
+  /** Starts to write everything that is queued. If a write is in flight, the next one follows by itself. */
   flush(): void {
     const isDue = this.#queue.length > 0 || this.#toCarry !== undefined;
     if (this.#writing === undefined && isDue && this.#state !== 'dead') this.#startBatch();
@@ -290,7 +291,7 @@ export class WriteAheadLog {
 
   /**
    * Returns an index above 0 if the replica must be flushed and trimmed up to that index (L3). This is the case if it keeps the
-   * oldest segment in use although there are more than `segmentsMax` segments or there is no room for another one. The log itself
+   * oldest segment in use although there are more than `segmentsMax` segments or there is no space for another one. The log itself
    * carries entries forward that cannot be flushed.
    */
   pinnedThrough(replica: number): number {
@@ -407,7 +408,7 @@ export class WriteAheadLog {
   }
 
   /**
-   * Writes a batch. Since the file already has its full length, this needs no room, except on file systems that never write in
+   * Writes a batch. Since the file already has its full length, this needs no free space, except on file systems that never write in
    * place. If such a file system is full, the same bytes are written again later. They are written completely, so that data which
    * an earlier attempt left in a cache is not taken for durable. Any other failure ends the log (L1).
    */

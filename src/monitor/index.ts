@@ -4,7 +4,16 @@
  * In: the durations of requests and of writes to the log, and the hashes of the keys that requests use. Out: histograms and `Vitals`.
  * Promised: memory is bounded, and no value of a key or an item is kept. Nothing here sets a timer or draws from the port for randomness.
  */
+
+export type { ArchiveReport } from './backups.ts';
+export { type ExpiryReport, expiryByTable } from './expiry.ts';
 export { BUCKETS_MS, Histogram } from './histogram.ts';
 export { HotKeys, type KeyRate } from './hot-keys.ts';
-export { type HostVitals, Monitor, type Vitals } from './monitor.ts';
+export {
+  type HostVitals,
+  type IndexReadCounts,
+  type JobReport,
+  Monitor,
+  type Vitals,
+} from './monitor.ts';
 export { type SlowRequest, SlowRequests } from './slow-requests.ts';

@@ -1,4 +1,7 @@
 import type { Clock } from '../ports/index.ts';
+import type { ArchiveReport, StoreReport } from './backups.ts';
+import { BackupMonitor } from './backups.ts';
+import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';
 import { type SlowRequest, SlowRequests } from './slow-requests.ts';
 import { WriteTimes } from './write-times.ts';
@@ -7,6 +10,8 @@ import { WriteTimes } from './write-times.ts';
 export interface HostVitals {
   /** The file system of the data directory. */
   readonly disk?: { readonly freeBytes: number; readonly sizeBytes: number } | undefined;
+  /** The time since the scrub of the engine last ended a pass, or since it began the first one. */
+  readonly scrub?: { readonly ageMs: number; readonly hasCompleted: boolean } | undefined;
   /** Files and connections of the process. */
   readonly files?: { readonly open: number; readonly max: number } | undefined;
   /** `masterKeys` has ids, which tell nothing about the keys. */
@@ -21,6 +26,19 @@ export interface HostVitals {
     | undefined;
 }
 
+/** What one kind of background work has done on this node since its start. The job's runner keeps it up to date. */
+export interface JobReport {
+  readonly name: string;
+  /** The numbers of tasks. */
+  running: number;
+  done: number;
+  failures: number;
+  /** The size of the work, as it counts for the background budget. */
+  bytes: number;
+  /** `time` is in milliseconds since 1970. */
+  lastError: { readonly time: number; readonly message: string } | null;
+}
+
 /** The measurements that a node reports to the others. */
 export interface Vitals extends HostVitals {
   /** The time of the report, in milliseconds since 1970. */
@@ -28,12 +46,30 @@ export interface Vitals extends HostVitals {
   readonly logWrites: Pick<WriteTimes, 'meanMs' | 'pendingMs'>;
   readonly slowRequests: readonly SlowRequest[];
   readonly hotKeys: readonly KeyRate[];
+  /** Those that have done anything. Older builds report none. */
+  readonly jobs?: readonly Readonly<JobReport>[];
+  /** The tables whose expiry is behind, or that have values which never expire. Older builds report none. */
+  readonly expiry?: readonly Readonly<ExpiryReport>[];
+  /** Only on a node that has a backup store. */
+  readonly backupStore?: StoreReport | undefined;
+  /** Only on the controller's leader, if tables have point-in-time recovery. */
+  readonly archives?: readonly ArchiveReport[] | undefined;
+}
+
+/** The reads of global indexes that waited for writes of this node, and those that were served without all of them (D3). */
+export interface IndexReadCounts {
+  waits: number;
+  timeouts: number;
 }
 
 /** All measurements of one node. */
 export class Monitor {
   /** How often requests of this node were refused for lack of a resource, by the reason. */
   readonly refusals = new Map<string, number>();
+  readonly indexReads: IndexReadCounts = { waits: 0, timeouts: 0 };
+  readonly jobs: JobReport[] = [];
+  readonly expiry = new ExpiryMonitor();
+  readonly backups = new BackupMonitor();
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;
   readonly logWrites: WriteTimes;
@@ -48,6 +84,13 @@ export class Monitor {
     this.#clock = clock;
   }
 
+  /** Adds the report of a job. */
+  job(name: string): JobReport {
+    const report = { name, running: 0, done: 0, failures: 0, bytes: 0, lastError: null };
+    this.jobs.push(report);
+    return report;
+  }
+
   vitals(): Vitals {
     const { meanMs, pendingMs } = this.logWrites;
     return {
@@ -55,7 +98,13 @@ export class Monitor {
       time: this.#clock.wall(),
       logWrites: { meanMs, pendingMs },
       slowRequests: this.slowRequests.slowest(),
+      expiry: this.expiry.notable(),
+      ...(this.backups.store && { backupStore: this.backups.store }),
+      ...(this.backups.archives.length > 0 && { archives: this.backups.worstArchives() }),
       hotKeys: this.hotKeys.rates(),
+      jobs: this.jobs
+        .filter(({ running, done, failures }) => running + done + failures > 0)
+        .map((job) => ({ ...job })),
     };
   }
 }

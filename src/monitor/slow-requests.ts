@@ -10,7 +10,7 @@ export interface SlowRequest {
   /** `success`, or the name of the error. */
   readonly outcome: string;
   readonly ms: number;
-  /** The time of the answer, in milliseconds since 1970. */
+  /** The time of the response, in milliseconds since 1970. */
   readonly at: number;
 }
 

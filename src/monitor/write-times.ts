@@ -4,7 +4,7 @@ import { Recent } from './recent.ts';
 
 const PERIOD_MS = 60_000;
 
-/** Measures writes of which one is under way at a time. */
+/** Measures writes of which one is in flight at a time. */
 export class WriteTimes {
   readonly durations = new Histogram();
   readonly #clock: Pick<Clock, 'monotonic'>;
@@ -16,7 +16,7 @@ export class WriteTimes {
     this.#sums = new Recent(PERIOD_MS, clock.monotonic(), () => ({ count: 0, ms: 0 }));
   }
 
-  /** For how long the present write has been under way. A disk that hangs shows only here. */
+  /** For how long the present write has been in progress. A disk that hangs shows only here. */
   get pendingMs(): number {
     return this.#beganAt === undefined ? 0 : this.#clock.monotonic() - this.#beganAt;
   }

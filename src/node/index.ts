@@ -4,13 +4,13 @@
  *
  * In: an identity (a data directory), the ports, an engine. Out: a `Node` that forms or joins its cluster, keeps its replicas, answers
  * other nodes, and lets routers ask any node (`Cluster` in router/).
- * Assumed: the data directory belongs to this process alone, and `fatal` ends the process.
+ * Assumed: the data directory belongs to this process alone, and `fatal` terminates the process.
  * Promised: a directory that does not belong to the cluster is refused in one line and harms nothing (C7). Replicas exist only where the
  * controller's records have them (C6). Memory for unsent messages is bounded.
  *
  * Begin with `node.ts`, which puts the parts together. `records/` has the small files of the data directory, `hosting/` runs the replicas,
- * `services/` answers other nodes, and `cluster/` forms and joins the cluster and moves replicas. Each of these folders uses only those
- * before it.
+ * `data/` serves reads and proposals, `status/` reports, `repair/` finds and mends bad replicas, `rpc/` connects these to other nodes, and
+ * `cluster/` forms and joins the cluster and moves replicas.
  */
 
 export type { PeerAddress } from '../wire/index.ts';
@@ -20,8 +20,9 @@ export { foreignNames } from './records/fresh-volume.ts';
 export { type Identity, openIdentity, readCluster, refuseForeign } from './records/identity.ts';
 export { quarantineAll } from './records/lost-engine.ts';
 export { StartError } from './records/start-error.ts';
-export { type Consent, forgetNodes } from './services/forget.ts';
-export type { Hole } from './services/holes.ts';
-export type { StatusPage } from './services/reports.ts';
-export type { ClusterStatus } from './services/status.ts';
-export type { NodeVitals } from './services/vitals.ts';
+export { type Consent, forgetNodes } from './repair/forget.ts';
+export type { CopyProgress } from './status/copies.ts';
+export type { Hole } from './status/holes.ts';
+export type { StatusPage } from './status/reports.ts';
+export type { ClusterStatus } from './status/status.ts';
+export type { NodeVitals } from './status/vitals.ts';

@@ -1,4 +1,4 @@
-import { budgetsOf } from '../budgets/index.ts';
+import { type BackgroundBudget, budgetsOf } from '../budgets/index.ts';
 import {
   type ClusterMap,
   type ControllerReply,
@@ -8,25 +8,27 @@ import {
   type NodeName,
   type NodeRecord,
   type Thresholds,
-  type Weights,
 } from '../controller/index.ts';
 import { damageText, openReplicaStates, type ReplicaStates } from '../engine/index.ts';
 import type { Replica } from '../group/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
 import type { WriteAheadLog } from '../log/index.ts';
 import type { Monitor } from '../monitor/index.ts';
 import { NEVER, wait } from '../ports/index.ts';
 import type { Message } from '../raft/index.ts';
 import type { GroupReply, GroupRequest } from '../store/index.ts';
 import { newestLevelOf, Peers, PROTOCOL_VERSION, type Progress } from '../wire/index.ts';
+import type { ClusterClock } from './cluster/cluster-clock.ts';
 import { Formation } from './cluster/formation.ts';
 import { Levels } from './cluster/levels.ts';
 import { Membership } from './cluster/membership.ts';
 import { newestMap } from './cluster/newest-map.ts';
 import { Placer } from './cluster/placer.ts';
 import { watchMap } from './cluster/watch-map.ts';
+import { DataService } from './data/data-service.ts';
+import { journalBytesOf, ledGroups, quarantinedMembers, settledGroups } from './data/led-groups.ts';
 import { giveUp } from './give-up.ts';
-import { DiskRoom } from './hosting/disk-room.ts';
+import { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
 import { Leaders } from './hosting/leaders.ts';
 import { Replicas } from './hosting/replicas.ts';
 import { Ticker } from './hosting/ticker.ts';
@@ -35,29 +37,26 @@ import { Wakes } from './hosting/wakes.ts';
 import { Listeners } from './listeners.ts';
 import { type OpenedDirectory, openDirectory } from './opening.ts';
 import { type NodeOptions, type NodeWatcher, replicaLimits, stateSizes } from './options.ts';
-import { OwnFaults } from './own-faults.ts';
 import { Readiness } from './readiness.ts';
 import type { ClusterRecord } from './records/identity.ts';
 import { clearWrongStates, type QuarantineRecord, withoutWrong } from './records/quarantine.ts';
+import type { RollbackDetector } from './records/rollback-detector.ts';
 import { firstRoster, persistCluster } from './records/roster.ts';
-import type { Witness } from './records/witness.ts';
+import type { RescueHost } from './repair/forget.ts';
+import { Repair } from './repair/repair.ts';
+import { rescueHere } from './repair/rescue.ts';
 import { replicaHost } from './replica-host.ts';
-import { BrokenReplicas, brokenText } from './services/broken-replicas.ts';
-import { ControllerService } from './services/controller-service.ts';
-import { DataService } from './services/data-service.ts';
-import type { RescueHost } from './services/forget.ts';
-import { ledGroups, quarantinedMembers, settledGroups } from './services/led-groups.ts';
-import { collectStatus, collectWeights, type StatusPage } from './services/reports.ts';
-import { rescueHere } from './services/rescue.ts';
-import { Services } from './services/services.ts';
-import { StateComparison } from './services/state-comparison.ts';
-import type { ClusterStatus } from './services/status.ts';
+import { ControllerService } from './rpc/controller-service.ts';
+import { Services } from './rpc/services.ts';
+import { collectStatus, collectWeights, type StatusPage } from './status/reports.ts';
+import type { ClusterStatus } from './status/status.ts';
 
-const READY_POLL_MS = 10;
+const READY_POLL_MS_MAX = 10;
 /** An entry and its headers must fit into half a segment of the log. Commands get a quarter. */
 const COMMANDS_PER_SEGMENT = 4;
 const BALANCE_TICKS = 20;
 const RATE_TICKS = 50;
+const CLOCK_TICKS = 10;
 /** The delay of a map when a simulation makes it late, in milliseconds. */
 const LATE_MAP_MS = 2_000;
 const WAITING_NOTICE_TICKS = 30;
@@ -74,13 +73,15 @@ export interface NodeStartOptions extends NodeOptions {
  */
 export class Node {
   readonly self: NodeName;
-  readonly room: DiskRoom;
+  readonly diskSpace: DiskSpaceMonitor;
   readonly monitor: Monitor;
+  readonly background: BackgroundBudget;
+  readonly clusterClock: ClusterClock;
   watcher: NodeWatcher | undefined;
   readonly #options: NodeOptions;
   readonly #peers: Peers;
   readonly #levels: Levels;
-  readonly #witness: Witness;
+  readonly #rollbacks: RollbackDetector;
   readonly #lineage: number;
   readonly #services: Services;
   readonly #formation: Formation;
@@ -94,9 +95,7 @@ export class Node {
   readonly #readiness: Readiness;
   readonly #data: DataService;
   readonly #controller: ControllerService;
-  readonly #comparison: StateComparison;
-  readonly #broken: BrokenReplicas;
-  readonly #faults: OwnFaults;
+  readonly #repair: Repair;
   readonly #listeners: Listeners;
   readonly #leaders: Leaders;
   readonly #placer: Placer;
@@ -150,15 +149,16 @@ export class Node {
   private constructor(
     options: NodeOptions,
     states: ReplicaStates,
-    { cluster, log, recovered, inQuarantine, lineage, witness }: OpenedDirectory,
+    { cluster, log, recovered, inQuarantine, lineage, rollbacks }: OpenedDirectory,
   ) {
     const { identity, clock, random, network, engine, limits = {}, buggify = NEVER } = options;
     const budgets = budgetsOf(options.memoryLimit);
     this.self = identity.name;
     this.monitor = options.monitor;
+    this.background = options.background;
     this.#options = options;
     this.#log = log;
-    this.#witness = witness;
+    this.#rollbacks = rollbacks;
     this.#lineage = lineage.number;
     this.#listeners = new Listeners(clock);
     this.#levels = new Levels(options, (judge) => this.#peers.dropRefused(judge));
@@ -176,11 +176,13 @@ export class Node {
       buggify,
       handler: {
         onHello: (hello) =>
-          this.#levels.judge(hello) ?? this.#witness.judge(hello) ?? this.#formation.onHello(hello),
-        onRefusal: (name, refusal) => this.#faults.onRefusal(name, refusal),
+          this.#levels.judge(hello) ??
+          this.#rollbacks.judge(hello) ??
+          this.#formation.onHello(hello),
+        onRefusal: (name, refusal) => this.#repair.faults.onRefusal(name, refusal),
         position: () => log.writes,
         newestReplica: () => this.#replicas.newest,
-        onPosition: (hello, position, newest) => this.#witness.note(hello, position, newest),
+        onPosition: (hello, position, newest) => this.#rollbacks.note(hello, position, newest),
         onOtherProtocol: (name, version) =>
           options.notice(
             `${name} speaks version ${version} of the protocol between nodes, and this one ${PROTOCOL_VERSION}: ` +
@@ -188,19 +190,20 @@ export class Node {
           ),
         onUp: (hello) => {
           this.#formation.onUp(hello);
-          this.#faults.onHello(hello);
+          this.#repair.faults.onHello(hello);
           this.#wakes.onChange(hello.name);
         },
         onSilent: (name) => this.#wakes.onChange(name),
         onRaft: (group, message) => this.#replicas.get(group)?.step(message),
-        onRequest: (_, service, payload, respond) =>
-          this.#services.onRequest(service, payload, respond),
+        onRequest: (from, service, payload, respond) =>
+          this.#services.onRequest(from, service, payload, respond),
         onDown: (name, refused) => this.#wakes.onDown(name, refused),
       },
     });
     this.#services = new Services({
       self: this.self,
       peers: this.#peers,
+      clock,
       map: () => this.#map,
       onRecord: (record) => this.#formation.onRecord(record),
       level: this.#levels.supported[1],
@@ -210,6 +213,7 @@ export class Node {
       fatal: (error) => giveUp(options, error),
       buggify,
     });
+    this.clusterClock = this.#services.clusterClock;
     this.#formation = new Formation(
       {
         self: this.record,
@@ -217,7 +221,7 @@ export class Node {
         groups: options.initialGroups,
         levels: this.#levels.supported,
         progress: () => this.#progress,
-        witnessed: () => this.#witness.witnessed,
+        witnessed: () => this.#rollbacks.witnessed,
         random,
         roster: () => this.#replicas.roster,
         persist: (record) => persistCluster(options.disk, this.#replicas.roster, record),
@@ -241,11 +245,12 @@ export class Node {
       const whose = replica === undefined ? 'all replicas of this node' : `replica ${replica}`;
       options.fatal(new Error(`the state of ${whose} is damaged: ${damageText(damage)}`));
     });
+    engine.scrubPace = (bytes) => options.background.spend('bulk', bytes);
     engine.onFailure = options.fatal;
     this.#replicas = new Replicas({
       host: replicaHost(options, {
         log,
-        services: this.#services,
+        askForPiece: (node, piece) => this.#services.askForPiece(node, piece),
         nodeOf: (group, replica) => this.#replicas.nodeOf(group, replica),
         send: (group, message) => this.#send(group, message),
         onLeading: () => this.#onLeading(),
@@ -255,7 +260,7 @@ export class Node {
         this.#wakes.add(replica);
         this.#turn.schedule(replica);
       },
-      onBroken: (replica, error) => this.#onBroken(replica, error),
+      onBroken: (replica, error) => this.#repair.onBroken(replica, error),
       states: this.#states,
       recovered: withoutWrong(recovered, inQuarantine),
       quarantine: inQuarantine,
@@ -277,7 +282,7 @@ export class Node {
       replicas: this.#replicas,
       log,
     });
-    this.room = new DiskRoom({
+    this.diskSpace = new DiskSpaceMonitor({
       node: options,
       log,
       states,
@@ -285,7 +290,15 @@ export class Node {
       peers: this.#peers,
       isStopped: () => this.#stopped,
     });
-    this.#data = new DataService(this.#replicas, clock, buggify, this.room, budgets);
+    this.#data = new DataService(
+      this.#replicas,
+      clock,
+      buggify,
+      this.diskSpace,
+      budgets,
+      options.background,
+      () => this.clusterClock.now(),
+    );
     this.#controller = new ControllerService(this.#replicas, clock);
     this.#leaders = new Leaders({
       self: this.self,
@@ -304,29 +317,15 @@ export class Node {
       peers: this.#peers,
       isHeard: (node) => this.#services.isHeard(node),
     });
-    this.#broken = new BrokenReplicas({
-      self: this.self,
-      replicas: this.#replicas,
-      clock,
-      ask: (node) => this.#services.askForStatus(node, []),
-      fatal: options.fatal,
-    });
-    this.#comparison = new StateComparison({
-      self: this.self,
-      replicas: this.#replicas,
-      clock,
-      ask: (node, group) => this.#services.askForDigests(node, group),
-      tell: (node, difference) => this.#services.tellDifference(node, difference),
-    });
-    this.#faults = new OwnFaults({
+    this.#repair = new Repair({
       node: options,
       self: this.self,
-      witness,
+      rollbacks,
       peers: this.#peers,
       formation: this.#formation,
       replicas: this.#replicas,
       leaders: this.#leaders,
-      comparison: this.#comparison,
+      services: this.#services,
       progress: () => this.#progress,
     });
   }
@@ -360,7 +359,8 @@ export class Node {
   #takeMap(map: ClusterMap): void {
     if (map.number <= this.#map.number) return;
     this.#map = map;
-    // A node that joins later learns the level from the map. If its disk has no room, the next map tries again.
+    this.background.limit = map.backgroundLimit ?? Number.POSITIVE_INFINITY;
+    // A node that joins later learns the level from the map. If its disk has no free space, the next map tries again.
     if (map.level > this.#levels.known) this.#levels.prepare(map.level).catch(() => {});
     if (this.#replicas.onMap(map)) this.#membership.follow();
     this.#controller.onMap(map);
@@ -409,7 +409,8 @@ export class Node {
   async whenReady(): Promise<void> {
     const hasLeaders = () => [...this.#replicas.all()].every(({ leader }) => leader !== 0);
     const isDone = () => this.#stopping || (this.#map.number > 0 && hasLeaders());
-    while (!isDone()) await wait(this.#options.clock, READY_POLL_MS);
+    for (let ms = 1; !isDone(); ms++)
+      await wait(this.#options.clock, Math.min(ms, READY_POLL_MS_MAX));
   }
 
   /** Whether reads and writes would be answered through this node now, as far as it knows (O1). */
@@ -418,11 +419,17 @@ export class Node {
   }
 
   /** Hands over the leadership of all groups, and serves on. */
-  handOver = (): Promise<void> => this.#leaders.stepAside();
+  handOver = async (): Promise<void> => {
+    if (this.#options.handsOver?.() ?? true) await this.#leaders.stepAside();
+  };
 
   led() {
     const commandBytesMax = this.#log.segmentBytes / COMMANDS_PER_SEGMENT;
     return ledGroups(this.#replicas, this.#data, commandBytesMax);
+  }
+
+  get journalBytes(): number {
+    return journalBytesOf(this.#replicas);
   }
 
   settled() {
@@ -431,20 +438,20 @@ export class Node {
 
   *quarantined() {
     yield* quarantinedMembers(this.#replicas);
-    yield* this.#broken.renewable();
+    yield* this.#repair.broken.renewable();
   }
 
   get leadsController(): boolean {
     return this.#replicas.controller?.replica.isCurrent ?? false;
   }
 
-  levelOf(node: NodeName): Level | undefined {
+  levelOf(node: NodeName): FeatureLevel | undefined {
     if (node === this.self) return this.#levels.supported[1];
     const hello = this.#peers.hello(node);
     return hello && newestLevelOf(hello);
   }
 
-  prepareLevel(node: NodeName, level: Level): Promise<boolean> {
+  prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean> {
     return this.#services.askForLevel(node, level);
   }
 
@@ -452,11 +459,11 @@ export class Node {
     return collectStatus(this.#map, this.#services, page, this.#options.clock);
   }
 
-  weights(thresholds: Thresholds): Promise<Weights> {
+  weights(thresholds: Thresholds) {
     return collectWeights(this.#map, this.#services, thresholds);
   }
 
-  /** What `services/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
+  /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
   rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {
     return {
       ...own,
@@ -473,14 +480,14 @@ export class Node {
     if (this.#stopping) return;
     this.#stopping = true;
     this.#membership.stop();
-    await this.#leaders.stepAside();
+    await this.handOver();
     this.#stopped = true;
     this.#ticker.stop();
     await Promise.all([...this.#replicas.all()].map((replica) => replica.flush()));
     await this.#replicas.close();
     await this.#opening;
     await this.#peers.close();
-    await this.#witness.write().catch(() => {});
+    await this.#rollbacks.write().catch(() => {});
     await this.#log.close();
   }
 
@@ -507,11 +514,11 @@ export class Node {
     this.#services.serve({
       replicas: this.#replicas,
       data: this.#data,
-      room: this.room,
+      diskSpace: this.diskSpace,
       controller: this.#controller,
-      comparison: this.#comparison,
+      comparison: this.#repair.comparison,
       rescue: (group, first) => rescueHere(this.#replicas, group, clock, first),
-      onDifference: (difference) => this.#faults.onDifference(difference),
+      onDifference: (difference) => this.#repair.faults.onDifference(difference),
     });
     this.#serving = true;
     if (this.#replicas.isUnsettled) this.#settle().catch(this.#options.fatal);
@@ -555,18 +562,18 @@ export class Node {
   #onTick(lateMs: number): void {
     this.#ticks++;
     this.#leaders.tick(this.#ticker.at, lateMs);
-    this.room.tick();
+    this.diskSpace.tick();
     this.#wakes.tick();
     for (const { replica, plan } of this.#replicas.moving()) replica.moveTo(plan);
     const cluster = this.#formation.record;
     if (cluster && this.#serving) this.#controller.tick(cluster);
     if (this.#serving && !this.#stopping) {
       this.#readiness.tick();
-      this.#comparison.tick();
-      this.#broken.tick();
+      this.#repair.tick();
       this.#placer.tick();
-      this.#witness.tick(() => this.#replicas.roster.nodes.map(({ incarnation }) => incarnation));
+      this.#rollbacks.tick(() => this.#replicas.roster.nodes.map(({ incarnation }) => incarnation));
     }
+    if (this.#ticks % CLOCK_TICKS === 0 || !this.clusterClock.isSet) this.clusterClock.tick();
     if (this.#ticks % RATE_TICKS === 0) this.#data.measureRates(this.#replicas.allData());
     if (this.#ticks % BALANCE_TICKS === 0) {
       this.#leaders.balance();
@@ -581,14 +588,6 @@ export class Node {
   get #progress(): Progress {
     const { newest } = this.#replicas;
     return { lineage: this.#lineage, position: this.#log.writes, replica: newest };
-  }
-
-  #onBroken(replica: Replica, error: unknown): void {
-    const reason = error instanceof Error ? error.message : String(error);
-    const text = brokenText(replica, reason);
-    this.#replicas.onBroken(replica, text);
-    this.#options.notice(text);
-    this.#options.onBroken?.(error);
   }
 
   #send(group: GroupId, message: Message): void {

@@ -1,5 +1,4 @@
 import type { ReplicaStates } from '../engine/index.ts';
-import { SNAPSHOT_DIRECTORY } from '../group/index.ts';
 import {
   type FoundLog,
   type LogDamage,
@@ -26,6 +25,7 @@ import {
   quarantineState,
   readQuarantine,
 } from './records/quarantine.ts';
+import { RollbackDetector } from './records/rollback-detector.ts';
 import {
   EMPTY_ROSTER,
   firstRoster,
@@ -36,7 +36,6 @@ import {
 } from './records/roster.ts';
 import { lostText } from './records/small-file.ts';
 import { StartError } from './records/start-error.ts';
-import { Witness } from './records/witness.ts';
 
 const LOG_DIRECTORY = 'log';
 /** An id that no replica has. */
@@ -54,7 +53,7 @@ export interface OpenedDirectory {
   readonly log: WriteAheadLog;
   readonly recovered: ReadonlyMap<ReplicaId, RecoveredReplica>;
   readonly lineage: Lineage;
-  readonly witness: Witness;
+  readonly rollbacks: RollbackDetector;
 }
 
 /**
@@ -97,8 +96,8 @@ export async function openDirectory(
     return { file: LOG_DIRECTORY, offset: 0, reason: lost, replicas: undefined };
   };
 
-  await disk.remove(SNAPSHOT_DIRECTORY);
-  await disk.makeDirectory(SNAPSHOT_DIRECTORY);
+  // Earlier builds kept snapshots in files.
+  await disk.remove('snapshots');
   const opened = await whereThereIsRoom(() =>
     openLog(disk, LOG_DIRECTORY, {
       onFatal: fatal,
@@ -109,6 +108,7 @@ export async function openDirectory(
       },
       random,
       buggify,
+      isSparse: limits.isLogSparse,
       ...(limits.logSegmentBytes !== undefined && { segmentBytes: limits.logSegmentBytes }),
       ...(limits.logSegmentsMax !== undefined && { segmentsMax: limits.logSegmentsMax }),
     }),
@@ -135,8 +135,8 @@ export async function openDirectory(
     if (cluster && !found && !isRosterLost) await writeRoster(disk, roster);
     return completeQuarantine(disk, inQuarantine);
   });
-  const witness = await Witness.open(disk, options.clock);
-  return { cluster, roster, isRosterLost, inQuarantine, log, recovered, lineage, witness };
+  const rollbacks = await RollbackDetector.open(disk, options.clock);
+  return { cluster, roster, isRosterLost, inQuarantine, log, recovered, lineage, rollbacks };
 }
 
 /**

@@ -1,8 +1,8 @@
-import type { Budgets } from '../budgets/index.ts';
+import type { BackgroundBudget, Budgets } from '../budgets/index.ts';
 import type { GroupId } from '../controller/index.ts';
 import type { Engine } from '../engine/index.ts';
 import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
 import type { Monitor } from '../monitor/index.ts';
 import type { Buggify, Clock, Disk, Network, Random } from '../ports/index.ts';
 import type { Message } from '../raft/index.ts';
@@ -15,6 +15,7 @@ export interface NodeLimits {
   /** See `LogOptions`. An entry takes at most half of a segment, so that large commands do not fit if this is below 8 MiB. */
   readonly logSegmentBytes?: number;
   readonly logSegmentsMax?: number;
+  readonly isLogSparse?: boolean;
   /** See `ReplicaStateOptions`. */
   readonly memtableBytes?: number;
   readonly flushPartBytes?: number;
@@ -22,9 +23,8 @@ export interface NodeLimits {
   readonly memtablesBytesMax?: number;
   readonly memtablesReserveBytes?: number;
   readonly diskReserveBytes?: number;
-  /** See `SnapshotWork`. */
+  /** A simulation can give snapshots, and entries that are read back from the log, limits of their own beside the background budget. */
   readonly snapshotBytesPerSecond?: number;
-  /** See `ReadBackPace`. */
   readonly readBackBytesPerSecond?: number;
   readonly replica?: Partial<ReplicaLimits>;
   /** Must be the same on every node of a cluster. */
@@ -75,16 +75,19 @@ export interface NodeOptions {
   /** How many data groups a new cluster begins with. The value of the first node counts. The default is one for each node. */
   readonly initialGroups?: number | undefined;
   /** The highest level that the node takes part in. The default is the newest that it knows. */
-  readonly maxLevel?: Level | undefined;
+  readonly maxLevel?: FeatureLevel | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly network: Network;
   readonly disk: Disk;
   readonly engine: Engine;
   readonly monitor: Monitor;
+  readonly background: BackgroundBudget;
   /** The memory from which all budgets derive, in bytes: see budgets/. */
   readonly memoryLimit?: number | undefined;
   readonly limits?: NodeLimits;
+  /** Whether the node hands over its groups when it stops, which it does by default. That takes seconds if nobody can take them. */
+  readonly handsOver?: () => boolean;
   /** Makes rare paths common in a simulation. By default it does nothing. */
   readonly buggify?: Buggify;
   /** Tells the operator something in one line. */
@@ -103,7 +106,7 @@ export interface NodeOptions {
   readonly onBroken?: (error: unknown) => void;
   /** Entries that no replica of their groups can apply, and that this node skips because an operator said so. */
   readonly skippedEntries?: readonly EntryName[];
-  /** Called when an invariant of the whole node is broken, or a disk has failed. It must end the process. */
+  /** Called when an invariant of the whole node is broken, or a disk has failed. It must terminate the process. */
   readonly fatal: (error: unknown) => void;
 }
 

@@ -5,7 +5,8 @@ export const nodeClock: Clock = {
   monotonic: () => performance.now(),
   wall: () => RealDate.now(),
   after(delayMs, callback) {
-    const timer = setTimeout(callback, delayMs);
+    // A deadline may have passed already, for which newer versions of Node.js would print a warning.
+    const timer = setTimeout(callback, Math.max(0, delayMs));
     return { cancel: () => clearTimeout(timer) };
   },
   endOfTurn(callback, turns = 1) {

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Disk, DiskError, type DiskErrorCode, type DiskFile } from '../ports/index.ts';
+import { codeOf } from './errors.ts';
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -83,7 +84,7 @@ export function nodeDisk(root: string, system = HERE): Disk {
   };
 }
 
-/** Resolves with undefined if the system does not report the room. */
+/** Resolves with undefined if the system does not report the free space. */
 export async function fileSystemRoom(
   path: string,
 ): Promise<{ readonly freeBytes: number; readonly sizeBytes: number } | undefined> {
@@ -100,7 +101,7 @@ type FileSystemStats = fs.StatsFs & { readonly frsize?: number };
 /**
  * Returns the available bytes. Blocks are counted in fragments (`frsize`, statvfs(3)), whose size Node.js 20 does not report, but
  * newer versions do. They have the size of blocks on all file systems of Linux except those in user space (FUSE), where they can be
- * smaller. There, the result may be too high. Callers must expect writes that find no room in any case.
+ * smaller. There, the result may be too high. Callers must expect writes that find no free space in any case.
  */
 function availableBytes(stats: FileSystemStats): number {
   return stats.bavail * (stats.frsize ?? stats.bsize);
@@ -116,8 +117,8 @@ class OpenFile implements DiskFile {
   readonly #syncWrite: DiskSystem['fdatasync'] | undefined;
   /** Undefined once the file is to be closed. */
   #fd: number | undefined;
-  /** The number of calls under way. They use the descriptor, which might belong to another file after it is closed. */
-  #underWay = 0;
+  /** The number of calls in flight. They use the descriptor, which might belong to another file after it is closed. */
+  #inFlight = 0;
   #onIdle: (() => void) | undefined;
 
   constructor(path: string, fd: number, syncWrite: DiskSystem['fdatasync'] | undefined) {
@@ -129,7 +130,7 @@ class OpenFile implements DiskFile {
   write(position: number, bytes: Uint8Array): Promise<void> {
     const fd = this.#fd;
     if (fd === undefined) return Promise.reject(this.#closed());
-    this.#underWay++;
+    this.#inFlight++;
     return new Promise((resolve, reject) => {
       const end = (error: Error | null) => {
         this.#ended();
@@ -155,7 +156,7 @@ class OpenFile implements DiskFile {
   ): Promise<Uint8Array> {
     const fd = this.#fd;
     if (fd === undefined) return Promise.reject(this.#closed());
-    this.#underWay++;
+    this.#inFlight++;
     const bytes = into.subarray(0, length);
     return new Promise((resolve, reject) => {
       const readFrom = (filled: number) => {
@@ -188,7 +189,7 @@ class OpenFile implements DiskFile {
     if (fd === undefined) return Promise.reject(this.#closed());
     this.#fd = undefined;
     return attempt(this.#path, async () => {
-      if (this.#underWay > 0) {
+      if (this.#inFlight > 0) {
         await new Promise<void>((resolve) => {
           this.#onIdle = resolve;
         });
@@ -200,7 +201,7 @@ class OpenFile implements DiskFile {
   async #with<T>(work: (fd: number) => Promise<T>): Promise<T> {
     const fd = this.#fd;
     if (fd === undefined) throw this.#closed();
-    this.#underWay++;
+    this.#inFlight++;
     try {
       return await attempt(this.#path, () => work(fd));
     } finally {
@@ -209,7 +210,7 @@ class OpenFile implements DiskFile {
   }
 
   #ended(): void {
-    if (--this.#underWay === 0) this.#onIdle?.();
+    if (--this.#inFlight === 0) this.#onIdle?.();
   }
 
   #closed(): DiskError {
@@ -236,6 +237,6 @@ async function attempt<T>(path: string, work: () => Promise<T>): Promise<T> {
 }
 
 function diskError(path: string, error: unknown): DiskError {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  const code = codeOf(error);
   return new DiskError(CODES.get(code) ?? 'failed', `${path}: ${code || String(error)}`);
 }

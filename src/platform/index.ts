@@ -3,14 +3,24 @@ export { inaccessible } from './access.ts';
 export { nodeClock } from './clock.ts';
 export { isThere, makeDirectories } from './directory.ts';
 export { type DiskSystem, fileSystemRoom, nodeDisk } from './disk.ts';
+export { codeOf, isError } from './errors.ts';
+export { spaceOutCollections } from './heap.ts';
 export { nodeHost } from './host.ts';
+export { nameOfCharacter } from './json-fault.ts';
 export { type DirectoryLock, lockDirectory } from './lock.ts';
 export { DirectoryLockedError } from './lock-within.ts';
 export { nodeNetwork, splitAddress } from './network.ts';
 export { openFiles, openFilesMax } from './open-files.ts';
 export { nodeRandom } from './random.ts';
-export { appendLineSync, readTextFile, readTextFileSync, UNDECODABLE } from './text-file.ts';
+export {
+  appendLineSync,
+  encodingOf,
+  readTextFile,
+  readTextFileSync,
+  UNDECODABLE,
+} from './text-file.ts';
 export { TlsAcceptor } from './tls/acceptor.ts';
 export { CLUSTER_URI, certificatesIn, clustersOf, subjectOf } from './tls/certificates.ts';
 export { Credentials, type TlsLog } from './tls/credentials.ts';
 export { TLS_MODES, type TlsMode, TlsNetwork } from './tls/network.ts';
+export { checkDecoded, checkJson, readUserFile } from './user-file.ts';

@@ -194,7 +194,7 @@ function listen(path: string): Promise<net.Server> {
 
 /**
  * Connects to a socket. With `missing`, the process has released the lock and removed the socket. Any error other than a refusal
- * counts as an answer, since the process may be busy.
+ * counts as a response, since the process may be busy.
  */
 function knock(path: string): Promise<'answered' | 'refused' | 'missing'> {
   return new Promise((resolve) => {

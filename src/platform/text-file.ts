@@ -66,7 +66,7 @@ export function decodeText(bytes: Buffer): string {
 }
 
 /** Each of these files begins with a byte order mark or a character of ASCII, which tells the encoding. */
-function encodingOf(bytes: Buffer): Encoding {
+export function encodingOf(bytes: Buffer): Encoding {
   const fits = (encoding: Encoding) => {
     const first = bytes.length < encoding.width ? 0 : unitAt(bytes, 0, encoding);
     return first === BYTE_ORDER_MARK || (first > 0 && first <= ASCII_MAX);

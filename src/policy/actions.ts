@@ -114,11 +114,24 @@ export const ADMIN_ACTIONS = [
 
 export type AdminAction = (typeof ADMIN_ACTIONS)[number];
 
+/** Those for backups, which belong to the wider grammar. */
+export const BACKUP_ACTIONS = [
+  'DeleteBackups',
+  'ListBackups',
+  'RestoreBackups',
+  'TakeBackups',
+] as const;
+
+export type BackupAction = (typeof BACKUP_ACTIONS)[number];
+
 const ACTIONS = [
   ...DYNAMODB_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`),
   ...ADMIN_ACTIONS.map((action) => `flotilla:${action.toLowerCase()}`),
 ];
-const WIDER = WIDER_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`);
+const WIDER = [
+  ...WIDER_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`),
+  ...BACKUP_ACTIONS.map((action) => `flotilla:${action.toLowerCase()}`),
+];
 
 /**
  * The pattern for an `Action`, in lower case. Undefined if it is one of another service. Any other action that can match nothing is refused,

@@ -1,6 +1,6 @@
 import { addressOf, rangeOf } from './addresses.ts';
 import { EVERY, type Facts, readerOf } from './condition-keys.ts';
-import type { Effort } from './effort.ts';
+import type { EvaluationBudget } from './evaluation-budget.ts';
 import type { Needs } from './grammar.ts';
 import { membersOf, PolicyError, textsOf } from './json.ts';
 import { matches, patternOf, substituted, type Variables } from './pattern.ts';
@@ -8,7 +8,7 @@ import { matches, patternOf, substituted, type Variables } from './pattern.ts';
 /** Undefined if it may hold for one part of the request and not for another. That is enough for a Deny, but not for an Allow. */
 type Truth = boolean | undefined;
 
-export type Condition = (facts: Facts, effort: Effort) => Truth;
+export type Condition = (facts: Facts, budget: EvaluationBudget) => Truth;
 
 /** The steps of looking at one value, tag or range, and of reading one character of an address. */
 const LOOK_STEPS = 10;
@@ -18,7 +18,7 @@ const ADDRESS_STEPS = 100;
 type Comparison = (
   wanted: readonly string[],
   variables: Variables | undefined,
-) => (value: string, effort: Effort) => Truth;
+) => (value: string, budget: EvaluationBudget) => Truth;
 
 const equals: Comparison = (wanted, variables) => {
   const texts = new Set(wanted.map((text) => substituted(text, variables)));
@@ -27,15 +27,15 @@ const equals: Comparison = (wanted, variables) => {
 
 const equalsIgnoringCase: Comparison = (wanted, variables) => {
   const texts = new Set(wanted.map((text) => substituted(text, variables).toLowerCase()));
-  return (value, effort) => {
-    effort.spend(value.length);
+  return (value, budget) => {
+    budget.spend(value.length);
     return texts.has(value.toLowerCase());
   };
 };
 
 const like: Comparison = (wanted, variables) => {
   const patterns = wanted.map((text) => patternOf(text, variables));
-  return (value, effort) => patterns.some((pattern) => matches(pattern, value, effort));
+  return (value, budget) => patterns.some((pattern) => matches(pattern, value, budget));
 };
 
 const bool: Comparison = (wanted) => {
@@ -46,8 +46,8 @@ const bool: Comparison = (wanted) => {
 
 const inRange: Comparison = (wanted) => {
   const ranges = wanted.map(rangeOf);
-  return (value, effort) => {
-    effort.spend(ADDRESS_STEPS * value.length + LOOK_STEPS * ranges.length);
+  return (value, budget) => {
+    budget.spend(ADDRESS_STEPS * value.length + LOOK_STEPS * ranges.length);
     const address = addressOf(value);
     return address === undefined ? undefined : ranges.some((has) => has(address));
   };
@@ -81,11 +81,11 @@ export function conditionsOf(
     [...membersOf(block, operator)].map(([key, wanted]): Condition => {
       const holds = testOf(operator, textsOf(wanted, key), variables);
       const read = readerOf(key, needs);
-      return (facts, effort) => {
+      return (facts, budget) => {
         const tags = (facts.requestTags?.length ?? 0) + (facts.resourceTags?.length ?? 0);
-        effort.spend(LOOK_STEPS * (1 + tags));
+        budget.spend(LOOK_STEPS * (1 + tags));
         const values = read(facts, name);
-        return values === EVERY ? undefined : holds(values, effort);
+        return values === EVERY ? undefined : holds(values, budget);
       };
     }),
   );
@@ -104,10 +104,10 @@ function testOf(
   operator: string,
   wanted: readonly string[],
   variables: Variables | undefined,
-): (values: readonly string[], effort: Effort) => Truth {
+): (values: readonly string[], budget: EvaluationBudget) => Truth {
   if (operator === 'Null') {
     const fits = bool(wanted, variables);
-    return (values, effort) => fits(String(values.length === 0), effort);
+    return (values, budget) => fits(String(values.length === 0), budget);
   }
   const forAll = operator.startsWith('ForAllValues:');
   const forAny = operator.startsWith('ForAnyValue:');
@@ -116,12 +116,12 @@ function testOf(
   const fits = OPERATORS.get(plain)?.(wanted, variables);
   if (!fits) throw new PolicyError(`The condition operator ${operator} is unknown`);
   const isNegated = plain.includes('Not');
-  return (values, effort) => {
-    effort.spend(LOOK_STEPS * values.length);
+  return (values, budget) => {
+    budget.spend(LOOK_STEPS * values.length);
     if (values.length === 0) return ifExists || forAll || (isNegated && !forAny);
     let holding = 0;
     for (const value of values) {
-      const truth = fits(value, effort);
+      const truth = fits(value, budget);
       if (truth === undefined) return undefined;
       if (truth !== isNegated) holding++;
     }

@@ -1,7 +1,7 @@
 import { byteLengthUtf8 } from '../bytes/index.ts';
 import { actionPattern, isOfOtherService } from './actions.ts';
 import { type Condition, conditionsOf, returnValuesNamedIn } from './conditions.ts';
-import type { Effort } from './effort.ts';
+import type { EvaluationBudget } from './evaluation-budget.ts';
 import { Needs } from './grammar.ts';
 import { listOf, membersOf, PolicyError, parseJson, textsOf } from './json.ts';
 import { matches, type Pattern, type Variables, variablesOf } from './pattern.ts';
@@ -17,8 +17,8 @@ const BYTES_MAX = { identity: 6144, resource: 20 * 1024 };
 export interface Statement {
   readonly isDeny: boolean;
   /** Takes the action in lower case. */
-  readonly hasAction: (action: string, effort: Effort) => boolean;
-  readonly hasResource: (resource: string, effort: Effort) => boolean;
+  readonly hasAction: (action: string, budget: EvaluationBudget) => boolean;
+  readonly hasResource: (resource: string, budget: EvaluationBudget) => boolean;
   readonly conditions: readonly Condition[];
   /** The values of `dynamodb:ReturnValues` that its conditions ask for by name. */
   readonly returnValues?: readonly string[];
@@ -158,7 +158,7 @@ function selectionOf(members: ReadonlyMap<string, unknown>, member: string): Sel
 function testOf(
   { texts, isNegated }: Selection,
   toPattern: (text: string) => Pattern | undefined,
-): (text: string, effort: Effort) => boolean {
+): (text: string, budget: EvaluationBudget) => boolean {
   const patterns = texts.map(toPattern).filter((pattern) => pattern !== undefined);
-  return (text, effort) => patterns.some((pattern) => matches(pattern, text, effort)) !== isNegated;
+  return (text, budget) => patterns.some((pattern) => matches(pattern, text, budget)) !== isNegated;
 }

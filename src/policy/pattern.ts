@@ -1,5 +1,5 @@
 import { ACCOUNT, principalArn } from './caller.ts';
-import type { Effort } from './effort.ts';
+import type { EvaluationBudget } from './evaluation-budget.ts';
 import { PolicyError } from './json.ts';
 
 const ANY_TEXT = -1;
@@ -56,13 +56,13 @@ function piecesOf(text: string, variables: Variables | undefined): string[] {
 }
 
 /** Only the last `*` is ever tried again, so that the steps are at most the product of both lengths (J2). */
-export function matches(pattern: Pattern, text: string, effort?: Effort): boolean {
-  effort?.spend(1);
+export function matches(pattern: Pattern, text: string, budget?: EvaluationBudget): boolean {
+  budget?.spend(1);
   let position = 0;
   let afterStar = -1;
   let starEnd = 0;
   for (let at = 0; at < text.length; ) {
-    effort?.spend(1);
+    budget?.spend(1);
     const wanted = pattern[position];
     if (wanted === ANY_TEXT) {
       afterStar = ++position;
@@ -77,7 +77,7 @@ export function matches(pattern: Pattern, text: string, effort?: Effort): boolea
       at = starEnd;
     } else return false;
   }
-  for (; pattern[position] === ANY_TEXT; position++) effort?.spend(1);
+  for (; pattern[position] === ANY_TEXT; position++) budget?.spend(1);
   return position === pattern.length;
 }
 

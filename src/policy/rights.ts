@@ -2,8 +2,8 @@ import { type Caller, principalArn, type Source } from './caller.ts';
 import type { Facts } from './condition-keys.ts';
 import type { Condition } from './conditions.ts';
 import type { Statement } from './document.ts';
-import { Effort, EffortSpentError } from './effort.ts';
-import { Kept } from './kept.ts';
+import { BudgetSpentError, EvaluationBudget } from './evaluation-budget.ts';
+import { PolicyCache } from './policy-cache.ts';
 
 export type Verdict =
   | 'allowed'
@@ -15,7 +15,7 @@ export type Verdict =
   | 'too-costly';
 
 /** The verdict of the policies on one action of one caller on one resource. It is a function if conditions have a part in it. */
-export type Rights = Verdict | ((facts: Facts, effort?: Effort) => Verdict);
+export type Rights = Verdict | ((facts: Facts, budget?: EvaluationBudget) => Verdict);
 
 type Policy = readonly Statement[];
 
@@ -26,7 +26,7 @@ export interface ResourcePolicy {
   readonly keys?: readonly { readonly name: string; readonly id: number }[] | undefined;
 }
 
-export const KEPT = new Kept<Rights>();
+export const KEPT = new PolicyCache<Rights>();
 
 /** Matches the action and the resource against all statements, so that the result is worth keeping, unless it is `too-costly`. */
 export function rightsOf(
@@ -34,14 +34,14 @@ export function rightsOf(
   action: string,
   resource: string,
   tablePolicy?: ResourcePolicy,
-  effort = new Effort(),
+  budget = new EvaluationBudget(),
 ): Rights {
   const lower = action.toLowerCase();
   const relevant = (statements: Policy) =>
     [
-      ...statements.filter((each) => each.hasAction(lower, effort)),
-      ...(lower === 'dynamodb:getitem' ? readsOfUpdates(statements, effort) : []),
-    ].filter((each) => each.hasResource(resource, effort));
+      ...statements.filter((each) => each.hasAction(lower, budget)),
+      ...(lower === 'dynamodb:getitem' ? readsOfUpdates(statements, budget) : []),
+    ].filter((each) => each.hasResource(resource, budget));
   try {
     const [key = [], ...sessions] = caller.policies.map((text) =>
       relevant(KEPT.statements(text, 'identity', caller.name)),
@@ -62,10 +62,10 @@ function statementsFor({ name, identity }: Caller, { text, keys }: ResourcePolic
 }
 
 /** An Allow of UpdateItem whose condition names UPDATED_OLD or UPDATED_NEW also allows reading what such an update returns. */
-function readsOfUpdates(statements: Policy, effort: Effort): Policy {
+function readsOfUpdates(statements: Policy, budget: EvaluationBudget): Policy {
   return statements.flatMap((statement) => {
     const { isDeny, returnValues: named = [], conditions } = statement;
-    if (isDeny || named.length === 0 || !statement.hasAction('dynamodb:updateitem', effort))
+    if (isDeny || named.length === 0 || !statement.hasAction('dynamodb:updateitem', budget))
       return [];
     const allowsUpdate: Condition = (facts, left) => {
       const { returnedByUpdate: returned } = facts;
@@ -83,13 +83,13 @@ function readsOfUpdates(statements: Policy, effort: Effort): Policy {
 }
 
 function rightsBy(key: Policy, table: Policy, sessions: readonly Policy[]): Rights {
-  const decide = (facts: Facts, effort = new Effort()): Verdict => {
+  const decide = (facts: Facts, budget = new EvaluationBudget()): Verdict => {
     try {
-      if (denies(key, facts, effort)) return 'denied-by-key';
-      if (denies(table, facts, effort)) return 'denied-by-table';
-      if (sessions.some((session) => denies(session, facts, effort))) return 'denied-by-session';
-      if (!allows(key, facts, effort) && !allows(table, facts, effort)) return 'not-allowed-by-key';
-      return sessions.every((session) => allows(session, facts, effort))
+      if (denies(key, facts, budget)) return 'denied-by-key';
+      if (denies(table, facts, budget)) return 'denied-by-table';
+      if (sessions.some((session) => denies(session, facts, budget))) return 'denied-by-session';
+      if (!allows(key, facts, budget) && !allows(table, facts, budget)) return 'not-allowed-by-key';
+      return sessions.every((session) => allows(session, facts, budget))
         ? 'allowed'
         : 'not-allowed-by-session';
     } catch (error) {
@@ -103,22 +103,22 @@ function rightsBy(key: Policy, table: Policy, sessions: readonly Policy[]): Righ
 }
 
 function tooCostly(error: unknown): Verdict {
-  if (error instanceof EffortSpentError) return 'too-costly';
+  if (error instanceof BudgetSpentError) return 'too-costly';
   throw error;
 }
 
-function denies(policy: Policy, facts: Facts, effort: Effort): boolean {
-  effort.spend(policy.length);
+function denies(policy: Policy, facts: Facts, budget: EvaluationBudget): boolean {
+  budget.spend(policy.length);
   return policy.some(
     ({ isDeny, conditions }) =>
-      isDeny && conditions.every((holds) => holds(facts, effort) !== false),
+      isDeny && conditions.every((holds) => holds(facts, budget) !== false),
   );
 }
 
-function allows(policy: Policy, facts: Facts, effort: Effort): boolean {
+function allows(policy: Policy, facts: Facts, budget: EvaluationBudget): boolean {
   return policy.some(
     ({ isDeny, conditions }) =>
-      !isDeny && conditions.every((holds) => holds(facts, effort) === true),
+      !isDeny && conditions.every((holds) => holds(facts, budget) === true),
   );
 }
 

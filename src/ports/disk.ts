@@ -35,7 +35,7 @@ export interface DiskFile {
   sync(): Promise<void>;
   truncate(length: number): Promise<void>;
   size(): Promise<number>;
-  /** Closes the file after the calls under way. Later calls reject. */
+  /** Closes the file after the calls in flight. Later calls reject. */
   close(): Promise<void>;
 }
 

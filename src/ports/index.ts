@@ -1,9 +1,12 @@
 /**
- * The four ports: everything that a Flotilla node needs from its environment.
+ * The ports: everything that a Flotilla node needs from its environment.
  *
- * In production, they are sockets, files and the kernel's clocks (platform/). In the simulator, one seed determines all four. If
+ * In production, they are sockets, files and the kernel's clocks (platform/). In the simulator, one seed determines all of them. If
  * code used the environment in any other way, a run could not be repeated, so the linter refuses this.
  */
+
+export type { BackupStore, FileCodec } from './backup-store.ts';
+export { isStoreName, StoreError } from './backup-store.ts';
 export { BUGGIFY_SITES, type Buggify, type BuggifySite, NEVER } from './buggify.ts';
 export { type Clock, type Timer, wait } from './clock.ts';
 export {
@@ -14,5 +17,5 @@ export {
   type OpenOptions,
 } from './disk.ts';
 export type { Connection, ConnectionHandler, Listener, Network } from './network.ts';
-export { AT_ONCE, type Pace, type PaceLimits, paceOf } from './pace.ts';
+export { AT_ONCE, type Pace } from './pace.ts';
 export type { Random } from './random.ts';

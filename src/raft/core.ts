@@ -39,7 +39,7 @@ export interface PreCandidateRole {
 
 export interface CandidateRole {
   readonly name: 'candidate';
-  /** The answers to the vote requests. The replica's own vote is added once it is durable (R1). */
+  /** The responses to the vote requests. The replica's own vote is added once it is durable (R1). */
   readonly votes: Votes;
 }
 
@@ -49,7 +49,7 @@ export interface LeaderRole {
   followers: readonly Progress[];
   progressOf: ReadonlyMap<ReplicaId, Progress>;
   readonly reads: ReadRounds;
-  /** The leadership transfer under way. During a transfer, proposals are refused (R8). */
+  /** The leadership transfer in progress. During a transfer, proposals are refused (R8). */
   transfer: { readonly to: ReplicaId; ticks: number } | undefined;
   heartbeatElapsed: number;
   /** The number of ticks since there was last something to do. */

@@ -74,7 +74,7 @@ export function ownVoteDurable(core: Core, term: Term, vote: ReplicaId): void {
 export function handleVoteResponse(core: Core, message: VoteResponse): void {
   const { from, granted } = message;
   if (message.type === 'vote-response') recordVote(core, from, granted);
-  // An answer to an earlier pre-vote of this replica has an earlier term.
+  // A response to an earlier pre-vote of this replica has an earlier term.
   else if (!granted || message.term === core.term + 1) recordPreVote(core, from, granted);
 }
 
@@ -107,7 +107,7 @@ function recordVote(core: Core, from: ReplicaId, granted: boolean): void {
   }
 }
 
-// Only the first answer of each voter counts.
+// Only the first response of each voter counts.
 function resultWith(core: Core, votes: Votes, from: ReplicaId, granted: boolean) {
   if (!votes.has(from)) votes.set(from, granted);
   return voteResult(core.config, (id) => votes.get(id));
@@ -115,7 +115,7 @@ function resultWith(core: Core, votes: Votes, from: ReplicaId, granted: boolean)
 
 /**
  * Votes for the first candidate that asks in a term, if its log has everything that may be committed. The vote is sent when it is
- * durable. If the candidate asks again, it gets the same answer, also after a crash (G3). A pre-vote promises nothing and changes
+ * durable. If the candidate asks again, it gets the same response, also after a crash (G3). A pre-vote promises nothing and changes
  * nothing here.
  *
  * A learner votes, too, although it does not count as a voter in its own configuration. This is on purpose, because its
@@ -160,7 +160,7 @@ function respondPreVote(core: Core, message: VoteRequest, granted: boolean): voi
   });
 }
 
-/** Refuses the vote to a candidate of an older term. The answer tells it the newer term. */
+/** Refuses the vote to a candidate of an older term. The response tells it the newer term. */
 export function rejectOldCandidate(core: Core, message: VoteRequest): void {
   if (!core.counts) return;
   if (message.type === 'pre-vote-request') respondPreVote(core, message, false);

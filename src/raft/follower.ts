@@ -94,7 +94,7 @@ function appendNew(core: Core, prevIndex: Index, entries: readonly Entry[]): voi
 }
 
 /**
- * Acknowledges everything up to `index`, which matches the leader's log and is durable when the answer is sent (R1, G7). Only the
+ * Acknowledges everything up to `index`, which matches the leader's log and is durable when the response is sent (R1, G7). Only the
  * highest acknowledgement is kept for sending.
  */
 function acknowledge(core: Core, to: ReplicaId, index: Index): void {

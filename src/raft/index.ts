@@ -18,7 +18,7 @@
  * 4. After any call, while `hasReady()` is true, take `ready()` and do what it says:
  *    a. Make {hardState, logReset, entries} durable in one write, in the order of the write numbers, then call
  *       `persisted(writeNumber)`. One call may stand for several writes: the highest number includes the lower ones.
- *    b. Send `messages` at once, while the write is under way.
+ *    b. Send `messages` at once, while the write is in flight.
  *    c. Send `messagesAfterWrite` when that write and all earlier ones are durable, never sooner (R1). It is harmless to lose
  *       such a message, but not to send it early. There are none if there is no write.
  *    d. Apply `committedEntries` in order, whatever their kind, then call `applied(index)`. This may happen later. The entries
@@ -37,7 +37,7 @@
  *    limit the log on disk, call `compact(index)` if the durable state includes all entries up to `index`. Keep some entries for
  *    followers that are a little behind, since a follower that needs a compacted entry needs a snapshot.
  * 6. Contexts of `readIndex` must be unique per replica, also over restarts, so they should start at a random number. Otherwise,
- *    an answer to a request from before a restart could be taken for a new one. Answers can get lost, so a read needs a deadline.
+ *    a response to a request from before a restart could be taken for a new one. Answers can get lost, so a read needs a deadline.
  * 7. An accepted proposal is committed if the entry at its index has the proposal's term when it is applied, and lost if it has
  *    another term. Until then, the outcome is unknown, also after a change of leader.
  * 8. With `quiesceTicks`, hosts must monitor their connections to each other, even if their replicas have nothing to say. If a
@@ -48,7 +48,7 @@
  *
  * ## What may overlap
  *
- * The next `ready()` may be taken, and any method called, while earlier writes, messages and applications are under way. When a
+ * The next `ready()` may be taken, and any method called, while earlier writes, messages and applications are in progress. When a
  * write completes, only those of its entries count as durable that have not been replaced meanwhile (L5). This module keeps that
  * account.
  *
@@ -82,7 +82,7 @@
  * | append-request      | leader                 | follower: checks, appends, commits (§5.3); candidates become followers |
  * | append-response     | follower, after write  | leader: raises match, commits by counting (§5.4.2), or probes further  |
  * | heartbeat           | leader                 | follower: hears its leader, commits; candidates become followers       |
- * | commit-notice       | leader                 | follower: hears its leader, commits; sends no answer                   |
+ * | commit-notice       | leader                 | follower: hears its leader, commits; sends no response                   |
  * | quiesce             | leader                 | follower: sleeps if its log is the same as the leader's                |
  * | heartbeat-response  | follower               | leader: CheckQuorum, read rounds, repeats what was lost                |
  * | snapshot-request    | leader                 | follower: offers the snapshot to its host (§7)                         |
@@ -92,7 +92,7 @@
  *
  * A message of a newer term first makes its receiver a follower in that term, except for pre-votes and vote requests that leader
  * stickiness ignores. A message of an older term is answered only if its sender must learn the newer term. A message of another
- * incarnation of a member is dropped, and so is an answer of a replica that is not a member. A leader or candidate that is not a
+ * incarnation of a member is dropped, and so is a response of a replica that is not a member. A leader or candidate that is not a
  * member here may be one in a newer configuration that this replica has not received yet (R7).
  *
  * ## Membership

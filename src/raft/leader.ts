@@ -95,7 +95,7 @@ export function tickLeader(core: Core, role: LeaderRole): void {
   }
   role.idleTicks = isIdle(core, role) ? role.idleTicks + 1 : 0;
   if (++role.heartbeatElapsed < heartbeatTicks) return;
-  // A group that goes to sleep gets no heartbeats, since the answers would wake the leader.
+  // A group that goes to sleep gets no heartbeats, since the responses would wake the leader.
   if (mayQuiesce(core, role)) quiesce(core, role);
   else sendHeartbeats(core, role);
 }
@@ -110,7 +110,7 @@ function hearsQuorum(core: Core, role: LeaderRole): boolean {
 }
 
 /**
- * Sends a heartbeat to each follower. It has the number of the read round under way, so that a lost heartbeat or answer delays a
+ * Sends a heartbeat to each follower. It has the number of the read round in progress, so that a lost heartbeat or answer delays a
  * read by at most one interval (R6).
  */
 export function sendHeartbeats(core: Core, role: LeaderRole): void {

@@ -34,6 +34,9 @@ export function proposeConfig(core: Core, target: Membership): ConfigOutcome {
       return { accepted: false, reason: 'not-caught-up', leader };
     }
   }
+  for (const progress of role.followers) {
+    progress.isPromoted ||= voters.some((voter) => voter.id === progress.id && isNew(voter));
+  }
   wake(core);
   const outgoing = isJoint ? config.incoming : [];
   return {
@@ -53,13 +56,16 @@ export function finishChange(core: Core, role: LeaderRole): void {
   if (config.outgoing.length > 0) {
     change(core, role, { ...config, outgoing: [] });
   } else if (findVoter(config, core.id) === undefined) {
-    // The follower with the longest log is asked to campaign, so that the group need not wait for an election timeout.
-    const best = role.followers
-      .filter(({ id, quarantine }) => quarantine === 0 && findVoter(config, id) !== undefined)
-      .reduce<Progress | undefined>(
-        (a, b) => (a === undefined || b.match > a.match ? b : a),
-        undefined,
-      );
+    // The follower with the longest log is asked to campaign, so that the group need not wait for an election timeout. One that was a
+    // voter before comes first, if it has all committed entries.
+    const able = role.followers.filter(
+      ({ id, quarantine }) => quarantine === 0 && findVoter(config, id) !== undefined,
+    );
+    const settled = able.filter(({ isPromoted, match }) => !isPromoted && match >= log.commit);
+    const best = (settled.length > 0 ? settled : able).reduce<Progress | undefined>(
+      (a, b) => (a === undefined || b.match > a.match ? b : a),
+      undefined,
+    );
     if (best)
       core.send({
         type: 'timeout-now',

@@ -5,7 +5,7 @@ import type { Index, Member, ReplicaId, SnapshotMeta } from './types.ts';
  * The three states of a follower (R4).
  *
  * - `probe`: the leader does not know yet up to which index the logs agree. It sends one append at a time.
- * - `replicate`: the leader knows it, and sends appends without waiting for answers.
+ * - `replicate`: the leader knows it, and sends appends without waiting for responses.
  * - `snapshot`: the entries that the follower needs are compacted. Nothing is appended until it has installed a snapshot.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
@@ -30,15 +30,15 @@ export class Progress {
   next: Index;
   /** In `probe`: an append was sent, and the next one waits until it or a heartbeat is answered. */
   paused = false;
-  /** In `replicate`: an empty append is to be sent, since the last append or its answer may be lost. */
+  /** In `replicate`: an empty append is to be sent, since the last append or its response may be lost. */
   poke = false;
-  /** Whether an append was acknowledged since the last answer to a heartbeat. */
+  /** Whether an append was acknowledged since the last response to a heartbeat. */
   moved = false;
   /** The highest commit index that the follower was told. */
   commitSent: Index = 0;
   /** Ticks since the last message from the follower. */
   silentTicks = 0;
-  /** The last read round that the follower has confirmed by an answer to a heartbeat (R6). */
+  /** The last read round that the follower has confirmed by a response to a heartbeat (R6). */
   round = 0;
   /** The snapshot that is offered to the follower; undefined until the host has made it. */
   snapshot: SnapshotMeta | undefined = undefined;
@@ -46,6 +46,8 @@ export class Progress {
   reading = false;
   /** Ticks since the snapshot was last offered. */
   offerTicks = 0;
+  /** Whether this leader has made it a voter. It has the entries then, but may need long to apply them. */
+  isPromoted = false;
 
   constructor(member: Member, next: Index, inflightBytesMax: number) {
     this.id = member.id;

@@ -62,8 +62,8 @@ export function quiesce(core: Core, role: LeaderRole): void {
 }
 
 /**
- * A follower sleeps only if its log is the same as the leader's. It may differ if the message is old. In this case, an answer tells
- * the leader to stay awake. If the answer is lost, the election timeout of this replica wakes the group.
+ * A follower sleeps only if its log is the same as the leader's. It may differ if the message is old. In this case, a response tells
+ * the leader to stay awake. If the response is lost, the election timeout of this replica wakes the group.
  */
 export function handleQuiesce(core: Core, message: Quiesce): void {
   const { index, logTerm } = message;

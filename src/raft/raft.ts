@@ -98,8 +98,8 @@ export class Raft {
   }
 
   /**
-   * Asks for a read index: the read may be served once this index is applied. The answer is a read state with the same `context`.
-   * Returns false if no leader is known. The answer can get lost on its way from the leader, so the caller must ask again after a
+   * Asks for a read index: the read may be served once this index is applied. The response is a read state with the same `context`.
+   * Returns false if no leader is known. The response can get lost on its way from the leader, so the caller must ask again after a
    * while, with another context.
    */
   readIndex(context: number): boolean {
@@ -160,7 +160,7 @@ export class Raft {
     return becomeSoleVoter(this.#core);
   }
 
-  /** On a leader: the target of the leadership transfer under way, or 0. */
+  /** On a leader: the target of the leadership transfer in progress, or 0. */
   get transferTo(): ReplicaId {
     const { role } = this.#core;
     return role.name === 'leader' && role.transfer ? role.transfer.to : 0;

@@ -13,7 +13,7 @@ export interface ConfirmedRound {
 }
 
 /**
- * The read rounds of one leadership (thesis §6.4, R6). At most one round is under way. Heartbeats have its number, and answers from
+ * The read rounds of one leadership (thesis §6.4, R6). At most one round is in progress. Heartbeats have its number, and answers from
  * a quorum prove that there was no later leader when the round began. Reads that arrive meanwhile share the next round. Any number
  * of reads therefore costs one round of heartbeats per round trip.
  */
@@ -23,7 +23,7 @@ export class ReadRounds {
   #current: readonly PendingRead[] | undefined;
   #waiting: PendingRead[] = [];
 
-  /** The number of the round under way, which heartbeats include; 0 if there is none. */
+  /** The number of the round in progress, which heartbeats include; 0 if there is none. */
   get current(): number {
     return this.#current === undefined ? 0 : this.#round;
   }

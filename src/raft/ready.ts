@@ -93,7 +93,7 @@ function sum(entries: readonly Entry[]): number {
 }
 
 // Decides what happens to messages that must wait for durability if this ready has no write. They wait for the newest write that is
-// under way. If there is none, everything that they promise is durable already, and they are sent at once.
+// in flight. If there is none, everything that they promise is durable already, and they are sent at once.
 function takeMessagesAfterWrite(core: Core, writeNumber: number): readonly Message[] {
   const waiting = core.messagesAfterWrite;
   if (waiting.length === 0) return NOTHING;

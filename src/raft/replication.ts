@@ -274,7 +274,7 @@ function handleRejection(
   if (progress.rejected(message.index, hint)) role.sendDue = true;
 }
 
-/** Handles the answer to a heartbeat. It shows that the follower is alive. Messages that may have been lost are sent again. */
+/** Handles the response to a heartbeat. It shows that the follower is alive. Messages that may have been lost are sent again. */
 export function handleHeartbeatResponse(
   core: Core,
   role: LeaderRole,
@@ -287,7 +287,7 @@ export function handleHeartbeatResponse(
     role.sendDue = true;
   } else if (progress.state === 'replicate') {
     if (!progress.moved && progress.match < progress.next - 1) {
-      // Nothing was acknowledged since the last heartbeat. An empty append finds out if an append or its answer was lost.
+      // Nothing was acknowledged since the last heartbeat. An empty append finds out if an append or its response was lost.
       progress.poke = true;
       role.sendDue = true;
     }

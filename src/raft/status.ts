@@ -45,7 +45,7 @@ export interface RaftStatus {
   readonly installingIndex: Index;
   /** On a leader: the number of reads that no quorum has confirmed yet. */
   readonly pendingReads: number;
-  /** On a leader: the target of the leadership transfer under way, or 0. */
+  /** On a leader: the target of the leadership transfer in progress, or 0. */
   readonly transferTo: ReplicaId;
   /** Whether the replica sleeps: it does nothing until it receives a message or a call. */
   readonly quiesced: boolean;

@@ -57,7 +57,7 @@ function isFromMember(core: Core, message: Message): boolean {
     : member.incarnation === message.incarnation;
 }
 
-// Handles a message of an older term. Leaders and candidates get an answer, since they might not learn the newer term otherwise.
+// Handles a message of an older term. Leaders and candidates get a response, since they might not learn the newer term otherwise.
 // Old answers are dropped. A request for a read index is served, since the index is correct whatever term the follower is in.
 function stepOlder(core: Core, message: Message): void {
   switch (message.type) {

@@ -109,7 +109,7 @@ export interface AppendResponse extends Envelope {
   /** For a rejection, a position of this log at or before `index`, up to which the two logs may agree (R4). */
   readonly hintIndex: Index;
   readonly hintTerm: Term;
-  /** See `RaftOptions.quarantine`. If it is above 0, the leader uses the answer for flow control only. */
+  /** See `RaftOptions.quarantine`. If it is above 0, the leader uses the response for flow control only. */
   readonly quarantine: number;
 }
 
@@ -117,12 +117,12 @@ export interface Heartbeat extends Envelope {
   readonly type: 'heartbeat';
   /** Never above the index up to which the receiver's log is known to match (G5). */
   readonly commit: Index;
-  /** The number of the read round that the answer confirms, or 0 (R6). */
+  /** The number of the read round that the response confirms, or 0 (R6). */
   readonly round: number;
 }
 
 /**
- * Tells a follower how far it may commit, never beyond the index up to which its log is known to match (G5). It has no answer, and
+ * Tells a follower how far it may commit, never beyond the index up to which its log is known to match (G5). It has no response, and
  * it may be lost, since the next heartbeat has the same information.
  */
 export interface CommitNotice extends Envelope {
@@ -195,7 +195,7 @@ export type MessageType = Message['type'];
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 /**
- * The answer to `readIndex`. The read may be served once the replica has applied `index`. If `rejected`, no quorum confirmed the
+ * The response to `readIndex`. The read may be served once the replica has applied `index`. If `rejected`, no quorum confirmed the
  * read, and it must be tried again.
  */
 export interface ReadState {
@@ -228,7 +228,7 @@ export interface Ready {
    * `snapshotFailed`. Until then, `committedEntries` is empty, so that nothing is applied during the installation.
    */
   readonly snapshot: { readonly from: ReplicaId; readonly meta: SnapshotMeta } | undefined;
-  /** Must be sent at once, while the write is under way. The leader's entries travel while its own disk works (thesis §10.2.1). */
+  /** Must be sent at once, while the write is in flight. The leader's entries travel while its own disk works (thesis §10.2.1). */
   readonly messages: readonly Message[];
   /** Must be sent only when this write, and with it every earlier one, is durable (R1). Empty if `writeNumber` is 0. */
   readonly messagesAfterWrite: readonly Message[];

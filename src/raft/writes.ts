@@ -25,7 +25,7 @@ export interface Completed {
  * When a write completes, only those of its entries count as durable that have not been replaced meanwhile (L5). It is not enough
  * to compare index and term at that time. An entry may be written, truncated by one leader, and written again for the next one. The
  * first write would then confirm an entry that the truncation has just removed from the disk. Therefore, a truncation lowers the
- * last index of every write under way, and nothing raises it again.
+ * last index of every write in flight, and nothing raises it again.
  */
 export class Writes {
   readonly #inFlight: Write[] = [];
@@ -49,7 +49,7 @@ export class Writes {
     return this.#issued;
   }
 
-  /** Keeps messages until the newest write under way is durable. */
+  /** Keeps messages until the newest write in flight is durable. */
   hold(messages: readonly Message[]): void {
     const newest = this.#inFlight.at(-1);
     if (newest === undefined) throw broken('no write to wait for', { messages: messages.length });

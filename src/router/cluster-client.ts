@@ -10,7 +10,6 @@ import {
 } from '../controller/index.ts';
 import { type Buggify, type Clock, NEVER, type Random } from '../ports/index.ts';
 import type { GroupReply, GroupRequest } from '../store/index.ts';
-import { Attempts } from './attempts.ts';
 import type { Cluster } from './cluster.ts';
 import { Leaders } from './leaders.ts';
 import { Refusals } from './refusals.ts';
@@ -23,7 +22,9 @@ import {
   type Unknown,
   type Verdict,
 } from './retried-request.ts';
+import { RetryState } from './retry-state.ts';
 import { RoutingTable } from './routing-table.ts';
+import { SeenStamps } from './seen-stamps.ts';
 import type { OnBackoff } from './types.ts';
 
 /** The memory of a request besides its item, which it has as a body and as an operation. */
@@ -49,6 +50,7 @@ export class ClusterClient {
   readonly leaders: Leaders;
   readonly cluster: Cluster;
   readonly refusals: Refusals;
+  readonly stamps = new SeenStamps();
   /** Requests for a group that does not respond must not take the memory that those for other groups need (Q1). */
   #backoffBytesFree: number;
   #routing: RoutingTable | undefined;
@@ -80,7 +82,7 @@ export class ClusterClient {
 
   /**
    * Fetches a map that is not older than the call. All calls of one turn of the event loop share
-   * one request. Resolves with undefined if there was no answer in time.
+   * one request. Resolves with undefined if there was no response in time.
    */
   refreshMap(): Promise<ClusterMap | undefined> {
     this.#refresh ??= new Promise((resolve) => {
@@ -93,7 +95,7 @@ export class ClusterClient {
   }
 
   /**
-   * Repeats a request until it has an answer. Resolves with `late` if there is none within
+   * Repeats a request until it has a response. Resolves with `late` if there is none within
    * REQUEST_TIMEOUT_MS.
    */
   async run<Reply, Answer>(
@@ -126,6 +128,18 @@ export class ClusterClient {
     return late;
   }
 
+  /** Lets a request wait for something else than its own attempts. It does not wait if too many requests are in backoff already. */
+  async inBackoff(wait: () => Promise<void>, onBackoff: OnBackoff): Promise<void> {
+    if (BACKOFF_OVERHEAD_BYTES > this.#backoffBytesFree) return;
+    this.#backoffBytesFree -= BACKOFF_OVERHEAD_BYTES;
+    onBackoff?.();
+    try {
+      await wait();
+    } finally {
+      this.#backoffBytesFree += BACKOFF_OVERHEAD_BYTES;
+    }
+  }
+
   /**
    * Asks the leader of a group on behalf of the cluster itself. The request must do no harm if it
    * is carried out more than once. Resolves with undefined if no leader answered in time.
@@ -153,14 +167,14 @@ export class ClusterClient {
    * The time and the attempts of a new request. Requests that {@link run} repeats need it only to
    * share the deadline of another one.
    */
-  begin(deadline?: number): Attempts {
-    return new Attempts(this.time, this.random, deadline);
+  begin(deadline?: number): RetryState {
+    return new RetryState(this.time, this.random, deadline);
   }
 
   /**
    * Sends one attempt to the leader of the group. `leaders.learn` must be called with the reply.
    */
-  sendToLeader(request: GroupRequest, attempts: Attempts): Promise<GroupReply> | Verdict<never> {
+  sendToLeader(request: GroupRequest, attempts: RetryState): Promise<GroupReply> | Verdict<never> {
     const { group } = request;
     const node = this.leaders.next(group, this.routing.replicas(group), attempts);
     return this.sendTo(node, request, attempts);
@@ -170,7 +184,7 @@ export class ClusterClient {
   sendTo(
     node: NodeName | undefined,
     request: GroupRequest,
-    attempts: Attempts,
+    attempts: RetryState,
   ): Promise<GroupReply> | Verdict<never> {
     if (node === undefined) return STALE;
     return this.cluster.askGroup(node, request, attempts.tryTimeoutMs);
@@ -180,7 +194,7 @@ export class ClusterClient {
    * Chooses the replica for the next attempt of a read: the one on this node if there is one,
    * because it asks its leader for no more than the read index (R6).
    */
-  nextReplica(group: GroupId, attempts: Attempts): NodeName | undefined {
+  nextReplica(group: GroupId, attempts: RetryState): NodeName | undefined {
     const replicas = this.routing.replicas(group);
     const { self } = this.cluster;
     const preferred = replicas.includes(self) ? self : this.leaders.lastHeard(group);
@@ -196,9 +210,9 @@ export class ClusterClient {
 
   #askLeader<Reply extends GroupReply | ControllerReply>(
     group: GroupId,
-    send: (attempts: Attempts) => Promise<Reply> | Verdict<never>,
+    send: (attempts: RetryState) => Promise<Reply> | Verdict<never>,
   ): Promise<Reply | undefined> {
-    const judge = (reply: Reply | Unknown, attempts: Attempts): Verdict<Reply> => {
+    const judge = (reply: Reply | Unknown, attempts: RetryState): Verdict<Reply> => {
       this.leaders.learn(group, reply, attempts);
       switch (reply.kind) {
         case 'not-leader':

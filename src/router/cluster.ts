@@ -5,7 +5,7 @@ import type {
   GroupId,
   NodeName,
 } from '../controller/index.ts';
-import type { Level } from '../levels/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
 import type { GroupReply, GroupRequest } from '../store/index.ts';
 
 /**
@@ -20,10 +20,12 @@ export interface Cluster {
   readonly map: ClusterMap;
   /** Before its restart, the node has confirmed newer keys than those of {@link map} (A7). */
   readonly hasOldKeys?: boolean;
+  /** The cluster's time of day, in whole milliseconds since the Unix epoch. Without it, the router takes its own clock. */
+  readonly clusterClock?: { now(): number };
   /** Takes a map that came with a reply, if it is newer. */
   learnMap(map: ClusterMap): void;
   /** The highest level that a node supports; undefined if there is no connection to it. */
-  levelOf(node: NodeName): Level | undefined;
+  levelOf(node: NodeName): FeatureLevel | undefined;
   /**
    * The leader of the group as the own replica of this node knows it; undefined if there is none.
    */

@@ -33,7 +33,7 @@ export class ControllerClient {
   }
 
   /**
-   * Resolves with undefined if there was no answer in time. Then the command may have been carried
+   * Resolves with undefined if there was no response in time. Then the command may have been carried
    * out or not.
    */
   async command(command: ControllerCommand): Promise<ControllerOutcome | undefined> {
@@ -54,7 +54,7 @@ export class ControllerClient {
   /**
    * Reads a configuration by its number. -1 is the newest one, as of a moment not before the call.
    * Resolves with the reason, in one line, if there is no such configuration, and with undefined if
-   * there was no answer in time.
+   * there was no response in time.
    */
   async query(number: ConfigNumber): Promise<Configuration | string | undefined> {
     const reply = await this.#client.askController({ kind: 'query', number });

@@ -13,7 +13,7 @@ interface Heard {
   readonly time: number;
   /** The highest one, unless the clock of this process stood still. */
   readonly timeMax: number;
-  /** The time of the monotonic clock when the answer was read. */
+  /** The time of the monotonic clock when the response was read. */
   readonly at: number;
   /** See {@link RequestTime.missedMs}. */
   readonly missedMs: number;
@@ -23,9 +23,9 @@ interface Heard {
  * The session of a router with one group (S1). It numbers the commands for this group and knows the
  * group's session time, which deadlines refer to.
  *
- * Each group has its own session, because a session keeps every answer from the oldest unanswered
+ * Each group has its own session, because a session keeps every response from the oldest unanswered
  * command on. If all groups shared one session, a command to a group without a majority would make
- * the other groups keep all of their answers.
+ * the other groups keep all of their responses.
  */
 export class GroupSession {
   readonly group: GroupId;
@@ -36,7 +36,7 @@ export class GroupSession {
   #heard: Heard | undefined;
   #next = 1;
   // Insertion order is ascending, so the first is the lowest.
-  readonly #underWay = new Set<number>();
+  readonly #inFlight = new Set<number>();
 
   constructor(group: GroupId, id: number, clock: Clock, time: RequestTime) {
     this.group = group;
@@ -47,18 +47,18 @@ export class GroupSession {
 
   begin(): number {
     const sequence = this.#next++;
-    this.#underWay.add(sequence);
+    this.#inFlight.add(sequence);
     return sequence;
   }
 
-  /** Must be called when the command has its answer or is given up, and is never sent again. */
+  /** Must be called when the command has its response or is given up, and is never sent again. */
   end(sequence: number): void {
-    this.#underWay.delete(sequence);
+    this.#inFlight.delete(sequence);
   }
 
   /** All commands with lower numbers have ended. */
   get lowestUnanswered(): number {
-    for (const sequence of this.#underWay) return sequence;
+    for (const sequence of this.#inFlight) return sequence;
     return this.#next;
   }
 
@@ -75,12 +75,12 @@ export class GroupSession {
   }
 
   /**
-   * Takes the session time of an answer. `askedAt` is the monotonic time at which the request was
+   * Takes the session time of a response. `askedAt` is the monotonic time at which the request was
    * first sent.
    */
   learn(time: number, askedAt: number): void {
     const at = this.#clock.monotonic();
-    // The answer may have waited in the socket while this process did not run.
+    // The response may have waited in the socket while this process did not run.
     const timeMax = time + at - askedAt;
     let reckoned = time;
     if (this.#heard) {

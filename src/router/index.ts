@@ -18,15 +18,17 @@ export {
   type RetryToken,
   TRANSACTION_BYTES_MAX,
 } from '../store/index.ts';
-export { REQUEST_TIMEOUT_MS } from './attempts.ts';
 export type { Cluster } from './cluster.ts';
 export { ClusterClient } from './cluster-client.ts';
 export { ControllerClient } from './controller-client.ts';
+export { whenDelivered } from './delivery-request.ts';
 export { nodesWithout } from './map-spread.ts';
+export { oldNodesOf } from './old-nodes.ts';
+export { REQUEST_TIMEOUT_MS } from './retry-state.ts';
 export { Router } from './router.ts';
 export { RoutingTable } from './routing-table.ts';
 export { isUnchanged, readRound, type SeenItem } from './transactions/read-round.ts';
-export { Settler } from './transactions/settler.ts';
+export { TransactionResolver } from './transactions/transaction-resolver.ts';
 export type {
   AlterTableOutcome,
   CancellationReason,
@@ -42,9 +44,13 @@ export type {
   OnBackoff,
   Page,
   ReadTogetherOutcome,
+  RecordPage,
+  SegmentBounds,
+  Streams,
   TableStatistics,
   TagTableOutcome,
   TransactionIdentity,
   TransactionOutcome,
   Written,
 } from './types.ts';
+export { newUuid } from './uuid.ts';

@@ -1,8 +1,8 @@
 import type { ControllerReply, GroupId, NodeName } from '../controller/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { GroupReply } from '../store/index.ts';
-import type { Attempts } from './attempts.ts';
 import type { Cluster } from './cluster.ts';
+import type { RetryState } from './retry-state.ts';
 
 /** While a group has no leader, one command of at least this size goes to it in so many milliseconds. */
 const LARGE_BYTES = 8 * 1024;
@@ -30,7 +30,11 @@ export class Leaders {
    * Chooses the node for the next attempt to reach the leader. {@link learn} must be called with
    * its reply.
    */
-  next(group: GroupId, candidates: readonly NodeName[], attempts: Attempts): NodeName | undefined {
+  next(
+    group: GroupId,
+    candidates: readonly NodeName[],
+    attempts: RetryState,
+  ): NodeName | undefined {
     return attempts.next(this.#cluster.leaderOf(group) ?? this.#known.get(group), candidates);
   }
 
@@ -38,7 +42,7 @@ export class Leaders {
    * Whether a command of this size is worth encoding and sending again now. Hundreds of large writes that all ask a group without a leader
    * five times a second would take the processor and the network from the other groups (Q1).
    */
-  isWorthRepeating(group: GroupId, bytes: number, attempts: Attempts): boolean {
+  isWorthRepeating(group: GroupId, bytes: number, attempts: RetryState): boolean {
     if (bytes < LARGE_BYTES || attempts.asked === undefined || attempts.isRedirected) return true;
     const probeAt = this.#probeAt.get(group);
     if (probeAt === undefined) return true;
@@ -49,7 +53,7 @@ export class Leaders {
   }
 
   /** Takes the reply of the node that was asked last. */
-  learn(group: GroupId, reply: GroupReply | ControllerReply, attempts: Attempts): void {
+  learn(group: GroupId, reply: GroupReply | ControllerReply, attempts: RetryState): void {
     if (reply.kind !== 'not-leader' && reply.kind !== 'unknown') this.#probeAt.delete(group);
     else if (!this.#probeAt.has(group)) this.#probeAt.set(group, 0);
     switch (reply.kind) {

@@ -34,6 +34,10 @@ export class OwnWrites {
   /** The items of acknowledged transactions that may still be locked: their number for each slot, and in all. */
   readonly #expected = new Uint32Array(PLACES);
   #expectedCount = 0;
+  /** Counts the times at which global indexes were found to have applied writes of this router (D3). */
+  #deliveries = 0;
+  /** For each group and node, the deliveries before the last consistent read that the replica has answered. */
+  readonly #withDeliveries = new Map<GroupId, Map<string, number>>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -99,6 +103,28 @@ export class OwnWrites {
     if (!known) return;
     if (node === this.#cluster.self) known.confirmed = Math.max(known.confirmed, latest);
     else if (node === known.answerer) known.reached = Math.max(known.reached, latest);
+  }
+
+  /** Records that the groups of global indexes have committed the entries of some writes. Returns the number of this delivery. */
+  delivered(): number {
+    return ++this.#deliveries;
+  }
+
+  /** The deliveries that a consistent read sees if it begins now. */
+  get deliveries(): number {
+    return this.#deliveries;
+  }
+
+  /** Records that a node answered a consistent read that began after so many deliveries. */
+  confirmDeliveries(node: string, group: GroupId, deliveries: number): void {
+    if (this.hasDelivery(node, group, deliveries)) return;
+    const nodes = this.#withDeliveries.get(group) ?? new Map<string, number>();
+    this.#withDeliveries.set(group, nodes.set(node, deliveries));
+  }
+
+  /** Whether the replica on `node` is known to have applied the entries of this delivery and all before. */
+  hasDelivery(node: string, group: GroupId, delivery: number): boolean {
+    return delivery <= (this.#withDeliveries.get(group)?.get(node) ?? 0);
   }
 
   /**

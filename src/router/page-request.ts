@@ -3,10 +3,11 @@ import { InvariantError } from '../invariant/index.ts';
 import type { PageOperation } from '../item/index.ts';
 import { supports } from '../levels/index.ts';
 import type { GroupReply } from '../store/index.ts';
-import type { Attempts } from './attempts.ts';
+import type { IndexWait } from './index-waits.ts';
 import { firstPiece, onlyHash, type PagePart, type Piece } from './page-parts.ts';
 import { ReplicaRead } from './replica-read.ts';
 import { type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import type { RetryState } from './retry-state.ts';
 import { judgeMap, judgeRefusal, type RouterMemory } from './shard-request.ts';
 import type { Failure } from './types.ts';
 
@@ -19,14 +20,20 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
   /** The range that was asked for last. */
   #piece: Piece | undefined;
 
-  constructor(memory: RouterMemory, table: Table, operation: PageOperation, consistent: boolean) {
+  constructor(
+    memory: RouterMemory,
+    table: Table,
+    operation: PageOperation,
+    consistent: boolean,
+    wait?: IndexWait,
+  ) {
     this.#memory = memory;
     this.#table = table;
     this.#operation = operation;
-    this.#read = new ReplicaRead(memory, consistent);
+    this.#read = new ReplicaRead(memory, consistent, wait);
   }
 
-  send(attempts: Attempts): Promise<GroupReply> | Verdict<never> {
+  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
     const piece = this.#firstPiece(attempts);
     this.#piece = piece;
     if (!piece) return STALE;
@@ -42,7 +49,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     return this.#memory.client.sendTo(read.replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: Attempts): Verdict<PagePart | Failure> {
+  judge(reply: GroupReply, attempts: RetryState): Verdict<PagePart | Failure> {
     this.#read.hear(reply, attempts);
     if (reply.kind !== 'page') return judgeRefusal(this.#memory.client, reply);
     if (!this.#piece) throw new InvariantError('a page that was not asked for was answered');
@@ -59,7 +66,7 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
   }
 
   /** Like `shardOf` for a range of keys. */
-  #firstPiece(attempts: Attempts): Piece | undefined {
+  #firstPiece(attempts: RetryState): Piece | undefined {
     const { routing } = this.#memory.client;
     const { id } = this.#table;
     const piece = firstPiece(routing.routes(id), id, this.#operation);

@@ -7,7 +7,12 @@ import type { GroupSession, GroupSessions } from './group-session.ts';
 /** The meaning of a group's result for the router. */
 export type Judged =
   /** `sessionTime` is when the write took effect. */
-  | { readonly kind: 'done'; readonly outcome: WriteOutcome; readonly sessionTime: number }
+  | {
+      readonly kind: 'done';
+      readonly outcome: WriteOutcome;
+      readonly sessionTime: number;
+      readonly stamp?: number | undefined;
+    }
   /**
    * `time-unknown`: the group did nothing, because the deadline was not in its session time. That
    * time is known now. `expired`: the command will never take effect, but an earlier attempt may
@@ -97,7 +102,12 @@ export class PendingWrite implements SessionTag {
     switch (result.kind) {
       case 'done':
         if (!result.outcome) throw new InvariantError('a write was answered without an outcome');
-        return { kind: 'done', outcome: result.outcome, sessionTime: result.sessionTime };
+        return {
+          kind: 'done',
+          outcome: result.outcome,
+          sessionTime: result.sessionTime,
+          stamp: result.stamp,
+        };
       case 'expired': {
         const isOver = this.#deadline > 0 && result.sessionTime > this.#deadline;
         if (isOver) return { kind: 'expired' };

@@ -1,9 +1,9 @@
 import type { ClusterMap, Table } from '../controller/index.ts';
 import { type ItemKey, storageKey } from '../item/index.ts';
 import type { GroupReply } from '../store/index.ts';
-import type { Attempts } from './attempts.ts';
 import { ReplicaRead } from './replica-read.ts';
 import { type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import type { RetryState } from './retry-state.ts';
 import { judgeMap, judgeRefusal, type RouterMemory, shardOf } from './shard-request.ts';
 import type { Failure, Found } from './types.ts';
 
@@ -23,7 +23,7 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
     this.#read = new ReplicaRead(memory, consistent);
   }
 
-  send(attempts: Attempts): Promise<GroupReply> | Verdict<never> {
+  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
     const { client } = this.#memory;
     const shard = shardOf(client, this.#table, this.#key, attempts);
     if (!shard) return STALE;
@@ -36,7 +36,7 @@ export class ReadRequest implements RetriedRequest<GroupReply, Found | Failure> 
     return client.sendTo(read.replica, request, attempts);
   }
 
-  judge(reply: GroupReply, attempts: Attempts): Verdict<Found | Failure> {
+  judge(reply: GroupReply, attempts: RetryState): Verdict<Found | Failure> {
     this.#read.hear(reply, attempts);
     if (reply.kind !== 'item') return judgeRefusal(this.#memory.client, reply);
     return { kind: 'answer', answer: { kind: 'found', item: reply.item } };

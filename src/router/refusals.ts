@@ -20,6 +20,7 @@ const MESSAGES = {
   'lock-queue': 'Too many requests wait for items that transactions have locked.',
   resharding: 'The shard of an item is written to faster than it can be moved or split.',
   replication: 'The replicas of the group do not keep up with its writes.',
+  'disk-reads': 'Too many requests wait for reads from the disk of a node.',
   network: 'The connection between two nodes is congested.',
   'unknown-command': 'The leader of the group does not know the command yet.',
   'no-leader': 'Too many requests wait for a group that does not respond.',

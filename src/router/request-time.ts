@@ -15,7 +15,7 @@ const DIFFERENCE_PART = 1 / 4;
  * still have all of its time left, although its client gave up long ago, sent it to another node
  * and has written newer data since. Therefore this class also reads the wall clock, and the clocks
  * that {@link compare} is given. If one of them is ahead, the difference is added to the age of all
- * requests under way. If an operator only sets the wall clock, these requests are tried again. No
+ * requests in flight. If an operator only sets the wall clock, these requests are tried again. No
  * request ever gets more time.
  */
 export class RequestTime {

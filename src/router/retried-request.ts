@@ -1,5 +1,5 @@
 import type { ClusterMap } from '../controller/index.ts';
-import type { Attempts } from './attempts.ts';
+import type { RetryState } from './retry-state.ts';
 
 /** The consequence of the reply to one attempt of a request. */
 export type Verdict<Answer> =
@@ -24,22 +24,22 @@ export interface Unknown {
   readonly kind: 'unknown';
 }
 
-/** A request that {@link ClusterClient.run} repeats until it has an answer. */
+/** A request that {@link ClusterClient.run} repeats until it has a response. */
 export interface RetriedRequest<Reply, Answer> {
   /**
    * Sends the next attempt. Returns a verdict instead if there is nothing to send or no node to
    * ask.
    */
-  send(attempts: Attempts): Promise<Reply> | Verdict<Answer>;
+  send(attempts: RetryState): Promise<Reply> | Verdict<Answer>;
   /** Interprets the reply to the last attempt. */
-  judge(reply: Reply | Unknown, attempts: Attempts): Verdict<Answer>;
+  judge(reply: Reply | Unknown, attempts: RetryState): Verdict<Answer>;
   /**
    * Interprets a new map after the verdict `stale`. Only requests for shards need it: such a
    * request ends if its table is gone, and is sent again otherwise.
    */
   judgeMap?(map: ClusterMap): Verdict<Answer>;
   /**
-   * The answer if too many requests are in backoff already. Without this method the request always waits, which is for those that their
+   * The response if too many requests are in backoff already. Without this method the request always waits, which is for those that their
    * senders bound.
    */
   shed?(): Answer;

@@ -1,4 +1,3 @@
-import { toHex } from '../bytes/index.ts';
 import {
   type ControllerCommand,
   type GlobalIndexSpec,
@@ -21,11 +20,13 @@ import type {
   WriteOutcome,
 } from '../item/index.ts';
 import { type Feature, levelFor, supports } from '../levels/index.ts';
-import type { HotKeys } from '../monitor/index.ts';
+import type { HotKeys, IndexReadCounts } from '../monitor/index.ts';
 import type { ClientAttempt, GroupReply } from '../store/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
 import { GroupSessions } from './group-session.ts';
+import { IndexWaits } from './index-waits.ts';
+import { oldNodesOf } from './old-nodes.ts';
 import { OwnWrites } from './own-writes.ts';
 import { afterPiece, joinPages, onlyHash, type PagePart, withinTable } from './page-parts.ts';
 import { PageRequest } from './page-request.ts';
@@ -33,6 +34,7 @@ import { ReadRequest } from './read-request.ts';
 import { ResponseRelease } from './response-release.ts';
 import { AGAIN, type RetriedRequest } from './retried-request.ts';
 import { NO_TABLE, type RouterMemory, UNAVAILABLE } from './shard-request.ts';
+import { StreamReader } from './stream-reader.ts';
 import { tableSettled } from './table-settled.ts';
 import { Coordinator } from './transactions/coordinator.ts';
 import type {
@@ -54,17 +56,21 @@ import type {
   TransactionIdentity,
   TransactionOutcome,
 } from './types.ts';
+import { newUuid } from './uuid.ts';
 import { WriteRequest } from './write-request.ts';
 
 /** The whole database, on top of all groups. */
 export class Router implements Database {
+  readonly streams: StreamReader;
   readonly #client: ClusterClient;
   readonly #controller: ControllerClient;
   readonly #memory: RouterMemory;
   readonly #hotKeys: HotKeys | undefined;
+  readonly #indexWaits: IndexWaits | undefined;
   #coordinator: Coordinator | undefined;
 
-  constructor(client: ClusterClient, hotKeys?: HotKeys) {
+  /** With `indexReads`, reads of global indexes wait for the writes that this router has acknowledged (D3), and are counted there. */
+  constructor(client: ClusterClient, hotKeys?: HotKeys, indexReads?: IndexReadCounts) {
     const { clock, random, time } = client;
     this.#client = client;
     this.#hotKeys = hotKeys;
@@ -75,6 +81,8 @@ export class Router implements Database {
       ownWrites: new OwnWrites(client.cluster),
       release: new ResponseRelease(client),
     };
+    this.streams = new StreamReader(this.#memory);
+    this.#indexWaits = indexReads && new IndexWaits(client, this.#memory.ownWrites, indexReads);
   }
 
   nextTurn(): Promise<void> {
@@ -97,7 +105,9 @@ export class Router implements Database {
     this.#hotKeys?.use(table.id, key.hash);
     const request = new WriteRequest(this.#memory, table, key, operation, retry);
     try {
-      return await this.#client.run(request, UNAVAILABLE, undefined, onBackoff);
+      const outcome = await this.#client.run(request, UNAVAILABLE, undefined, onBackoff);
+      if (outcome.kind === 'written') this.#indexWaits?.acknowledged(table.id, key.hash, false);
+      return outcome;
     } finally {
       request.end();
     }
@@ -122,10 +132,12 @@ export class Router implements Database {
   ): Promise<Page | Failure> {
     const hash = onlyHash(operation.from, operation.to);
     if (hash) this.#hotKeys?.use(table.id, hash);
+    const waiting = this.#indexWaits?.before(table.id, onBackoff);
+    const wait = waiting instanceof Promise ? await waiting : waiting;
     const pages: PageOutcome[] = [];
     let rest = withinTable(table.id, operation);
     while (rest) {
-      const request = new PageRequest(this.#memory, table, rest, consistent);
+      const request = new PageRequest(this.#memory, table, rest, consistent, wait);
       const part: PagePart | Failure = await this.#client.run(
         request,
         UNAVAILABLE,
@@ -145,7 +157,14 @@ export class Router implements Database {
     onBackoff?: OnBackoff,
   ): Promise<TransactionOutcome> {
     for (const { table, key } of actions) this.#hotKeys?.use(table.id, key.hash);
-    return this.#coordinated((coordinator) => coordinator.transact(actions, identity, onBackoff));
+    const ended = this.#coordinated((one) => one.transact(actions, identity, onBackoff));
+    const waits = this.#indexWaits;
+    if (!waits) return ended;
+    return ended.then((outcome) => {
+      if (outcome.kind === 'committed' || outcome.kind === 'replayed')
+        for (const { table, key } of actions) waits.acknowledged(table.id, key.hash, true);
+      return outcome;
+    });
   }
 
   readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome> {
@@ -168,11 +187,13 @@ export class Router implements Database {
       (spec.policy && (await this.oldNodes('table-policies'))) ??
       (hasIndexes && (await this.oldNodes('indexes')));
     if (old) return old;
+    if (spec.stream) await this.#ifLevelRises('streams');
     const outcome = await this.#controller.command({
       kind: 'create-table',
       spec,
       uuid: this.#uuid(),
       createdAt: this.#client.clock.wall(),
+      time: this.streams.now(),
     });
     if (!outcome) return UNAVAILABLE;
     if (outcome.kind === 'created' || outcome.kind === 'exists') return outcome;
@@ -180,7 +201,12 @@ export class Router implements Database {
   }
 
   async deleteTable(table: Table): Promise<DeleteTableOutcome> {
-    const command = { kind: 'delete-table', table: table.id, deletion: this.#uuid() } as const;
+    const command = {
+      kind: 'delete-table',
+      table: table.id,
+      deletion: this.#uuid(),
+      time: this.streams.now(),
+    } as const;
     const outcome = await this.#controller.command(command);
     if (!outcome) return UNAVAILABLE;
     switch (outcome.kind) {
@@ -195,18 +221,27 @@ export class Router implements Database {
     }
   }
 
-  alterTable(
+  async alterTable(
     { id: table, spec }: Table,
     settings: Partial<TableSettings>,
     clear: readonly (keyof TableSettings)[],
     indexes?: Readonly<Record<string, IndexThroughput>>,
   ): Promise<AlterTableOutcome> {
+    if (settings.stream) await this.#ifLevelRises('streams');
     const { billingMode } = settings;
     const isNewlyOnDemand = billingMode === 'PAY_PER_REQUEST' && billingMode !== spec.billingMode;
     const onDemandSince = this.#client.clock.wall();
     const set = isNewlyOnDemand ? { ...settings, onDemandSince } : settings;
     const request = this.#uuid();
-    return this.#alter(spec.name, { kind: 'alter-table', request, table, set, clear, indexes });
+    return this.#alter(spec.name, {
+      kind: 'alter-table',
+      request,
+      table,
+      set,
+      clear,
+      indexes,
+      time: this.streams.now(),
+    });
   }
 
   createIndex({ id: table, spec }: Table, index: GlobalIndexSpec): Promise<AlterTableOutcome> {
@@ -299,10 +334,16 @@ export class Router implements Database {
     return tables.map(({ spec }) => spec.name);
   }
 
-  async tableStatistics({ id }: Pick<Table, 'id'>): Promise<TableStatistics | Failure> {
+  async tableStatistics(
+    { id }: Pick<Table, 'id'>,
+    localIndex?: number,
+  ): Promise<TableStatistics | Failure> {
+    const index = this.supports('local-index-sizes') ? localIndex : undefined;
     const routes = this.#client.routing.routes(id);
     const groups = new Set(routes.map(({ shard }) => shard.group));
-    const counts = await Promise.all(Array.from(groups, (group) => this.#countIn(group, id)));
+    const counts = await Promise.all(
+      Array.from(groups, (group) => this.#countIn(group, id, index)),
+    );
     let items = 0;
     let bytes = 0;
     for (const count of counts) {
@@ -314,11 +355,19 @@ export class Router implements Database {
   }
 
   /** Any replica may count, also while others are away. */
-  #countIn(group: GroupId, table: TableId): Promise<TableStatistics | Failure> {
+  #countIn(
+    group: GroupId,
+    table: TableId,
+    localIndex: number | undefined,
+  ): Promise<TableStatistics | Failure> {
     const request: RetriedRequest<GroupReply, TableStatistics | Failure> = {
       send: (attempts) => {
         const replica = this.#client.nextReplica(group, attempts);
-        return this.#client.sendTo(replica, { kind: 'statistics', group, table }, attempts);
+        return this.#client.sendTo(
+          replica,
+          { kind: 'statistics', group, table, localIndex },
+          attempts,
+        );
       },
       judge: (reply) => (reply.kind === 'statistics' ? { kind: 'answer', answer: reply } : AGAIN),
     };
@@ -347,26 +396,16 @@ export class Router implements Database {
     return wanted;
   }
 
-  /**
-   * Waits until the cluster has the level, because a new cluster gets it a moment after it was
-   * formed. Resolves with the nodes that do not support it if that takes too long.
-   */
-  async oldNodes(feature: Feature): Promise<OldNodes | undefined> {
-    const level = levelFor(feature);
+  oldNodes(feature: Feature): Promise<OldNodes | undefined> {
+    return oldNodesOf(this.#client, feature);
+  }
+
+  /** The same for a setting that lower levels store without effect. It does not wait while a node holds the level back. */
+  async #ifLevelRises(feature: Feature): Promise<void> {
     const { cluster } = this.#client;
-    const attempts = this.#client.begin();
-    while (cluster.map.level < level) {
-      if (attempts.remainingMs <= 0) {
-        const nodes = cluster.map.nodes.map(({ name }) => name);
-        return {
-          kind: 'old-nodes',
-          nodes: nodes.filter((node) => (cluster.levelOf(node) ?? 0) < level),
-        };
-      }
-      await attempts.pause();
-      await this.#client.refreshMap();
-    }
-    return undefined;
+    const knows = ({ name }: { readonly name: string }) =>
+      (cluster.levelOf(name) ?? 0) >= levelFor(feature);
+    if (cluster.map.nodes.every(knows)) await this.oldNodes(feature);
   }
 
   async #findInFreshMap(name: string): Promise<Table | Failure> {
@@ -377,11 +416,6 @@ export class Router implements Database {
   }
 
   #uuid(): string {
-    const bytes = new Uint8Array(16);
-    this.#client.random.fill(bytes);
-    // Version 4, variant 1 (RFC 9562 section 5.4).
-    bytes[6] = ((bytes[6] as number) & 0x0f) | 0x40;
-    bytes[8] = ((bytes[8] as number) & 0x3f) | 0x80;
-    return toHex(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
+    return newUuid(this.#client.random);
   }
 }

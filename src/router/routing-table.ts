@@ -24,7 +24,7 @@ export interface Route {
 
 interface Routes {
   readonly now: readonly Route[];
-  /** After all changes under way. */
+  /** After all changes in progress. */
   readonly upcoming: readonly Route[];
 }
 
@@ -58,7 +58,7 @@ export class RoutingTable {
     return this.#routesOf(table).now;
   }
 
-  /** The shards that the table will have after all changes under way. */
+  /** The shards that the table will have after all changes in progress. */
   upcoming(table: TableId): readonly Route[] {
     return this.#routesOf(table).upcoming;
   }

@@ -2,12 +2,12 @@ import { type ClusterMap, recordWith, type ShardRecord, type Table } from '../co
 import { InvariantError } from '../invariant/index.ts';
 import type { ItemKey } from '../item/index.ts';
 import type { GroupReply } from '../store/index.ts';
-import type { Attempts } from './attempts.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import type { GroupSessions } from './group-session.ts';
 import type { OwnWrites } from './own-writes.ts';
 import type { ResponseRelease } from './response-release.ts';
 import { AGAIN, AT_ONCE, STALE, type Unknown, type Verdict } from './retried-request.ts';
+import type { RetryState } from './retry-state.ts';
 import type { Failure } from './types.ts';
 
 // The parts that all requests for the shards of a table have in common.
@@ -51,7 +51,7 @@ export function shardOf(
   { routing }: ClusterClient,
   table: Table,
   { hash }: ItemKey,
-  attempts: Attempts,
+  attempts: RetryState,
 ): ShardRecord | undefined {
   const route = routing.route(table.id, hash);
   attempts.changes(route?.changes ?? false);

@@ -1,4 +1,4 @@
-import { changesIndexes, recordWith, type Table } from '../controller/index.ts';
+import { changesIndexes, recordWith, type Stream, type Table } from '../controller/index.ts';
 import { wait } from '../ports/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 
@@ -16,7 +16,10 @@ export async function tableSettled(changed: Table, client: ClusterClient): Promi
   for (let ms = 0; ms < WAIT_MS_MAX && !cluster.isStopped; ms = clock.monotonic() - began) {
     const table = recordWith(cluster.map.tables, changed.id);
     const isActive = table?.status === 'ACTIVE' && !changesIndexes(table.spec);
-    if (isDeleted ? !table : isActive) return;
+    const isChanging = ({ table: id, status }: Stream) =>
+      id === changed.id && (status === 'ENABLING' || status === 'DISABLING');
+    const waits = table?.latestStream && cluster.map.streams?.some(isChanging);
+    if (isDeleted ? !table : isActive && !waits) return;
     await wait(clock, Math.max(LOOK_MS, LOOK_SHARE * ms));
   }
 }

@@ -3,6 +3,8 @@ import type {
   IndexThroughput,
   NamedKey,
   NodeName,
+  SegmentRecord,
+  Stream,
   Table,
   TableId,
   TableSettings,
@@ -19,11 +21,16 @@ import type {
   WriteOutcome,
 } from '../item/index.ts';
 import type { Feature } from '../levels/index.ts';
-import type { ClientAttempt, RequestToken, TransactionCall } from '../store/index.ts';
+import type {
+  ClientAttempt,
+  JournalRecord,
+  RequestToken,
+  TransactionCall,
+} from '../store/index.ts';
 
 /**
- * The reason why a request has no answer. The client may send it again, except for `no-table`.
- * - `unavailable`: there was no answer before the deadline. A write may have taken effect or not.
+ * The reason why a request has no response. The client may send it again, except for `no-table`.
+ * - `unavailable`: there was no response before the deadline. A write may have taken effect or not.
  * - `overloaded`: the request was refused early, and nothing was done (S4).
  * - `over-provisioned`, `over-maximum`: the table has used up its provisioned throughput, or the
  *   maximum that it has on demand, and nothing was done. Only with `--enforce-throughput`.
@@ -127,7 +134,7 @@ export type TransactionOutcome =
   | { readonly kind: 'replayed'; readonly sizes: readonly number[] }
   /** The same, but it had other parameters. */
   | { readonly kind: 'mismatch' }
-  /** Another request with the token is under way. */
+  /** Another request with the token is in progress. */
   | { readonly kind: 'in-progress' }
   | Cancelled
   | OldNodes
@@ -153,8 +160,52 @@ export type SetPolicyOutcome =
  */
 export type OnBackoff = (() => void) | undefined;
 
+/** Positions count the records of a segment from 1 on. */
+interface Positions {
+  /** The records up to this position are deleted. */
+  readonly trimmed: number;
+  /** That of the newest record, even if it is deleted. */
+  readonly last: number;
+}
+
+export interface SegmentBounds extends Positions {
+  readonly kind: 'position';
+  /** The position of the newest record that is deleted, or older than the time that was asked for. */
+  readonly before: number;
+}
+
+export interface RecordPage extends Positions {
+  readonly kind: 'records';
+  readonly records: readonly JournalRecord[];
+}
+
+/** The streams of all tables. Times are in whole milliseconds since the Unix epoch. */
+export interface Streams {
+  /** The cluster's time of day. */
+  now(): number;
+  /** Those of the newest map that this node has seen, in the order of their ids. */
+  known(): readonly Stream[];
+  /** The same, but the read is linearizable. */
+  newest(): Promise<readonly Stream[] | Failure>;
+  /** Undefined if the table is gone. */
+  tableOf(stream: Stream): Table | undefined;
+  /** The read is linearizable. */
+  bounds(stream: Stream, segment: SegmentRecord, time: number): Promise<SegmentBounds | Failure>;
+  /**
+   * Reads up to `limit` records or 1 MB after a position, or from the oldest one on. A closed segment is read linearizably, and an open one
+   * from any replica that has all writes which this node has acknowledged (Y6).
+   */
+  records(
+    stream: Stream,
+    segment: SegmentRecord,
+    page: { readonly after: number | undefined; readonly limit: number },
+    onBackoff?: OnBackoff,
+  ): Promise<RecordPage | Failure>;
+}
+
 /** The database as the API sees it. It is the same on every node. */
 export interface Database {
+  readonly streams: Streams;
   /** Resolves after other requests have had their turn. Long work calls it between its steps (E9). */
   nextTurn(): Promise<void>;
   /**
@@ -189,7 +240,7 @@ export interface Database {
     consistent: boolean,
     onBackoff?: OnBackoff,
   ): Promise<Found | Failure>;
-  /** Reads one page of a range of storage keys, which may span many shards. */
+  /** Reads one page of a range of storage keys, which may span many shards. A read of a global index may wait first (D3). */
   page(
     table: Table,
     operation: PageOperation,
@@ -248,8 +299,14 @@ export interface Database {
    * linearizable.
    */
   listTables(after: string | undefined, limit: number): Promise<readonly string[] | Failure>;
-  /** Counts the items of a table, or the entries of a global index by the id of its table. */
-  tableStatistics(table: Pick<Table, 'id'>): Promise<TableStatistics | Failure>;
+  /**
+   * Counts the items of a table, or the entries of a global index by the id of its table. With `localIndex`, it counts the entries of the
+   * local index at this position. A shard that has not counted these yet gives its items instead (I8).
+   */
+  tableStatistics(
+    table: Pick<Table, 'id'>,
+    localIndex?: number,
+  ): Promise<TableStatistics | Failure>;
   /**
    * Takes capacity units of a table or global index, which gets `rate` of them a second in the whole
    * cluster. Resolves with how many there were, and with all if the cluster does not count them now.

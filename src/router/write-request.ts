@@ -3,9 +3,9 @@ import { InvariantError } from '../invariant/index.ts';
 import { type ItemKey, storageKey, type WriteOperation, type WriteOutcome } from '../item/index.ts';
 import { supports } from '../levels/index.ts';
 import { type ClientAttempt, encodeCommand, type GroupReply } from '../store/index.ts';
-import { type Attempts, LOCK_PATIENCE_MS } from './attempts.ts';
 import { PendingWrite } from './pending-write.ts';
 import { AGAIN, AT_ONCE, type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import { LOCK_PATIENCE_MS, type RetryState } from './retry-state.ts';
 import {
   COMMAND_BYTES_MAX,
   COMMAND_TOO_LARGE,
@@ -52,7 +52,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
     this.#retry = retry;
   }
 
-  send(attempts: Attempts): Promise<GroupReply> | Verdict<WriteOutcome> {
+  send(attempts: RetryState): Promise<GroupReply> | Verdict<WriteOutcome> {
     const { client, sessions } = this.#memory;
     const shard = shardOf(client, this.#table, this.#key, attempts);
     if (!shard) return STALE;
@@ -67,7 +67,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
     return client.sendToLeader({ kind: 'propose', group, command }, attempts);
   }
 
-  judge(reply: GroupReply, attempts: Attempts): Verdict<WriteOutcome | Failure> {
+  judge(reply: GroupReply, attempts: RetryState): Verdict<WriteOutcome | Failure> {
     const pending = this.#pending;
     if (!pending)
       throw new InvariantError(`a write that was not sent was answered with ${reply.kind}`);
@@ -130,6 +130,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
       refersBack: supports(this.#memory.client.routing.map.level, 'work-budget'),
       key: this.#keyBytes,
       operation: this.#operation,
+      after: this.#memory.client.stamps.before(this.#table),
     });
   }
 
@@ -141,7 +142,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
   #judgeResult(
     pending: PendingWrite,
     result: Uint8Array,
-    attempts: Attempts,
+    attempts: RetryState,
   ): Verdict<WriteOutcome | Failure> {
     const judged = pending.judge(result);
     switch (judged.kind) {
@@ -151,6 +152,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
         const leader = attempts.asked as NodeName;
         const { ownWrites } = this.#memory;
         ownWrites.acknowledged(this.#group, this.#key.hash, leader, judged.sessionTime);
+        if (judged.stamp) this.#memory.client.stamps.note(this.#table.id, judged.stamp);
         return { kind: 'answer', answer: judged.outcome };
       }
       case 'wrong-shard':

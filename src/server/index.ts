@@ -7,6 +7,8 @@
  * of one line, before anything on the disk is changed. `stop` closes everything that was opened.
  */
 export { StartError } from '../node/index.ts';
+export { storeInMemory } from './backup-store.ts';
+export { MemoryStorage } from './memory-storage.ts';
 export type { ServerOptions } from './options.ts';
 export { type Server, startServer } from './start-server.ts';
 export type { TlsOptions } from './tls.ts';

@@ -11,15 +11,16 @@ import {
   type Administration,
   type Audit,
   type Authentication,
+  DEFAULT_LIMITS,
   type Health,
   HttpCounters,
   type HttpServer,
   startHttpServer,
 } from '../http/index.ts';
-import { nodeRandom } from '../platform/index.ts';
+import { codeOf, nodeRandom } from '../platform/index.ts';
 import type { Service } from '../service/index.ts';
 import type { ServerOptions } from './options.ts';
-import { codeOf, reasonOf } from './system-errors.ts';
+import { reasonOf } from './system-errors.ts';
 import type { ServerTls } from './tls.ts';
 
 const ADMINISTRATORS_MAX = 64;
@@ -40,13 +41,14 @@ interface ListenerParts {
  */
 export async function startListeners(
   options: ServerOptions,
-  { node, router }: Service,
+  { node, router, backups }: Service,
   { administration, health, connections, tls, authentication, audit }: ListenerParts,
 ): Promise<readonly HttpServer[]> {
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);
   const context: ApiContext = {
     database,
+    backups,
     address: options.http,
     batchReads: new BatchReads(budgets.batchReads),
     isAudited: audit !== undefined,
@@ -60,6 +62,7 @@ export async function startListeners(
       connections,
       connectionsPerAddress: options.connectionsPerAddress,
       inFlightBytes: budgets.requests,
+      closeIdleMs: options.closeIdleMs ?? DEFAULT_LIMITS.closeIdleMs,
     },
     budgets,
     counters: new HttpCounters(node.monitor.slowRequests),

@@ -52,7 +52,7 @@ export class MasterKeyFile {
 
   /** Returns the function that ends the watching. */
   watch(): () => void {
-    // Only one read is under way, since a stalled volume would otherwise take all threads from the log.
+    // Only one read is in flight, since a stalled volume would otherwise take all threads from the log.
     const timer = setTimeout(() => void this.#reload().then(() => timer.refresh()), READ_EVERY_MS);
     return () => clearTimeout(timer);
   }

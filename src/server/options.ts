@@ -1,16 +1,19 @@
 import type { Engine } from '../engine/index.ts';
 import type { Audit } from '../http/index.ts';
-import type { Disk } from '../ports/index.ts';
+import type { StoreOptions } from '../object-store/index.ts';
+import type { BackupStore, Clock, Disk, Network } from '../ports/index.ts';
 import type { ServiceOptions } from '../service/index.ts';
+import type { MemoryStorage } from './memory-storage.ts';
 import type { TlsOptions } from './tls.ts';
 
-export interface ServerOptions
-  extends Omit<ServiceOptions, 'resharding' | 'onCreated' | 'onBroken'> {
+export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBroken'> {
   /**
    * The data directory, which is created if it does not exist. Undefined keeps everything in
    * memory.
    */
   readonly directory: string | undefined;
+  /** Where a node without a directory keeps its data. The default is an empty one. */
+  readonly memory?: MemoryStorage | undefined;
   /**
    * Another `host:port` for the API, which is used if this machine has the address and no other
    * process listens on it.
@@ -39,12 +42,19 @@ export interface ServerOptions
   /** Undefined leaves all connections plain. */
   readonly tls?: TlsOptions | undefined;
   readonly audit?: AuditOptions | undefined;
+  /** Where the store is, or the store itself. Without one, the node refuses backups. */
+  readonly backupStore?: StoreOptions | BackupStore | undefined;
   /** See `HttpLimits`. */
   readonly connectionsPerAddress?: number | undefined;
+  readonly closeIdleMs?: number | undefined;
+  /** Says why the node is to report that it is not ready, although it serves. It returns undefined if there is no such reason. */
+  readonly notReady?: (() => string | undefined) | undefined;
   /** Logs trouble that the server survives. */
   readonly warn: (message: string, error?: unknown) => void;
-  /** Put something between the node and its disk or engine, for tests that inject faults. */
+  /** Put something between the node and one of its ports or its engine, for tests that inject faults. */
   readonly wrapDisk?: (disk: Disk) => Disk;
+  readonly wrapClock?: (clock: Clock) => Clock;
+  readonly wrapNetwork?: (network: Network) => Network;
   readonly wrapEngine?: (engine: Engine) => Engine;
 }
 

@@ -1,7 +1,7 @@
 import type { HostVitals } from '../monitor/index.ts';
-import { MasterKeyFile } from './master-key-file.ts';
+import type { MasterKeyFile } from './master-key-file.ts';
 import type { ServerOptions } from './options.ts';
-import { loadTls, type ServerTls } from './tls.ts';
+import type { ServerTls } from './tls.ts';
 
 /** The secrets of a node, as far as its options name any. */
 export interface Protection {
@@ -11,10 +11,13 @@ export interface Protection {
   vitals(): Pick<HostVitals, 'certificates' | 'access'>;
 }
 
-/** Rejects with `StartError` if a file cannot be used. */
+/** Rejects with `StartError` if a file cannot be used. The code for a master key and for TLS is loaded only by a node that has them. */
 export async function loadProtection(options: ServerOptions): Promise<Protection> {
-  const masterKey = await MasterKeyFile.open(options);
-  const tls = options.tls && (await loadTls(options.tls, options));
+  const needsKey = options.masterKey !== undefined || options.auth;
+  const masterKey = needsKey
+    ? await (await import('./master-key-file.ts')).MasterKeyFile.open(options)
+    : undefined;
+  const tls = options.tls && (await (await import('./tls.ts')).loadTls(options.tls, options));
   const vitals = () => ({
     certificates: tls?.certificates(),
     access: {

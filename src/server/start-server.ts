@@ -1,3 +1,5 @@
+import { BackupAdministration } from '../backup/index.ts';
+import { type ApiRequest, type ApiResponse, handle } from '../dynamodb/index.ts';
 import {
   type Administration,
   type Audit,
@@ -8,10 +10,10 @@ import {
 } from '../http/index.ts';
 import type { Node } from '../node/index.ts';
 import { nodeClock, nodeNetwork, nodeRandom } from '../platform/index.ts';
+import type { BackupStore } from '../ports/index.ts';
 import { wait } from '../ports/index.ts';
 import { IndexCheck, openService, type Service } from '../service/index.ts';
-import { openAudit } from './audit.ts';
-import { authenticationOf } from './authentication.ts';
+import { backupStoreOf } from './backup-store.ts';
 import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
 import { HostWatch } from './host-watch.ts';
 import { startListeners } from './listeners.ts';
@@ -24,9 +26,11 @@ export interface Server {
   /** The address of the DynamoDB API. */
   readonly http: string;
   readonly node: Node;
+  /** Answers a request of the API from this process, which is neither authenticated nor throttled. */
+  handle(request: ApiRequest): Promise<ApiResponse>;
   /**
    * Hands leadership to other nodes and serves on until load balancers know that the node goes. Then
-   * it answers the requests under way, and makes everything durable.
+   * it answers the requests in flight, and makes everything durable.
    */
   stop(): Promise<void>;
   /** Reads the files of TLS at once. Those that are not usable cause a warning and change nothing. */
@@ -46,6 +50,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   await checkAddresses(options);
   const protection = await loadProtection(options);
   const { masterKey, tls } = protection;
+  const store = await backupStoreOf(options);
   const storage = await openStorage(options);
   // In the order in which they were opened. They are closed in the opposite order, also if the rest
   // of the start fails.
@@ -54,15 +59,19 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     for (const close of opened.reverse()) await close();
   };
   try {
-    const audit = options.audit && (await openAudit(options.audit, options));
+    const audit =
+      options.audit && (await (await import('./audit.ts')).openAudit(options.audit, options));
     if (audit) opened.push(audit.close);
     if (tls) opened.push(tls.watch());
-    const service = await openOn(storage, options, opened, protection);
+    const service = await openOn(storage, options, opened, protection, store);
     opened.push(() => service.node.stop());
     const { node } = service;
     if (masterKey) opened.push(masterKey.watch());
-    const authentication = masterKey && authenticationOf(masterKey, service.client, options);
-    const health = new Health(() => node.isReady, authentication?.trouble);
+    const authentication =
+      masterKey &&
+      (await import('./authentication.ts')).authenticationOf(masterKey, service.client, options);
+    const trouble = () => options.notReady?.() ?? authentication?.trouble();
+    const health = new Health(() => node.isReady, trouble);
     const administration = { ...administrationOf(service, tls, audit), keys: authentication?.keys };
     const parts = { administration, health, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, parts);
@@ -77,7 +86,18 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       if (delayMs > 0) for (const listener of listeners) listener.leave();
       await Promise.all([node.handOver(), wait(nodeClock, delayMs)]);
     });
-    return { http: options.http, node: service.node, stop, reloadTls: async () => tls?.reload() };
+    return {
+      http: options.http,
+      node,
+      handle: (request) =>
+        handle(request, {
+          database: service.router,
+          backups: service.backups,
+          address: options.http,
+        }),
+      stop,
+      reloadTls: async () => tls?.reload(),
+    };
   } catch (error) {
     await stop().catch(() => {});
     throw error;
@@ -89,15 +109,18 @@ async function openOn(
   options: ServerOptions,
   opened: Close[],
   { tls, vitals }: Protection,
+  store: BackupStore | undefined,
 ): Promise<Service> {
   const host = new HostWatch(options.directory);
   opened.push(async () => host.stop());
   await host.start();
+  const network = tls?.network ?? nodeNetwork;
   const ports = {
-    clock: nodeClock,
+    clock: options.wrapClock?.(nodeClock) ?? nodeClock,
     random: nodeRandom,
-    network: tls?.network ?? nodeNetwork,
+    network: options.wrapNetwork?.(network) ?? network,
     disk: storage.disk,
+    store,
     host: () => ({ ...host.vitals, ...vitals() }),
     openEngine: async () => {
       const engine = await storage.openEngine();
@@ -110,7 +133,7 @@ async function openOn(
 
 /** The node's administration as http/ calls it. */
 function administrationOf(
-  { node, client, administration }: Service,
+  { node, client, backups, administration }: Service,
   tls: ServerTls | undefined,
   audit: Audit | undefined,
 ): Administration {
@@ -122,6 +145,7 @@ function administrationOf(
       ...certificateMetrics(tls?.certificates() ?? []),
     ],
     indexes: new IndexCheck(node, client),
+    backups: new BackupAdministration(backups, () => node.monitor.host().access?.masterKeys ?? []),
     command: (command) =>
       command.kind === 'forget-nodes'
         ? administration.forgetNodes(command.nodes, command)

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { type Engine, MemoryDisk, MemoryEngine } from '../engine/index.ts';
+import { budgetsOf } from '../budgets/index.ts';
+import type { Engine } from '../engine/index.ts';
 import { openLmdb } from '../engine/lmdb/index.ts';
 import {
   foreignNames,
@@ -17,6 +18,7 @@ import {
   nodeDisk,
 } from '../platform/index.ts';
 import { type Disk, DiskError } from '../ports/index.ts';
+import { MemoryStorage } from './memory-storage.ts';
 import type { ServerOptions } from './options.ts';
 import { reasonOf } from './system-errors.ts';
 
@@ -35,7 +37,7 @@ export interface Storage {
  */
 export async function openStorage(options: ServerOptions): Promise<Storage> {
   const { directory } = options;
-  if (directory === undefined) return memoryStorage();
+  if (directory === undefined) return inMemory(options.memory ?? new MemoryStorage());
   try {
     return await openDirectory(directory, options);
   } catch (error) {
@@ -44,25 +46,23 @@ export async function openStorage(options: ServerOptions): Promise<Storage> {
   }
 }
 
-function memoryStorage(): Storage {
+function inMemory(memory: MemoryStorage): Storage {
   return {
-    disk: new MemoryDisk(),
+    disk: memory.disk,
     lock: undefined,
-    // A new segment is filled with zeros in advance. That costs no time on a disk, but it does in
-    // memory.
-    limits: { logSegmentBytes: 8 * 1024 * 1024 },
-    openEngine: () => Promise.resolve(new MemoryEngine()),
+    limits: { logSegmentBytes: 8 * 1024 * 1024, isLogSparse: true },
+    openEngine: async () => memory.openEngine(),
   };
 }
 
 async function openDirectory(
   directory: string,
-  { name, wrapDisk, notice }: ServerOptions,
+  { name, wrapDisk, notice, memoryLimit }: ServerOptions,
 ): Promise<Storage> {
   makeDirectories(directory);
   // Must come before the lock, which leaves files in the directory.
   await refuseForeign(nodeDisk(directory));
-  // LMDB would end the process with a segmentation fault.
+  // LMDB would terminate the process with a segmentation fault.
   const reason = inaccessibleIn(directory);
   if (reason) throw notUsable(directory, reason);
   const lock = await lockDirectory(directory, notice);
@@ -70,6 +70,7 @@ async function openDirectory(
   const openEngine = () =>
     openLmdb(join(directory, 'engine'), {
       notice,
+      readersBytes: budgetsOf(memoryLimit).readerThreads,
       onDamaged: async (found) => {
         notice(`${found}: it is set aside, and every replica here begins anew`);
         await quarantineAll(disk, name, found);

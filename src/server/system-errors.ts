@@ -1,6 +1,8 @@
+import { codeOf, isError } from '../platform/index.ts';
+
 /** The reason of an error in words for an operator, in one line. */
 export function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!isError(error)) return String(error);
   switch (codeOf(error)) {
     case 'EADDRINUSE':
       return 'the port is in use';
@@ -17,9 +19,4 @@ export function reasonOf(error: unknown): string {
     default:
       return error.message;
   }
-}
-
-/** The code of an error of the operating system, such as `EACCES`; empty for other errors. */
-export function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
 }

@@ -1,6 +1,6 @@
 import { toHex } from '../bytes/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../controller/index.ts';
-import { supports } from '../levels/index.ts';
+import { type Feature, supports } from '../levels/index.ts';
 import {
   type ClusterStatus,
   type Consent,
@@ -10,6 +10,11 @@ import {
 } from '../node/index.ts';
 import type { Random } from '../ports/index.ts';
 import type { ControllerClient } from '../router/index.ts';
+
+const NEEDED: Partial<Record<OperatorRequest['kind'], Feature>> = {
+  'undrain-node': 'undrain',
+  'limit-background': 'background-limit',
+};
 
 /**
  * The commands of operators, which any node takes. Each gets a token, so that the controller
@@ -32,7 +37,8 @@ export class Administration {
   }
 
   async request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {
-    if (request.kind === 'undrain-node' && !supports(this.#node.map.level, 'undrain')) {
+    const feature = NEEDED[request.kind];
+    if (feature && !supports(this.#node.map.level, feature)) {
       return { kind: 'refused', reason: 'some nodes of the cluster have a build without it' };
     }
     if (request.kind === 'reopen-shard' && !supports(this.#node.map.level, 'recovery')) {

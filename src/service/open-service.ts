@@ -1,8 +1,10 @@
-import { budgetsOf } from '../budgets/index.ts';
+import { Backups } from '../backup/index.ts';
+import { BackgroundBudget, budgetsOf } from '../budgets/index.ts';
 import type { Engine } from '../engine/index.ts';
 import { type JobOptions, startJobs } from '../jobs/index.ts';
 import { type HostVitals, Monitor } from '../monitor/index.ts';
 import { Node, type NodeStartOptions, openIdentity } from '../node/index.ts';
+import type { BackupStore } from '../ports/index.ts';
 import { ClusterClient, ControllerClient, Router } from '../router/index.ts';
 import { Administration } from './administration.ts';
 
@@ -11,19 +13,27 @@ export interface ServicePorts
   /** Called after the data directory was checked, because opening an engine changes files. */
   readonly openEngine: () => Promise<Engine>;
   readonly host?: () => HostVitals;
+  /** Undefined if the node has none. */
+  readonly store?: BackupStore | undefined;
 }
 
 export interface ServiceOptions
-  extends Omit<NodeStartOptions, 'identity' | 'engine' | 'monitor' | keyof ServicePorts>,
+  extends Omit<
+      NodeStartOptions,
+      'identity' | 'engine' | 'monitor' | 'background' | keyof ServicePorts
+    >,
     JobOptions {
   /** The name of the node. */
   readonly name: string;
+  /** Whether reads of global indexes wait for the writes that this node has acknowledged (D3). */
+  readonly waitForIndexes?: boolean | undefined;
 }
 
 export interface Service {
   readonly node: Node;
   readonly client: ClusterClient;
   readonly router: Router;
+  readonly backups: Backups;
   readonly administration: Administration;
 }
 
@@ -32,24 +42,27 @@ export interface Service {
  * directory do not fit. In that case the engine may already be open.
  */
 export async function openService(
-  { openEngine, host, ...ports }: ServicePorts,
-  { name, ...options }: ServiceOptions,
+  { openEngine, host, store, ...ports }: ServicePorts,
+  { name, waitForIndexes, ...options }: ServiceOptions,
 ): Promise<Service> {
   const { clock, random, disk, buggify } = ports;
   const identity = await openIdentity(disk, random, name, options.maxLevel);
+  const background = new BackgroundBudget(clock);
   const engine = await openEngine();
-  const monitor = new Monitor(clock, host);
-  const node = await Node.start({ ...options, ...ports, identity, engine, monitor });
+  const monitor = new Monitor(clock, () => ({ ...host?.(), scrub: engine.scrub }));
+  const node = await Node.start({ ...options, ...ports, identity, engine, monitor, background });
   const client = new ClusterClient(node, clock, random, buggify, {
     backoffBytes: budgetsOf(options.memoryLimit).backoff,
     refusals: monitor.refusals,
   });
   const controller = new ControllerClient(client);
-  startJobs(node, client, options);
+  const backups = new Backups(client, store, options.resharding?.splitBytes);
+  startJobs(node, client, backups, options);
   return {
     node,
     client,
-    router: new Router(client, monitor.hotKeys),
+    backups,
+    router: new Router(client, monitor.hotKeys, waitForIndexes ? monitor.indexReads : undefined),
     administration: new Administration(node, controller, random),
   };
 }

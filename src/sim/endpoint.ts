@@ -15,8 +15,16 @@ type Parcel =
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
   | { readonly kind: 'close'; readonly reason: CloseReason };
 
+/**
+ * A connection carries one parcel at a time, so that bursts cause delays. When it has been busy for this long, in milliseconds, its window
+ * opens as that of TCP does: the latency of each parcel then counts from when it was sent. Otherwise a latency of 10 ms would limit it to a
+ * hundred frames a second, however small they are.
+ */
+const SLOW_START_MS = 2_000;
+
 interface Place {
   readonly parcel: Parcel;
+  readonly at: number;
   next: Place | undefined;
 }
 
@@ -29,8 +37,13 @@ class Parcels {
     return this.#first === undefined;
   }
 
-  push(parcel: Parcel): void {
-    const place: Place = { parcel, next: undefined };
+  /** The time that was given with the first parcel. */
+  get firstAt(): number {
+    return this.#first?.at ?? 0;
+  }
+
+  push(parcel: Parcel, at = 0): void {
+    const place: Place = { parcel, at, next: undefined };
     if (this.#last) this.#last.next = place;
     else this.#first = place;
     this.#last = place;
@@ -78,6 +91,8 @@ export class Endpoint implements Connection {
   #outgoingBytes = 0;
   /** Whether a parcel is on its way. The others wait for it. */
   #sending = false;
+  /** Since when parcels have followed each other without a break. */
+  #busySince: number | undefined;
   #nextArrivalAt = 0;
   readonly #received = new Parcels();
   #receivedBytes = 0;
@@ -109,7 +124,7 @@ export class Endpoint implements Connection {
     if (this.#state !== 'open') return;
     for (const chunk of chunks) {
       for (const bytes of this.#wire.split(chunk)) {
-        this.#outgoing.push({ kind: 'bytes', bytes });
+        this.#outgoing.push({ kind: 'bytes', bytes }, this.#wire.time.now);
         this.#outgoingBytes += bytes.length;
       }
     }
@@ -163,13 +178,17 @@ export class Endpoint implements Connection {
   /** Sends the next parcel, which arrives after at least `delayMs`. */
   pump(delayMs: number): void {
     const peer = this.#peer;
-    if (this.#sending || peer === undefined || this.#outgoing.isEmpty) return;
-    if (peer.#receivedBytes >= KERNEL_BUFFER_BYTES) return;
+    if (this.#sending || peer === undefined) return;
     const { time } = this.#wire;
+    const busySince = this.#busySince ?? time.now;
+    this.#busySince = undefined;
+    if (this.#outgoing.isEmpty || peer.#receivedBytes >= KERNEL_BUFFER_BYTES) return;
     if (!this.#wire.isPassable(this.machine, peer.machine)) return;
+    this.#busySince = busySince;
+    const leftAt = time.now - busySince >= SLOW_START_MS ? this.#outgoing.firstAt : time.now;
     const latency = this.#wire.latency(this.machine, peer.machine);
     this.#sending = true;
-    this.#nextArrivalAt = Math.max(this.#nextArrivalAt, time.now + delayMs + latency);
+    this.#nextArrivalAt = Math.max(this.#nextArrivalAt, time.now, leftAt + delayMs + latency);
     time.after(this.#nextArrivalAt - time.now, this.#arrives);
   }
 
@@ -177,7 +196,10 @@ export class Endpoint implements Connection {
     const peer = this.#peer as Endpoint;
     this.#sending = false;
     // The network was cut or the machine switched off meanwhile. The parcel is sent again afterwards.
-    if (!this.#wire.isPassable(this.machine, peer.machine)) return;
+    if (!this.#wire.isPassable(this.machine, peer.machine)) {
+      this.#busySince = undefined;
+      return;
+    }
     const parcel = this.#outgoing.shift();
     if (parcel === undefined) return;
     if (parcel.kind === 'bytes') this.#outgoingBytes -= parcel.bytes.length;
@@ -221,7 +243,7 @@ export class Endpoint implements Connection {
   }
 
   #sendClose(): void {
-    this.#outgoing.push({ kind: 'close', reason: 'closed' });
+    this.#outgoing.push({ kind: 'close', reason: 'closed' }, this.#wire.time.now);
     this.pump(0);
   }
 }

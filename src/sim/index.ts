@@ -6,7 +6,7 @@
  * that does the same for the same seed, event by event. `trace` proves this.
  *
  * These parts may fail: processes (killed, paused, stopped), machines (power), the network (cuts in each direction, latency, loss,
- * resets, wrong bits), and disks (loss of unsynced data, errors, no room, reads and writes at a wrong position). Two things are
+ * resets, wrong bits), and disks (loss of unsynced data, errors, no free space, reads and writes at a wrong position). Two things are
  * always true: a monotonic clock does not go back, and a stream arrives in order.
  *
  * Read virtual-time.ts first, then process.ts, machine.ts and world.ts. run/ draws a world with clients from a seed, faults/ has
@@ -15,6 +15,7 @@
 
 export { type DiskOperation, MemoryDisk, type MemoryDiskOptions } from '../engine/index.ts';
 export type { Clock, Disk, DiskFile, Network, Random } from '../ports/index.ts';
+export { SimStore, type StoreMood } from './backups/sim-store.ts';
 export {
   type CheckResult,
   checkLinearizable,
@@ -41,7 +42,6 @@ export { SimProcess, type SimProcessOptions } from './process.ts';
 export { SimRandom } from './random.ts';
 export { SimBuggify } from './run/buggify.ts';
 export type { Drawn } from './run/drawn.ts';
-
 export {
   type Outcome,
   type Report,
@@ -50,6 +50,14 @@ export {
   type SimulatedEvent,
 } from './run/run.ts';
 export type { Software } from './software.ts';
+export {
+  type Ask,
+  type Image,
+  StreamFollower,
+  type StreamRecord,
+  type StreamShard,
+} from './streams/follower.ts';
+export { RebuiltTable } from './streams/rebuilt-table.ts';
 export { Trace } from './trace.ts';
 export { TransactionClients } from './transactions/clients.ts';
 export { type Host, VirtualTime } from './virtual-time.ts';

@@ -1,13 +1,15 @@
 import type { Api } from '../admission/index.ts';
+import type { Backups } from '../backup/index.ts';
 import { budgetsOf } from '../budgets/index.ts';
 import type { Thresholds } from '../controller/index.ts';
 import { BatchReads } from '../dynamodb/index.ts';
-import { MemoryDisk, MemoryEngine } from '../engine/index.ts';
+import { CacheModel, MemoryDisk, MemoryEngine } from '../engine/index.ts';
 import type { EntryName } from '../group/index.ts';
-import { FIRST_LEVEL, type Level } from '../levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../levels/index.ts';
 import type { Node, NodeLimits, PeerAddress } from '../node/index.ts';
-import { type Buggify, NEVER, type Random } from '../ports/index.ts';
+import { type Buggify, type BuggifySite, NEVER, type Random } from '../ports/index.ts';
 import type { Router } from '../router/index.ts';
+import type { SimStore } from './backups/sim-store.ts';
 import { admitted } from './front.ts';
 import type { SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
@@ -28,7 +30,7 @@ export interface MachineOptions {
   readonly diskLatencyMs: readonly [min: number, max: number];
   readonly limits: NodeLimits;
   readonly buggify?: Buggify;
-  /** Called when a replica stops alone (V7). By default the simulated process ends. */
+  /** Called when a replica stops alone (V7). By default the simulated process exits. */
   readonly onBroken?: (error: unknown) => void;
   /** See `SimProcessOptions`. */
   readonly clockRate?: number;
@@ -42,9 +44,10 @@ export interface MachineOptions {
   readonly replaceAfterMs?: number;
   /** The sizes and loads at which shards are split and merged, if they differ from production. */
   readonly resharding?: Partial<Thresholds>;
+  readonly store?: SimStore | undefined;
 }
 
-/** The reason why a process ended by itself. */
+/** The reason why a process exited by itself. */
 export interface Exit {
   /**
    * `refused`: the node gave a reason in one line. `failed`: an invariant was broken, or the disk
@@ -75,6 +78,7 @@ export class Machine {
   /** The node, from the end of its start to the end of its process. */
   node: Node | undefined;
   router: Router | undefined;
+  backups: Backups | undefined;
   /** The DynamoDB API of the node behind its admission, as a client reaches it. */
   api: Api | undefined;
   /**
@@ -99,17 +103,19 @@ export class Machine {
   /** Whether the next process runs the released build, or at least knows only the first level. */
   isOld = false;
   /** The highest level that the next process takes part in. The default is the newest one. */
-  maxLevel: Level | undefined;
+  maxLevel: FeatureLevel | undefined;
   /** Used by the next process. See `NodeOptions`. */
   skippedEntries: readonly EntryName[] = [];
-  /** The error of the wall clock in milliseconds; positive if the clock is fast. */
-  wallErrorMs = 0;
+  #wallErrorMs = 0;
+  #mostAheadMs = 0;
   /**
    * Called when a step of the disk or the engine begins, with its duration in milliseconds, and
    * with `done` when it ends, before the node can react to that. These are moments to cut the power
    * at (F17).
    */
   onStep: ((of: 'disk' | 'engine', takesMs: number | 'done') => void) | undefined;
+  /** These places have their effect the next time that they are reached, and call back then. */
+  readonly forced = new Map<BuggifySite, () => void>();
   /** While this is set, it gets the steps of the engine. A commit ends when its step is called. */
   holdEngine: ((step: () => void) => void) | undefined;
   readonly #options: MachineOptions;
@@ -134,6 +140,21 @@ export class Machine {
     this.#timerRandom = new SimRandom(seed, `timers of ${name}`);
     this.#disk = this.#newDisk();
     this.#engine = this.#newEngine();
+  }
+
+  /** The error of the wall clock in milliseconds; positive if the clock is fast. */
+  get wallErrorMs(): number {
+    return this.#wallErrorMs;
+  }
+
+  set wallErrorMs(errorMs: number) {
+    this.#wallErrorMs = errorMs;
+    this.#mostAheadMs = Math.max(this.#mostAheadMs, errorMs);
+  }
+
+  /** The most that the wall clock has ever been fast, in milliseconds. */
+  get mostAheadMs(): number {
+    return this.#mostAheadMs;
   }
 
   get peer(): PeerAddress {
@@ -207,14 +228,15 @@ export class Machine {
     const fatal = (error: unknown) => exit('failed', error);
     const notice = (message: string) => this.notices.push(message);
     try {
-      const { node, router } = await openService(
+      const { node, router, backups } = await openService(
         {
           clock,
           random,
           network: network.on(this.#place, process),
           disk: this.disk.process(),
+          store: this.#options.store?.on(clock),
           openEngine: () => Promise.resolve(this.#engine),
-          buggify,
+          buggify: (site) => this.#isForced(site) || buggify(site),
         },
         {
           name,
@@ -228,6 +250,7 @@ export class Machine {
           join,
           ...(replaceAfterMs !== undefined && { replaceAfterMs }),
           limits,
+          waitForIndexes: true,
           resharding: this.#options.resharding,
           onCreated: (created) => {
             this.created = created;
@@ -240,7 +263,9 @@ export class Machine {
       );
       this.node = node;
       this.router = router;
+      this.backups = backups;
       const context = {
+        backups,
         database: router,
         address: name,
         batchReads: new BatchReads(budgetsOf().batchReads),
@@ -271,7 +296,13 @@ export class Machine {
     this.#options.network.switchOff(this.#place, process);
   }
 
-  /** Stops the node as SIGTERM does, then ends the process. */
+  #isForced(site: BuggifySite): boolean {
+    if (this.forced.size === 0) return false;
+    this.forced.get(site)?.();
+    return this.forced.delete(site);
+  }
+
+  /** Stops the node as SIGTERM does, then terminates the process. */
   async stop(): Promise<void> {
     const { node } = this;
     const process = this.#process;
@@ -281,7 +312,7 @@ export class Machine {
     this.kill();
   }
 
-  /** The disk finishes the calls under way, then begins no other for `ms` milliseconds. */
+  /** The disk finishes the calls in flight, then begins no other for `ms` milliseconds. */
   stallDisk(ms: number): void {
     this.#diskFreeAt = Math.max(this.#diskFreeAt, this.#options.time.now) + ms;
   }
@@ -321,6 +352,7 @@ export class Machine {
     this.node = undefined;
     this.created = undefined;
     this.router = undefined;
+    this.backups = undefined;
     this.api = undefined;
     this.#engine = this.#engine.crash();
     return process;
@@ -338,6 +370,16 @@ export class Machine {
     this.#options.time.after(0, () => {
       if (this.#process === process) this.kill();
     });
+  }
+
+  /**
+   * Makes the engine of the present process larger than its memory, which has room for so many records. `onBlocked` is called for each
+   * read of the disk that would stop the event loop.
+   */
+  limitCache(records: number, readMs: number, onBlocked?: () => void): void {
+    // If the machine is down, the engine is that of its next process.
+    const read = (done: () => void) => void this.#process?.schedule('io', readMs, done);
+    if (this.#process) this.#engine.cache = new CacheModel({ records, read, onBlocked });
   }
 
   #newDisk(): MemoryDisk {

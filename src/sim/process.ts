@@ -65,7 +65,7 @@ export interface SimProcessOptions {
 
 const KIND_ORDER: Readonly<Record<EventKind, number>> = { timer: 0, io: 1, turn: 2 };
 /** The first of January 2026, midnight UTC. */
-const WALL_ORIGIN = 1_767_225_600_000;
+export const WALL_ORIGIN = 1_767_225_600_000;
 
 /**
  * One process of the operating system. It has a clock, and its callbacks run at once, later if it is paused, or never if it has
@@ -88,7 +88,7 @@ export class SimProcess {
   #held: SimEvent[] = [];
   #heldCount = 0;
   #state: 'running' | 'paused' | 'dead' = 'running';
-  /** How long the monotonic clock has stood still, in milliseconds. A suspension that is under way is not included. */
+  /** How long the monotonic clock has stood still, in milliseconds. A suspension that is in progress is not included. */
   #suspendedMs = 0;
   #suspendedAt: number | undefined;
 

@@ -6,7 +6,7 @@ import { openService, type Service } from '../service/index.ts';
 export interface Software {
   readonly openService: (
     ...given: Parameters<typeof openService>
-  ) => Promise<Pick<Service, 'node' | 'router'>>;
+  ) => Promise<Pick<Service, 'node' | 'router'> & Partial<Pick<Service, 'backups'>>>;
   readonly StartError: typeof StartError;
   /** The API, which uses a router of the same build. */
   readonly handle: typeof handle;

@@ -6,6 +6,7 @@ import {
   SimProcess,
   type SimProcessOptions,
   type Timeline,
+  WALL_ORIGIN,
 } from './process.ts';
 import { Trace } from './trace.ts';
 
@@ -60,6 +61,11 @@ export class VirtualTime implements Timeline {
   /** Milliseconds since the beginning of the world. */
   get now(): number {
     return this.#now;
+  }
+
+  /** The time that a correct wall clock shows. */
+  get wall(): number {
+    return Math.floor(WALL_ORIGIN + this.#now);
   }
 
   /** The number of events so far. */

@@ -1,6 +1,7 @@
 import { type ClusterMap, THRESHOLDS, type Thresholds } from '../controller/index.ts';
 import type { NodeLimits, PeerAddress } from '../node/index.ts';
 import { type Buggify, NEVER } from '../ports/index.ts';
+import type { SimStore } from './backups/sim-store.ts';
 import { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
 import { SimNetwork } from './network.ts';
 import type { Software } from './software.ts';
@@ -37,6 +38,8 @@ export interface WorldOptions {
   readonly onBroken?: (error: unknown) => void;
   /** See `MachineOptions`. */
   readonly resharding?: Partial<Thresholds>;
+  /** The backup store of all nodes. By default they have none. */
+  readonly store?: SimStore | undefined;
 }
 
 /** The time after which an operation is considered to hang, in milliseconds of virtual time. */
@@ -52,6 +55,7 @@ export class World {
   /** The limits at which shards are split and merged. */
   readonly thresholds: Thresholds;
   readonly buggify: Buggify;
+  readonly store: SimStore | undefined;
   readonly #groups: number | undefined;
   readonly #newMachine: (
     options: Pick<MachineOptions, 'name' | 'place' | 'clockRate' | 'zone'>,
@@ -72,6 +76,7 @@ export class World {
     const { network } = this;
     const { replaceAfterMs, resharding, onBroken, firstNodes = nodes, buggify = NEVER } = options;
     this.buggify = buggify;
+    this.store = options.store;
     this.thresholds = { ...THRESHOLDS, ...resharding };
     this.#clockRates = options.clockRates ?? [];
     this.#newMachine = (own) =>
@@ -86,6 +91,7 @@ export class World {
         ...(resharding && { resharding }),
         ...(onBroken && { onBroken }),
         released: options.released,
+        store: options.store,
         ...own,
       });
     for (let i = 0; i < nodes; i++) {

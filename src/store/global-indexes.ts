@@ -20,7 +20,7 @@ export interface GlobalEntry extends IndexEntry {
   readonly index: number;
 }
 
-/** The change that the index has to take in when an item changes. `key` is the item's storage key. */
+/** The change that the index has to apply when an item changes. `key` is the item's storage key. */
 export function changedIndex(
   index: SecondaryIndex,
   key: Uint8Array,
@@ -42,7 +42,7 @@ interface FoundItem {
   readonly item: Item;
 }
 
-/** Finds what indexes have to take in because of changes. An item that has changed often is read once. */
+/** Finds what indexes have to apply because of changes. An item that has changed often is read once. */
 export class ChangeReader {
   readonly #state: Reader;
   /** The entries of the items that were read, by the names of the items' keys and the ids of the indexes. */

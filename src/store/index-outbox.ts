@@ -32,6 +32,8 @@ interface Change {
   readonly version: number;
   /** The session time at which it came, or at which this replica was opened. */
   readonly since: number;
+  /** Counts the changes in the order in which they came to this replica. */
+  readonly number: number;
 }
 
 interface ChangedItem {
@@ -50,7 +52,10 @@ interface TableOutbox {
 }
 
 /** The part of the outbox that changes nothing. */
-export type OutboxView = Pick<IndexOutbox, 'size' | 'sizeOf' | 'itemsOf' | 'tables' | 'since'>;
+export type OutboxView = Pick<
+  IndexOutbox,
+  'size' | 'sizeOf' | 'itemsOf' | 'tables' | 'since' | 'isAwaited'
+>;
 
 const EMPTY: OutboxSize = { changes: 0, memoryBytes: 0, owedBytes: 0 };
 
@@ -67,11 +72,14 @@ const EMPTY: OutboxSize = { changes: 0, memoryBytes: 0, owedBytes: 0 };
  * estimates differ between replicas, and have no influence on the state.
  */
 export class IndexOutbox {
-  /** Called when a table has a change after it had none. */
-  onFirst: () => void = () => {};
+  /** Called when a table has a change after it had none, and when a reader begins to wait for its changes. */
+  onDue: () => void = () => {};
+  /** By table, the listeners of {@link onProgress}. */
+  readonly #awaited = new Map<number, Set<() => void>>();
   readonly #tables = new Map<number, TableOutbox>();
   readonly #guessOwed: (item: Uint8Array) => number;
   #size: Size = { ...EMPTY };
+  #noted = 0;
 
   /** `guessOwed` estimates the owed bytes for a change that was not made here, by the storage key of its item. */
   constructor(guessOwed: (item: Uint8Array) => number) {
@@ -104,6 +112,40 @@ export class IndexOutbox {
       if (first) oldest = Math.min(first.since, oldest ?? first.since);
     }
     return oldest;
+  }
+
+  /**
+   * Returns a function that says whether all changes are gone that the table has now in this range of storage keys. Later changes do not
+   * count, so that a steady stream of writes starves nobody. All calls together look at each change once. The result stays false if the
+   * outbox is restored before.
+   */
+  mark(table: number, from: Uint8Array, to: Uint8Array): () => boolean {
+    const changes = this.#tables.get(table)?.changes ?? new Set<Change>();
+    const [first, end, last] = [nameOf(from), nameOf(to), this.#noted];
+    const rest = changes.values();
+    let change: Change | undefined = rest.next().value;
+    return () => {
+      for (; change && change.number <= last; change = rest.next().value) {
+        const { name } = change.item;
+        if (changes.has(change) && first <= name && name < end) return false;
+      }
+      return true;
+    };
+  }
+
+  /** Calls `listener` whenever a change of the table is gone, until the result is called. */
+  onProgress(table: number, listener: () => void): () => void {
+    const listeners = this.#awaited.get(table) ?? new Set();
+    this.#awaited.set(table, listeners.add(listener));
+    this.onDue();
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#awaited.delete(table);
+    };
+  }
+
+  /** Whether a reader waits for changes of the table (D3). */
+  isAwaited(table: number): boolean {
+    return this.#awaited.has(table);
   }
 
   restore(state: Reader, since: number): void {
@@ -187,7 +229,7 @@ export class IndexOutbox {
       table.items.set(name, item);
       this.#count(table, 0, ITEM_OVERHEAD_BYTES + name.length, 0);
     }
-    const change = { item, version, since };
+    const change = { item, version, since, number: ++this.#noted };
     item.changes.push(change);
     table.changes.add(change);
     const more = Math.max(0, owedBytes - item.owedBytes);
@@ -195,7 +237,7 @@ export class IndexOutbox {
     this.#count(table, 1, CHANGE_OVERHEAD_BYTES, more);
     if (known) return;
     this.#tables.set(tableIn(key), table);
-    this.onFirst();
+    this.onDue();
   }
 
   #forget(id: number, change: Change): void {
@@ -204,6 +246,7 @@ export class IndexOutbox {
     const { name, changes, owedBytes } = change.item;
     changes.splice(changes.indexOf(change), 1);
     this.#count(table, -1, -CHANGE_OVERHEAD_BYTES, 0);
+    for (const listener of this.#awaited.get(id) ?? []) listener();
     if (changes.length > 0) return;
     table.items.delete(name);
     this.#count(table, 0, -(ITEM_OVERHEAD_BYTES + name.length), -owedBytes);

@@ -7,13 +7,17 @@
  * the `Reader` that it is given.
  * Assumed: replicas apply the same entries in the same order, exactly once each. The writes of one entry are applied together before the
  * next one is evaluated, and `cacheWrites` joins them whenever the state is kept.
- * Promised: the same results and writes on every replica (S1, S2, S5). A command that took effect gives its first answer again, to the
+ * Promised: the same results and writes on every replica (S1, S2, S5). A command that took effect gives its first response again, to the
  * router by its session and to the client by its retry token. An item whose checksum fails is never served (E4).
  *
- * Begin with `data-machine.ts`. `commands/` has one file for each kind of command, and `sections/` one for each kind of state that moves
- * with a shard. `transactions/` has the locks and votes of transactions.
+ * Begin with `data-machine.ts`. `commands/` has one file for each kind of command, `queries/` one for each kind of read, and `sections/`
+ * one for each kind of state that moves with a shard. `transactions/` has the locks and votes of transactions, `expiry/`
+ * the index of the items that have a time to live, `journal/` the records of streams and archives, and `backups/` the cuts of
+ * backups.
  */
 
+export type { Mark } from './backups/mark.ts';
+export type { CutShardsCommand, CutTable } from './commands/cut-shards.ts';
 export {
   applicable,
   decodeCommand,
@@ -21,9 +25,12 @@ export {
   isApplicable,
   stampCommand,
   usesReserve,
+  withWallTime,
 } from './commands/envelope.ts';
 export type { InstallShardCommand } from './commands/install-shard.ts';
 export type { DataCommand } from './commands/kinds.ts';
+export { lacksExpiryEntries } from './commands/list-expiry.ts';
+export type { LoadItemsCommand } from './commands/load-items.ts';
 export type { PrepareCommand, PreparedItem } from './commands/prepare.ts';
 export type { PurgeShardCommand } from './commands/purge-shard.ts';
 export {
@@ -32,38 +39,84 @@ export {
   encodeResult,
   isLockedResult,
 } from './commands/result.ts';
+export type { ArchivedPosition } from './commands/seal-journal.ts';
 export type { SettleCommand, SettleStep } from './commands/settle.ts';
+export { keysOfCommand } from './commands/wanted.ts';
 export type { WriteCommand } from './commands/write.ts';
 export { type Contents, contentsText, isSameContents } from './contents.ts';
-export {
-  type AppliedState,
-  DataMachine,
-  type MachineLimits,
-  type PendingEntries,
-  type StateDigest,
-} from './data-machine.ts';
+export { type AppliedState, DataMachine, type StateDigest } from './data-machine.ts';
+export { dueSeconds } from './expiry/entries.ts';
+export { type ExpirySchedule, type ExpiryView, isRetired } from './expiry/expiry-index.ts';
+export { expiryFaults } from './expiry/faults.ts';
 export type { FilledPart, FillLimits, GlobalEntry } from './global-indexes.ts';
+export type { MachineLimits } from './group-state.ts';
+export { RETRY_WINDOW_MS } from './idempotency-store.ts';
 export type { OutboxView } from './index-outbox.ts';
+export { ENTRIES_MAX } from './index-tombstones.ts';
+export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
+export { type JournalRecord, readRecords } from './journal/record.ts';
+export type { Segment, SegmentId } from './journal/segment.ts';
+export { archiveOf } from './journal/segment.ts';
 export { isStorable } from './keys.ts';
 export type { RestOfChange } from './pending-changes.ts';
 export {
   type GroupReply,
   type GroupRequest,
   type OverloadReason,
-  type PageQuery,
   readGroupReply,
   readGroupRequest,
   writeGroupReply,
   writeGroupRequest,
 } from './protocol.ts';
-export { ENTRIES_MAX } from './removed-entries.ts';
-export { RETRY_WINDOW_MS } from './retries.ts';
+export type { ArchiveSegment, ArchiveState } from './queries/archive-state.ts';
+export type { CopiedSlice } from './queries/copied-items.ts';
+export { copiedItems, imagesFrom, savedImages } from './queries/copied-items.ts';
+export {
+  countUnexpirable,
+  type DueRequest,
+  dueEntries,
+  type ExpiryPlace,
+} from './queries/expired-items.ts';
+export {
+  entriesFrom,
+  indexBehind,
+  itemsBetween,
+  type PendingEntries,
+  pendingEntries,
+} from './queries/index-entries.ts';
+export { type AnyQueryKind, type QueryRequest, queryKindOf } from './queries/kinds.ts';
+export { oldestRecords } from './queries/oldest-records.ts';
+export type { Blocked, Query } from './queries/query.ts';
+export { withAhead } from './queries/query.ts';
+export type { PageQuery } from './queries/read-page.ts';
+export type { PartRequest } from './queries/read-part.ts';
+export {
+  contentsWith,
+  isVacant,
+  itemsOf,
+  localIndexFaults,
+  recount,
+} from './queries/shard-contents.ts';
+export { splitExcessOf } from './queries/split-excess.ts';
+export { splitPointOf } from './queries/split-point-finder.ts';
 export { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart, type ShardPart } from './sections/shard-part.ts';
 export { DEADLINE_AHEAD_MAX_MS, LARGE_RESPONSE_BYTES, type SessionTag } from './sessions.ts';
-export { NO_SETTINGS, type ShardSettings } from './settings.ts';
-export { isIncomplete, type Shard, type ShardRange } from './shards.ts';
+export {
+  hasTaggedSettings,
+  haveSameTaggedSettings,
+  NO_SETTINGS,
+  type ShardSettings,
+  type TaggedSettings,
+} from './settings.ts';
+export {
+  type Counts,
+  isIncomplete,
+  lacksIndexSizes,
+  type Shard,
+  type ShardRange,
+} from './shards.ts';
 export {
   type Attempt,
   compareAges,
@@ -73,12 +126,19 @@ export {
 } from './transactions/attempt.ts';
 export type { LedgerView } from './transactions/ledger.ts';
 export type { ItemVersion, ItemVersions, WantedItems } from './transactions/reads.ts';
-export type { Floor, ItemRecord, PreparedRecord } from './transactions/record.ts';
+export type { ItemRecord, LowWatermark, PreparedRecord } from './transactions/record.ts';
 export {
   FINGERPRINT_BYTES,
   type RequestToken,
   TOKEN_WINDOW_MS,
   type TransactionCall,
 } from './transactions/request-token.ts';
-export { decisionOf, FORGOTTEN, outcomeIn, type Vote, voteOf } from './transactions/vote.ts';
+export {
+  decisionOf,
+  FORGOTTEN,
+  markIn,
+  outcomeIn,
+  type Vote,
+  voteOf,
+} from './transactions/vote.ts';
 export { returnsItem, WorkEstimator, type WrittenItem } from './write-cost.ts';

@@ -15,12 +15,18 @@ import {
   type WriteEffect,
   type WriteOutcome,
 } from '../item/index.ts';
+import { saveImages } from './backups/cuts.ts';
+import type { Mark } from './backups/mark.ts';
 import { checksCounts } from './commands/rules.ts';
 import { assertCounted, countIn, countOut, itemHash } from './contents.ts';
 import { changedIndex } from './global-indexes.ts';
 import type { GroupState } from './group-state.ts';
+import { assertEntriesCounted, countEntries } from './index-sizes.ts';
+import { changeFor } from './journal/change.ts';
+import { archiveStream } from './journal/segment.ts';
 import { itemKey } from './keys.ts';
 import { indexWrites, itemIn } from './local-indexes.ts';
+import type { StreamSettings } from './settings.ts';
 import { countersOf, type Shard } from './shards.ts';
 import { decodeStoredValue, encodeStoredValue } from './stored-value.ts';
 
@@ -30,6 +36,9 @@ interface Indexed {
   readonly before: Item | undefined;
   readonly after: Item | undefined;
 }
+
+/** Who makes a change: a client, or the database itself, as when an item expires. The record of a stream shows it. */
+export type Author = 'client' | 'service';
 
 /**
  * The change of one item within one entry of the log. A single write evaluates and installs it at once. A transaction evaluates it when the
@@ -43,6 +52,7 @@ export class ItemChange {
   readonly #place: StoragePlace;
   readonly #shard: Shard;
   readonly #value: Uint8Array | undefined;
+  readonly #state: Reader;
   #indexed: Indexed | undefined;
   #units: readonly IndexUnits[] | undefined;
 
@@ -51,7 +61,13 @@ export class ItemChange {
     this.#key = itemKey(storageKey);
     this.#place = place;
     this.#shard = shard;
+    this.#state = state;
     this.#value = state.get(this.#key);
+  }
+
+  /** The item as it is stored now. */
+  get stored(): Uint8Array | undefined {
+    return this.#value;
   }
 
   /** The length of the item as it is stored now. */
@@ -71,12 +87,28 @@ export class ItemChange {
     return { ...outcome, indexUnits: this.#unitsOf(indexed) };
   }
 
-  /** Counts the effect in the shard, and adds the writes for the item, its indexes and the logs of changes. */
-  install(group: GroupState, writes: Write[]): void {
+  /**
+   * Counts the effect in the shard, and adds the writes for the item, its indexes and the logs of changes. Only the change of a transaction
+   * has a mark. Returns the stamp of the change if the table is archived.
+   */
+  install(
+    group: GroupState,
+    writes: Write[],
+    author: Author = 'client',
+    mark?: Mark,
+  ): number | undefined {
     const { effect } = this;
-    if (!effect) return;
+    if (!effect) return undefined;
     const storageKey = this.#storageKey;
     const shard = this.#shard;
+    if (shard.cuts.length > 0)
+      saveImages(
+        shard,
+        { key: storageKey, value: this.#value, mark },
+        group.changes,
+        this.#state,
+        writes,
+      );
     shard.sequence += 1;
     const next = effect.kind === 'put' ? encodeStoredValue(effect.item, shard.sequence) : undefined;
     const keyHash = itemHash(this.#place.hash, sortKeyIn(storageKey));
@@ -88,11 +120,24 @@ export class ItemChange {
     if (!next) group.deletions.note(this.#place, group.index);
     writes.push({ key: this.#key, value: next });
     group.changes.add(shard, storageKey, writes);
+    group.expiry.change(shard, storageKey, this.#value, next, writes);
+    if (shard.settings.stream) this.#journal(shard.settings.stream, author, group, writes);
     const indexed = this.#indexedWith(effect);
-    if (!indexed) return;
+    if (indexed) this.#index(indexed, group, writes);
+    const { archive } = shard.settings;
+    return archive === undefined ? undefined : this.#archive(archive, mark, group, writes);
+  }
+
+  #index(indexed: Indexed, group: GroupState, writes: Write[]): void {
+    const storageKey = this.#storageKey;
+    const shard = this.#shard;
     const { before, after } = indexed;
     const { localIndexes, globalIndexes } = shard.settings;
     writes.push(...indexWrites(localIndexes, storageKey, before, after));
+    for (const { indexSizes } of countersOf(shard, storageKey)) {
+      countEntries(indexSizes, localIndexes, storageKey, before, after);
+      assertEntriesCounted(indexSizes);
+    }
     const units = this.#unitsOf(indexed);
     const changed = globalIndexes.filter(({ id }) => units.some(([index]) => index === id));
     const left = changed.map((index) => changedIndex(index, storageKey, before, after));
@@ -100,6 +145,39 @@ export class ItemChange {
     const owedBytes = WRITE_UNIT_BYTES * units.filter(isOwed).reduce((sum, [, n]) => sum + n, 0);
     const change = { item: storageKey, version: shard.sequence, indexes: left };
     group.outbox.add(change, owedBytes, group.sessions.time, writes);
+  }
+
+  #journal(stream: StreamSettings, author: Author, { journal }: GroupState, writes: Write[]): void {
+    const { id, epoch, sequence: version } = this.#shard;
+    const write = { key: this.#storageKey, version, isByService: author === 'service' };
+    const before = this.#value && decodeStoredValue(this.#value);
+    const after = this.effect?.kind === 'put' ? this.effect.item : undefined;
+    const change = changeFor(stream, write, before, after);
+    if (change) journal.append(stream.id, id, epoch, change, writes);
+  }
+
+  /** A transaction that was prepared before any of its tables was archived has no stamp. It precedes every time that can be restored. */
+  #archive(
+    archive: number,
+    mark: Mark | undefined,
+    { journal }: GroupState,
+    writes: Write[],
+  ): number {
+    const stamp = mark?.stamp || journal.nextStamp();
+    journal.raiseStamp(stamp);
+    const item = this.effect?.kind === 'put' ? this.effect.item : undefined;
+    const change = {
+      key: this.#storageKey,
+      version: stamp,
+      existed: this.#value !== undefined,
+      exists: item !== undefined,
+      isByService: false,
+      size: item?.size ?? 0,
+      oldImage: undefined,
+      newImage: item?.json,
+    };
+    journal.append(archiveStream(archive), this.#shard.id, this.#shard.epoch, change, writes);
+    return stamp;
   }
 
   /** Undefined: the table has no indexes. */

@@ -1,27 +1,32 @@
 import { ByteReader, writeU32, writeU64 } from '../bytes/index.ts';
 import { type Range, STATE_KEY_BYTES_MAX } from '../engine/index.ts';
 import { storagePlace } from '../item/index.ts';
+import type { SegmentId } from './journal/segment.ts';
 import type { ItemId } from './transactions/attempt.ts';
 
 /**
- * The first byte of each key in a data group's state. docs/on-disk.md has the whole table.
+ * The first byte of each key in a data group's state. docs/internals/on-disk.md has the whole table.
  *
- *     01 · storage key (item/key.ts)   an item: stored-value.ts
+ *     01 · storage key (item/key.ts)   an item: stored-value.ts. With a table id from 2^31 on, a saved image: backups/cuts.ts
  *     02 · shard id, u32               a shard that the group holds: shards.ts
  *     03 · router id, u64              a router's session: sessions.ts
  *     04                               session time, u64
- *     05                               which of the following are there: retries.ts
- *     05 · generation, u32 · block, u32  retry tokens with short answers: retry-generation.ts
+ *     05                               which of the following are there: idempotency-store.ts
+ *     05 · generation, u32 · block, u32  retry tokens with short responses: retry-generation.ts
  *     06 · generation, u32 · block, u32  longer answers: likewise
  *     07 · shard id, u32 · sequence, u64  a change in a shard's log: the storage key of the item
  *     08                               the number of the newest map that was followed, u64
  *     09                               the level of the group, u8; absent at level 1
- *     0a · storage key · version, u64  a change that global indexes have yet to take in: pending-changes.ts
- *     0b · period, u32 · storage key   the version of a removed entry of a global index, u64: removed-entries.ts
+ *     0a · storage key · version, u64  a change that global indexes have yet to apply: pending-changes.ts
+ *     0b · period, u32 · storage key   the version of a removed entry of a global index, u64: index-tombstones.ts
  *     0c                               the floors of routers: transactions/ledger.ts
  *     0c · router, u64 · sequence, u64 · position, u8  an item of a transaction: transactions/record.ts
  *     0d, 0e                           like 05 and 06, for the tokens of transactions
  *     0f                               the group's own records (group/): never touched here
+ *     18 · setting, u64 · second, u64 · storage key  an entry of the expiry index: expiry/entries.ts
+ *     14                               the times and the stamp of the journal: journal/journal.ts
+ *     14 · stream, u32 · shard id, u32 · epoch, u32  a segment of the journal, with its newest records: journal/segment.ts
+ *     15 · stream, u32 · shard id, u32 · epoch, u32 · position, u64  a block of records up to this position: journal/record.ts
  */
 const ITEM = 0x01;
 const SHARD = 0x02;
@@ -37,6 +42,9 @@ const REMOVED = 0x0b;
 const LEDGER = 0x0c;
 const TOKENS = 0x0d;
 const TOKEN_OUTCOMES = 0x0e;
+export const EXPIRY = 0x18;
+const JOURNAL = 0x14;
+const JOURNAL_BLOCK = 0x15;
 
 export const SESSION_TIME_KEY = Uint8Array.of(SESSION_TIME);
 
@@ -44,7 +52,7 @@ export const CONFIG_KEY = Uint8Array.of(CONFIG);
 
 export const LEVEL_KEY = Uint8Array.of(LEVEL);
 
-/** Where one kind of remembered answers is kept (retries.ts). */
+/** Where one kind of remembered responses is kept (idempotency-store.ts). */
 export interface RetryKeys {
   readonly record: Uint8Array;
   tokens(generation: number, block: number): Uint8Array;
@@ -125,7 +133,7 @@ export function changesAfter(shard: number, sequence: number): Range {
 
 export const PENDING_RANGE = { from: Uint8Array.of(PENDING), to: Uint8Array.of(PENDING + 1) };
 
-/** The key of a change that global indexes have yet to take in. `version` is that of the item after the change. */
+/** The key of a change that global indexes have yet to apply. `version` is that of the item after the change. */
 export function pendingKey(storageKey: Uint8Array, version: number): Uint8Array {
   const key = new Uint8Array(9 + storageKey.length);
   key[0] = PENDING;
@@ -168,5 +176,40 @@ export function ledgerKey({ router, sequence, position }: ItemId): Uint8Array {
   writeU64(key, 1, router);
   writeU64(key, 9, sequence);
   key[17] = position;
+  return key;
+}
+
+export const JOURNAL_KEY = Uint8Array.of(JOURNAL);
+export const SEGMENT_RANGE = { from: Uint8Array.of(JOURNAL, 0), to: Uint8Array.of(JOURNAL + 1) };
+
+export function segmentKey(id: SegmentId): Uint8Array {
+  return keyOfSegment(JOURNAL, id, 13);
+}
+
+/** `last` is the position of the block's last record. */
+export function journalBlockKey(id: SegmentId, last: number): Uint8Array {
+  const key = keyOfSegment(JOURNAL_BLOCK, id, 21);
+  writeU64(key, 13, last);
+  return key;
+}
+
+/** The blocks of a segment that have records after this position. */
+export function journalBlocksAfter(id: SegmentId, position: number): Range {
+  return {
+    from: journalBlockKey(id, position + 1),
+    to: journalBlockKey(id, Number.MAX_SAFE_INTEGER),
+  };
+}
+
+function keyOfSegment(
+  kind: number,
+  { stream, shard, epoch }: SegmentId,
+  length: number,
+): Uint8Array {
+  const key = new Uint8Array(length);
+  key[0] = kind;
+  writeU32(key, 1, stream);
+  writeU32(key, 5, shard);
+  writeU32(key, 9, epoch);
   return key;
 }

@@ -8,6 +8,7 @@ import {
   type SecondaryIndex,
   splitStorageKey,
 } from '../item/index.ts';
+import { countEntries, type IndexSizes, noEntries } from './index-sizes.ts';
 import { itemKey, storageKeyOf } from './keys.ts';
 import type { ShardSettings } from './settings.ts';
 import { decodeStoredValue } from './stored-value.ts';
@@ -49,23 +50,28 @@ export function itemIn(value: Uint8Array): Item {
 }
 
 /**
- * Compares the entries of a shard's indexes with its items. `range` gives the engine's keys of the shard in a table or an index. Returns
+ * Compares the entries and the sizes of a shard's indexes with its items. `range` gives the engine's keys of the shard in a table or an index. Returns
  * what is wrong, in words.
  */
 export function indexFaults(
-  { id: shard, table, settings: { localIndexes } }: Indexed,
+  { id: shard, table, settings: { localIndexes }, indexSizes }: Indexed,
   range: (table: number) => Range,
   state: Reader,
 ): string[] {
   const missing = new Map<string, Uint8Array>();
   if (localIndexes.length === 0) return [];
+  const found = noEntries(localIndexes, indexSizes?.next);
   for (const { key, value } of pairsIn(state, range(table))) {
     const storageKey = storageKeyOf(key).slice();
-    for (const write of indexWrites(localIndexes, storageKey, undefined, itemIn(value))) {
+    const item = itemIn(value);
+    countEntries(found, localIndexes, storageKey, undefined, item);
+    for (const write of indexWrites(localIndexes, storageKey, undefined, item)) {
       missing.set(toHex(write.key), storageKey);
     }
   }
   const faults: string[] = [];
+  const [has, counts] = [found, indexSizes ?? found].map(({ sizes }) => JSON.stringify(sizes));
+  if (has !== counts) faults.push(`shard ${shard}: its indexes have ${has}, and count ${counts}`);
   for (const { id, name } of localIndexes) {
     for (const { key, value } of pairsIn(state, range(id))) {
       const entry = toHex(key);
@@ -82,9 +88,13 @@ interface Indexed {
   readonly id: number;
   readonly table: number;
   readonly settings: Pick<ShardSettings, 'localIndexes'>;
+  readonly indexSizes: IndexSizes | undefined;
 }
 
-function* pairsIn(state: Reader, range: Range): Iterable<{ key: Uint8Array; value: Uint8Array }> {
+export function* pairsIn(
+  state: Reader,
+  range: Range,
+): Iterable<{ key: Uint8Array; value: Uint8Array }> {
   const cursor = state.range(range);
   try {
     for (let pair = cursor.next(); pair; pair = cursor.next()) yield pair;

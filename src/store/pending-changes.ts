@@ -3,7 +3,7 @@ import { type Range, type Reader, SLICE_DELETED_MAX } from '../engine/index.ts';
 
 import { isStorable, PENDING_RANGE, pendingRange, storageKeyOf } from './keys.ts';
 
-/** A change of an item that some global indexes have yet to take in. */
+/** A change of an item that some global indexes have yet to apply. */
 export interface PendingChange {
   /** Identifies the change in the group: its key in the engine. */
   readonly id: Uint8Array;
@@ -30,7 +30,7 @@ export interface StoredChange {
   readonly value: Uint8Array;
 }
 
-/** The indexes that have yet to take in a change. */
+/** The indexes that have yet to apply a change. */
 export interface RestOfChange {
   readonly id: Uint8Array;
   /** The ids of the indexes. Without any, the change is deleted. */

@@ -43,7 +43,7 @@ export interface GenerationEnds {
 }
 
 /**
- * The answers of some seconds by retry token. Memory has a hash table of their places, and the state has the entries:
+ * The responses of some seconds by retry token. Memory has a hash table of their places, and the state has the entries:
  *
  *     an entry:  token, 16 bytes · hash of the partition key, u64 · table id, varint · length of the outcome, varint
  *                · the outcome up to 32 bytes, or its place among the outcomes, u32

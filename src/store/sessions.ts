@@ -8,28 +8,28 @@ import { SESSION_RANGE, SESSION_TIME_KEY, sessionKey } from './keys.ts';
 export const DEADLINE_AHEAD_MAX_MS = 60_000;
 
 /**
- * The size of all remembered answers, by session and by retry token together, in bytes. A command that finds no room is refused, and no
- * answer is forgotten for it (S1).
+ * The size of all remembered responses, by session and by retry token together, in bytes. A command that finds no room is refused, and no
+ * response is forgotten for it (S1).
  */
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
-/** The size of an answer in memory besides its bytes, roughly: the map's entry and the objects' headers. */
+/** The size of a response in memory besides its bytes, roughly: the map's entry and the objects' headers. */
 const ANSWER_OVERHEAD_BYTES = 220;
-/** From this size on, an answer is counted for its table, and its router asks for its release. */
+/** From this size on, a response is counted for its table, and its router asks for its release. */
 export const LARGE_RESPONSE_BYTES = 1024;
 
-/** Identifies a command of a router until the router has its answer, so that the command takes effect once (S1). */
+/** Identifies a command of a router until the router has its response, so that the command takes effect once (S1). */
 export interface SessionTag {
   /** The name of the session: a random number below 2^53. A router has one session for each group. */
   readonly router: number;
   /** Counts the session's commands. */
   readonly sequence: number;
-  /** The router has the answers of all commands below this one, and never sends them again. */
+  /** The router has the responses of all commands below this one, and never sends them again. */
   readonly lowestUnanswered: number;
   /** In the group's session time, milliseconds. The command is refused if it is applied later. */
   readonly deadline: number;
 }
 
-/** An answer that comes with a shard from another group. Its router may ask for it again. */
+/** A response that comes with a shard from another group. Its router may ask for it again. */
 export interface MovedAnswer {
   readonly router: number;
   readonly sequence: number;
@@ -38,7 +38,7 @@ export interface MovedAnswer {
   readonly result: Uint8Array;
 }
 
-/** An answer, with the place of its item, by which the answers of a shard are found. */
+/** A response, with the place of its item, by which the responses of a shard are found. */
 interface Answer extends StoragePlace {
   readonly result: Uint8Array;
 }
@@ -46,7 +46,7 @@ interface Answer extends StoragePlace {
 interface Session {
   lowestUnanswered: number;
   deadlineMax: number;
-  /** The answers by sequence, from `lowestUnanswered` on. There are few, one for each command that is under way. */
+  /** The responses by sequence, from `lowestUnanswered` on. There are few, one for each command that is in flight. */
   readonly answers: Map<number, Answer>;
 }
 
@@ -56,7 +56,7 @@ export type Admission =
   | { readonly kind: 'expired' | 'answered' | 'sessions-full' };
 
 /**
- * Remembers the answers of commands that a router may send again, so that each command takes effect once (S1; Raft thesis §6.3).
+ * Remembers the responses of commands that a router may send again, so that each command takes effect once (S1; Raft thesis §6.3).
  *
  * Every command says which answers its router has, so that a session holds no others. The time comes with the entries, so that all replicas
  * forget the same sessions at the same entry (G20).
@@ -66,7 +66,7 @@ export class Sessions {
   readonly #answerBytesMax: number;
   #time = 0;
   #bytes = 0;
-  /** The size of the large answers, by table. */
+  /** The size of the large responses, by table. */
   readonly #largeBytes = new Map<number, number>();
 
   /** The limit must be the same on every replica. */
@@ -79,7 +79,7 @@ export class Sessions {
     return this.#time;
   }
 
-  /** The number of sessions, and the size of their answers in memory in bytes. */
+  /** The number of sessions, and the size of their responses in memory in bytes. */
   get size(): { readonly sessions: number; readonly bytes: number } {
     return { sessions: this.#sessions.size, bytes: this.#bytes };
   }
@@ -88,7 +88,7 @@ export class Sessions {
     return this.#largeBytes.get(table) ?? 0;
   }
 
-  /** The size of the answers that {@link dropExpired} would drop at this session time. */
+  /** The size of the responses that {@link dropExpired} would drop at this session time. */
   expiredBytes(time: number): number {
     let bytes = 0;
     for (const session of this.#sessions.values()) {
@@ -120,7 +120,7 @@ export class Sessions {
 
   /**
    * Decides whether a command may be evaluated. If it is `new`, the caller evaluates it and calls `remember`. `otherBytes` is the size of
-   * the answers that are remembered elsewhere and count towards the same limit.
+   * the responses that are remembered elsewhere and count towards the same limit.
    */
   admit(tag: SessionTag, otherBytes = 0): Admission {
     const session = this.#sessions.get(tag.router);
@@ -140,7 +140,7 @@ export class Sessions {
     return this.#time <= deadline && deadline <= this.#time + DEADLINE_AHEAD_MAX_MS;
   }
 
-  /** Returns whether there is room for one more answer. The sessions of routers that are gone must not keep others out. */
+  /** Returns whether there is room for one more response. The sessions of routers that are gone must not keep others out. */
   makeRoom(otherBytes: number): boolean {
     if (this.#bytes + otherBytes > this.#answerBytesMax) this.dropExpired();
     return this.#bytes + otherBytes <= this.#answerBytesMax;
@@ -162,13 +162,13 @@ export class Sessions {
     this.#count(answer, 1);
   }
 
-  /** Forgets the answers that a router has received. */
+  /** Forgets the responses that a router has received. */
   release(router: number, lowestUnanswered: number): void {
     const session = this.#sessions.get(router);
     if (session) this.#forgetAnswered(session, lowestUnanswered);
   }
 
-  /** The answers whose places are wanted, in the order of router and sequence, after the given one. The results are views. */
+  /** The responses whose places are wanted, in the order of router and sequence, after the given one. The results are views. */
   answersFor(
     isWanted: (place: StoragePlace) => boolean,
     after: { readonly router: number; readonly sequence: number },
@@ -184,7 +184,7 @@ export class Sessions {
     return found.sort((a, b) => a.router - b.router || a.sequence - b.sequence);
   }
 
-  /** Remembers an answer that another group gave, for as long as its router may still ask. `result` has this group's session time. */
+  /** Remembers a response that another group gave, for as long as its router may still ask. `result` has this group's session time. */
   adopt({ router, sequence, table, hash }: MovedAnswer, result: Uint8Array): void {
     const { lowestUnanswered, answers } = this.#sessions.get(router) ?? {};
     if (sequence < (lowestUnanswered ?? 0) || answers?.has(sequence)) return;
@@ -219,7 +219,7 @@ export class Sessions {
     const { answers } = session;
     const from = session.lowestUnanswered;
     session.lowestUnanswered = lowestUnanswered;
-    // Usually this is a small step and there are many more answers. But a router that is new here begins anywhere.
+    // Usually this is a small step and there are many more responses. But a router that is new here begins anywhere.
     if (lowestUnanswered - from < answers.size) {
       for (let sequence = from; sequence < lowestUnanswered; sequence++) {
         this.#forget(session, sequence);
@@ -267,7 +267,7 @@ function costOf({ result }: Answer): number {
 }
 
 /**
- * Compares a session with its encoded form by three numbers. Every change raises `lowestUnanswered` or the number of answers, and a session
+ * Compares a session with its encoded form by three numbers. Every change raises `lowestUnanswered` or the number of responses, and a session
  * that was dropped and began again has a later deadline.
  */
 function isSameAs(session: Session, encoded: Uint8Array): boolean {

@@ -1,8 +1,12 @@
 import { ByteReader, ByteWriter, compareBytes, equalBytes, type Hash64 } from '../bytes/index.ts';
 import type { Range, Reader, Write } from '../engine/index.ts';
 import { compareHash, hashBound, hashFromHex, type StoragePlace, tableEnd } from '../item/index.ts';
+import type { Cut } from './backups/cuts.ts';
+import { NO_CUTS, readCuts, writeCuts } from './backups/cuts.ts';
 import type { ChangeReaders } from './change-log.ts';
 import { type Contents, noContents, readContents, writeContents } from './contents.ts';
+import { allUnlisted } from './expiry/backfill.ts';
+import { completeSizes, type IndexSizes, readIndexSizes, writeIndexSizes } from './index-sizes.ts';
 import { CONFIG_KEY, itemKey, SHARD_RANGE, shardKey } from './keys.ts';
 import { type MoveCursor, readMoveCursor, START, writeMoveCursor } from './sections/sections.ts';
 import { NO_SETTINGS, readSettings, type ShardSettings, writeSettings } from './settings.ts';
@@ -21,13 +25,26 @@ export interface Shard extends Contents {
   /** Counts the effects on the shard (S5). Log indexes cannot serve for this, because they begin again after a move. */
   sequence: number;
   readonly readers: ChangeReaders;
-  /** While `receiving`: the number of parts that were taken in. */
+  /** While `receiving`: the number of parts that were applied. */
   parts: number;
   /** While `receiving`: where the next part begins. While `purging`: how far the shard is empty. While `reclaiming`: how far it is counted. */
   cursor: MoveCursor;
   /** Set while a split is prepared. */
   lower: LowerPart | undefined;
+  /** The count of this replica alone, if it has led the group during a split (queries/split-excess.ts). It is not stored. */
+  tally?: LowerPart | undefined;
   settings: ShardSettings;
+  /** Undefined if the shard has no local index, or has not begun to count their entries. */
+  indexSizes: IndexSizes | undefined;
+  /** The items from this storage key on may lack their entries in the expiry index. Undefined: none does. */
+  unlisted: Uint8Array | undefined;
+  /** Those of the backups in progress, in the order of their spaces. */
+  cuts: readonly Cut[];
+}
+
+/** What a part of a shard holds. */
+export interface Counts extends Contents {
+  readonly indexSizes: IndexSizes | undefined;
 }
 
 /** The part of a shard below a hash. It is counted step by step while the shard is served, so that the split itself takes one entry. */
@@ -36,6 +53,8 @@ export interface LowerPart extends Contents {
   readonly at: string;
   /** A storage key. The items below it are counted, and so is every later change to them. */
   next: Uint8Array;
+  /** Undefined if the shard did not know those of all its items when the split began. */
+  indexSizes: IndexSizes | undefined;
 }
 
 /**
@@ -49,6 +68,9 @@ export interface LowerPart extends Contents {
 export type ShardState = (typeof STATES)[number];
 
 const STATES = ['serving', 'fenced', 'receiving', 'purging', 'closing', 'reclaiming'] as const;
+
+/** Added to the number of the state in a shard's record if cuts follow. */
+const WITH_CUTS = 0x80;
 
 /** A shard without its contents and state. */
 export type ShardRange = Pick<Shard, 'id' | 'table' | 'epoch' | 'hashStart' | 'hashEnd'>;
@@ -118,14 +140,27 @@ export class Shards {
   serve(
     range: ShardRange,
     contents: Contents,
-    { sequence, settings }: Pick<Shard, 'sequence' | 'settings'>,
+    {
+      sequence,
+      settings,
+      unlisted,
+      cuts,
+    }: Pick<Shard, 'sequence' | 'settings' | 'unlisted' | 'cuts'>,
+    indexSizes?: IndexSizes,
   ): void {
-    this.#add({ ...newShard(range, 'serving', contents, sequence), settings });
+    this.#add({
+      ...newShard(range, 'serving', contents, sequence),
+      settings,
+      indexSizes,
+      unlisted,
+      cuts,
+    });
   }
 
   /** Adds a shard that consists of items that the group has, and that are not counted yet. */
   reclaim(range: ShardRange, { sequence, settings }: Pick<Shard, 'sequence' | 'settings'>): void {
-    this.#add({ ...newShard(range, 'reclaiming', noContents(), sequence), settings });
+    const unlisted = allUnlisted(settings);
+    this.#add({ ...newShard(range, 'reclaiming', noContents(), sequence), settings, unlisted });
   }
 
   /** A command may have changed this shard. */
@@ -293,13 +328,23 @@ function newShard(
     cursor: START,
     lower: undefined,
     settings: NO_SETTINGS,
+    indexSizes: undefined,
+    unlisted: undefined,
+    cuts: NO_CUTS,
   };
 }
 
 /** The counters of an item with this storage key: the shard, and during a split the part of it that has the item. */
-export function countersOf(shard: Shard, key: Uint8Array): readonly Contents[] {
-  const { lower } = shard;
-  return lower && compareBytes(key, lower.next) < 0 ? [shard, lower] : [shard];
+export function countersOf(shard: Shard, key: Uint8Array): readonly (Shard | LowerPart)[] {
+  const { lower, tally } = shard;
+  if (!lower) return [shard];
+  const has = (part: LowerPart) => compareBytes(key, part.next) < 0;
+  return [shard, ...(tally ? [lower, tally] : [lower]).filter(has)];
+}
+
+/** Whether the shard is served and has local indexes whose entries are not all counted. */
+export function lacksIndexSizes({ state, settings, indexSizes }: Readonly<Shard>): boolean {
+  return state === 'serving' && settings.localIndexes.length > 0 && !completeSizes(indexSizes);
 }
 
 /** Whether the shard is a copy that has not all items yet, or not any more. */
@@ -313,6 +358,8 @@ export function beginPurge(shard: Shard): void {
   shard.cursor = START;
   shard.parts = 0;
   shard.lower = undefined;
+  shard.tally = undefined;
+  shard.indexSizes = undefined;
 }
 
 /** Encodes the record of a shard: everything about it that replicas must agree on. */
@@ -323,7 +370,8 @@ export function encodeShard(shard: Shard): Uint8Array {
     .varint(shard.epoch)
     .text(shard.hashStart)
     .text(shard.hashEnd)
-    .u8(STATES.indexOf(shard.state));
+    .u8(STATES.indexOf(shard.state) + (shard.cuts.length > 0 ? WITH_CUTS : 0));
+  if (shard.cuts.length > 0) writeCuts(writer, shard.cuts);
   writeContents(writer, shard);
   writer
     .varint(shard.sequence)
@@ -337,6 +385,12 @@ export function encodeShard(shard: Shard): Uint8Array {
   }
   // The released build knows no indexes, and its replicas must have the same record.
   if (shard.settings.map > 0) writeSettings(writer, shard.settings);
+  if (shard.settings.expiry) writer.boolean(shard.unlisted !== undefined);
+  if (shard.unlisted) writer.bytes(shard.unlisted);
+  if (shard.indexSizes) {
+    writeIndexSizes(writer, shard.indexSizes);
+    if (shard.lower) writeIndexSizes(writer, shard.lower.indexSizes);
+  }
   return writer.take();
 }
 
@@ -348,7 +402,7 @@ function decodeShard(bytes: Uint8Array): Shard {
     epoch: reader.varint(),
     hashStart: reader.text(),
     hashEnd: reader.text(),
-    state: STATES[reader.u8()] as ShardState,
+    ...readStateAndCuts(reader),
     ...readContents(reader),
     sequence: reader.varint(),
     readers: { move: placeOf(reader.varint()) },
@@ -356,13 +410,31 @@ function decodeShard(bytes: Uint8Array): Shard {
     cursor: readMoveCursor(reader),
     lower: reader.boolean() ? readLowerPart(reader) : undefined,
     settings: reader.remaining > 0 ? readSettings(reader) : NO_SETTINGS,
+    indexSizes: undefined,
+    unlisted: undefined,
   };
+  if (shard.settings.expiry && reader.boolean()) shard.unlisted = reader.bytes().slice();
+  if (reader.remaining > 0) shard.indexSizes = readIndexSizes(reader);
+  if (shard.indexSizes && shard.lower) shard.lower.indexSizes = readIndexSizes(reader);
   reader.end();
   return shard;
 }
 
+function readStateAndCuts(reader: ByteReader): Pick<Shard, 'state' | 'cuts'> {
+  const code = reader.u8();
+  return {
+    state: STATES[code % WITH_CUTS] as ShardState,
+    cuts: code < WITH_CUTS ? NO_CUTS : readCuts(reader),
+  };
+}
+
 function readLowerPart(reader: ByteReader): LowerPart {
-  return { at: reader.text(), next: reader.bytes().slice(), ...readContents(reader) };
+  return {
+    at: reader.text(),
+    next: reader.bytes().slice(),
+    ...readContents(reader),
+    indexSizes: undefined,
+  };
 }
 
 function placeOf(stored: number): number | undefined {

@@ -13,6 +13,8 @@ export interface WrittenItem {
   readonly action: Action;
   readonly localIndexes: number;
   readonly globalIndexes: number;
+  /** Whether a stream or an archive gets a record of the change. */
+  readonly isJournaled: boolean;
 }
 
 /** The work for any item, as a number of bytes that take as long. */
@@ -34,7 +36,14 @@ function writtenItem(key: Uint8Array, action: Action, shards: Pick<Shards, 'at'>
   const settings = shards.at(place)?.settings;
   const localIndexes = settings?.localIndexes.length ?? 0;
   const globalIndexes = settings?.globalIndexes.length ?? 0;
-  return { table: place.table, key, action, localIndexes, globalIndexes };
+  return {
+    table: place.table,
+    key,
+    action,
+    localIndexes,
+    globalIndexes,
+    isJournaled: settings?.stream !== undefined || settings?.archive !== undefined,
+  };
 }
 
 /** Whether the response to the action, which the group has to store for retries, may include the item. */
@@ -58,10 +67,13 @@ export class WorkEstimator {
     let readBytes = 0;
     for (const item of items) {
       const indexes = item.localIndexes + item.globalIndexes;
-      if (indexes === 0 && isBlind(item.action)) continue;
+      const isParsed = indexes > 0 || !isBlind(item.action);
+      if (!isParsed && !item.isJournaled) continue;
       const stored = state.get(itemKey(item.key))?.length ?? 0;
       const growth = this.#growth.size > 0 ? (this.#growth.get(slotOf(item)) ?? 0) : 0;
-      work += (EVALUATION_FACTOR + indexes) * (stored + growth + (indexes > 0 ? ownBytes : 0));
+      if (item.isJournaled) work += stored + growth + ownBytes;
+      if (isParsed)
+        work += (EVALUATION_FACTOR + indexes) * (stored + growth + (indexes > 0 ? ownBytes : 0));
       readBytes += stored;
       // The command ends here, too, and its items come again one by one.
       if (readBytes > READ_BYTES_MAX) break;

@@ -1,5 +1,5 @@
 import { MalformedError, utf8Text } from '../bytes/index.ts';
-import { FIRST_LEVEL, type Level } from '../levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../levels/index.ts';
 import type { ReplicaId } from '../raft/index.ts';
 
 /** The purpose of a connection: `main` for everything, or `bulk` for large data that the dialing node requests. */
@@ -41,7 +41,7 @@ export interface Hello {
   readonly peer: string;
   readonly zone: string;
   /** The lowest and the highest level that the node knows (V2). The first released build does not send this, and knows only level 1. */
-  readonly levels?: readonly [Level, Level];
+  readonly levels?: readonly [FeatureLevel, FeatureLevel];
   /** A random id of the process. It distinguishes two processes that run at the same time on copies of one directory (F28). */
   readonly run?: string;
   /** The progress of the node's log (F28). */
@@ -54,7 +54,7 @@ export interface Hello {
 }
 
 /** The highest level of a node. The first released build does not send its levels. */
-export function newestLevelOf({ levels }: Hello): Level {
+export function newestLevelOf({ levels }: Hello): FeatureLevel {
   return levels?.[1] ?? FIRST_LEVEL;
 }
 

@@ -1,12 +1,12 @@
 /**
  * The connections between the nodes of a cluster: one to each peer, and a second one for large data.
  *
- * Input: the ports, and the hello of this node. Output: Raft messages, requests and their answers, and notices which peers are
+ * Input: the ports, and the hello of this node. Output: Raft messages, requests and their responses, and notices which peers are
  * connected.
  *
  * It assumes that Raft messages may be lost, repeated and late, which Raft tolerates.
  *
- * It promises that each request has exactly one outcome, an answer or "not known", that the memory for unsent messages is limited,
+ * It promises that each request has exactly one outcome, a response or "not known", that the memory for unsent messages is limited,
  * and that frames of another cluster or protocol version do no harm.
  */
 export type { PeerAddress } from './address-book.ts';

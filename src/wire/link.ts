@@ -35,7 +35,7 @@ const POSITION = 9;
 /** Whether the sender's disk is full. It is sent only to peers whose hello has `levels`, for the same reason. */
 const DISK_FULL = 10;
 
-/** Writes the answer to a request. Must be called once, within the request handler or later. */
+/** Writes the response to a request. Must be called once, within the request handler or later. */
 export type Responder = (write: (writer: ByteWriter) => void) => void;
 
 export interface LinkHandler {
@@ -71,7 +71,7 @@ interface PendingRequest {
 /**
  * One connection to one peer. It collects everything for the peer into one frame per turn, and decodes the peer's frames.
  *
- * It also matches answers to requests. Each request settles exactly once: with the answer, or with `undefined` if the connection
+ * It also matches answers to requests. Each request settles exactly once: with the response, or with `undefined` if the connection
  * breaks, the peer becomes silent, or the request times out.
  */
 export class Link {
@@ -398,7 +398,7 @@ export class Link {
   }
 }
 
-/** Settles a request. An answer that cannot be read counts as none. */
+/** Settles a request. A response that cannot be read counts as none. */
 function settleWith(request: PendingRequest, reply: ByteReader): void {
   try {
     request.settle(reply);

@@ -40,7 +40,7 @@ const STRANGERS_MAX = 64;
 const CALL_TICKS = 12;
 
 /**
- * The answer to a request, as a view that is valid within the call. It is undefined if it is not known whether the request was
+ * The response to a request, as a view that is valid within the call. It is undefined if it is not known whether the request was
  * executed. With `down` and `congested`, the request was not sent.
  */
 export type PeerReply = ByteReader | 'down' | 'congested' | undefined;
@@ -145,7 +145,7 @@ export class Peers {
     if (!this.#closed) this.#connect(address, undefined);
   }
 
-  /** Why the last call of the address has found no node, for the operator; undefined if it has, or is under way. */
+  /** Why the last call of the address has found no node, for the operator; undefined if it has, or is in progress. */
   missed(address: string): string | undefined {
     return this.#missed.get(address);
   }
@@ -411,7 +411,7 @@ export class Peers {
   #twinOf({ name, run, clusterId }: Hello): Refusal | undefined {
     const other = this.hello(name);
     if (run === undefined || other?.run === undefined || other.run === run) return undefined;
-    // While a cluster is being formed, nothing has been promised yet, and a refusal would end the process.
+    // While a cluster is being formed, nothing has been promised yet, and a refusal would terminate the process.
     if (clusterId === NO_CLUSTER) return undefined;
     const reason = `another process runs as node ${name}, with this data directory or with a copy of it`;
     return { reason, isFinal: false };

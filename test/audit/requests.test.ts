@@ -70,13 +70,19 @@ test('[SEC-O1] the smallest scope has every change of a table and every refusal'
   const { send, scripted } = await listener('control');
   for (const { name, operation } of OPERATIONS) if (operation) await send(name, bodyFor('tab'));
   expect(scripted.records.map(({ action }) => action)).toEqual([
+    'CreateBackup',
     'CreateTable',
+    'DeleteBackup',
     'DeleteResourcePolicy',
     'DeleteTable',
     'PutResourcePolicy',
+    'RestoreTableFromBackup',
+    'RestoreTableToPointInTime',
     'TagResource',
     'UntagResource',
+    'UpdateContinuousBackups',
     'UpdateTable',
+    'UpdateTimeToLive',
   ]);
   for (const request of new Map(Object.values(usesOf('closed', 'a', 'b')).flat())) {
     expect((await send(...request)).record).toMatchObject({

@@ -23,9 +23,9 @@ class Sha256 {
   }
 }
 
-export function signerOf({ sessionToken, ...key }: Credentials): SignatureV4 {
+export function signerOf({ sessionToken, ...key }: Credentials, service = 'dynamodb'): SignatureV4 {
   const credentials = sessionToken === undefined ? key : { ...key, sessionToken };
-  return new SignatureV4({ credentials, region: 'eu-west-1', service: 'dynamodb', sha256: Sha256 });
+  return new SignatureV4({ credentials, region: 'eu-west-1', service, sha256: Sha256 });
 }
 
 export function requestOf(operation: string, parameters: object = {}, headers = {}): Request {

@@ -27,7 +27,7 @@ const RETRY = 'InternalServerError';
 const STEPS = 200;
 const STEP_MS = 200;
 
-/** The state of a secret, as far as the answers to the commands show it. */
+/** The state of a secret, as far as the responses to the commands show it. */
 interface Secret {
   readonly name: string;
   readonly credentials: Credentials;
@@ -45,7 +45,7 @@ class KeyUsers {
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #nodes = new Map<unknown, ReturnType<typeof on>>();
-  /** The keys for which no command is under way or undecided. */
+  /** The keys for which no command is in flight or undecided. */
   readonly #idle: string[] = [];
   #created = 0;
 

@@ -130,7 +130,8 @@ test('[SEC-T2] the master key is rotated while all keys hold', async () => {
 
 test('[SEC-T2] resealing is not done while a key that was made meanwhile needs the old master key', async () => {
   const { world, n1, n3 } = await cluster();
-  await n1.create('before');
+  // They are resealed one after the other, which takes longer than making one.
+  for (const name of ['a', 'b', 'c']) await n1.create(name);
   n1.file.keys = mastersOf(OLD, NEW);
   const both = [
     n1.keys.run({ kind: 'reseal' }),

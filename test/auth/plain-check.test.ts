@@ -16,13 +16,13 @@ import {
 } from '../../src/auth/index.ts';
 import { budgetsOf } from '../../src/budgets/index.ts';
 import { dataViewOf } from '../../src/bytes/index.ts';
-import { Arrivals } from '../../src/http/arrivals.ts';
 import { HTTP_CLASSIFIER } from '../../src/http/classifier.ts';
-import { HttpCounters } from '../../src/http/counters.ts';
 import { EVENT_LOOP } from '../../src/http/event-loop.ts';
-import { Exchange, type ExchangeOwner } from '../../src/http/exchange.ts';
-import { HeadParser, OTHER } from '../../src/http/head-parser.ts';
+import { HttpCounters } from '../../src/http/metrics/counters.ts';
 import type { RequestHandler } from '../../src/http/request.ts';
+import { Arrivals } from '../../src/http/transport/arrivals.ts';
+import { Exchange, type ExchangeOwner } from '../../src/http/transport/exchange.ts';
+import { HeadParser, OTHER } from '../../src/http/transport/head-parser.ts';
 import { nodeClock } from '../../src/platform/index.ts';
 import { type Request, requestOf, signerOf } from './aws-signer.ts';
 

@@ -29,6 +29,12 @@ const KEYS = [...NAMED_POLICIES].map(([name, policy], id) => {
 });
 
 const LIST = requestOf('ListTables');
+const WHO_QUERY = { Action: 'GetCallerIdentity', Version: '2011-06-15' };
+const WHO: Request = {
+  ...LIST,
+  headers: { host: 'node', 'content-type': 'application/x-www-form-urlencoded; charset=utf-8' },
+  body: String(new URLSearchParams(WHO_QUERY)),
+};
 const DONE = '200 {"TableNames":[]}';
 const MISMATCH = /^400 .*InvalidSignatureException.*does not match the signature/;
 const UNRECOGNIZED = /^400 .*UnrecognizedClientException/;
@@ -82,6 +88,40 @@ describe.each([true, false])('with the fast path: %s', (fastPath) => {
     expect(await send(request, { 'x-two': ['c', 'd'] })).toBe(DONE);
     expect(await send(request, { 'x-two': ['d', 'c'] })).toMatch(MISMATCH);
     expect(await send({ ...(await signed()), query: { more: '1' } })).toMatch(MISMATCH);
+  });
+
+  test('[A11] GetCallerIdentity names the key, in a form and in a query', async () => {
+    const arn = /^200 <GetCallerIdentityResponse .*<Arn>arn:aws:iam::0{12}:user\/read-write<\/Arn>/;
+    const signer = signerOf(APP, 'sts');
+    const get = {
+      ...WHO,
+      method: 'GET',
+      query: WHO_QUERY,
+      headers: { host: 'node' },
+      body: undefined,
+    };
+    expect(await send(signer.sign(WHO, at(0)))).toMatch(arn);
+    expect(await send(signer.sign(get, at(0)))).toMatch(arn);
+    expect(await send(signer.presign(get, at(0)))).toMatch(arn);
+    const assume = signer.sign({ ...WHO, body: 'Action=AssumeRole' }, at(0));
+    expect(await send(assume)).toMatch(/^400 <ErrorResponse .*<Code>InvalidAction</);
+  });
+
+  test('[A11] STS refuses in its own words, and a signature counts only for its service', async () => {
+    const signedBy = (key: Credentials, request = WHO) => signerOf(key, 'sts').sign(request, at(0));
+    const refusal = (code: string) => new RegExp(`^403 <ErrorResponse .*<Code>${code}<`);
+    expect(await send(WHO)).toMatch(refusal('MissingAuthenticationToken'));
+    expect(await send(signedBy(keyOf('nobody')))).toMatch(refusal('InvalidClientTokenId'));
+    const wrong = signedBy({ ...APP, secretAccessKey: 'wrong' });
+    expect(await send(wrong)).toMatch(refusal('SignatureDoesNotMatch'));
+    // Each pair has the same signed headers, so that the second request would find a signer that the first one has left.
+    const untargeted = { ...WHO, body: '{}' };
+    expect(await send(signed(untargeted))).toContain('UnknownOperationException');
+    expect(await send(signed(WHO))).toMatch(/^403 .*scoped to correct service: 'sts'/);
+    expect(await send(signedBy(APP))).toMatch(/^200/);
+    for (const request of [untargeted, LIST]) {
+      expect(await send(signedBy(APP, request))).toContain("scoped to correct service: 'dynamodb'");
+    }
   });
 
   test('[A2] the operation cannot be exchanged, and decisive headers must be signed', async () => {
@@ -287,3 +327,11 @@ test.each(['/', '/prefix'])(
     expect(scripted.records).toMatchObject([{ action: 'DeleteTable', caller: 'read-write' }]);
   },
 );
+
+test('without authentication, GetCallerIdentity names the root of the account', async () => {
+  const server = await serve(true, false);
+  onTestFinished(() => server.close());
+  expect(await sent(server.port, WHO)).toMatch(/^200 .*:root<\/Arn>.*<Account>0{12}</);
+  expect(await sent(server.port, WHO, { origin: 'http://evil.example' })).toMatch(/^403/);
+  expect(await sent(server.port, { ...LIST, query: WHO_QUERY })).toBe(DONE);
+});

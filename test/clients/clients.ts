@@ -32,11 +32,18 @@ export const CLIENTS: readonly Client[] = [
     session: [PYTHON, 'sessions/boto3-session.py'],
   },
   library('AWS SDK v3', '@aws-sdk/lib-dynamodb', 'aws-sdk-v3'),
+  library('AWS SDK v3, streams', '@aws-sdk/client-dynamodb-streams', 'aws-sdk-streams'),
   library('AWS SDK v2', 'aws-sdk', 'aws-sdk-v2'),
   library('ElectroDB', 'electrodb', 'electrodb'),
   library('Dynamoose', 'dynamoose', 'dynamoose'),
   library('DynamoDB-Toolbox', 'dynamodb-toolbox', 'dynamodb-toolbox'),
   library('OneTable', 'dynamodb-onetable', 'onetable'),
+  library('connect-dynamodb', 'connect-dynamodb', 'connect-dynamodb'),
+  library('rate-limiter-flexible', 'rate-limiter-flexible', 'rate-limiter-flexible'),
+  library('Keyv', '@keyv/dynamo', 'keyv'),
+  library('Powertools parser', '@aws-lambda-powertools/parser', 'powertools-parser'),
+  library('Auth.js', '@auth/dynamodb-adapter', 'auth-adapter'),
+  library('Migration from dynalite', 'dynalite', 'dynalite'),
 ];
 
 function tool(

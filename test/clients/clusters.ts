@@ -6,7 +6,6 @@ import { makeSecrets } from '../support/secrets.ts';
 type Use = (variables: NodeJS.ProcessEnv) => Promise<void>;
 
 export async function withDevCluster(directory: string, use: Use): Promise<void> {
-  console.log('flotilla dev:');
   const [port] = await freePorts(3);
   const cluster = new FlotillaProcess([
     'dev',
@@ -29,10 +28,9 @@ export async function withDevCluster(directory: string, use: Use): Promise<void>
 }
 
 export async function withProtectedCluster(directory: string, use: Use): Promise<void> {
-  console.log('with authentication and TLS:');
   const { masterFlags, tlsFlags, caFile, createKey } = await makeSecrets(directory);
   const cluster = await ProcessCluster.create();
-  cluster.nodeArguments = ['--auth', ...masterFlags, ...tlsFlags];
+  cluster.nodeArguments = ['--wait-for-indexes', '--auth', ...masterFlags, ...tlsFlags];
   try {
     for (const node of cluster.nodes) cluster.startNode(node);
     const endpoint = `https://127.0.0.1:${cluster.nodes[0]?.httpPort}`;

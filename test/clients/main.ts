@@ -1,12 +1,13 @@
 /**
- * `npm run test:clients [NAME…]` plays a session with each client and library that applications use: first against `flotilla dev`, and
- * then against three nodes with authentication and TLS. Each session is a program of its own, as an application is. The exit code is 1 if
+ * `npm run test:clients [NAME…]` plays a session with each client and library that applications use, against `flotilla dev` and, at the
+ * same time, against three nodes with authentication and TLS. Each session is a program of its own, as an application is. The exit code is 1 if
  * one fails or if its client is not there.
  */
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PROGRAM } from '../process/processes.ts';
 import { CLIENTS, type Client } from './clients.ts';
 import { withDevCluster, withProtectedCluster } from './clusters.ts';
 import { output } from './output.ts';
@@ -14,6 +15,7 @@ import { output } from './output.ts';
 /** Whether the sessions use global indexes. */
 const HAS_GLOBAL_INDEXES = true;
 const SESSION_LIMIT_MS = 600_000;
+const CLUSTERS = { 'flotilla dev': withDevCluster, 'authentication and TLS': withProtectedCluster };
 
 const SOURCE = import.meta.dirname;
 /** The application: the sessions, and the JavaScript clients in its node_modules. They are no dependencies of Flotilla. */
@@ -33,14 +35,17 @@ await install();
 const directory = await mkdtemp(join(tmpdir(), 'flotilla-clients-'));
 let [passed, failed] = [0, 0];
 try {
-  for (const withCluster of [withDevCluster, withProtectedCluster]) {
-    await withCluster(directory, async (variables) => {
+  const runs = Object.entries(CLUSTERS).map(([cluster, withCluster]) =>
+    withCluster(directory, async (variables) => {
       for (const client of clients) {
-        if (await play(client, variables)) passed++;
+        if (await play(client, cluster, variables)) passed++;
         else failed++;
       }
-    });
-  }
+    }),
+  );
+  // Both clusters must have stopped before their directory is deleted.
+  await Promise.allSettled(runs);
+  await Promise.all(runs);
 } finally {
   await rm(directory, { recursive: true, force: true });
 }
@@ -71,6 +76,7 @@ async function install(): Promise<void> {
 /** Prints the client's line, and what its session said if it failed. */
 async function play(
   { name, version, session }: Client,
+  cluster: string,
   variables: NodeJS.ProcessEnv,
 ): Promise<boolean> {
   const found = await version(APPLICATION);
@@ -87,11 +93,15 @@ async function play(
       NODE_NO_WARNINGS: '1',
       AWS_SESSION_TOKEN: undefined,
       ...variables,
+      FLOTILLA_LIBRARY: new URL('../../dist/index.mjs', import.meta.url).href,
+      FLOTILLA_PROGRAM: PROGRAM,
       FLOTILLA_GLOBAL_INDEXES: HAS_GLOBAL_INDEXES ? 'yes' : 'no',
     },
   });
   const seconds = ((performance.now() - began) / 1000).toFixed(1);
-  console.log(`${code === 0 ? 'passed' : 'failed'}  ${name} ${found.version}, ${seconds} s`);
+  console.log(
+    `${code === 0 ? 'passed' : 'failed'}  ${name} ${found.version} with ${cluster}, ${seconds} s`,
+  );
   if (code !== 0) console.log(text.replaceAll(/^/gm, '    '));
   return code === 0;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Table } from '../../src/controller/index.ts';
 import { encodeStoredItem, hashToHex, storageKey } from '../../src/item/index.ts';
-import { compareDigests, type Difference } from '../../src/node/services/state-comparison.ts';
+import { compareDigests, type Difference } from '../../src/node/repair/state-comparison.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Machine, World } from '../../src/sim/index.ts';
 import { encodeStoredValue } from '../../src/store/stored-value.ts';
@@ -17,7 +17,7 @@ async function counting(seed: number, limits = {}) {
   const leader = world.leader(group);
   if (!leader) throw new Error('a leader');
   const followers = world.machines.filter((machine) => machine !== leader);
-  /** What a router is asked when its process ends is never answered: nothing is asked of `avoided`. */
+  /** What a router is asked when its process exits is never answered: nothing is asked of `avoided`. */
   const counter = { value: 0, stopped: false, avoided: undefined as Machine | undefined };
   const count = async () => {
     while (!counter.stopped) {

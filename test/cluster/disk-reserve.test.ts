@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/bytes/index.ts';
+import { checkDisks } from '../../src/cli/doctor/machine-checks.ts';
 import { handle } from '../../src/dynamodb/index.ts';
+import { areCaughtUp } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
-import { formedWorld, routerOf } from '../support/world.ts';
+import { SMALL } from '../support/scenario.ts';
+import { formedWorld, routerOf, statusOf } from '../support/world.ts';
 
 const KB = 1024;
 const LIMITS = { memtableBytes: 64 * KB, diskReserveBytes: 256 * KB };
@@ -50,7 +53,9 @@ async function filledWorld(seed: number, small: readonly string[]) {
     const answer = await put(world, 'large', count);
     refusals = answer === '{}' ? 0 : refusals + 1;
     if (refusals === 0) expect(++count).toBeLessThan(100);
-    else expect(answer).toMatch(new RegExp(`The disk of node (${small.join('|')}) is full`));
+    // Shortly before that, what is owed to the index may exceed the space that is left.
+    else if (refusals > 4 || !answer.includes('by-kind has not taken in'))
+      expect(answer).toMatch(new RegExp(`The disk of node (${small.join('|')}) is full`));
     await world.run(refusals === 0 ? 50 : 500);
   }
   expect(count).toBeGreaterThan(50);
@@ -109,3 +114,38 @@ test('[L4] [I5] a new index leaves the reserve alone, and is filled when there i
   await expectRoom(world);
   expect(await call(world, 'DescribeTable', { TableName: 'large' })).not.toContain('CREATING');
 });
+
+test('[L4] [E3] a snapshot that does not fit leaves the reserve alone, backs off, and is named', async () => {
+  const limits = { ...SMALL, logSegmentsMax: 1, diskReserveBytes: 1024 * KB };
+  const world = await formedWorld(5, { limits });
+  await call(world, 'CreateTable', {
+    TableName: 'large',
+    AttributeDefinitions: DEFINITIONS.slice(0, 1),
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    BillingMode: 'PAY_PER_REQUEST',
+  });
+  await world.run(1_000);
+  world.kill('n3');
+  for (let i = 0; i < 900; i++) expect(await put(world, 'large', i)).toBe('{}');
+  const small = world.machine('n3');
+  small.engine.capacityBytes = 3 * 1024 * KB;
+  await world.start('n3');
+  let most = 0;
+  small.engine.fault = () => {
+    most = Math.max(most, small.engine.bytes);
+    return undefined;
+  };
+  await world.run(120_000);
+  expect(most).toBeLessThan(2 * 1024 * KB);
+  expect(small.notices.join()).not.toContain('disk full');
+  expect(small.notices.filter((line) => line.includes('no room for a snapshot'))).toHaveLength(3);
+  expect(small.node?.replicas.snapshots.receivedBytes).toBeLessThan(4 * 3 * 2 * 1024 * KB);
+  const status = await statusOf(world, 'n1');
+  expect(status.nodes[2]?.receiving).toMatchObject({ secondsLeft: null, withoutRoom: [1, 2, 3] });
+  expect(JSON.stringify(checkDisks(status))).toContain('n3 has no room for its replica of group 1');
+  small.engine.capacityBytes *= 10;
+  const enlargedAt = world.time.now;
+  await world.until(() => areCaughtUp(world));
+  expect(world.time.now - enlargedAt).toBeLessThan(15_000);
+  expect(world.failures).toEqual([]);
+}, 30_000);

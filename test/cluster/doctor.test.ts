@@ -111,6 +111,9 @@ test('the doctor judges room, files and certificates, and allows for slow answer
   expect(withFirst({ logWrites: { meanMs: null, pendingMs: 9_000 } })).toMatch(
     /^problem: .* not ended/,
   );
+  const scrubbed = (days: number) => ({ scrub: { ageMs: days * DAY_MS, hasCompleted: true } });
+  expect(withFirst(scrubbed(29))).toBeUndefined();
+  expect(withFirst(scrubbed(31))).toBe('warning: n1 has not checked all its data for 31 days');
   expect(withFirst({ files: { open: 30, max: 1_024 } })).toBe(
     'warning: n1 may open only 1024 files',
   );

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { differences } from '../../src/sim/check/contents.ts';
+import { splitPointOf } from '../../src/store/index.ts';
 import { createTable, formedWorld, get, put, routerOf } from '../support/world.ts';
 
 const KB = 'x'.repeat(1_000);
@@ -109,7 +110,8 @@ describe('faults of the engine', { timeout: 30_000 }, () => {
     for (const key of keys) victim.engine.damage(key);
     const found: unknown[] = [];
     for (const group of victim.node?.led() ?? []) {
-      for (const { id } of group.shards()) void group.middle(id).then((at) => found.push(at));
+      for (const { id } of group.shards())
+        void group.inSlices(splitPointOf(id)).then((at) => found.push(at));
     }
     await world.until(() => !victim.isRunning);
     expect(found).toEqual([]);

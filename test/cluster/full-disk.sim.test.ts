@@ -161,7 +161,7 @@ describe('a full disk', { timeout: 60_000 }, () => {
       const world = await formedWorld(seed, { limits: LIMITS });
       const counters = await Counters.make(world, 12);
       await world.run(1_000);
-      // Flushes are under way for long before they find no room.
+      // Flushes are in progress for long before they find no room.
       const held: (() => void)[] = [];
       for (const machine of world.machines) machine.holdEngine = (step) => held.push(step);
       const adding = Array.from({ length: 10 }, () => counters.addAll(1));

@@ -4,7 +4,7 @@ import { handle } from '../../src/dynamodb/index.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
 import { ask } from '../support/nodes.ts';
-import { formedWorld, routerOf } from '../support/world.ts';
+import { formedWorld, makeWorld, routerOf } from '../support/world.ts';
 
 const INDEX = {
   IndexName: 'by-state',
@@ -185,7 +185,11 @@ describe('a table with a global index', { timeout: 60_000 }, () => {
   test('[K1] [K3] keeps its changes when a shard moves and its old group is removed at once', async () => {
     let isLate = false;
     const buggify = (site: string) => isLate && site === 'jobs: an entry of an index comes late';
-    const world = await formedWorld(3, { nodes: 4, buggify });
+    const world = makeWorld(3, { nodes: 4, buggify });
+    // From level 4 on, a drain removes no group.
+    for (const machine of world.machines) machine.maxLevel = 3;
+    await world.start();
+    await world.until(() => world.isReady, 10_000);
     await call(world, 'CreateTable', INDEXED);
     await becomesActive(world);
     for (let i = 0; i < 40; i++) await put(world, i, 'old');

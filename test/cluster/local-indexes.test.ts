@@ -3,6 +3,7 @@ import { utf8, utf8Text } from '../../src/bytes/index.ts';
 import { handle } from '../../src/dynamodb/index.ts';
 import { misindexed } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
+import { turnCold } from '../support/cold.ts';
 import { formedWorld, makeWorld, routerOf } from '../support/world.ts';
 
 const TABLE = {
@@ -72,6 +73,66 @@ describe('a table with a local index', { timeout: 60_000 }, () => {
     }
     const [table] = world.machine('n1').node?.map.tables ?? [];
     expect(table?.shards.length).toBeGreaterThan(3);
+    expect(misindexed(world)).toEqual([]);
+  });
+
+  test('[E12] fetches the entries of a page from the disk, and then their items', async () => {
+    const world = await formedWorld(2);
+    await call(world, 'n1', 'CreateTable', TABLE);
+    const letters = Array.from({ length: 120 }, (_, i) => letter('ann', i, i));
+    for (const Item of letters) await call(world, 'n1', 'PutItem', { TableName: 'letters', Item });
+    await world.run(500);
+    const blocked = await turnCold(world);
+    const answer = await call(world, 'n2', 'Query', {
+      TableName: 'letters',
+      IndexName: 'by-time',
+      ScanIndexForward: false,
+      Limit: 100,
+      KeyConditionExpression: '#to = :to',
+      ExpressionAttributeNames: { '#to': 'to' },
+      ExpressionAttributeValues: { ':to': { S: 'ann' } },
+    });
+    expect(JSON.parse(answer).Items).toEqual(letters.slice(20).reverse());
+    expect(blocked.reads).toBe(0);
+  });
+
+  test('[I8] shows the size of a sparse index, also if it was filled before level 4', async () => {
+    const world = makeWorld(3, {
+      resharding: { splitBytes: 500, splitAfterMs: 500, mergeAfterMs: 60_000 },
+    });
+    world.machine('n3').maxLevel = 3;
+    await world.start();
+    await world.until(() => world.isReady, 10_000);
+    const [index] = TABLE.LocalSecondaryIndexes;
+    const LocalSecondaryIndexes = [{ ...index, Projection: { ProjectionType: 'KEYS_ONLY' } }];
+    await call(world, 'n1', 'CreateTable', { ...TABLE, LocalSecondaryIndexes });
+    const fill = async (first: number) => {
+      for (let i = first; i < first + 60; i++) {
+        const { sentAt, ...key } = letter(`r${i}`, 1, 1);
+        const Item = { ...key, text: { S: 'some words' }, ...(i % 3 === 0 && { sentAt }) };
+        expect(await call(world, 'n1', 'PutItem', { TableName: 'letters', Item })).toBe('{}');
+      }
+    };
+    const described = async () => {
+      await world.run(10_000);
+      const { Table } = JSON.parse(
+        await call(world, 'n2', 'DescribeTable', { TableName: 'letters' }),
+      );
+      const [{ ItemCount, IndexSizeBytes }] = Table.LocalSecondaryIndexes;
+      return [Table.ItemCount, ItemCount, IndexSizeBytes];
+    };
+    const entryBytes = 'to'.length + 4 + 'id'.length + 2 + 'sentAt'.length + 2;
+    await fill(102);
+    expect((await described()).slice(0, 2)).toEqual([60, 60]);
+    await world.stop('n3');
+    world.machine('n3').maxLevel = undefined;
+    await world.start('n3');
+    expect(await described()).toEqual([60, 20, 20 * entryBytes]);
+    const shards = () => world.map?.tables[0]?.shards.length ?? 0;
+    const before = shards();
+    await fill(162);
+    expect(await described()).toEqual([120, 40, 40 * entryBytes]);
+    expect(shards()).toBeGreaterThan(before);
     expect(misindexed(world)).toEqual([]);
   });
 

@@ -146,7 +146,7 @@ describe('a node joins', { timeout: 60_000 }, () => {
     expect(await ask(world, { kind: 'remove-node', node: 'n4' })).toEqual({ kind: 'done' });
     await world.join('n4');
     await world.until(() => isEven(world) && mapOf(world).nodes.length === 4);
-    expect(mapOf(world).nodes.at(-1)).toMatchObject({ name: 'n4', group: 5 });
+    expect(mapOf(world).nodes.at(-1)).toMatchObject({ name: 'n4', group: 0 });
     expect(exitsOf(world, 'n4')).toHaveLength(1);
     expect(world.failures).toEqual([]);
   });
@@ -236,7 +236,7 @@ describe('a node is drained', { timeout: 60_000 }, () => {
     expect(await ask(world, { kind: 'drain-node', node: 'n4' })).toEqual({ kind: 'done' });
     expect(await ask(world, { kind: 'drain-node', node: 'n4' })).toEqual({ kind: 'done' });
     await world.until(() => !holds(world, 'n4') && isSettled(world));
-    expect(loads(world)).toEqual({ n1: 4, n2: 4, n3: 4, n4: 0 });
+    expect(loads(world)).toEqual({ n1: 5, n2: 5, n3: 5, n4: 0 });
     await expectNothingLost(world, workload);
   });
 
@@ -251,7 +251,7 @@ describe('a node is drained', { timeout: 60_000 }, () => {
       });
       expect(await ask(world, { kind: 'drain-node', node: 'n1' })).toEqual({ kind: 'done' });
       await world.until(() => !holds(world, 'n1'));
-      expect(mapOf(world).groups.map(({ id }) => id)).toEqual([0, 2, 3, 4]);
+      expect(mapOf(world).groups.map(({ id }) => id)).toEqual([0, 1, 2, 3, 4]);
       await world.until(() => isEven(world));
       await world.until(() => [...(world.machine('n1').node?.replicas.all() ?? [])].length === 0);
       expect(await ask(world, { kind: 'remove-node', node: 'n1' })).toEqual({ kind: 'done' });

@@ -27,7 +27,7 @@ function statesOf(world: World, name: string) {
   return [...(world.machine(name).node?.replicas.all() ?? [])].map(({ status }) => status);
 }
 
-/** Every replica there votes, and no change is under way. */
+/** Every replica there votes, and no change is in progress. */
 function isWhole(world: World, name: string): boolean {
   const { groups } = mapOf(world);
   const states = statesOf(world, name);

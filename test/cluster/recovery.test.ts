@@ -463,7 +463,8 @@ describe('below level 4', () => {
   });
 });
 
-test('[C10] a node that has just started waits for one that joined while it was down', async () => {
+/** n1 is down, and does not know n4, which has joined since. The other two are lost. */
+async function withUnknownNode(): Promise<World> {
   const world = makeWorld(1, { nodes: 4, firstNodes: 3, limits: SMALL });
   await world.start();
   await world.until(() => world.isReady && mapOf(world).level === 4);
@@ -472,10 +473,29 @@ test('[C10] a node that has just started waits for one that joined while it was 
   await world.until(() => (world.machine('n4').node?.replicas.roster.nodes.length ?? 0) === 4);
   for (const name of LOST) world.takeAway(name);
   await world.run(6_000);
+  return world;
+}
+
+test('[C10] a node that has just started waits for one that joined while it was down', async () => {
+  const world = await withUnknownNode();
   await world.start('n1');
   expect(await forget(world, 'n1', LOST, true)).toMatchObject({ kind: 'done' });
   await world.until(() => mapOf(world).nodes.every(({ name }) => !LOST.includes(name)));
   expect(mapOf(world).nodes.map(({ name }) => name)).toEqual(['n1', 'n4']);
+});
+
+test('[C10] a node that nobody knew, and that was down during nodes forget, joins again', async () => {
+  const world = await withUnknownNode();
+  const names = () => mapOf(world).nodes.map(({ name }) => name);
+  world.kill('n4');
+  await world.start('n1');
+  expect(await forget(world, 'n1', LOST, true)).toMatchObject({ kind: 'done' });
+  await world.until(() => names().join() === 'n1');
+  await world.start('n4');
+  const isOnBoth = () => mapOf(world).groups.every(({ replicas }) => replicas.length === 2);
+  await world.until(() => isOnBoth() && isSettled(world) && areCaughtUp(world));
+  expect(names()).toEqual(['n1', 'n4']);
+  expect([...differences(world), ...world.failures]).toEqual([]);
 });
 
 test('[C10] a lost node that no roster has may be named, and a misspelt name is noticed', async () => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { NodeLimits } from '../../src/node/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { Machine, World } from '../../src/sim/index.ts';
+import { turnCold } from '../support/cold.ts';
 import { SMALL } from '../support/scenario.ts';
 import { Workload } from '../support/workload.ts';
 import { createTable, formedWorld, put, routerOf } from '../support/world.ts';
@@ -36,11 +37,19 @@ function replica(machine: Machine | undefined, group: number) {
 }
 
 describe('a follower behind the compaction point', { timeout: 30_000 }, () => {
+  test('[E12] gets a snapshot that its leader has fetched from the disk piece by piece', async () => {
+    const world = await farBehind(1, undefined, { items: 600 });
+    const blocked = await turnCold(world);
+    await world.start('n3');
+    await world.until(() => areCaughtUp(world));
+    expect(blocked.reads).toBeLessThan(100);
+    expect(world.failures).toEqual([]);
+  });
+
   test.each<[number, readonly [number, number] | undefined]>([
     [1, undefined],
     [2, undefined],
     [3, undefined],
-    // The state moves on while the disk makes room for the snapshot's file.
     [4, [4, 12]],
     [5, [4, 12]],
     [6, [4, 12]],
@@ -106,111 +115,45 @@ describe('a follower behind the compaction point', { timeout: 30_000 }, () => {
     },
   );
 
-  test('[F30] [F4] a snapshot whose bytes were damaged on the way is not installed, and offered again', async () => {
+  test('[F30] [F4] a snapshot whose bytes are damaged is not installed, and another one is offered', async () => {
     const world = await farBehind(6);
     let damaged = 0;
-    await world.start('n3');
-    const disk = world.machine('n3').disk;
-    await world.until(() => {
-      const path = disk.paths().find((name) => name.endsWith('.in'));
-      if (path === undefined || disk.content(path).length < 1_000 || damaged > 0)
-        return damaged > 0;
-      disk.flip(path, 700, 1);
-      damaged++;
-      return true;
-    }, 10_000);
-    expect(damaged).toBe(1);
-    await world.until(() => areCaughtUp(world), 30_000);
-    expect(differences(world)).toEqual([]);
-    expect(world.failures).toEqual([]);
-  });
-
-  // World 97 of three nodes: its leader offered the file for ever.
-  test("[F4] a snapshot that is damaged on its leader's disk is made anew", async () => {
-    const world = await farBehind(7);
-    let damaged = 0;
-    for (const { disk } of world.machines) {
-      disk.lie = (transfer) => {
-        const { kind, path, bytes } = transfer;
-        if (kind !== 'write' || !path.includes('.out')) return undefined;
-        disk.lie = undefined;
-        damaged++;
-        const wrong = bytes.slice();
-        wrong[wrong.length >> 1] = (wrong[wrong.length >> 1] as number) ^ 1;
-        return { ...transfer, bytes: wrong };
-      };
+    for (const name of ['n1', 'n2']) {
+      world.machine(name).forced.set('group: a wrong bit in a snapshot', () => damaged++);
     }
     await world.start('n3');
-    await world.until(() => damaged > 0, 10_000);
     await world.until(() => areCaughtUp(world), 30_000);
+    expect(damaged).toBe(2);
     expect(differences(world)).toEqual([]);
     expect(world.failures).toEqual([]);
   });
 });
 
-/** Bytes that every step of a snapshot may take at once; an item may be more. */
-const PIECE_BYTES = 64 * 1024 + BIG.length;
-
-/** What is seen of one machine's snapshot files: most of them at a time, names, and how many bytes came until when. */
-class Watched {
-  mostAtOnce = 0;
-  readonly names = new Set<string>();
-  readonly came: { readonly at: number; readonly bytes: number }[] = [{ at: 0, bytes: 0 }];
-  readonly #lengths = new Map<string, number>();
-
-  look(at: number, { disk }: Machine, suffix: string): void {
-    const paths = disk.paths().filter((path) => path.endsWith(suffix));
-    this.mostAtOnce = Math.max(this.mostAtOnce, paths.length);
-    let bytes = 0;
-    for (const path of paths) {
-      const { length } = disk.content(path);
-      bytes += length - (this.#lengths.get(path) ?? 0);
-      this.names.add(path);
-      this.#lengths.set(path, length);
-    }
-    if (bytes > 0) this.came.push({ at, bytes: (this.came.at(-1)?.bytes ?? 0) + bytes });
-  }
-
-  /** Of any time, over what the first piece of each file may take at once. */
-  get fastest(): number {
-    let fastest = 0;
-    for (const [i, from] of this.came.entries()) {
-      for (const to of this.came.slice(i + 1)) {
-        const bytes = to.bytes - from.bytes - PIECE_BYTES;
-        fastest = Math.max(fastest, (1000 * bytes) / (to.at - from.at));
-      }
-    }
-    return fastest;
-  }
-}
+const receivedBy = ({ node }: Machine) => node?.replicas.snapshots.receivedBytes ?? 0;
+const installsOf = ({ notices }: Machine) =>
+  notices.filter((text) => text.includes('by a snapshot'));
 
 describe('a node that is far behind and the others', { timeout: 60_000 }, () => {
-  test('[E3] make, send and install one snapshot at a time, at the pace that is set', async () => {
+  test('[E3] stream snapshots from several nodes at once, at the pace that is set, and write no file', async () => {
     const rate = 128 * 1024;
     const more = { snapshotBytesPerSecond: rate };
     const world = await farBehind(7, undefined, { items: 600, more });
     await world.start('n3');
-    const making = world.machines.map(() => new Watched());
-    const fetching = new Watched();
+    const began = world.time.now;
     const back = world.machine('n3');
-    for (let ms = 0; ms < 60_000 && !areCaughtUp(world); ms += 20) {
-      await world.run(20);
-      making.forEach((seen, i) => {
-        seen.look(world.time.now, world.machines[i] as Machine, '.unfinished');
-      });
-      fetching.look(world.time.now, back, '.in');
-    }
-    expect(areCaughtUp(world)).toBe(true);
+    let mostAtOnce = 0;
+    await world.until(() => {
+      mostAtOnce = Math.max(mostAtOnce, back.node?.replicas.snapshots.arriving.size ?? 0);
+      const paths = world.machines.flatMap(({ disk }) => disk.paths());
+      expect(paths.filter((path) => path.includes('snapshot'))).toEqual([]);
+      return areCaughtUp(world);
+    }, 60_000);
     expect(differences(world)).toEqual([]);
-    for (const seen of [...making, fetching]) {
-      expect(seen.mostAtOnce).toBeLessThanOrEqual(1);
-      expect(seen.fastest).toBeLessThanOrEqual(1.01 * rate);
-    }
-    // Of each group one, of several pieces.
-    expect(making.reduce((sum, { names }) => sum + names.size, 0)).toBe(fetching.names.size);
-    expect(fetching.names.size).toBeGreaterThanOrEqual(3);
-    expect(fetching.came.length).toBeGreaterThan(2 * fetching.names.size);
-    expect(fetching.fastest).toBeGreaterThan(0.5 * rate);
+    expect(mostAtOnce).toBeGreaterThan(1);
+    const perSecond = (1000 * receivedBy(back)) / (world.time.now - began);
+    expect(perSecond).toBeLessThanOrEqual(1.01 * rate);
+    expect(perSecond).toBeGreaterThan(0.5 * rate);
+    expect(receivedBy(back)).toBeLessThan(1.1 * 600 * BIG.length);
     expect(world.failures).toEqual([]);
   });
 
@@ -256,32 +199,23 @@ describe('a node that is far behind and the others', { timeout: 60_000 }, () => 
     expect(differences(world)).toEqual([]);
   });
 
-  test('[E3] a piece that is lost on the way is asked for again, and no other one', async () => {
+  test('[E3] a piece that is lost on the way is asked for again, and the snapshot goes on', async () => {
     const more = { snapshotBytesPerSecond: 256 * 1024 };
     const world = await farBehind(10, undefined, { items: 600, more });
     const back = world.machine('n3');
-    const fetching = new Watched();
     let broken = 0;
     world.network.onArrival = ({ to, bytes, breakConnection }) => {
-      if (to !== 'n3' || bytes.length < 32 * 1024 || fetching.came.length < 4 * (broken + 1))
+      if (to !== 'n3' || bytes.length < 32 * 1024 || receivedBy(back) < 250_000 * (broken + 1))
         return;
       if (broken++ < 3) breakConnection();
     };
     await world.start('n3');
-    for (let ms = 0; ms < 60_000 && !areCaughtUp(world); ms += 20) {
-      await world.run(20);
-      fetching.look(world.time.now, back, '.in');
-    }
+    await world.until(() => areCaughtUp(world), 60_000);
     expect(broken).toBeGreaterThanOrEqual(3);
-    expect(areCaughtUp(world)).toBe(true);
     expect(differences(world)).toEqual([]);
-    // A file that was begun anew would be shorter for a while, and be there under another name.
-    for (let i = 1; i < fetching.came.length; i++) {
-      expect(fetching.came[i]?.bytes).toBeGreaterThan(fetching.came[i - 1]?.bytes ?? 0);
-    }
-    expect(back.notices.filter((text) => text.includes('by a snapshot'))).toHaveLength(
-      fetching.names.size,
-    );
+    // No snapshot was begun anew.
+    expect(receivedBy(back)).toBeLessThan(1.1 * 600 * BIG.length);
+    expect(installsOf(back)).toHaveLength(new Set(installsOf(back)).size);
   });
 });
 
@@ -289,7 +223,8 @@ describe('the log on the disk', { timeout: 30_000 }, () => {
   test.each([1, 2, 3])(
     '[L3] [R4] a follower that was away for a while gets from it what is in memory no more (seed %i)',
     async (seed) => {
-      const world = await formedWorld(seed, { limits: { ...SMALL, logSegmentBytes: 256 * 1024 } });
+      const limits = { ...SMALL, logSegmentBytes: 256 * 1024, logSegmentsMax: 4 };
+      const world = await formedWorld(seed, { limits });
       const table = await createTable(world, 't');
       world.kill('n3');
       for (let i = 0; i < 100; i++) {

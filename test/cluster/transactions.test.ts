@@ -132,7 +132,7 @@ test('[D2] a node that stops, and leaves the commit to others, still reads what 
   await read('n3');
   vi.spyOn(nodeOf(world, 'n3'), 'isStopped', 'get').mockReturnValue(true);
   expect(await world.settle(addTo(routerOf(world, 'n3')))).toBe('committed');
-  // This makes another node complete the transaction within the second for which a plain read waits.
+  // This makes another node complete the transaction within the second for which an eventually consistent read waits.
   void get(routerOf(world, 'n1'), table, a);
   expect(await read('n3', [a, b], false)).toEqual(['1', '1']);
 });

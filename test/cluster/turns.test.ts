@@ -3,6 +3,7 @@ import type { Table } from '../../src/controller/index.ts';
 import type { WriteOperation } from '../../src/item/index.ts';
 import { Turns } from '../../src/sim/check/turns.ts';
 import type { World } from '../../src/sim/index.ts';
+import { splitPointOf } from '../../src/store/index.ts';
 import { ask } from '../support/nodes.ts';
 import {
   createTable,
@@ -102,7 +103,7 @@ test('[E9] [B5] many large items are written, read, counted and split in short t
   expect(counted).toBe(15);
 
   const [group] = world.machine('n1').node?.led() ?? [];
-  const middle = Promise.resolve(group?.middle(table.shards[0]?.id ?? 0));
+  const middle = Promise.resolve(group?.inSlices(splitPointOf(table.shards[0]?.id ?? 0)));
   expect(await world.settle(middle)).toMatch(/^[0-9a-f]{16}$/);
 });
 

@@ -14,8 +14,10 @@ export interface Case {
   readonly source: Source;
   /** Only for HTTP: the SDK would not send the request as it is, or would repeat it for minutes. */
   readonly isRaw: boolean;
-  /** The answer may take a moment to be right, as with the number of items that a replica has. */
+  /** The response may take a moment to be right, as with the number of items that a replica has. */
   readonly isEventual: boolean;
+  /** The database in memory, which has no journal, cannot play it. */
+  readonly needsCluster: boolean;
 }
 
 /**
@@ -37,8 +39,8 @@ export type Call = readonly [operation: string, request: Body];
 export type Check = readonly [operation: string, request: Body, expected: Expected];
 
 /**
- * - `equals`: exactly this answer.
- * - `contains`: an answer with at least these members, for those that also have times and ids. A null stands for a
+ * - `equals`: exactly this response.
+ * - `contains`: a response with at least these members, for those that also have times and ids. A null stands for a
  *   member that must not be there.
  * - `refuses`: an error with exactly this message, or with one that the pattern matches.
  */
@@ -99,6 +101,7 @@ interface Options {
   readonly source?: Source;
   readonly isRaw?: boolean;
   readonly isEventual?: boolean;
+  readonly needsCluster?: boolean;
 }
 
 /** A case without its operation and its source, which a whole list has in common. */
@@ -116,6 +119,7 @@ export function cases(operation: string, source: Source, rows: readonly Row[]): 
     source: options.source ?? source,
     isRaw: options.isRaw ?? typeof request === 'string',
     isEventual: options.isEventual ?? false,
+    needsCluster: options.needsCluster ?? false,
   }));
 }
 

@@ -3,6 +3,7 @@ import http from 'node:http';
 import * as sdk from '@aws-sdk/client-dynamodb';
 import type { Json } from './case.ts';
 import type { Answer, Send } from './runner.ts';
+import { STREAM_OPERATIONS } from './streams.ts';
 
 /** A way for the runner to one node. */
 export interface Client {
@@ -43,7 +44,7 @@ function post(
       agent,
       headers: {
         'content-type': 'application/x-amz-json-1.0',
-        'x-amz-target': `DynamoDB_20120810.${operation}`,
+        'x-amz-target': `DynamoDB${STREAM_OPERATIONS.includes(operation) ? 'Streams' : ''}_20120810.${operation}`,
         'amz-sdk-invocation-id': id,
         'amz-sdk-request': `attempt=${attempt}; max=${ATTEMPTS}`,
         authorization: 'AWS4-HMAC-SHA256 Credential=test/20260101/local/dynamodb/aws4_request',

@@ -1,4 +1,5 @@
 import { account } from './account.ts';
+import { backups } from './backups.ts';
 import { batchGetItem, batchWriteItem } from './batches.ts';
 import type { Case } from './case.ts';
 import { conditionLimits, conditions } from './conditions.ts';
@@ -19,7 +20,9 @@ import { sizes } from './sizes.ts';
 import { statementBatches } from './statement-batches.ts';
 import { statementWrites } from './statement-writes.ts';
 import { statements } from './statements.ts';
+import { streams } from './streams.ts';
 import { tags } from './tags.ts';
+import { timeToLive } from './time-to-live.ts';
 import { transactions } from './transactions.ts';
 import { updates } from './updates.ts';
 import { deleteItem, putItem, updateItemParameters } from './write-items.ts';
@@ -50,7 +53,10 @@ export const CASES: readonly Case[] = [
   ...listTables,
   ...updateTable,
   ...indexChanges,
+  ...streams,
   ...tags,
+  ...timeToLive,
+  ...backups,
   ...resourcePolicies,
   ...account,
   ...refusals,

@@ -2,7 +2,7 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import { type Body, type Call, type Case, type Expected, type Json, OWN } from './case.ts';
 import { ITEMS, TABLES } from './tables.ts';
 
-/** The answer of a server: a body, or an error. */
+/** The response of a server: a body, or an error. */
 export type Answer = (
   | { readonly kind: 'answer'; readonly body: Json }
   | { readonly kind: 'error'; readonly name: string; readonly message: string }
@@ -11,13 +11,13 @@ export type Answer = (
   readonly isRepeated?: boolean;
 };
 
-/** Sends one request. Rejects only if there is no answer. */
+/** Sends one request. Rejects only if there is no response. */
 export type Send = (operation: string, request: Body) => Promise<Answer>;
 
 const AT_A_TIME = 24;
 /** A case that fails starts again, if a request of it had to be repeated. */
 const RUNS = 3;
-/** For an answer that takes a moment to be right. */
+/** For a response that takes a moment to be right. */
 const TRIES = 1000;
 /** Only a read may be repeated: a second write may have another answer. */
 const READS = /^(Describe|List|Query|Scan|ExecuteStatement {"Statement":"SELECT)/;

@@ -16,7 +16,7 @@ import {
 } from './case.ts';
 import { LINE, ZOO } from './tables.ts';
 
-/** BatchExecuteStatement. Each statement has its own answer, and an error of one leaves the others alone. */
+/** BatchExecuteStatement. Each statement has its own response, and an error of one leaves the others alone. */
 
 type Statement = string | Json;
 const batch = (...statements: readonly Statement[]): Json => ({

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import {
   canSplit,
   coldPairs,
-  eveningMove,
+  eveningMoves,
   heavinessOf,
   isAtRest,
   type ShardRecord,
@@ -161,16 +161,16 @@ describe('weights', () => {
     const onFirst = controller.shards.filter(({ group }) => group === 1).map(({ id }) => id);
     const heavy = weighed(controller);
     for (const id of onFirst) heavy.set(id, { bytes: 0.6 * splitBytes, perSecond: 0 });
-    const move = eveningMove(map, heavy, THRESHOLDS);
+    const [move] = eveningMoves(map, heavy, THRESHOLDS);
     expect(onFirst).toContain(move?.shard);
     expect(move?.to).not.toBe(1);
     for (const id of onFirst) heavy.set(id, { bytes: 0.05 * splitBytes, perSecond: 100 });
-    expect(eveningMove(map, heavy, THRESHOLDS)).toBeUndefined();
-    expect(eveningMove(map, weighed(controller), THRESHOLDS)).toBeUndefined();
+    expect(eveningMoves(map, heavy, THRESHOLDS)).toEqual([]);
+    expect(eveningMoves(map, weighed(controller), THRESHOLDS)).toEqual([]);
     // A shard without a known weight may be as heavy as the others.
     for (const id of onFirst) heavy.set(id, { bytes: 0.6 * splitBytes, perSecond: 0 });
     heavy.delete(nth(controller, 5).id);
-    expect(eveningMove(map, heavy, THRESHOLDS)).toBeUndefined();
+    expect(eveningMoves(map, heavy, THRESHOLDS)).toEqual([]);
   });
 
   test('small and idle neighbours may become one, down to what a new table begins with', async () => {

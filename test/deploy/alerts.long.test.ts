@@ -2,12 +2,17 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Backups } from '../../src/backup/index.ts';
+import { BackupAdministration } from '../../src/backup/index.ts';
 import { auditMetrics, HttpCounters, nodeMetrics } from '../../src/http/index.ts';
-import { exposition, type Metric } from '../../src/http/metric.ts';
+import { exposition, type Metric } from '../../src/http/metrics/metric.ts';
+import type { WorldOptions } from '../../src/sim/index.ts';
+import { SimStore } from '../../src/sim/index.ts';
 import { ScriptedLog } from '../audit/scripted-log.ts';
 import { makeSmallFileSystem } from '../engine/small-file-system.ts';
 import { post, RawClient, startTestServer } from '../http/helpers.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from '../process/processes.ts';
+import { StreamApi, tableNamed } from '../support/streams.ts';
 import { createTable, formedWorld, put } from '../support/world.ts';
 import { isInstalled, run } from './programs.ts';
 import { Recording, SCRAPE_MS } from './recording.ts';
@@ -15,8 +20,8 @@ import { Recording, SCRAPE_MS } from './recording.ts';
 const scrapesIn = (minutes: number) => (minutes * 60_000) / SCRAPE_MS;
 
 /** A simulated cluster that gets one write between two scrapes. */
-async function watchedWorld() {
-  const world = await formedWorld(1);
+async function watchedWorld(options: Partial<WorldOptions> = {}) {
+  const world = await formedWorld(1, options);
   const table = await createTable(world, 'tab');
   const recording = new Recording();
   const pass = async (minutes: number) => {
@@ -59,6 +64,24 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     recording.expectAlerts();
   });
 
+  test('name a backup store that is away, and what waits for it', async () => {
+    const store = new SimStore(1);
+    const { world, recording, pass } = await watchedWorld({ nodes: 1, store });
+    const backups = world.machine('n1').backups as Backups;
+    const administration = new BackupAdministration(backups, () => []);
+    await world.settle(backups.setRecovery(tableNamed(world, 'tab'), 35));
+    await world.settle(
+      administration.run({ kind: 'schedule', schedule: { everyMs: 60_000, keep: 1 } }),
+    );
+    await pass(3);
+    recording.expectAlerts();
+    const { id } = await world.settle(backups.create('manual', undefined));
+    store.mood = 'away';
+    await world.settle(administration.run({ kind: 'delete', id }));
+    await pass(9);
+    recording.expectAlerts('ArchiveBehind', 'BackupFailed', 'BackupLate', 'BackupStore n1');
+  });
+
   test('name a member that is down, and then the lost majority and leaders', async () => {
     const { world, recording, pass } = await watchedWorld();
     world.powerOff('n3');
@@ -77,6 +100,21 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     world.powerOff('n1', 'n2', 'n3');
     await pass(1);
     recording.expectAlerts('MemberDown n2', 'NoLeader n2', 'NoMajority');
+  });
+
+  test('name a group that deletes the records of streams early', async () => {
+    const { world, recording, pass } = await watchedWorld({
+      groups: 1,
+      resharding: { journalBytes: 10_000 },
+    });
+    const api = new StreamApi(world);
+    await api.create('followed');
+    await api.put('followed', 'a');
+    await pass(0.5);
+    recording.expectAlerts();
+    await api.put('followed', 'a', 'x'.repeat(20_000));
+    await pass(0.5);
+    recording.expectAlerts('StreamRetention');
   });
 
   test('count the elections when leaders lose their network again and again', async () => {

@@ -5,7 +5,7 @@ import { run } from './programs.ts';
 
 export const SCRAPE_MS = 15_000;
 
-/** The answers to GET /metrics by the names of the nodes. Undefined: a node did not answer. */
+/** The responses to GET /metrics by the names of the nodes. Undefined: a node did not answer. */
 export type Scrape = ReadonlyMap<string, string | undefined>;
 
 /** Scrapes of a cluster, which promtool plays to the alert rules. */

@@ -119,5 +119,6 @@ export function bodyFor(name: string): Json {
     Tags: [{ Key: 'a', Value: 'b' }],
     TagKeys: ['a'],
     Policy: '{}',
+    TimeToLiveSpecification: { AttributeName: 'at', Enabled: true },
   };
 }

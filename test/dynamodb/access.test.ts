@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { OPERATIONS } from '../../src/dynamodb/index.ts';
+import { encodeIterator } from '../../src/dynamodb/streams/names.ts';
 import { DYNAMODB_ACTIONS } from '../../src/policy/actions.ts';
 import { allow, arn, callerWith, deny, EVERYTHING, policy, variable } from '../support/policies.ts';
 import { bodyFor, keyOf, type Request, TABLE, usesOf } from './access-requests.ts';
@@ -45,9 +46,28 @@ test('[Z1] every operation has known actions, and is refused without a right whe
   become(allow('*', 'other'));
   for (const table of ['tab', 'missing']) {
     const onItems = new Map(all(table, 'ann', 'open'));
+    const StreamArn = `${arn(table)}/stream/2026-01-01T00:00:00.000`;
+    const iterator = { arn: StreamArn, stream: 1, shard: 1, epoch: 1, after: 0, issuedAt: 0 };
+    const ofStream = {
+      StreamArn,
+      ShardId: 'shardId-'.padEnd(37, '0'),
+      ShardIteratorType: 'LATEST',
+      ShardIterator: encodeIterator(iterator),
+    };
+    const ofBackup = {
+      BackupName: 'nightly',
+      BackupArn: `${arn(table)}/backup/01767225600000-0123abcd`,
+      SourceTableName: table,
+      TargetTableName: 'other',
+      UseLatestRestorableTime: true,
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+    };
     await expectAll(
       'denied',
-      names.map((name) => [name, onItems.get(name) ?? bodyFor(table)]),
+      names.map((name) => [
+        name,
+        onItems.get(name) ?? { ...bodyFor(table), ...ofStream, ...ofBackup },
+      ]),
     );
   }
   expect(await api.error('GetItem', { ...ANN, Key: { wrong: S('key') } })).toBe(

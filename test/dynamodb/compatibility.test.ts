@@ -129,6 +129,7 @@ describe('a parameter that is to come says so, too', () => {
     ReplicaUpdates: [{}],
     StreamSpecification: { StreamEnabled: true },
     VectorIndexes: [{}],
+    VectorIndexOverride: [{}],
     VectorIndexUpdates: [{}],
   };
   const later = OPERATIONS.flatMap(({ name, operation }) =>
@@ -139,7 +140,9 @@ describe('a parameter that is to come says so, too', () => {
 
   test.each(later)('%s: %s', async (operation, parameter) => {
     const api = new TestApi();
-    const request = operation === 'CreateTable' ? tableOf('tab', 'pk:S') : { TableName: 'tab' };
+    const ofRestore = { TargetTableName: 'copy', BackupArn: 'x'.repeat(37) };
+    const request =
+      operation === 'CreateTable' ? tableOf('tab', 'pk:S') : { TableName: 'tab', ...ofRestore };
     const value = VALUES[parameter] ?? 'x';
     expect(await api.invalid(operation, { ...request, [parameter]: value })).toBe(
       `The parameter ${parameter} is not supported yet: see ${DOCUMENT}`,

@@ -53,8 +53,10 @@ test('what the table calls retryable, the AWS SDK retries: throttling, timeouts 
 });
 
 test('errors of the DynamoDB service are ones that its SDK knows', () => {
+  // The client for streams is another package. Its session in test/clients looks for these there.
+  const ofStreams = ['ExpiredIteratorException', 'TrimmedDataAccessException'];
   for (const [name, { prefix }] of Object.entries(ERRORS)) {
-    if (prefix.includes('dynamodb')) expect(sdk).toHaveProperty(name);
+    if (prefix.includes('dynamodb') && !ofStreams.includes(name)) expect(sdk).toHaveProperty(name);
   }
 });
 

@@ -51,7 +51,7 @@ export class TestApi {
     return { status: response.status, json };
   }
 
-  /** The answer of a request that must succeed. */
+  /** The response of a request that must succeed. */
   async ok(operation: string, body: unknown): Promise<Json> {
     const { status, json } = await this.call(operation, body);
     expect({ status, json }).toMatchObject({ status: 200 });

@@ -3,11 +3,9 @@ import { TestApi } from './helpers.ts';
 
 // An operation that is built later needs tests of its own for these rules.
 test.each([
-  'CreateBackup',
   'EnableKinesisStreamingDestination',
   'ExportTableToPointInTime',
   'ImportTable',
-  'RestoreTableFromBackup',
   'StartBulkPutItems',
 ])(
   '[SEC-I1] [SEC-I2] %s, which could name a file or another server, is refused unread',

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/bytes/index.ts';
 import { handle, throttled } from '../../src/dynamodb/index.ts';
-import { CapacityMeter } from '../../src/node/services/capacity-meter.ts';
+import { CapacityMeter } from '../../src/node/data/capacity-meter.ts';
 import { formedWorld, routerOf } from '../support/world.ts';
 import { TestApi } from './helpers.ts';
 

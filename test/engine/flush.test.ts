@@ -7,9 +7,8 @@ import {
   type ReplicaState,
   type ReplicaStateOptions,
   type Write,
-  writeSnapshot,
 } from '../../src/engine/index.ts';
-import { MemoryDisk } from '../../src/sim/index.ts';
+import { snapshotOf, sourceOf } from '../support/snapshots.ts';
 import { collect } from './contract.ts';
 
 const SMALL: ReplicaStateOptions = { flushPartBytes: 100 };
@@ -90,7 +89,9 @@ describe('a flush that takes its time', () => {
       }
       // The first start after the crash is interrupted as well, at any point.
       let next = engine.crash(dies % 2);
-      void openReplicaStates(next, SMALL).open(1);
+      void openReplicaStates(next, SMALL)
+        .open(1)
+        .then((opened) => opened.flush({ pace: settle }));
       for (let i = 0; i < dies % 7; i++) await step();
       next = next.crash();
       const found = await settled(openReplicaStates(next, SMALL).open(1));
@@ -120,9 +121,10 @@ describe('a flush that takes its time', () => {
       next.fault = () => 'full';
       const found = await settled(openReplicaStates(next, SMALL).open(1));
       expect(isWhole(found, found.appliedIndex === 2 ? 'after' : 'before')).toBe(true);
-      if (!found.isDiskFull) continue;
+      if (!found.needsFlush) continue;
       resumed++;
       await expect(settled(found.flush({ pace: settle }))).rejects.toMatchObject({ code: 'full' });
+      expect(found.isDiskFull).toBe(true);
       found.apply(3, 1, [put('new', '=after')]);
       next.fault = undefined;
       // The first flush completes what was interrupted, and the second one has what came since.
@@ -164,12 +166,9 @@ describe('a flush that takes its time', () => {
   });
 
   it('[E3] what a broken flush has sealed does not come back over a snapshot or a removal', async () => {
-    const disk = new MemoryDisk();
     const source = await openReplicaStates(new MemoryEngine()).open(9);
     for (let index = 1; index <= 5; index++) source.apply(index, 2, [put('new', `${index}`)]);
-    const view = source.view();
-    await writeSnapshot(view, disk, 'snapshot', new Uint8Array(0));
-    view.close();
+    const snapshot = snapshotOf(source);
     for (const then of ['install', 'remove'] as const) {
       const { engine, settled } = heldEngine();
       const states = openReplicaStates(engine, SMALL);
@@ -180,7 +179,7 @@ describe('a flush that takes its time', () => {
       engine.fault = () => (++commits === 7 ? 'full' : undefined);
       await settled(state.flush({ pace: settle }).catch(() => {}));
       expect(state.isDiskFull).toBe(true);
-      if (then === 'install') await settled(state.installSnapshot(disk, 'snapshot'));
+      if (then === 'install') await settled(state.installSnapshot(sourceOf(snapshot)));
       else await settled(state.remove());
       const found = await settled(openReplicaStates(engine.crash(), SMALL).open(1));
       expect(texts(found)).toEqual(then === 'install' ? ['new=5'] : []);

@@ -5,11 +5,11 @@ const EMPTY = { treeBranchPageCount: 0, treeLeafPageCount: 0, overflowPages: 0 }
 
 test('[L4] pages that deletes have freed are room, unless the file grows in spite of them', () => {
   const pages = new FreePages();
-  const room = (overflowPages: number, lastPageNumber: number) =>
-    pages.room({ ...EMPTY, free: EMPTY, overflowPages, lastPageNumber, pageSize: 1 });
-  expect(room(100, 100)).toBe(0);
-  expect(room(70, 100)).toBe(30);
-  expect(room(80, 110)).toBe(0);
-  expect(room(60, 110)).toBe(20);
-  expect(room(0, 110)).toBe(110);
+  const freeSpace = (overflowPages: number, lastPageNumber: number) =>
+    pages.freeSpace({ ...EMPTY, free: EMPTY, overflowPages, lastPageNumber, pageSize: 1 });
+  expect(freeSpace(100, 100)).toBe(0);
+  expect(freeSpace(70, 100)).toBe(30);
+  expect(freeSpace(80, 110)).toBe(0);
+  expect(freeSpace(60, 110)).toBe(20);
+  expect(freeSpace(0, 110)).toBe(110);
 });

@@ -7,10 +7,14 @@ import {
   type Engine,
   type EngineDamage,
   EngineDamagedError,
+  openReplicaStates,
+  SLICE_DELETED_MAX,
   type Write,
 } from '../../src/engine/index.ts';
 import { openLmdb } from '../../src/engine/lmdb/index.ts';
+import { AT_ONCE } from '../../src/ports/index.ts';
 import { Prng } from '../support/prng.ts';
+import { readSnapshot, snapshotOf } from '../support/snapshots.ts';
 import { collect } from './contract.ts';
 
 const RECORDS = 2000;
@@ -145,6 +149,88 @@ describe('damage in the file of LMDB', () => {
     const [damage] = await damagesOf(again, 1);
     expect(damage?.reason).toMatch(/are not those that were written|records are there/);
     await again.close();
+  });
+
+  /** A replica whose records have many digests. Its memtable replaces some, and deletes so many that cursors pause. */
+  async function replicaIn(engine: Engine) {
+    const state = await openReplicaStates(engine).open(1);
+    const all = Array.from({ length: 3 * SLICE_DELETED_MAX }, (_, i) => i);
+    const key = (i: number) => utf8(`r${String(i).padStart(7, '0')}`);
+    const value = (i: number) => (i % 97 === 0 ? new Uint8Array(40_000) : textOf(i));
+    state.apply(1, 1, [
+      { key: utf8('a'), value: textOf(0) },
+      ...all.map((i) => ({ key: key(i), value: value(i) })),
+    ]);
+    await state.flush();
+    const changes = all.filter((i) => i % 11 !== 0 && i % 200 < 180);
+    state.apply(
+      2,
+      1,
+      changes.map((i) => ({ key: key(i), value: i % 5 ? undefined : textOf(1) })),
+    );
+    return { state, key, count: 1 + all.length - changes.filter((i) => i % 5).length };
+  }
+
+  it('[E13] an intact state passes the comparison with its digests, whatever is written meanwhile', async () => {
+    const engine = await openLmdb(directory);
+    const { state, key, count } = await replicaIn(engine);
+    expect((await readSnapshot(snapshotOf(state))).pairs).toHaveLength(count);
+    const view = state.view();
+    const below = await state.verify({ from: key(150), to: key(950) }, () => state.flush());
+    expect(below).toEqual(utf8('r0000:'));
+    expect(state.durableIndex).toBe(2);
+    expect(collect(view.all())).toHaveLength(count);
+    expect(collect(view.all())).toHaveLength(count);
+    view.close();
+    await engine.close();
+  });
+
+  it.each([
+    ['some records of a digest', (_: number) => 'r0000590', /: \d+ of 100 records are there/],
+    [
+      'the last records',
+      (count: number) => `r${String(count - 1).padStart(7, '0')}`,
+      /: \d+ of \d+ records are there/,
+    ],
+  ])('[E13] [F4] a snapshot does not complete if a page has lost %s', async (_, keyIn, words) => {
+    const engine = await openLmdb(directory);
+    const { state } = await replicaIn(engine);
+    const key = utf8(keyIn(3 * SLICE_DELETED_MAX));
+    const bytes = await bytesOf();
+    const stored = Buffer.concat([Uint8Array.of(0, 0, 0, 1), key, utf8('value')]);
+    const page = 8192 * Math.floor(bytes.lastIndexOf(stored) / 8192);
+    // The page keeps only its first record.
+    await overwrite(page + 20, Uint8Array.of(2, 0));
+    expect(() => snapshotOf(state)).toThrow(words);
+    await expect(state.verify({ from: key, to: utf8('s') }, AT_ONCE)).rejects.toThrow(words);
+    await engine.close();
+    await expect(openLmdb(directory)).rejects.toThrow(words);
+  });
+
+  it('[F4] [E11] a damaged record of a removed replica neither ends the scrub nor condemns the engine', async () => {
+    const engine = await openLmdb(directory);
+    const states = openReplicaStates(engine);
+    const gone = await states.open(1);
+    gone.apply(1, 1, [{ key: utf8('k'), value: utf8('of a removed replica') }]);
+    await gone.flush();
+    await gone.remove();
+    await engine.close();
+    const bytes = await bytesOf();
+    // Free pages have older copies of the leaf.
+    for (let at = bytes.indexOf('a removed'); at >= 0; at = bytes.indexOf('a removed', at + 1)) {
+      await flip(at, 0);
+    }
+    const again = await openLmdb(directory);
+    const reopened = openReplicaStates(again);
+    expect(() => again.get(Uint8Array.of(0, 0, 0, 1, ...utf8('k')))).toThrow(EngineDamagedError);
+    const outcome = await new Promise((resolve) => {
+      again.onScrubbed = resolve;
+      reopened.onDamage((_, damage) => resolve(damage));
+    });
+    expect(outcome).toBeGreaterThan(RECORDS);
+    await reopened.deleteSpaces();
+    await again.close();
+    await (await openLmdb(directory)).close();
   });
 
   it('an undamaged file is found to be undamaged, after overwrites and deletions too', async () => {

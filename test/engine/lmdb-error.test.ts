@@ -1,7 +1,7 @@
 import { constants, tmpdir } from 'node:os';
 import { describe, expect, test } from 'vitest';
+import { isFull } from '../../src/engine/lmdb/free-space.ts';
 import { isDamageCode } from '../../src/engine/lmdb/lmdb-error.ts';
-import { isFull } from '../../src/engine/lmdb/room.ts';
 
 describe('errors of LMDB', () => {
   test.each([

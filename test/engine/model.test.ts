@@ -11,11 +11,10 @@ import {
   type ReplicaState,
   type ReplicaView,
   type Write,
-  writeSnapshot,
 } from '../../src/engine/index.ts';
 import { openLmdb } from '../../src/engine/lmdb/index.ts';
-import { MemoryDisk } from '../../src/sim/index.ts';
 import { Prng } from '../support/prng.ts';
+import { snapshotOf, sourceOf } from '../support/snapshots.ts';
 import { collect } from './contract.ts';
 
 /** A state as keys and values in hexadecimal form, in the order of the keys. */
@@ -75,10 +74,10 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 40; i++) await Promise.resolve();
 }
 
-/** The differences between the engines: how a node ends, and whether commits can be delayed. */
+/** The differences between the engines: how a node exits, and whether commits can be delayed. */
 interface World {
   engine: Engine;
-  /** Lets some of the commits under way continue. */
+  /** Lets some of the commits in progress continue. */
   progress(random: Prng): Promise<void>;
   /** Ends the node and starts it again. */
   crash(random: Prng): Promise<void>;
@@ -111,7 +110,6 @@ function memoryWorld(random: Prng): World {
 /** Simulates one replica. Reads must always return the state at the applied index, and after a crash that at the durable index. */
 async function life(world: World, seed: number, rounds: number): Promise<void> {
   const random = new Prng(seed);
-  const disk = new MemoryDisk({ seed });
   /** The state after each index, and the writes that led to it. */
   const states: Model[] = [new Map()];
   const log: (readonly Write[])[] = [[]];
@@ -186,11 +184,8 @@ async function life(world: World, seed: number, rounds: number): Promise<void> {
       log.length = target + 1;
     } else if (choice === 22) {
       // Installing a snapshot of the present state changes only the durable state.
-      const view = state.view();
       const model = states[state.appliedIndex] as Model;
-      await writeSnapshot(view, disk, `snapshot-${round}`, utf8('meta'));
-      view.close();
-      const installed = state.installSnapshot(disk, `snapshot-${round}`);
+      const installed = state.installSnapshot(sourceOf(snapshotOf(state)));
       let done = false;
       void installed.then(() => {
         done = true;

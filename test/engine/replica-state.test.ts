@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { utf8, utf8Text } from '../../src/bytes/index.ts';
 import {
+  CacheModel,
   MemoryEngine,
   openReplicaStates,
   type Reader,
   type ReplicaStateOptions,
   type Write,
-  writeSnapshot,
 } from '../../src/engine/index.ts';
 import { DiskError } from '../../src/ports/index.ts';
-import { MemoryDisk } from '../../src/sim/index.ts';
+import { snapshotOf, sourceOf } from '../support/snapshots.ts';
 import { collect } from './contract.ts';
 
 const put = (key: string, value: string): Write => ({ key: utf8(key), value: utf8(value) });
@@ -180,14 +180,11 @@ describe('a full disk', () => {
 
     const { engine, states, a } = await fullStates();
     engine.capacityBytes = Number.POSITIVE_INFINITY;
-    const disk = new MemoryDisk();
     const other = await stateOf(new MemoryEngine());
     other.apply(1, 1, []);
     other.apply(2, 1, [put('z', '1')]);
-    const view = other.view();
-    await writeSnapshot(view, disk, 'snapshot', new Uint8Array(0));
-    view.close();
-    await a.installSnapshot(disk, 'snapshot');
+    const snapshot = snapshotOf(other);
+    await a.installSnapshot(sourceOf(snapshot));
     expect([states.isDiskFull, a.isDiskFull, a.appliedIndex]).toEqual([false, false, 2]);
   });
 
@@ -362,7 +359,7 @@ describe('several replicas in one engine', () => {
     await expect(again.open(1)).rejects.toThrow('open already');
   });
 
-  it('[E3] what is deleted goes at the pace of the calls, does not hold up a flush, and may be damaged', async () => {
+  it('[E3] what is deleted goes at the given pace, does not hold up a flush, and may be damaged', async () => {
     const engine = new MemoryEngine();
     const states = openReplicaStates(engine);
     const gone = await states.open(1);
@@ -390,14 +387,34 @@ describe('several replicas in one engine', () => {
       return count;
     };
     const counts = [left()];
-    while (states.hasDeletedSpaces) {
+    await states.deleteSpaces(async () => {
       state.apply(state.appliedIndex + 1, 1, [put('a', '2')]);
-      await Promise.all([states.deleteSpaces(1), state.flush()]);
+      await state.flush();
       counts.push(left());
-    }
+    });
+    expect(states.hasDeletedSpaces).toBe(false);
     expect(counts).toEqual([1200, 700, 200, 0]);
     expect(told).toEqual([]);
     expect(texts(state)).toEqual(['a=2']);
+  });
+
+  it('[E3] [E12] large values are deleted in steps of bounded bytes, each fetched before it is read', async () => {
+    const engine = new MemoryEngine();
+    const states = openReplicaStates(engine);
+    const gone = await states.open(1);
+    for (let i = 0; i < 30; i++) gone.apply(i + 1, 1, [put(`k${100 + i}`, 'x'.repeat(200_000))]);
+    await gone.flush();
+    await gone.remove();
+    let blocked = 0;
+    engine.cache = new CacheModel({
+      records: 10,
+      read: queueMicrotask,
+      onBlocked: () => blocked++,
+    });
+    const steps: number[] = [];
+    await states.deleteSpaces(async (bytes) => void steps.push(bytes));
+    expect(steps).toEqual(Array(10).fill(3 * 200_008));
+    expect(blocked).toBe(0);
   });
 
   it('[E3] a removed replica’s data goes lazily, also after a crash in the middle', async () => {
@@ -431,23 +448,20 @@ describe('several replicas in one engine', () => {
 });
 
 describe('installing a snapshot', () => {
-  async function snapshotFile(disk: MemoryDisk, count: number): Promise<void> {
+  async function snapshotWith(count: number): Promise<Uint8Array> {
     const source = await stateOf(new MemoryEngine());
     const writes = Array.from({ length: count }, (_, i) =>
       put(`new ${i}`, `value ${i}`.repeat(100)),
     );
     source.apply(1, 1, writes);
     for (let index = 2; index <= 50; index++) source.apply(index, 7, []);
-    const view = source.view();
-    await writeSnapshot(view, disk, 'snapshot', utf8('meta'));
-    view.close();
+    return snapshotOf(source);
   }
 
   it('[E3] leaves the old state or the new one, wherever the node dies', async () => {
-    const disk = new MemoryDisk();
-    await snapshotFile(disk, 3000);
+    const snapshot = await snapshotWith(3000);
     const outcomes = new Set<string>();
-    // The node ends after each step of the engine's commits, with and without the commit under way.
+    // The node exits after each step of the engine's commits, with and without the commit in progress.
     for (let dies = 1; dies < 40; dies++) {
       const { engine, step } = heldEngine();
       const opening = stateOf(engine);
@@ -461,7 +475,7 @@ describe('installing a snapshot', () => {
       await step();
       await flushed;
       let installed = false;
-      void state.installSnapshot(disk, 'snapshot').then(() => {
+      void state.installSnapshot(sourceOf(snapshot)).then(() => {
         installed = true;
       });
       for (let i = 0; i < dies; i++) {
@@ -488,8 +502,7 @@ describe('installing a snapshot', () => {
   });
 
   it('[E3] discards memtables, goes on from the snapshot’s index, and a view keeps the old state', async () => {
-    const disk = new MemoryDisk();
-    await snapshotFile(disk, 100);
+    const snapshot = await snapshotWith(100);
     const engine = new MemoryEngine();
     const states = openReplicaStates(engine);
     const state = await states.open(1);
@@ -498,7 +511,7 @@ describe('installing a snapshot', () => {
     state.apply(2, 1, [put('old', '2'), put('older', '2')]);
     const view = state.view();
     const flushed = state.flush();
-    const installed = state.installSnapshot(disk, 'snapshot');
+    const installed = state.installSnapshot(sourceOf(snapshot));
     expect(() => state.apply(3, 1, [])).toThrow('during an install');
     expect(await installed).toEqual({ index: 50, term: 7 });
     await flushed;
@@ -516,8 +529,7 @@ describe('installing a snapshot', () => {
   });
 
   it('[E3] a flush that waits for the log never brings the old state back', async () => {
-    const disk = new MemoryDisk();
-    await snapshotFile(disk, 100);
+    const snapshot = await snapshotWith(100);
     const engine = new MemoryEngine();
     const state = await stateOf(engine);
     state.apply(1, 1, [put('old', '1')]);
@@ -525,7 +537,7 @@ describe('installing a snapshot', () => {
     const flushed = state.flush({
       logDurable: () => new Promise((resolve) => (logIsDurable = resolve)),
     });
-    const installed = state.installSnapshot(disk, 'snapshot');
+    const installed = state.installSnapshot(sourceOf(snapshot));
     await settle();
     logIsDurable();
     await Promise.all([flushed, installed]);
@@ -536,15 +548,14 @@ describe('installing a snapshot', () => {
   });
 
   it('[E3] spaces are deleted when they were replaced, and never while they are filled', async () => {
-    const disk = new MemoryDisk();
-    await snapshotFile(disk, 3000);
+    const snapshot = await snapshotWith(3000);
     const engine = new MemoryEngine();
     const states = openReplicaStates(engine);
     const state = await states.open(1);
     state.apply(1, 1, [put('old', 'x'.repeat(100_000))]);
     await state.flush();
     const before = engine.bytes;
-    const installed = state.installSnapshot(disk, 'snapshot');
+    const installed = state.installSnapshot(sourceOf(snapshot));
     while (engine.bytes === before) await Promise.resolve(); // The space is listed for deletion and is still empty.
     const listed = engine.bytes;
     while (engine.bytes === listed) await Promise.resolve(); // The first pairs are in it.
@@ -563,29 +574,26 @@ describe('installing a snapshot', () => {
   });
 
   it('[G16] refuses a snapshot that is older than the state, and keeps the state', async () => {
-    const disk = new MemoryDisk();
-    await snapshotFile(disk, 1);
+    const snapshot = await snapshotWith(1);
     const state = await stateOf(new MemoryEngine());
     for (let index = 1; index <= 51; index++) state.apply(index, 7, [put('a', `${index}`)]);
-    await expect(state.installSnapshot(disk, 'snapshot')).rejects.toThrow(
+    await expect(state.installSnapshot(sourceOf(snapshot))).rejects.toThrow(
       'replica 1: a snapshot up to 50 after 51',
     );
     expect([state.appliedIndex, texts(state)]).toEqual([51, ['a=51']]);
   });
 
-  it('[E3] [F4] a damaged file changes nothing, and what it filled goes', async () => {
-    const disk = new MemoryDisk();
-    await snapshotFile(disk, 3000);
+  it('[E3] [F4] a damaged snapshot changes nothing, and what it filled goes', async () => {
+    const snapshot = await snapshotWith(3000);
     const engine = new MemoryEngine();
     const states = openReplicaStates(engine);
     const state = await states.open(1);
     state.apply(1, 1, [put('old', '1')]);
     await state.flush();
     const before = engine.bytes;
-    disk.flip('snapshot', disk.content('snapshot').length - 1000);
-    await expect(state.installSnapshot(disk, 'snapshot')).rejects.toMatchObject({
+    snapshot[snapshot.length - 1000] = 0xff;
+    await expect(state.installSnapshot(sourceOf(snapshot))).rejects.toMatchObject({
       name: 'SnapshotDamagedError',
-      file: 'snapshot',
     });
     expect(texts(state)).toEqual(['old=1']);
     expect(engine.bytes).toBeGreaterThan(before);

@@ -68,7 +68,7 @@ class ChangingGroup extends CounterCluster {
     return this.comesToHold(() => this.#steer(wanted), limitMs);
   }
 
-  /** Increments the counter until it is stopped. A server that ends gives no answer. */
+  /** Increments the counter until it is stopped. A server that ends gives no response. */
   async work(): Promise<void> {
     for (let server = 0; !this.#stopped; ) {
       const late = this.sleep(ANSWER_MS_MAX).then(() => 'wrong-leader' as const);

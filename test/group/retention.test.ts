@@ -81,9 +81,9 @@ describe('what followers need of the log', () => {
 
   it('[E3] a snapshot is awaited by whoever is there and was offered that one', () => {
     const followers = [follower({ state: 'snapshot', snapshotIndex: 80 })];
-    expect(isSnapshotAwaited(80, followers, 10)).toBe(true);
-    expect(isSnapshotAwaited(79, followers, 10)).toBe(false);
-    expect(isSnapshotAwaited(80, [follower({ snapshotIndex: 80, silentTicks: 10 })], 10)).toBe(
+    expect(isSnapshotAwaited(2, 80, followers, 10)).toBe(true);
+    expect(isSnapshotAwaited(2, 79, followers, 10)).toBe(false);
+    expect(isSnapshotAwaited(2, 80, [follower({ snapshotIndex: 80, silentTicks: 10 })], 10)).toBe(
       false,
     );
   });

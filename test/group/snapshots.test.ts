@@ -1,65 +1,137 @@
 import { expect, test } from 'vitest';
-import { MemoryDisk, MemoryEngine, openReplicaStates } from '../../src/engine/index.ts';
-import { type ReplicaHost, SNAPSHOT_DIRECTORY, SnapshotWork } from '../../src/group/index.ts';
+import { MemoryEngine, openReplicaStates, type ReplicaState } from '../../src/engine/index.ts';
+import { type PieceReply, type ReplicaHost, SnapshotWork } from '../../src/group/index.ts';
+import { PIECE_BYTES, PIECES_IN_FLIGHT } from '../../src/group/snapshot-pieces.ts';
 import { Snapshots } from '../../src/group/snapshots.ts';
+import { NEVER } from '../../src/ports/index.ts';
+import { Prng } from '../support/prng.ts';
+import { snapshotOf } from '../support/snapshots.ts';
 import { waitingClock } from '../support/waiting-clock.ts';
 import { drain } from '../support/world.ts';
 
-const LEARNER = 2;
+const FOLLOWER = 2;
+const WANTED = { term: 1, storedIndex: 0, isWanted: () => true, restoresRedundancy: () => false };
 
-async function snapshots() {
-  const disk = new MemoryDisk();
-  await disk.makeDirectory(SNAPSHOT_DIRECTORY);
-  const { clock } = waitingClock(0);
+const emptyState = () => openReplicaStates(new MemoryEngine()).open(1);
+const isSame = (a: ReplicaState, b: ReplicaState) =>
+  Buffer.from(snapshotOf(a)).equals(snapshotOf(b));
+
+/** A leader with a snapshot of about so many bytes on offer. */
+async function offering(bytes: number) {
+  const { clock, pass } = waitingClock(0);
   const snapshotWork = new SnapshotWork(clock);
-  const state = await openReplicaStates(new MemoryEngine()).open(1);
-  state.apply(1, 1, [{ key: Uint8Array.of(1), value: new Uint8Array(1_000) }]);
-  const host: Pick<ReplicaHost, 'clock' | 'disk' | 'snapshotWork'> = { clock, disk, snapshotWork };
-  return { disk, snapshotWork, offering: new Snapshots(host as ReplicaHost, 1, 1, state) };
+  const state = await emptyState();
+  const random = new Prng(bytes);
+  const writes = [];
+  for (let left = bytes; left > 0; left -= 10_000) {
+    const key = Uint8Array.of(writes.length >> 8, writes.length);
+    writes.push({ key, value: random.bytes(Math.min(left, 10_000)) });
+  }
+  state.apply(1, 1, writes);
+  const host = {
+    clock,
+    snapshotWork,
+    buggify: NEVER,
+    paceSnapshot: () => drain(),
+    nodeOf: (_: number, id: number) => `n${id}`,
+  };
+  const leader = new Snapshots(host as never as ReplicaHost, 1, state);
+  expect(await leader.offer(FOLLOWER, () => [], WANTED)).toEqual({ index: 1, term: 1 });
+  const read = (offset: number, node = 'n2') =>
+    new Promise<PieceReply>((resolve, reject) => {
+      leader.read(node, 1, offset, (piece) => resolve(piece?.slice() ?? 'gone')).catch(reject);
+    });
+  const install = async (ask = (offset: number) => read(offset)) => {
+    const copy = await emptyState();
+    const askForPiece: ReplicaHost['askForPiece'] = (_, { offset }) => ask(offset);
+    const follower = new Snapshots({ ...host, askForPiece } as never as ReplicaHost, 1, copy);
+    return (await follower.install(1, 1)) ? copy : undefined;
+  };
+  return { leader, state, snapshotWork, read, install, pass };
 }
 
-test('[E3] [L3] a replica that is closed offers no snapshot any more, and deletes its file', async () => {
-  const { disk, snapshotWork, offering } = await snapshots();
-  expect(await offering.make(LEARNER, 1, () => [])).toEqual({ index: 1, term: 1 });
-  expect(snapshotWork.offeredBytes).toBeGreaterThan(1_000);
-  const pieces: (number | undefined)[] = [];
-  const read = () => offering.read(1, 0, 100, (bytes) => pieces.push(bytes?.length));
-  const underWay = read();
-  offering.close();
-  await Promise.all([underWay, read()]);
-  await drain();
-  expect(pieces.sort()).toEqual([100, undefined]);
-  expect(snapshotWork.offeredBytes).toBe(0);
-  expect(await disk.list(SNAPSHOT_DIRECTORY)).toEqual([]);
+test('[E3] a snapshot arrives whole at every length around the end of a piece', async () => {
+  const overhead = snapshotOf((await offering(65_000)).state).length - 65_000;
+  for (const more of [-17, -1, 0, 1, 17]) {
+    const { state, install } = await offering(PIECE_BYTES - overhead + more);
+    expect(snapshotOf(state).length).toBe(PIECE_BYTES + more);
+    const copy = await install();
+    expect(copy && isSame(copy, state)).toBe(true);
+  }
 });
 
-test('[E3] [L3] a replica that is closed while it makes a snapshot keeps no file', async () => {
-  const { disk, snapshotWork, offering } = await snapshots();
-  const { open } = disk;
-  disk.open = (path, options) => {
-    // The file is complete.
-    if (path.endsWith('.out')) offering.close();
-    return open.call(disk, path, options);
-  };
-  expect(await offering.make(LEARNER, 1, () => [])).toBeUndefined();
-  expect(snapshotWork.offeredBytes).toBe(0);
-  expect(await disk.list(SNAPSHOT_DIRECTORY)).toEqual([]);
+test('[E3] several pieces are in flight, and those that are lost are asked for again', async () => {
+  const { state, read, install } = await offering(3_000_000);
+  const random = new Prng(1);
+  let inFlight = 0;
+  let most = 0;
+  const copy = await install(async (offset) => {
+    most = Math.max(most, ++inFlight);
+    const piece = await read(offset);
+    inFlight--;
+    return (random.bytes(1)[0] as number) < 40 ? 'unanswered' : piece;
+  });
+  expect(copy && isSame(copy, state)).toBe(true);
+  expect(most).toBeGreaterThanOrEqual(PIECES_IN_FLIGHT / 2);
 });
 
-test('[E3] [R8] a piece that is read while the replica closes is no error', async () => {
-  const { disk, offering } = await snapshots();
-  const { open } = disk;
-  disk.open = async (path, options) => {
-    const file = await open.call(disk, path, options);
-    // A real file that is closed meanwhile cannot be read.
-    const read = async () => {
-      offering.close();
-      throw new Error('EBADF: bad file descriptor');
-    };
-    return path.endsWith('.out') ? Object.assign(file, { read }) : file;
-  };
-  await offering.make(LEARNER, 1, () => []);
-  const pieces: unknown[] = [];
-  await offering.read(1, 0, 100, (bytes) => pieces.push(bytes));
-  expect(pieces).toEqual([undefined]);
+test('[E3] [V2] a follower of an older build gets the bytes of a file, one piece at a time', async () => {
+  const { state, read } = await offering(2_000_000);
+  const whole = snapshotOf(state);
+  state.apply(2, 1, [{ key: Uint8Array.of(0, 150), value: undefined }]);
+  for (let offset = 0; offset < whole.length; offset += PIECE_BYTES) {
+    const piece = (await read(offset)) as Uint8Array;
+    expect(Buffer.from(piece).equals(whole.subarray(offset, offset + PIECE_BYTES))).toBe(true);
+  }
+  expect(await read(0)).toBe('gone');
+  expect(await read(30 * PIECE_BYTES, 'n3')).toBe('gone');
+});
+
+test('[E3] [L3] [R8] a replica that is closed offers nothing any more, and lets the next group have its turn', async () => {
+  const { leader, snapshotWork, read } = await offering(1_000_000);
+  await read(0);
+  expect(snapshotWork.offeredBytes).toBe(PIECE_BYTES);
+  const inFlight = read(PIECE_BYTES);
+  const next = snapshotWork.turnToSend(2, 'n2', () => false);
+  leader.close();
+  expect([await inFlight, await read(0)]).toEqual(['gone', 'gone']);
+  expect(snapshotWork.offeredBytes).toBe(0);
+  (await next)();
+  expect(await leader.offer(FOLLOWER, () => [], WANTED)).toBeUndefined();
+});
+
+test('[E3] a snapshot stays on offer as long as its follower waits for it, and 10 s longer', async () => {
+  const { leader, pass } = await offering(1_000_000);
+  pass(600_000);
+  leader.tick(() => true);
+  pass(9_000);
+  leader.tick(() => false);
+  expect(leader.isOffered).toBe(true);
+  pass(1_000);
+  leader.tick(() => false);
+  expect(leader.isOffered).toBe(false);
+});
+
+test('[E3] a leader that is elected again keeps a snapshot that is being read', async () => {
+  const { leader, state, read, install } = await offering(3_000_000);
+  const whole = snapshotOf(state);
+  state.apply(2, 3, []);
+  const copy = await install(async (offset) => {
+    if (offset === 20 * PIECE_BYTES) {
+      const again = await leader.offer(FOLLOWER, () => [], { ...WANTED, term: 3 });
+      expect(again).toEqual({ index: 1, term: 1 });
+    }
+    return read(offset);
+  });
+  expect(copy && Buffer.from(snapshotOf(copy)).equals(whole)).toBe(true);
+});
+
+test.each([
+  ['the follower has refused it', { term: 1 }],
+  ['the log does not continue it', { term: 3, storedIndex: 2 }],
+])('[E3] a snapshot that is being read is replaced if %s', async (_, now) => {
+  const { leader, state, read } = await offering(1_000_000);
+  await read(0);
+  state.apply(2, 1, []);
+  expect(await leader.offer(FOLLOWER, () => [], { ...WANTED, ...now })).toMatchObject({ index: 2 });
 });

@@ -117,7 +117,7 @@ describe('reads', () => {
     expect(ends).toHaveLength(3);
   });
 
-  // During an upgrade of a cluster, some reads took a second, since their answers were of an earlier term.
+  // During an upgrade of a cluster, some reads took a second, since their responses were of an earlier term.
   test('[R6] that were asked of the leader of an earlier term end with it', () => {
     const reads = new Reads(1);
     const ends: string[] = [];

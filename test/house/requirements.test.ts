@@ -4,15 +4,16 @@ import { ROUTES } from '../../src/http/routes.ts';
 
 const read = (path: string) => readFileSync(path, 'utf8');
 
-const ROWS = [...read('docs/security.md').matchAll(/^\| ([A-Z-]+\d) \|.*\|(.*)\|$/gm)].map(
-  ([, rule = '', tests = '']) => ({
-    rule,
-    files: tests.match(/test\/[\w./-]+/g) ?? [],
-  }),
-);
+const ROWS = [
+  ...read('docs/internals/security-tests.md').matchAll(/^\| ([A-Z-]+\d) \|.*\|(.*)\|$/gm),
+].map(([, rule = '', tests = '']) => ({
+  rule,
+  files: tests.match(/test\/[\w./-]+/g) ?? [],
+}));
 
-test('docs/security.md has a row for each rule about security', () => {
-  const rules = read('docs/rules.md').match(/(?<=^- \*\*)([ABJNWZ]|SEC-[A-Z])\d(?=\*\*)/gm) ?? [];
+test('docs/internals/security-tests.md has a row for each rule about security', () => {
+  const rules =
+    read('docs/internals/rules.md').match(/(?<=^- \*\*)([ABJNWZ]|SEC-[A-Z])\d(?=\*\*)/gm) ?? [];
   expect(rules.length).toBeGreaterThan(30);
   expect(ROWS.map(({ rule }) => rule).sort()).toEqual(rules.sort());
 });

@@ -57,8 +57,8 @@ describe('import directions', () => {
   });
 });
 
-test('every rule that a test cites is stated in docs/rules.md', () => {
-  const rules = readFileSync(join(REPOSITORY, 'docs/rules.md'), 'utf8');
+test('every rule that a test cites is stated in docs/internals/rules.md', () => {
+  const rules = readFileSync(join(REPOSITORY, 'docs/internals/rules.md'), 'utf8');
   const stated = new Set([...rules.matchAll(/^- \*\*([A-Z]+\d+)\*\*/gm)].map((match) => match[1]));
   const tests = readdirSync(join(REPOSITORY, 'test'), { recursive: true, encoding: 'utf8' });
   const missing = new Set<string>();

@@ -23,7 +23,7 @@ class Node {
   isBusy = true;
   /** The time that it takes to read a request and write any answer. */
   readMs = 0;
-  /** So many clients send their next request as soon as they have an answer. */
+  /** So many clients send their next request as soon as they have a response. */
   clients = 0;
   #unanswered = 0;
   readonly stuck: Responder[] = [];

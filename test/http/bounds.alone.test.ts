@@ -28,7 +28,7 @@ async function ask(text: string): Promise<string> {
   return client.text;
 }
 
-/** A handler whose answers wait until they are released. */
+/** A handler whose responses wait until they are released. */
 function heldHandler() {
   const held: (() => void)[] = [];
   const order: number[] = [];
@@ -96,7 +96,7 @@ describe.each(WAYS)('[H2] on %s', (_, fastPath) => {
     slow.socket.pause();
     slow.send(post('Scan', '{}'));
     await turnsUntil(() => answers.length === 1);
-    // Others are refused, with an error that passes, as long as its answer lies in memory.
+    // Others are refused, with an error that passes, as long as its response lies in memory.
     let refused = 0;
     for (let text = ''; !text.includes('200 OK'); refused++) text = await ask(post('Scan', '{}'));
     expect(refused).toBeGreaterThan(1);

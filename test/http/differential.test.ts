@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { HttpCounters } from '../../src/http/counters.ts';
-import { Exchange } from '../../src/http/exchange.ts';
+import { HttpCounters } from '../../src/http/metrics/counters.ts';
 import { HEADER_NAMES } from '../../src/http/request.ts';
 import { HttpListener } from '../../src/http/server.ts';
+import { Exchange } from '../../src/http/transport/exchange.ts';
 import { type Draw, drawFrom, mutatedRequest, pieces, plainRequest, render } from './mutations.ts';
 
 // The fast path and node:http alone get the same bytes: what they read must be the same.
@@ -59,7 +59,7 @@ async function startRecorder(fastPath: boolean): Promise<Recorder> {
   return recorder;
 }
 
-/** Sends the pieces, says that nothing follows, and gives what was read and the statuses of the answers. */
+/** Sends the pieces, says that nothing follows, and gives what was read and the statuses of the responses. */
 async function readings(recorder: Recorder, sent: readonly Buffer[]) {
   recorder.requests.length = 0;
   const socket = connect({ port: recorder.port, host: '127.0.0.1', noDelay: true });

@@ -65,6 +65,7 @@ export function dispatched(
     counters: new HttpCounters(),
     health: new Health(() => true),
     origins: new Origins([], 'node:8000'),
+    random: countingRandom(),
     log: fail,
     onFatal: fail,
     ...options,
@@ -97,7 +98,7 @@ export class RawClient {
   closed = false;
   #wake: () => void = () => {};
 
-  /** With the certificate of an authority, the connection uses TLS. */
+  /** With the certificate of a CA, the connection uses TLS. */
   constructor(port: number, host = '127.0.0.1', ca?: string) {
     this.socket = ca === undefined ? connect(port, host) : tls.connect({ port, host, ca });
     this.socket.setEncoding('latin1');
@@ -132,7 +133,7 @@ export class RawClient {
   }
 }
 
-/** Bodies of all answers in a stream of them, by their Content-Length. */
+/** Bodies of all responses in a stream of them, by their Content-Length. */
 export function answersIn(text: string): { head: string; body: string }[] {
   const answers: { head: string; body: string }[] = [];
   for (let rest = text; rest !== ''; ) {

@@ -1,13 +1,16 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
+import { auditMetrics } from '../../src/http/audited.ts';
 import {
   type Administration,
   HttpCounters,
   type Metric,
   nodeMetrics,
 } from '../../src/http/index.ts';
-import { counter, exposition, gauge, histogram } from '../../src/http/metric.ts';
+import { certificateMetrics } from '../../src/http/metrics/certificate-metrics.ts';
+import { counter, exposition, gauge, histogram } from '../../src/http/metrics/metric.ts';
 import { Histogram } from '../../src/monitor/index.ts';
+import { withTable } from '../support/generated.ts';
 import { createTable, drain, formedWorld, put, routerOf } from '../support/world.ts';
 import { post, RawClient, startTestServer, type TestServer } from './helpers.ts';
 
@@ -103,15 +106,23 @@ test.each([true, false])(
 test('the page on monitoring has every metric, and no other', async () => {
   const world = await formedWorld(1);
   const { node } = world.machine('n1');
-  const metrics = node ? nodeMetrics(node) : [];
+  const metrics = [
+    ...(node ? nodeMetrics(node) : []),
+    ...auditMetrics({ written: 0, lost: 0, isBehind: false }),
+    ...certificateMetrics([{ name: 'node', subject: 'n1', notAfter: 0 }]),
+  ];
   const server = await start({ administration: { ...administration, metrics: () => metrics } });
   const text = await (await fetch(`http://${server.address}/metrics`)).text();
-  const names = [...text.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name);
-  const page = readFileSync('docs/monitoring.md', 'utf8');
-  const documented = [...page.matchAll(/^\| `((?:flotilla|process)_\w+)` \|/gm)].map(
-    ([, name]) => name,
+  const rows = Array.from(
+    text.matchAll(/^# HELP (\w+) (.*)\n# TYPE \1 (\w+)$/gm),
+    ([, name, help = '', type = '']) => [`\`${name}\``, type, help],
   );
-  expect(documented).toEqual(names);
+  expect(rows).toHaveLength(text.split('# TYPE ').length - 1);
+  const page = readFileSync('docs/monitoring.md', 'utf8');
+  const head = ['metric', 'type', 'meaning'];
+  const generated = withTable(page, 'metrics', [head, head.map(() => '---'), ...rows]);
+  if (process.env['UPDATE_DOCS'] === '1') writeFileSync('docs/monitoring.md', generated);
+  else expect(page).toBe(generated);
 });
 
 test('what the node failed to process is counted', async () => {

@@ -5,10 +5,17 @@ import { Origins } from '../../src/http/origins.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from '../../src/http/routes.ts';
 import { dispatched, type PlainRequest } from './helpers.ts';
 
+const PROGRESS = { backups: [], restores: [], failures: [] };
 const administration: Administration = {
   status: () => Promise.resolve({ cluster: 'aa' }),
   metrics: () => [],
   command: () => Promise.resolve({ kind: 'done' }),
+  backups: {
+    progress: () => Promise.resolve(PROGRESS),
+    list: () =>
+      Promise.resolve({ store: '', backups: [], archives: [], damaged: [], progress: PROGRESS }),
+    run: () => Promise.resolve({}),
+  },
 };
 const ANSWERED = { status: 200, body: utf8('{}'), error: undefined };
 const NODE = { administration, handle: () => Promise.resolve(ANSWERED) };
@@ -26,7 +33,9 @@ function request(
   const body = utf8(
     path === '/_flotilla/indexes'
       ? '{"table":"t","index":"i","side":"items"}'
-      : '{"kind":"leave","groups":[1]}',
+      : path === '/_flotilla/backups'
+        ? '{"kind":"create","name":"nightly"}'
+        : '{"kind":"leave","groups":[1]}',
   );
   return { method, path, query: '', header: (name: HeaderName) => all[name], body };
 }

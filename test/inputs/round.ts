@@ -106,7 +106,7 @@ function processorMs(): number {
   return (user + system) / 1000;
 }
 
-/** Returns what is wrong with the answer. Rejects if there is none, or if it is not JSON. */
+/** Returns what is wrong with the response. Rejects if there is none, or if it is not JSON. */
 async function judge(
   server: Server,
   operation: string,

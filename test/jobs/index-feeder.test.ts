@@ -14,10 +14,18 @@ import {
 import { NEVER } from '../../src/ports/index.ts';
 import { ClusterClient } from '../../src/router/index.ts';
 import { SimRandom } from '../../src/sim/index.ts';
-import { decodeCommand, encodeResult, type GroupReply } from '../../src/store/index.ts';
+import {
+  decodeCommand,
+  encodeResult,
+  type GroupReply,
+  type PendingEntries,
+  type Query,
+} from '../../src/store/index.ts';
+import type { IndexOutbox } from '../../src/store/index-outbox.ts';
 import { FakeCluster, mapOf, tableOf } from '../router/fake-cluster.ts';
 import { install, TestReplica, WHOLE, write } from '../store/machine.ts';
 import { keyOf } from '../support/world.ts';
+import { runnerOn } from './runner.ts';
 
 const GOOD = 7;
 const SILENT = 8;
@@ -73,9 +81,9 @@ async function feederOf(indexes: readonly SecondaryIndex[]) {
     id: 1,
     isCurrent: () => Promise.resolve(true),
     outbox: table.machine.outbox,
-    *pendingEntries(id: number, skipped: number) {
+    *query(query: Query<Iterable<PendingEntries>>) {
       steps.push(0);
-      for (const change of table.machine.pendingEntries(id, skipped, table.state)) {
+      for (const change of table.machine.query(query, table.state)) {
         steps[steps.length - 1] = change.bytes;
         yield change;
       }
@@ -86,10 +94,8 @@ async function feederOf(indexes: readonly SecondaryIndex[]) {
       return true;
     },
   } as never as LedGroup;
-  const failed = (error: unknown) => {
-    throw error;
-  };
-  const context = { client, clock, buggify: NEVER, failed } as never as JobContext;
+  const { runner } = runnerOn(clock);
+  const context = { client, clock, buggify: NEVER, runner } as never as JobContext;
   const node = { led: () => [group], onPendingChange: () => {} } as never as LocalNode;
   const feeder = new IndexFeeder(node, context);
 
@@ -131,6 +137,31 @@ test('[I2] [K3] an index that does not answer keeps the changes from no other, a
   await cluster.time.runUntil(() => table.machine.outbox.size.changes === 0, 60_000);
   expect(table.machine.outbox.size.changes).toBe(0);
   expect(new Set(got.get(SILENT)).size).toBe(items);
+});
+
+test('[D3] a reader that waits ends the pause after a refusal, and later changes do not hold it up', async () => {
+  const { cluster, feeder, table, put } = await feederOf([indexOf(GOOD)]);
+  const { outbox } = table.machine as unknown as { outbox: IndexOutbox };
+  const accept = cluster.onGroup;
+  cluster.onGroup = () => ({ kind: 'wrong-shard' });
+  put('first', 'a');
+  feeder.run();
+  await cluster.time.pass(10);
+  const isDelivered = outbox.mark(1, Uint8Array.of(0), Uint8Array.of(255));
+  expect(isDelivered()).toBe(false);
+  // Each message to the index is followed by two more writes, so that the outbox is never empty.
+  let others = 0;
+  cluster.onGroup = (...request) => {
+    for (let i = 0; i < 2 && others < 100; i++) put(`other ${others++}`, 'a');
+    return accept(...request);
+  };
+  let othersBefore = Number.POSITIVE_INFINITY;
+  outbox.onProgress(1, () => {
+    if (isDelivered()) othersBefore = Math.min(othersBefore, others);
+  });
+  feeder.run();
+  await cluster.time.pass(5);
+  expect(othersBefore).toBeLessThan(10);
 });
 
 test('[E7] [S4] a step reads little of large items, however small their entries are', async () => {

@@ -11,6 +11,7 @@ import { decodeCommand, type GroupReply, type GroupRequest } from '../../src/sto
 import { mapOf, tableOf } from '../router/fake-cluster.ts';
 import { waitingClock } from '../support/waiting-clock.ts';
 import { drain } from '../support/world.ts';
+import { runnerOn } from './runner.ts';
 
 test('[K1] a group takes over the changes for indexes once, then tells the controller until it listens', async () => {
   const [record] = tableOf(1).shards;
@@ -42,18 +43,16 @@ test('[K1] a group takes over the changes for indexes once, then tells the contr
   const context = {
     client: { askLeader },
     controller: { command },
-    clock: waitingClock(0).clock,
     buggify: NEVER,
     notice: () => {},
-    failed: (error: unknown) => {
-      throw error;
-    },
+    runner: runnerOn(waitingClock(0).clock).runner,
   } as never as JobContext;
   const node = {
     get map() {
       return mapOf(1, tables);
     },
     led: () => [group],
+    clusterClock: { now: () => 7 },
   } as never as LocalNode;
   new ShardMover(node, context).run();
   for (let i = 0; i < 50; i++) await drain();

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { OPTION_RULES } from '../../src/raft/options.ts';
-import { BLOCKS, exampleLines, flat, makeProject, PAGE, PROGRAMS } from './page.ts';
+import { blockWith } from '../support/manual.ts';
+import { BLOCKS, EXAMPLES, exampleLines, flat, makeProject, PAGE, PROGRAMS } from './page.ts';
 
 let project: string;
 
@@ -24,6 +25,14 @@ test('the parts of programs in docs/library.md are parts of the examples', () =>
   const examples = exampleLines();
   for (const { text } of parts) expect(examples).toContain(flat(text));
 });
+
+test.each(['jest/ships.test.js', 'vitest/ships.test.js', 'vitest/template.yaml'])(
+  'docs/in-tests.md shows examples/%s as it is',
+  async (file) => {
+    const text = await readFile(join(EXAMPLES, file), 'utf8');
+    expect(blockWith('in-tests.md', text)).toBe(text);
+  },
+);
 
 test('docs/library.md has each option of a replica, with the value that the error for a missing one suggests', () => {
   const [, options = ''] = PAGE.split('### Options\n');

@@ -3,6 +3,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { blockWith } from '../support/manual.ts';
 import { BLOCKS, makeProject, PROGRAMS } from './page.ts';
 
 let project: string;
@@ -18,7 +19,6 @@ async function run(...args: readonly string[]): Promise<string> {
 
 /** What each whole program of docs/library.md prints, by what it is about. */
 const OUTPUTS: Readonly<Record<string, RegExp>> = {
-  startCluster: /^3 nodes, 0 tables\n$/,
   runWorld: /^clean, trace \w{16}\n$/,
   MemoryDisk: /^5 ms: synced/,
 };
@@ -31,6 +31,15 @@ test('the programs in docs/library.md work as pasted', async () => {
     await writeFile(join(project, 'program.mjs'), text);
     expect(await run('program.mjs')).toMatch(OUTPUTS[subjects[i] as string] as RegExp);
   }
+});
+
+test.each([
+  ['ListTablesCommand', '3 nodes, 0 tables\n'],
+  ['Stockholm', '2 ships\n'],
+  ['second.isolate()', 'n2 has vasa\n'],
+])('the program with %s in docs/start-cluster.md works as pasted', async (subject, output) => {
+  await writeFile(join(project, 'program.mjs'), blockWith('start-cluster.md', subject));
+  expect(await run('program.mjs')).toBe(output);
 });
 
 test('the commands in docs/library.md work as pasted', async () => {

@@ -349,7 +349,7 @@ describe('damage', () => {
         file: last,
         reason: `only ${length} of 65536 bytes are there`,
       });
-      // If the next file is empty as well, this one was never complete, because the disk was full or the process ended.
+      // If the next file is empty as well, this one was never complete, because the disk was full or the process exited.
       const made = await copied(
         cut,
         changed(spare, () => new Uint8Array(0)),

@@ -187,7 +187,7 @@ async function life(seed: number, steps: number): Promise<number> {
     expect(survived, `seed ${seed}, crash ${crashes}: no state matches`).not.toBe(-1);
     model = states[survived] as Model;
     removed = new Set([...removed].filter((replica) => !model.has(replica)));
-    // The process ends soon after the start, perhaps while it prepares a segment. This must lose nothing.
+    // The process exits soon after the start, perhaps while it prepares a segment. This must lose nothing.
     for (let i = random.below(30); i > 0; i--) await Promise.resolve();
     disk.crash();
   }

@@ -77,7 +77,7 @@ describe('the end of the log after a crash', () => {
       const disk = new MemoryDisk({ seed });
       let { log } = await opened(disk.process());
       await written(log, 1, entries(1, 3, 1));
-      // A long write is not completed, shorter ones follow at its position, and the node ends again.
+      // A long write is not completed, shorter ones follow at its position, and the node exits again.
       for (let crash = 0; crash < 3; crash++) {
         disk.hold();
         log.append(1, { entries: entries(4, 4 + random.below(40), 5 + crash, 60) }, () => {});
@@ -113,7 +113,7 @@ describe('the end of the log after a crash', () => {
         disk.hold();
         log.append(1, { entries: entries(last + 1, last + 1, 1) }, () => {});
         log.flush();
-        // The process ends during the write. The complete batch may be in the cache, but not on the disk.
+        // The process exits during the write. The complete batch may be in the cache, but not on the disk.
         disk.kill();
       } else {
         // The log has returned this data, so that a power failure must not remove it.

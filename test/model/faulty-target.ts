@@ -34,7 +34,7 @@ const LOST_ONCE_IN = 30;
 
 /**
  * Three nodes on virtual time whose processes and network fail, and whose shards are moved, split and merged. Like an SDK behind a
- * balancer, it repeats a request under its invocation id, on any node, until there is an answer.
+ * balancer, it repeats a request under its invocation id, on any node, until there is a response.
  */
 export class FaultyTarget implements Target {
   readonly mayBeStale = true;

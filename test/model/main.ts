@@ -1,6 +1,6 @@
 /**
  * `npm run test:model -- [--operations N] [--seed N] [--faults]` plays random histories on a simulated cluster and on the model, and compares every
- * answer. It stops at the first difference, prints the shortest history that shows it, and ends with exit code 1. With `--faults`
+ * response. It stops at the first difference, prints the shortest history that shows it, and ends with exit code 1. With `--faults`
  * each history has a cluster of its own, and is not shortened, since fewer requests would meet other faults.
  */
 import { parseArgs } from 'node:util';

@@ -31,7 +31,7 @@ import {
   typeOf,
 } from './values.ts';
 
-/** What the API must answer: the name of an error, or the members of the answer that the model knows. */
+/** What the API must answer: the name of an error, or the members of the response that the model knows. */
 export type Expected =
   | { readonly error: string; readonly item?: Attributes | undefined }
   | { readonly answer: object };

@@ -1,12 +1,31 @@
 /** Runs worlds of the simulator as it was built to the directory named, from a seed on, until one of them is not clean. */
 
 import { built } from '../../bench/built.ts';
+import type { Drawn } from '../../src/sim/index.ts';
 import { TRANSACTING } from '../support/transacting.ts';
 
-const [directory = '', nodes = '3', seeds = '1', from = '1', kind] = process.argv.slice(2);
+const [directory = '', nodes = '3', seeds = '1', from = '1', kind = 'any'] = process.argv.slice(2);
 const { nodeHost, runWorld } = await built(directory);
 
-const large = kind === 'large' ? { hasLargeItems: true, beginsOld: false } : {};
+const KINDS: Readonly<Record<string, Partial<Drawn>>> = {
+  large: { hasLargeItems: true, beginsOld: false },
+  transactions: TRANSACTING,
+  expiry: {
+    expiringPerSecond: 30,
+    operationsPerSecond: 10,
+    hasLargeItems: false,
+    beginsOld: false,
+  },
+  streams: { streams: 'switched', hasLargeItems: false, beginsOld: false },
+  backups: {
+    storeMoods: ['slow', 'flaky'],
+    hasLargeItems: false,
+    beginsOld: false,
+    clients: 2,
+    operationsPerSecond: 10,
+    endsInDisaster: false,
+  },
+};
 
 // Whatever is thrown outside of a process of the world is found, too.
 let current = 0;
@@ -22,7 +41,7 @@ for (current = Number(from); current < Number(from) + Number(seeds); current++) 
     nodes: Number(nodes),
     minutes: 1,
     host: nodeHost(),
-    drawn: kind === 'transactions' ? TRANSACTING : large,
+    drawn: KINDS[kind] ?? {},
   });
   if (outcome !== 'clean') found(`${outcome}: ${wrong[0]}`);
 }

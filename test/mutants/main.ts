@@ -1,6 +1,6 @@
 /**
  * `npm run sim:mutants`: switches on known mistakes, one at a time, and counts how many seeds the simulator needs to find each.
- * Each is a copy of the source with one place changed, and built. With `--write` their rows in docs/mutants.md are replaced.
+ * Each is a copy of the source with one place changed, and built. With `--write` their rows in docs/internals/mutants.md are replaced.
  */
 
 import { spawn } from 'node:child_process';
@@ -9,9 +9,12 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { transformSync } from 'esbuild';
+import { BACKUP_MUTANTS } from './backups.ts';
+import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { MUTANTS } from './mutants.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
+import { STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
 const { values } = parseArgs({
@@ -26,7 +29,7 @@ const { values } = parseArgs({
 const ROOT = join(import.meta.dirname, '../..');
 const CACHE = join(ROOT, 'node_modules/.cache/mutants');
 const HUNT = join(import.meta.dirname, 'hunt.ts');
-const DOCUMENT = join(ROOT, 'docs/mutants.md');
+const DOCUMENT = join(ROOT, 'docs/internals/mutants.md');
 const NODES = 3;
 
 export interface Found {
@@ -87,6 +90,9 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
 /** The kind of the worlds in which a mutant is tried. */
 function kindFor(mutant: Mutant): string {
   if (NEIGHBOUR_MUTANTS.includes(mutant)) return 'large';
+  if (EXPIRY_MUTANTS.includes(mutant)) return 'expiry';
+  if (STREAM_MUTANTS.includes(mutant)) return 'streams';
+  if (BACKUP_MUTANTS.includes(mutant)) return 'backups';
   return TRANSACTION_MUTANTS.includes(mutant) ? 'transactions' : 'any';
 }
 

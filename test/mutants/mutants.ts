@@ -1,5 +1,8 @@
+import { BACKUP_MUTANTS } from './backups.ts';
+import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
+import { STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
 /** Mistakes that real implementations made, and some that this one could: the simulator has to find each of them. */
@@ -148,16 +151,16 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a consistent read is served as any other',
     rule: 'D1',
-    file: 'node/services/data-service.ts',
+    file: 'node/data/query-runner.ts',
     from: 'if (!consistent && this.#caughtUp.get(replica) === true) {',
     to: 'if (this.#caughtUp.get(replica) === true) {',
   },
   {
     name: 'a follower finds nothing for reads that are eventually consistent',
     rule: 'D1',
-    file: 'node/services/data-service.ts',
-    from: 'const found = machine.read(shard, epoch, key, replica.state);',
-    to: 'const isIt = request.consistent || held.replica.isLeader;\n          const there = machine.read(shard, epoch, key, replica.state);\n          const found = isIt || !there ? there : { item: undefined };',
+    file: 'node/data/query-runner.ts',
+    from: "else if (outcome.kind !== 'blocked') reply(outcome);",
+    to: "else if (outcome.kind !== 'blocked') reply(outcome.kind === 'item' && consistency === 'eventual' && !replica.isLeader ? { ...outcome, item: undefined } : outcome);",
   },
   {
     name: 'an installed snapshot leaves the old memtable',
@@ -316,7 +319,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a copy goes on though changes that it needs are listed no more',
     rule: 'C3',
-    file: 'store/data-machine.ts',
+    file: 'store/queries/read-part.ts',
     from: "if (!isNew && changes < logged) return 'begin-anew';",
     to: '',
   },
@@ -344,21 +347,21 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a consistent page is served as any other',
     rule: 'D1',
-    file: 'node/services/data-service.ts',
-    from: '(held, request.query, request.consistent,',
-    to: '(held, request.query, false,',
+    file: 'store/queries/read-page.ts',
+    from: "(consistent ? 'linearizable' : 'eventual')",
+    to: "(consistent ? 'eventual' : 'eventual')",
   },
   {
     name: 'a page is read of a shard that has moved on',
     rule: 'S2',
-    file: 'store/data-machine.ts',
+    file: 'store/queries/read-page.ts',
     from: "const gone = shard?.epoch !== query.epoch || shard.state !== 'serving';",
     to: 'const gone = shard === undefined;',
   },
   {
     name: 'a page goes on in a shard that moves on meanwhile',
     rule: 'S2',
-    file: 'store/data-machine.ts',
+    file: 'store/queries/read-page.ts',
     from: "return gone ? 'wrong-shard' : reader.step(state);",
     to: "const seen = reader as { begun?: boolean };\n        if (gone && !seen.begun) return 'wrong-shard';\n        seen.begun = true;\n        return reader.step(state);",
   },
@@ -372,7 +375,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a page that goes backwards goes on at the wrong end',
     rule: 'D1',
-    file: 'store/page-reader.ts',
+    file: 'store/queries/page-reader.ts',
     from: 'if (this.#operation.reverse) this.#to = key;',
     to: 'if (this.#operation.reverse) this.#from = afterKey(key);',
   },
@@ -405,11 +408,39 @@ export const MUTANTS: readonly Mutant[] = [
     to: 'if (left && !this.#state.get(itemKey(change.item))) entries.push(',
   },
   {
+    name: 'a read of a global index does not wait for the outbox',
+    rule: 'D3',
+    file: 'store/queries/await-delivery.ts',
+    from: 'if (isDelivered()) return DELIVERED;',
+    to: 'return DELIVERED;',
+  },
+  {
+    name: 'a read of a global index trusts a follower that lags',
+    rule: 'D3',
+    file: 'router/replica-read.ts',
+    from: 'if (!wait || this.#replica === undefined) return true;',
+    to: 'return true;',
+  },
+  {
+    name: 'a read of a global index does not wait for the locks of a transaction',
+    rule: 'D3',
+    file: 'router/router.ts',
+    from: 'waits.acknowledged(table.id, key.hash, true);',
+    to: 'waits.acknowledged(table.id, key.hash, false);',
+  },
+  {
+    name: 'a split leaves all entries of local indexes counted in its upper half',
+    rule: 'I8',
+    file: 'store/commands/split-shard.ts',
+    from: 'combinedSizes(shard.indexSizes, -1, below);',
+    to: 'shard.indexSizes;',
+  },
+  {
     name: 'a shard forgets its global indexes when it splits',
     rule: 'K4',
     file: 'store/shards.ts',
-    from: "this.#add({ ...newShard(range, 'serving', contents, sequence), settings });",
-    to: "this.#add({ ...newShard(range, 'serving', contents, sequence), settings: { ...settings, globalIndexes: [] } });",
+    from: '      settings,\n      indexSizes,',
+    to: 'settings: { ...settings, globalIndexes: [] }, indexSizes,',
   },
   {
     name: 'a shard moves without its last changes for global indexes',
@@ -492,8 +523,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'what changes while a split is counted is not counted',
     rule: 'S3',
     file: 'store/shards.ts',
-    from: 'return lower && compareBytes(key, lower.next) < 0 ? [shard, lower] : [shard];',
-    to: 'return lower && key.length < 0 ? [shard, lower] : [shard];',
+    from: 'const has = (part: LowerPart) => compareBytes(key, part.next) < 0;',
+    to: 'const has = (part: LowerPart) => part.next.length + key.length < 0;',
   },
   {
     name: 'a split keeps the epoch',
@@ -554,7 +585,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a replica in quarantine stays where it is',
     rule: 'L2',
-    file: 'jobs/member-keeper.ts',
+    file: 'jobs/member-reconciler.ts',
     from: 'if (replicas.length === 0) return;',
     to: 'if (replicas.length >= 0) return;',
     nodes: 5,
@@ -630,7 +661,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a part of a shard returns while the old copy is purged',
     rule: 'K6',
     file: 'jobs/shard-mover.ts',
-    from: 'if (!group.hasRoomFor({ id: shard, epoch, ...range })) return false;',
+    from: 'if (!group.query(isVacant({ id: shard, epoch, ...range }))) return false;',
     to: '',
   },
   {
@@ -648,6 +679,9 @@ export const MUTANTS: readonly Mutant[] = [
     from: 'missed + (isRescued ? LOST_MAPS : 0)',
     to: 'isRescued ? 0 : missed',
   },
+  ...EXPIRY_MUTANTS,
   ...NEIGHBOUR_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...STREAM_MUTANTS,
+  ...BACKUP_MUTANTS,
 ];

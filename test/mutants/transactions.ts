@@ -34,7 +34,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     name: 'a transaction loses its lock at a split',
     rule: 'T8',
     file: 'store/commands/split-shard.ts',
-    from: '    shards.remove(id);',
+    from: '  shards.remove(id);',
     to: '    for (const one of group.ledger.recordsIn((place) => shards.covers(shard, place))) group.ledger.remove(one.id);\n    shards.remove(id);',
   },
   {

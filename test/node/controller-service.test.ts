@@ -1,9 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import type { ControllerReply } from '../../src/controller/index.ts';
-import {
-  ControllerService,
-  type HeldController,
-} from '../../src/node/services/controller-service.ts';
+import { ControllerService, type HeldController } from '../../src/node/rpc/controller-service.ts';
 import { nodeHost } from '../../src/platform/index.ts';
 import { VirtualTime } from '../../src/sim/index.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DataService, type HeldGroups } from '../../src/node/services/data-service.ts';
+import { DataService, type HeldGroups } from '../../src/node/data/data-service.ts';
 import type { GroupReply } from '../../src/store/index.ts';
 import { install, TestReplica } from '../store/machine.ts';
 import { waitingClock } from '../support/waiting-clock.ts';

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { encodeAction, storageKey, storagePlace } from '../../src/item/index.ts';
-import { DataService, type HeldGroups } from '../../src/node/services/data-service.ts';
+import { DataService, type HeldGroups } from '../../src/node/data/data-service.ts';
 import { encodeShardPart, type GroupRequest, START } from '../../src/store/index.ts';
+import { partOf } from '../../src/store/queries/read-part.ts';
 import { install, putting, TestReplica, WHOLE } from '../store/machine.ts';
 import { waitingClock } from '../support/waiting-clock.ts';
 import { addOf, keyOf, wholeTable } from '../support/world.ts';
@@ -27,7 +28,7 @@ async function locking(): Promise<TestReplica> {
   return replica;
 }
 
-/** The answers to reads of the item that begin on a busy node, just before its shard begins to serve. */
+/** The responses to reads of the item that begin on a busy node, just before its shard begins to serve. */
 function answers(table: TestReplica, shard: number, serve: () => void): string[] {
   const { machine, state } = table;
   const replica = { state, confirmRead: (settle: (confirmed: boolean) => void) => settle(true) };
@@ -62,7 +63,7 @@ test('[T4] [T8] a read that waits for its turn does not pass the locks that arri
   const [from, to] = [await locking(), await TestReplica.open()];
   for (const kind of ['list-changes', 'fence-shard'] as const)
     from.apply(0, { kind, shard: 1, epoch: 1 });
-  const made = from.machine.part(1, 1, START, 100_000, from.state);
+  const made = from.machine.query(partOf(1, 1, START, 100_000), from.state);
   if (typeof made !== 'object') throw new Error('no part');
   to.apply(0, { kind: 'raise-level', level: 2 });
   to.apply(0, { kind: 'receive-shard', shard: 1, table: 1, epoch: 2, config: 1, ...WHOLE });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { GroupRecord, MemberRecord } from '../../src/controller/index.ts';
 import { EMPTY_ROSTER, type Roster } from '../../src/node/records/roster.ts';
-import { forgetNodes, type RescueHost } from '../../src/node/services/forget.ts';
-import { planRescue, type Survey } from '../../src/node/services/rescue.ts';
+import { forgetNodes, type RescueHost } from '../../src/node/repair/forget.ts';
+import { planRescue, type Survey } from '../../src/node/repair/rescue.ts';
 import type { Config } from '../../src/raft/index.ts';
 import { waitingClock } from '../support/waiting-clock.ts';
 

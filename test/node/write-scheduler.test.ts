@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Work } from '../../src/engine/work.ts';
-import { WriteScheduler } from '../../src/node/services/write-scheduler.ts';
+import { WriteScheduler } from '../../src/node/data/write-scheduler.ts';
 import { nodeHost } from '../../src/platform/index.ts';
 import { VirtualTime } from '../../src/sim/index.ts';
 

@@ -9,8 +9,8 @@ import {
   policyMistake,
   rightsOf,
 } from '../../src/policy/index.ts';
-import { Kept } from '../../src/policy/kept.ts';
 import { matches, patternOf } from '../../src/policy/pattern.ts';
+import { PolicyCache } from '../../src/policy/policy-cache.ts';
 import { allow, arn, callerWith, deny, EVERYTHING, policy, variable } from '../support/policies.ts';
 
 function verdict(facts: Facts, ...asked: Parameters<typeof rightsOf>) {
@@ -255,7 +255,7 @@ test('[Z1] administration needs an action of its own', () => {
 });
 
 test('[B2] sessions share parsed policies, and all that is kept has one bound', () => {
-  const kept = new Kept<string>();
+  const kept = new PolicyCache<string>();
   const caller = callerWith('ann', EVERYTHING);
   const table = {};
   const parsed = (name: string) =>

@@ -134,7 +134,7 @@ function expectKnownError(status: number, body: string, context: unknown): void 
 }
 
 test(`[B4] [J1] [J2] [J3] thousands of bad bodies each get DynamoDB’s error, others notice nothing (seed ${SEED})`, async () => {
-  const witness = await startWitness();
+  const witness = await startRollbackDetector();
   const agent = new http.Agent({ keepAlive: true, maxSockets: 16 });
   const names = OPERATIONS.map(({ name }) => name).filter((name) => name !== 'DeleteTable');
   const statuses = new Map<number, number>();
@@ -158,7 +158,7 @@ test(`[B4] [J1] [J2] [J3] thousands of bad bodies each get DynamoDB’s error, o
 });
 
 test(`[B3] [F13] [H2] thousands of bad streams each get an answer or an end, others notice nothing (seed ${SEED})`, async () => {
-  const witness = await startWitness();
+  const witness = await startRollbackDetector();
   // Heads and bodies that do not go on, and clients that do not read, stay there all the time.
   const slow = Array.from({ length: 300 }, (_, i) => {
     const text = post('PutItem', `{"TableName":"targets","Item":"${'x'.repeat(50_000)}"}`);
@@ -202,7 +202,7 @@ test(`[B3] [F13] [H2] thousands of bad streams each get an answer or an end, oth
 });
 
 test('[F44] 1 500 clients that come back at the same moment, again and again, are all served', async () => {
-  const witness = await startWitness();
+  const witness = await startRollbackDetector();
   const parameters = { TableName: 'ships', Key: { pk: { S: 'witness' } } };
   const request = Buffer.from(post('GetItem', JSON.stringify(parameters)));
   for (let round = 0; round < 3; round++) {
@@ -254,7 +254,7 @@ function sendBody({ operation, body }: BadRequest, agent: http.Agent) {
 }
 
 /** An ordinary client at work meanwhile: its item stays as it is, and its requests are as fast as they were, roughly. */
-async function startWitness() {
+async function startRollbackDetector() {
   const agent = new http.Agent({ keepAlive: true });
   const pids = cluster.nodes.map((node) => cluster.process(node).child.pid);
   const Item = { pk: { S: 'witness' }, v: { S: 'untouched' }, n: { N: '42' } };

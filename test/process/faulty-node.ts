@@ -19,13 +19,21 @@ const store = import(new URL('store/index.js', built).href) as Promise<
   typeof import('../../src/store/index.ts')
 >;
 
+const repair = import(new URL('node/repair/broken-replicas.js', built).href) as Promise<
+  typeof import('../../src/node/repair/broken-replicas.ts')
+>;
+
 export type Fault =
   /** Each write to the log takes so much longer. */
   | { readonly kind: 'slow-log'; readonly ms: number }
   /** The next write to the log fails. */
   | { readonly kind: 'fail-log' }
-  /** The next write to an item with this in it meets a broken invariant, at this node's replica alone. */
+  /**
+   * The next write to an item with this in it meets a broken invariant, at this node's replica alone. The replica is not replaced before
+   * `allow-replacement`, since it would otherwise be gone too soon for a test to see it.
+   */
   | { readonly kind: 'break-replica'; readonly at: string }
+  | { readonly kind: 'allow-replacement' }
   /** The process kills itself at the `count`th step of this kind from now on, before or after it is done. */
   | {
       readonly kind: 'kill';
@@ -35,18 +43,12 @@ export type Fault =
     };
 
 /** What a node does with its disk. */
-export type Step =
-  | 'log-write'
-  | 'log-create'
-  | 'log-rename'
-  | 'log-remove'
-  | 'snapshot-write'
-  | 'snapshot-remove'
-  | 'engine-commit';
+export type Step = 'log-write' | 'log-create' | 'log-rename' | 'log-remove' | 'engine-commit';
 
 let slowMs = 0;
 let failNext = false;
 let breakAt: Buffer | undefined;
+let mayReplace = true;
 let kill: Extract<Fault, { kind: 'kill' }> | undefined;
 
 function take(fault: Fault): void {
@@ -59,6 +61,10 @@ function take(fault: Fault): void {
       break;
     case 'break-replica':
       breakAt = Buffer.from(fault.at);
+      mayReplace = false;
+      break;
+    case 'allow-replacement':
+      mayReplace = true;
       break;
     case 'kill':
       kill = fault;
@@ -76,6 +82,11 @@ async function breakReplicas(): Promise<void> {
     }
     return apply.call(this, data, state);
   };
+  const { BrokenReplicas } = await repair;
+  const { renewable } = BrokenReplicas.prototype;
+  BrokenReplicas.prototype.renewable = function () {
+    return mayReplace ? renewable.call(this) : [];
+  };
 }
 
 async function step<T>(at: Step | undefined, work: () => Promise<T>): Promise<T> {
@@ -92,7 +103,6 @@ function die(): void {
 
 function faultyDisk(disk: Disk): Disk {
   const isLog = (path: string) => path.startsWith('log/');
-  const isSnapshot = (path: string) => path.startsWith('snapshots/');
   return {
     ...disk,
     open: async (path, options) => {
@@ -101,17 +111,13 @@ function faultyDisk(disk: Disk): Disk {
     },
     rename: (from, to) => step(isLog(from) ? 'log-rename' : undefined, () => disk.rename(from, to)),
     remove: (path) => {
-      const at = isLog(path) ? 'log-remove' : isSnapshot(path) ? 'snapshot-remove' : undefined;
+      const at = isLog(path) ? 'log-remove' : undefined;
       return step(at, () => disk.remove(path));
     },
   };
 
   function faultyFile(path: string, file: DiskFile): DiskFile {
-    const at: Step | undefined = isLog(path)
-      ? 'log-write'
-      : isSnapshot(path)
-        ? 'snapshot-write'
-        : undefined;
+    const at: Step | undefined = isLog(path) ? 'log-write' : undefined;
     return {
       write: (position, bytes) =>
         step(at, async () => {

@@ -13,7 +13,7 @@ async function made(start: Promise<ProcessCluster>): Promise<ProcessCluster> {
   return cluster;
 }
 
-/** The process ended by itself, with one line that says why. */
+/** The process exited by itself, with one line that says why. */
 async function expectRefusal(cluster: ProcessCluster, node: ClusterNode, why: RegExp) {
   const { code, stderr } = await cluster.process(node).finished;
   const lines = stderr.split('\n').filter((line) => line.startsWith('flotilla: '));

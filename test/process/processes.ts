@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const PROGRAM = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
-/** A call of a deprecated API ends the process, so that a test fails before Node.js removes the API. */
+/** A call of a deprecated API terminates the process, so that a test fails before Node.js removes the API. */
 const STRICT_PROGRAM = [process.execPath, '--throw-deprecation', PROGRAM];
 const POLL_MS = 20;
 
@@ -105,7 +105,7 @@ export interface Answer {
   readonly body: Record<string, unknown>;
 }
 
-/** One call of the API over a connection of the agent. Rejects when there is no answer. */
+/** One call of the API over a connection of the agent. Rejects when there is no response. */
 export function call(
   port: number,
   operation: string,

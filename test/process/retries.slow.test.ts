@@ -13,7 +13,7 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, startCluster } from '../../src/index.ts';
 
-/** Where a connection breaks: before the answer comes back, or as soon as the request is on its way. */
+/** Where a connection breaks: before the response comes back, or as soon as the request is on its way. */
 type Where = 'answer' | 'request';
 
 interface Cut {

@@ -55,7 +55,7 @@ test('[F45] [R8] a node that stands still most of the time leaves leading to oth
   }
 });
 
-/** Large answers are asked for on many connections, and nobody reads them. */
+/** Large responses are asked for on many connections, and nobody reads them. */
 const DEAF_CONNECTIONS = 150;
 const LARGE_BYTES = 300 * 1024;
 /** 150 connections have asked for 16 answers of 300 KiB each: 700 MiB. */

@@ -33,7 +33,7 @@ export class Checker {
     return this.#committed.length - 1;
   }
 
-  /** A read begins. Its answer must include everything that is committed now. */
+  /** A read begins. Its response must include everything that is committed now. */
   readAsked(context: number): void {
     this.#reads.set(context, this.committedIndex);
   }

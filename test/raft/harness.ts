@@ -293,7 +293,7 @@ export class SimReplica {
     if (reported) this.raft.snapshotInstalled(installing.meta);
   }
 
-  /** Ends the replica at once. The oldest `survive` writes under way have reached the disk without being reported. */
+  /** Ends the replica at once. The oldest `survive` writes in flight have reached the disk without being reported. */
   crash(survive = 0): void {
     for (const ready of this.writes.splice(0, survive)) writeTo(this.disk, ready);
     this.alive = false;

@@ -106,7 +106,7 @@ describe('Raft paper §5.3: log replication', () => {
     const ready = replica.takeReady();
     expect(ready?.messages).toEqual([]);
     expect(ready?.messagesAfterWrite).toMatchObject([{ index: 1, rejected: false }]);
-    // The same append arrives again while the write is under way. There is still nothing to send.
+    // The same append arrives again while the write is in flight. There is still nothing to send.
     replica.raft.step(append(1, 0, 0, [entry(1, 1)]));
     expect(sent(replica)).toEqual({ now: [], afterWrite: [] });
     replica.completeWrites();

@@ -234,14 +234,14 @@ class World {
     if (installing === undefined) return;
     const reported = this.#random.chance(80);
     replica.install(this.#random.chance(85) ? this.#replica(installing.from) : undefined, reported);
-    // The process ends when the snapshot is durable and the core has not been told yet.
+    // The process exits when the snapshot is durable and the core has not been told yet.
     if (!reported && replica.state === replica.disk.state) replica.crash(0);
   }
 
   #partition(): void {
     this.#cut.clear();
     const oneWay = this.#random.chance(30);
-    // In half of the cases, the leader is alone on its side, so that its answers may be outdated.
+    // In half of the cases, the leader is alone on its side, so that its responses may be outdated.
     const leader = this.#random.chance(50)
       ? this.replicas.find(({ alive, raft }) => alive && raft.role === 'leader')
       : undefined;

@@ -28,7 +28,7 @@ import { printConfig, printMessage, printReady, printStatus } from './print.ts';
 //   settle                  does everything until nothing is left; prints the delivered messages without heartbeats
 //   disk 1 slow|fast        sets whether settle completes the writes of this replica
 //   cut 1 [2 …] | heal      cuts the links between these replicas and the others
-//   crash 1 [n] | restart 1 n writes under way survive (default: 0)
+//   crash 1 [n] | restart 1 n writes in flight survive (default: 0)
 //   flush 1 keep            makes the state durable and compacts all but `keep` entries
 //   snapshots 1 | install 1 | fail 1
 //   status [1 …]

@@ -314,7 +314,7 @@ describe('a plain read', () => {
     fake.leader = 'n1';
     await writeAt(100);
     expect(await read()).toEqual(['n1', false]);
-    // Another leader answers later, and then a late answer of the first one comes.
+    // Another leader answers later, and then a late response of the first one comes.
     fake.leader = 'n2';
     await writeAt(200);
     expect(await read()).toEqual(['n1', true]);

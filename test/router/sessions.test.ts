@@ -36,7 +36,7 @@ interface Try {
  */
 class Model {
   readonly effects = new Map<Write, number>();
-  readonly underWay: Write[] = [];
+  readonly inFlight: Write[] = [];
   readonly groups = new Map(GROUPS.map((group) => [group, new Sessions()]));
   answered = 0;
   readonly #random: SimRandom;
@@ -68,20 +68,20 @@ class Model {
     const what = random.below(20);
     if (what === 0 && this.#moves) this.#move(random.below(SHARDS), random.pick(GROUPS));
     else if (what === 1) this.#arriveLate();
-    else if (what < 8 && this.underWay.length < UNDER_WAY_MAX) this.#begin();
-    else if (this.underWay.length > 0) this.#try(random.pick(this.underWay));
+    else if (what < 8 && this.inFlight.length < UNDER_WAY_MAX) this.#begin();
+    else if (this.inFlight.length > 0) this.#try(random.pick(this.inFlight));
   }
 
   #begin(): void {
     const shard = this.#random.below(SHARDS);
     const hangs = (other: number) => this.#owner[other] === STUCK;
     // There is always one that hangs, and room for others.
-    if (hangs(shard) && this.underWay.some((write) => hangs(write.shard))) return;
+    if (hangs(shard) && this.inFlight.some((write) => hangs(write.shard))) return;
     const group = this.#believed[shard] as number;
     const pending = new PendingWrite(this.#sessions, group, this.#now);
     const write = { pending, shard, begunAt: this.#now };
     this.effects.set(write, 0);
-    this.underWay.push(write);
+    this.inFlight.push(write);
   }
 
   #try(write: Write): void {
@@ -121,7 +121,7 @@ class Model {
 
   #end(write: Write): void {
     write.pending.end();
-    this.underWay.splice(this.underWay.indexOf(write), 1);
+    this.inFlight.splice(this.inFlight.indexOf(write), 1);
   }
 
   #arriveLate(): void {
@@ -182,7 +182,7 @@ describe("a router's sessions", () => {
       }
     }
     expect(model.answered).toBeGreaterThan(1_000);
-    // An answer is counted with some 250 bytes. In the order of their calls some are answered late, since tries are lost.
+    // A response is counted with some 250 bytes. In the order of their calls some are answered late, since tries are lost.
     expect(most).toBeLessThan(30 * UNDER_WAY_MAX * 250);
   });
 });

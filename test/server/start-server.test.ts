@@ -3,7 +3,13 @@ import { createServer, type Server as NetServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type ServerOptions, StartError, startServer } from '../../src/server/index.ts';
+import { TICK_MS } from '../../src/group/index.ts';
+import {
+  MemoryStorage,
+  type ServerOptions,
+  StartError,
+  startServer,
+} from '../../src/server/index.ts';
 import { isWithin } from '../../src/server/paths.ts';
 import { freePorts } from '../process/processes.ts';
 
@@ -139,4 +145,25 @@ describe('a path that must be outside the data directory', () => {
     const at = await directories();
     expect(await isWithin(at('data-audit'), at('link'))).toBe(false);
   });
+});
+
+test('a node alone is ready before its first tick, also when it restarts', async () => {
+  const options: ServerOptions = {
+    ...(await alone()),
+    memory: new MemoryStorage(),
+    wrapClock: (clock) => ({
+      ...clock,
+      after: (ms, callback) => (ms < TICK_MS / 2 ? clock.after(ms, callback) : { cancel() {} }),
+    }),
+  };
+  for (let starts = 0; starts < 2; starts++) {
+    const server = await startServer(options);
+    await server.node.whenReady();
+    const listed = await server.handle({
+      target: 'DynamoDB_20120810.ListTables',
+      body: Buffer.from('{}'),
+    });
+    await server.stop();
+    expect(listed.status).toBe(200);
+  }
 });

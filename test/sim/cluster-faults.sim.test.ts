@@ -12,6 +12,8 @@ describeFaults('replicas, shards and nodes that come and go', MEMBER_FAULTS, {
   'cut-at-change': { nodes: 5 },
   'stop-at-change': { nodes: 5, seed: 12 },
   'drain-node': { nodes: 5 },
+  // An operator splits nothing if shards that split by themselves are many already.
+  'split-shard': { drawn: { splitBytes: 1_000_000, splitPerSecond: 1_000 } },
 });
 
 test('every fault is here or in machine-faults.sim.test.ts', () => {

@@ -287,7 +287,7 @@ describe('[D1] the checker', () => {
   });
 });
 
-/** Applies the definition: tries all orders of all operations with an answer and of any of those without one. */
+/** Applies the definition: tries all orders of all operations with a response and of any of those without one. */
 function someOrderFits(left: readonly Operation<RegisterInput, string>[], state: string): boolean {
   if (left.every(({ output }) => output === undefined)) return true;
   const firstReturn = Math.min(...left.map(({ returnedAt }) => returnedAt));

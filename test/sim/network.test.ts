@@ -64,6 +64,18 @@ describe('the simulated network', () => {
     expect(client.events.filter((event) => event === 'closed')).toHaveLength(1);
   });
 
+  test('the latency does not limit how many small frames a busy connection carries', async () => {
+    const { time, network, server, connect } = await setUp();
+    network.latencyMs = [20, 20];
+    const connection = connect();
+    for (let i = 0; i < 2_000; i++) {
+      connection.send([Uint8Array.of(1)]);
+      await time.pass(5);
+    }
+    await time.pass(2_000);
+    expect(server.bytes).toBe(2_000);
+  });
+
   test('refuses where nobody listens, at once', async () => {
     const { time, client, connect, listener } = await setUp();
     await listener.close();

@@ -4,7 +4,8 @@ import type { Reader } from '../../src/engine/index.ts';
 import { type Condition, hashToHex, storageKey } from '../../src/item/index.ts';
 import { SimRandom } from '../../src/sim/index.ts';
 import { encodeCommand } from '../../src/store/index.ts';
-import { PageReader } from '../../src/store/page-reader.ts';
+import { PageReader } from '../../src/store/queries/page-reader.ts';
+import { pageOf as pageQuery } from '../../src/store/queries/read-page.ts';
 import { keyOf, wholeTable } from '../support/world.ts';
 import { contentOf, counted, install, putting, TestReplica, write } from './machine.ts';
 
@@ -12,10 +13,10 @@ const HALF = '8000000000000000';
 
 function pageOf(replica: TestReplica, shard: number, epoch: number, more = {}) {
   const table = { id: 1 } as never;
-  const reader = replica.machine.page({ shard, epoch, operation: wholeTable(table, more) });
+  const reader = pageQuery({ shard, epoch, operation: wholeTable(table, more) });
   let slices = 0;
   for (;;) {
-    const outcome = reader.step(replica.state);
+    const outcome = replica.machine.query(reader, replica.state);
     slices++;
     if (outcome !== 'more') return { outcome, slices };
   }
@@ -36,10 +37,10 @@ describe('shards', () => {
     expect(counted(replica.apply(1, write(7, 3, low, { shard: 2 })))).toBe('wrong-shard');
     expect(counted(replica.apply(1, write(7, 4, high)))).toBe('wrong-shard');
     const key = (table: number, of: string) => storageKey(table, keyOf(of));
-    expect(replica.machine.read(1, 1, key(1, low), replica.state)?.item).toBeDefined();
-    expect(replica.machine.read(1, 2, key(1, low), replica.state)).toBeUndefined();
-    expect(replica.machine.read(1, 1, key(1, high), replica.state)).toBeUndefined();
-    expect(replica.machine.read(1, 1, key(2, low), replica.state)).toBeUndefined();
+    expect(replica.read(1, 1, key(1, low))?.item).toBeDefined();
+    expect(replica.read(1, 2, key(1, low))).toBeUndefined();
+    expect(replica.read(1, 1, key(1, high))).toBeUndefined();
+    expect(replica.read(1, 1, key(2, low))).toBeUndefined();
     expect(pageOf(replica, 1, 2).outcome).toBe('wrong-shard');
   });
 
@@ -155,7 +156,7 @@ describe('applying', () => {
       const damaged = value.slice();
       damaged[i] = (damaged[i] ?? 0) ^ 0x10;
       replica.state.apply(replica.state.appliedIndex + 1, 1, [{ key: at, value: damaged }]);
-      expect(() => replica.machine.read(1, 1, key, replica.state)).toThrow(/checksum/);
+      expect(() => replica.read(1, 1, key)).toThrow(/checksum/);
       expect(() => pageOf(replica, 1, 1)).toThrow(/checksum/);
     }
   });
@@ -185,7 +186,7 @@ describe('pages', () => {
     replica.apply(0, install());
     for (let i = 1; i <= 12; i++) replica.apply(1, putting(7, i, `k${i}`, 'v'.repeat(300_000)));
     for (const filter of [undefined, NEVER]) {
-      const reader = replica.machine.page({
+      const reader = pageQuery({
         shard: 1,
         epoch: 1,
         operation: wholeTable({ id: 1 } as never, { maxBytes: 1e9, ...(filter && { filter }) }),
@@ -203,7 +204,7 @@ describe('pages', () => {
         },
       };
       let slices = 1;
-      for (; reader.step(counting) === 'more'; slices++) {
+      for (; replica.machine.query(reader, counting) === 'more'; slices++) {
         expect(read).toBe(1);
         read = 0;
       }
@@ -246,14 +247,14 @@ describe('pages', () => {
     const replica = await TestReplica.open();
     replica.apply(0, install());
     for (let i = 1; i <= 300; i++) replica.apply(1, putting(7, i, `k${i}`, 'v'));
-    const reader = replica.machine.page({
+    const reader = pageQuery({
       shard: 1,
       epoch: 1,
       operation: wholeTable({ id: 1 } as never),
     });
-    expect(reader.step(replica.state)).toBe('more');
+    expect(replica.machine.query(reader, replica.state)).toBe('more');
     replica.apply(2, { kind: 'purge-shard', shard: 1, epoch: 1, config: 1, keys: 1 });
-    expect(reader.step(replica.state)).toBe('wrong-shard');
+    expect(replica.machine.query(reader, replica.state)).toBe('wrong-shard');
   });
 });
 

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { MemoryDisk, SnapshotReader, writeSnapshot } from '../../src/engine/index.ts';
 import { storageKey } from '../../src/item/index.ts';
 import { type DataCommand, encodeCommand } from '../../src/store/index.ts';
 import { itemKey, pendingKey } from '../../src/store/keys.ts';
+import { changesOf } from '../../src/store/queries/read-changes.ts';
+import { readSnapshot, snapshotOf } from '../support/snapshots.ts';
 import { keyOf } from '../support/world.ts';
 import { contentOf, install, putting, TestReplica } from './machine.ts';
 
@@ -51,12 +52,8 @@ test.each<DataCommand>([
 test('[E9] [E3] a snapshot pauses among deleted keys, and has everything', async () => {
   const replica = await sparse();
   const check = sliceCheck(replica);
-  const disk = new MemoryDisk({ seed: 1 }).process();
-  await writeSnapshot(replica.state.view(), disk, 's', new Uint8Array(0), async () => check());
-  const reader = await SnapshotReader.open(disk, 's');
-  let count = 0;
-  for (let pairs = await reader.next(); pairs; pairs = await reader.next()) count += pairs.length;
-  expect(count).toBe(contentOf(replica).length);
+  const { pairs } = await readSnapshot(snapshotOf(replica.state, check));
+  expect(pairs).toHaveLength(contentOf(replica).length);
 });
 
 test('[E9] [K3] a change that waits behind many that were taken in is found in slices', async () => {
@@ -67,7 +64,9 @@ test('[E9] [K3] a change that waits behind many that were taken in is found in s
   replica.apply(0, { kind: 'list-changes', shard: 1, epoch: 1 });
   replica.apply(0, { kind: 'fence-shard', shard: 1, epoch: 1 });
   const check = sliceCheck(replica);
-  expect(replica.machine.changesOf(1, 1, new Uint8Array(0), 100).step(replica.state)).toBe('more');
+  expect(replica.machine.query(changesOf(1, 1, new Uint8Array(0), 100), replica.state)).toBe(
+    'more',
+  );
   check();
   expect(replica.changesOf(1, 1, new Uint8Array(0), 100)).toEqual([change]);
 });

@@ -11,7 +11,8 @@ import {
   storageKey,
 } from '../../src/item/index.ts';
 import type { DataCommand, GlobalEntry } from '../../src/store/index.ts';
-import { ENTRY_LIFE_MS } from '../../src/store/removed-entries.ts';
+import { entriesFrom, itemsOf, pendingEntries } from '../../src/store/index.ts';
+import { ENTRY_LIFE_MS } from '../../src/store/index-tombstones.ts';
 import { contentOf, install, TestReplica, write } from './machine.ts';
 
 const INDEX: SecondaryIndex = {
@@ -71,7 +72,7 @@ class Pair {
 
   /** What the leader of the table's group would send now, with the ids of the changes. */
   read(): { readonly message: DataCommand; readonly changes: readonly Uint8Array[] } {
-    const pending = [...this.table.machine.pendingEntries(1, 0, this.table.state)];
+    const pending = [...this.table.machine.query(pendingEntries(1, 0), this.table.state)];
     const newest = new Map<string, GlobalEntry>();
     for (const entry of pending.flatMap(({ entries = [] }) => entries)) {
       const name = toHex(entry.key);
@@ -84,7 +85,7 @@ class Pair {
   /** The same for all items, as a new index needs them. */
   readAll(): DataCommand {
     const { state, machine } = this.table;
-    return this.#message(machine.entriesFrom(1, INDEX.id, FIRST, ALL, state)?.entries ?? []);
+    return this.#message(machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), state)?.entries ?? []);
   }
 
   #message(entries: readonly GlobalEntry[]): DataCommand {
@@ -110,8 +111,8 @@ class Pair {
   /** The entries that the index has, and those that it should have. */
   get entries(): readonly [string[], string[]] {
     const { state, machine } = this.index;
-    const has = Array.from(machine.items(1, state), ({ key }) => toHex(key));
-    const should = this.table.machine.entriesFrom(1, INDEX.id, FIRST, ALL, this.table.state);
+    const has = Array.from(machine.query(itemsOf(1), state), ({ key }) => toHex(key));
+    const should = this.table.machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), this.table.state);
     return [has, (should?.entries ?? []).map(({ key }) => toHex(key)).sort()];
   }
 }
@@ -136,24 +137,24 @@ describe('a global index', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
         const pair = await Pair.open();
-        const underWay: { message: DataCommand; changes: readonly Uint8Array[] }[] = [];
+        const inFlight: { message: DataCommand; changes: readonly Uint8Array[] }[] = [];
         for (const one of steps) {
           if ('pk' in one) pair.write(one.pk, one.a, one.isDeleted);
           else if ('ms' in one) pair.time += one.ms;
           else if ('which' in one) {
-            const sent = underWay[one.which];
+            const sent = inFlight[one.which];
             if (!sent) continue;
-            if (one.kind === 'send') underWay.splice(one.which, 1);
+            if (one.kind === 'send') inFlight.splice(one.which, 1);
             if (pair.send(sent.message)) pair.forget(sent.changes);
-          } else if (one.kind === 'read') underWay.push(pair.read());
-          else if (one.kind === 'fill') underWay.push({ message: pair.readAll(), changes: [] });
+          } else if (one.kind === 'read') inFlight.push(pair.read());
+          else if (one.kind === 'fill') inFlight.push({ message: pair.readAll(), changes: [] });
           else pair.index = await pair.index.restart();
         }
         // Old messages come after everything else.
         const { message, changes } = pair.read();
         expect(pair.send(message)).toBe(true);
         pair.forget(changes);
-        for (const late of underWay) pair.send(late.message);
+        for (const late of inFlight) pair.send(late.message);
         expect(pair.table.machine.outbox.size.changes).toBe(0);
         const [has, should] = pair.entries;
         expect(has).toEqual(should);
@@ -222,7 +223,7 @@ describe('a global index', () => {
     table.apply(0, { kind: 'fence-shard', shard: 1, epoch: 1 });
     // The old group may be slow. Long after the new one has deleted the item, it would still send the entry.
     const entriesOf = ({ machine, state }: TestReplica) =>
-      Array.from(machine.pendingEntries(1, 0, state), ({ entries }) => entries);
+      Array.from(machine.query(pendingEntries(1, 0), state), ({ entries }) => entries);
     expect(entriesOf(table)).toEqual([undefined]);
 
     const next = await TestReplica.open();

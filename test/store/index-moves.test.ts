@@ -6,7 +6,15 @@ import {
   encodeStoredItem,
   type SecondaryIndex,
 } from '../../src/item/index.ts';
-import { type DataCommand, encodeShardPart, type GlobalEntry } from '../../src/store/index.ts';
+import {
+  type DataCommand,
+  encodeShardPart,
+  entriesFrom,
+  type GlobalEntry,
+  itemsOf,
+  pendingEntries,
+} from '../../src/store/index.ts';
+import { partOf } from '../../src/store/queries/read-part.ts';
 import { install, TestReplica, WHOLE, write } from './machine.ts';
 
 const LIFE_MS = 100;
@@ -77,7 +85,7 @@ class Moving {
       const held = target.machine.shard(1);
       if (held?.state !== 'receiving') break;
       const { cursor: from, parts: number } = held;
-      const made = source.machine.part(1, epoch, from, 10_000, source.state);
+      const made = source.machine.query(partOf(1, epoch, from, 10_000), source.state);
       if (!made || made === 'begin-anew') throw new Error('no part');
       const part = encodeShardPart(made.part);
       target.apply(time, { kind: 'receive-part', ...place, number, from, part });
@@ -144,7 +152,7 @@ class Both {
 
   /** What the leader of a group of the table sends now. */
   read(from: TestReplica, { to, ...known } = this.begin()): Message {
-    const pending = [...from.machine.pendingEntries(1, 0, from.state)];
+    const pending = [...from.machine.query(pendingEntries(1, 0), from.state)];
     const newest = new Map<string, GlobalEntry>();
     const changes: Uint8Array[] = [];
     for (const { change, entries } of pending) {
@@ -168,8 +176,8 @@ class Both {
   get entries(): readonly [string[], string[]] {
     const { group: index } = this.index;
     const { machine, state } = this.table.group;
-    const has = Array.from(index.machine.items(1, index.state), ({ key }) => toHex(key));
-    const should = machine.entriesFrom(1, INDEX.id, FIRST, ALL, state)?.entries ?? [];
+    const has = Array.from(index.machine.query(itemsOf(1), index.state), ({ key }) => toHex(key));
+    const should = machine.query(entriesFrom(1, INDEX.id, FIRST, ALL), state)?.entries ?? [];
     return [has, should.map(({ key }) => toHex(key)).sort()];
   }
 }
@@ -220,28 +228,28 @@ test('[I2] [K1] [K4] an index is like its table, while the shards of both move a
           const [has, should] = both.entries;
           expect(has).toEqual(should);
         };
-        const underWay: Message[] = [];
+        const inFlight: Message[] = [];
         let begun = both.begin();
         for (const one of steps) {
           if (typeof one === 'object') {
             if ('a' in one) both.put('p', one.a);
             else if ('ms' in one) both.time += one.ms;
             else {
-              const message = underWay[one.which];
+              const message = inFlight[one.which];
               if (!message) continue;
-              if (!one.isAgain) underWay.splice(one.which, 1);
+              if (!one.isAgain) inFlight.splice(one.which, 1);
               both.send(message);
             }
           } else if (one === 'begin') begun = both.begin();
-          else if (one === 'read') underWay.push(both.read(table.group, begun));
-          else if (one === 'read the other group') underWay.push(both.read(table.other));
+          else if (one === 'read') inFlight.push(both.read(table.group, begun));
+          else if (one === 'read the other group') inFlight.push(both.read(table.other));
           else if (one === 'deliver') both.send(both.read(table.group));
           else if (one === 'deliver the other group') both.send(both.read(table.other));
           else if (one === 'move the table') table.move(both.time);
           else index.move(both.time);
         }
         compare();
-        for (const late of underWay) both.send(late);
+        for (const late of inFlight) both.send(late);
         compare();
       },
     ),

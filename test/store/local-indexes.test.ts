@@ -10,11 +10,15 @@ import {
   indexEntryKey,
   makeItemKey,
   type SecondaryIndex,
+  sizeOfItem,
   splitStorageKey,
   storageKey,
 } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { encodeShardPart, type WriteCommand } from '../../src/store/index.ts';
 import { storageKeyOf } from '../../src/store/keys.ts';
+import { partOf } from '../../src/store/queries/read-part.ts';
+import { itemsOf } from '../../src/store/queries/shard-contents.ts';
 import { decodeStoredValue } from '../../src/store/stored-value.ts';
 import { contentOf, install, TestReplica, WHOLE, write } from './machine.ts';
 
@@ -28,16 +32,16 @@ const INDEXES: readonly SecondaryIndex[] = [
     projected: ['pk', 'sk', 'n'],
   },
 ];
-const RAISE = { kind: 'raise-level', level: 2 } as const;
+const RAISE = { kind: 'raise-level', level: NEWEST_LEVEL } as const;
 
 function configure(shard: number, epoch = 1, config = 1) {
   const settings = { map: config, localIndexes: INDEXES, globalIndexes: [] };
   return { kind: 'configure-shard', shard, epoch, settings } as const;
 }
 
-async function indexed(): Promise<TestReplica> {
+async function indexed(level: number = RAISE.level): Promise<TestReplica> {
   const replica = await TestReplica.open();
-  replica.apply(0, RAISE);
+  replica.apply(0, { ...RAISE, level });
   replica.apply(0, install());
   expect(replica.apply(0, configure(1)).kind).toBe('done');
   return replica;
@@ -93,6 +97,22 @@ function entriesOf(replica: TestReplica): [string, string][] {
 async function expectIndexed(replica: TestReplica): Promise<void> {
   await replica.flush();
   expect(entriesOf(replica)).toEqual(expected(replica));
+  for (const shard of replica.machine.shards()) {
+    expect(shard.indexSizes).toEqual({ sizes: sizesIn(replica, shard.id), next: undefined });
+  }
+}
+
+/** The sizes that the indexes of a shard must have, made from the items. */
+function sizesIn({ machine, state }: TestReplica, shard: number) {
+  const items = Array.from(machine.query(itemsOf(shard), state), ({ json }) =>
+    decodeStoredItem(json),
+  );
+  return INDEXES.map(({ sort, projected }) => {
+    const entries = items
+      .filter((item) => item.has(sort[0]?.name ?? ''))
+      .map((item) => new Map([...item].filter(([name]) => projected?.includes(name) ?? true)));
+    return { items: entries.length, bytes: entries.reduce((sum, one) => sum + sizeOfItem(one), 0) };
+  });
 }
 
 const DELETE = {
@@ -111,7 +131,7 @@ const change = fc.record({
 });
 
 describe('a shard with local indexes', () => {
-  test('[I1] has exactly the entries of its items after every entry of the log', async () => {
+  test('[I1] [I8] has exactly the entries of its items after every entry of the log', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(change, { maxLength: 40 }), async (changes) => {
         let replica = await indexed();
@@ -130,7 +150,7 @@ describe('a shard with local indexes', () => {
     );
   });
 
-  test('[I1] [K1] has them after a move, a split and a merge, and leaves nothing behind', async () => {
+  test('[I1] [I8] [K1] has them after a move, a split and a merge, and leaves nothing behind', async () => {
     const source = await indexed();
     for (let i = 1; i <= 60; i++) {
       const attributes: [string, AttributeValue][] = [['a', { type: 'S', value: `a${i % 7}` }]];
@@ -151,7 +171,7 @@ describe('a shard with local indexes', () => {
       held?.state === 'receiving';
       held = target.machine.shard(1)
     ) {
-      const made = source.machine.part(1, 1, held.cursor, 1_000, source.state);
+      const made = source.machine.query(partOf(1, 1, held.cursor, 1_000), source.state);
       if (!made || made === 'begin-anew') throw new Error('no part');
       const part = encodeShardPart(made.part);
       const { cursor: from, parts: number } = held;
@@ -198,6 +218,36 @@ describe('a shard with local indexes', () => {
     target.apply(7, { kind: 'merge-shards', from: halves, into: 7, config: 4 });
     target.apply(8, put(64, ['p1', '61'], [], { shard: 7, epoch: 4 }));
     await expectIndexed(await target.restart());
+  });
+
+  test('[I8] counts the items that it had before level 4, through writes, restarts and a split', async () => {
+    let replica = await indexed(3);
+    let sequence = 0;
+    const change = (i: number) => {
+      const attributes: [string, AttributeValue][] = [['a', { type: 'S', value: `${++sequence}` }]];
+      if (sequence % 3 === 0) attributes.push(['n', { type: 'N', value: String(i) }]);
+      const command = put(sequence, [`p${i}`, 's'], attributes);
+      const applied = sequence % 7 === 0 ? { ...command, operation: DELETE } : command;
+      expect(replica.apply(1, applied).kind).toBe('done');
+    };
+    for (let i = 0; i < 40; i++) change(i);
+    expect(replica.machine.shard(1)?.indexSizes).toBeUndefined();
+    replica.apply(1, RAISE);
+    const shard = { shard: 1, epoch: 1, keys: 3 } as const;
+    let steps = 0;
+    for (; replica.apply(1, { kind: 'count-indexes', ...shard }).kind === 'done'; steps++) {
+      for (let i = 0; i < 5; i++) change((11 * sequence) % 40);
+      replica = await replica.restart();
+    }
+    expect(steps).toBeGreaterThan(5);
+    await expectIndexed(replica);
+    const split = { ...shard, at: '8000000000000000', into: [5, 6], config: 2 } as const;
+    while (replica.machine.shard(1)) {
+      for (let i = 0; i < 5; i++) change((11 * sequence) % 40);
+      replica = await replica.restart();
+      replica.apply(1, { kind: 'split-shard', ...split });
+    }
+    await expectIndexed(replica);
   });
 
   test('[I1] refuses an item that has another type in the place of an index key', async () => {

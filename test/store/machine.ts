@@ -11,6 +11,8 @@ import {
   stampCommand,
   type WriteCommand,
 } from '../../src/store/index.ts';
+import { changesOf } from '../../src/store/queries/read-changes.ts';
+import { itemAt } from '../../src/store/queries/read-item.ts';
 import { addOf, keyOf, putOf } from '../support/world.ts';
 
 /** A state machine with a state, as a replica drives the two. */
@@ -47,12 +49,18 @@ export class TestReplica {
   }
 
   /** All slices of `DataMachine.changesOf`. */
-  changesOf(...asked: Parameters<DataMachine['changesOf']>) {
-    const reader = this.machine.changesOf(...asked);
+  changesOf(...asked: Parameters<typeof changesOf>) {
+    const reader = changesOf(...asked);
     for (;;) {
-      const changes = reader.step(this.state);
+      const changes = this.machine.query(reader, this.state);
       if (changes !== 'more') return changes;
     }
+  }
+
+  /** Undefined: the group does not serve the item. */
+  read(...asked: Parameters<typeof itemAt>) {
+    const reply = this.machine.query(itemAt(...asked), this.state);
+    return reply.kind === 'item' ? reply : undefined;
   }
 
   /** Flushes, and starts again from what the engine has. */

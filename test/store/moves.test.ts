@@ -8,6 +8,7 @@ import {
   START,
 } from '../../src/store/index.ts';
 import { changesAfter, sequenceIn } from '../../src/store/keys.ts';
+import { partOf } from '../../src/store/queries/read-part.ts';
 import type { MadePart } from '../../src/store/sections/part-maker.ts';
 import { counted, install, putting, TestReplica, WHOLE, write } from './machine.ts';
 
@@ -50,7 +51,7 @@ function last(count: number, { machine }: TestReplica): number[] {
 
 /** What the source has for the target at this cursor. */
 function madeAt({ machine, state }: TestReplica, cursor: MoveCursor, bytesMax = 32_768): MadePart {
-  const made = machine.part(1, 1, cursor, bytesMax, state);
+  const made = machine.query(partOf(1, 1, cursor, bytesMax), state);
   if (!made || made === 'begin-anew') throw new Error(`no part: ${made}`);
   return made;
 }
@@ -61,7 +62,7 @@ let begunAnew = 0;
 function carry(source: TestReplica, target: TestReplica, bytesMax?: number): boolean {
   const held = target.machine.shard(1);
   if (!held) throw new Error('nothing is received');
-  if (source.machine.part(1, 1, held.cursor, 1, source.state) === 'begin-anew') {
+  if (source.machine.query(partOf(1, 1, held.cursor, 1), source.state) === 'begin-anew') {
     target.apply(500_001, purge(2, 2));
     expect(target.machine.shard(1)).toBeUndefined();
     target.apply(500_001, RECEIVED);
@@ -125,7 +126,7 @@ describe('a shard that goes to another group', () => {
             expect(shard?.[field]).toBe(from?.[field]);
           }
           for (const [key, v] of values) {
-            const found = target.machine.read(1, 2, write(7, 1, key).key, target.state);
+            const found = target.read(1, 2, write(7, 1, key).key);
             expect(found?.item?.json).toEqual(
               utf8(JSON.stringify({ pk: { S: key }, v: { S: v } })),
             );
@@ -191,7 +192,7 @@ describe('a shard that goes to another group', () => {
     while (!carry(source, target));
     source.apply(2, FENCED);
     expect(counted(source.apply(2, write(7, 2, 'a')))).toBe('wrong-shard');
-    expect(source.machine.read(1, 1, write(7, 1, 'a').key, source.state)).toBeUndefined();
+    expect(source.read(1, 1, write(7, 1, 'a').key)).toBeUndefined();
     expect(counted(target.apply(500_000, write(7, 2, 'a', there)))).toBe('wrong-shard');
     carry(source, target);
     expect(counted(target.apply(500_000, write(7, 2, 'a', { ...there, epoch: 1 })))).toBe(
@@ -255,7 +256,7 @@ describe('a shard that goes to another group', () => {
     };
     const take = (number: number, from: MoveCursor, part: Uint8Array) =>
       target.apply(500_001, { kind: 'receive-part', ...MOVED, number, from, part }).kind;
-    // Nobody heard that the first one was taken in; the second one is longer.
+    // Nobody heard that the first one was applied; the second one is longer.
     const [short, long] = [made(START, 1_000), made(START, 8_000)];
     expect(take(0, START, short.part)).toBe('done');
     expect(take(0, START, long.part)).toBe('done');
@@ -289,7 +290,7 @@ describe('a shard that goes to another group', () => {
     const early = madeAt(source, START).part;
     for (let i = 300; i < 3_000; i++) source.apply(1, putting(7, i, `k${i % 300}`, `${i}`));
     source = await source.restart();
-    expect(source.machine.part(1, 1, first, 32_768, source.state)).toBe('begin-anew');
+    expect(source.machine.query(partOf(1, 1, first, 32_768), source.state)).toBe('begin-anew');
     target.apply(500_001, purge(2, 2));
     target.apply(500_001, RECEIVED);
     // What was made for the copy that was thrown away comes once more: it names a list that is over, too.
@@ -297,7 +298,9 @@ describe('a shard that goes to another group', () => {
     target.apply(500_001, { kind: 'receive-part', ...MOVED, number: 0, from: START, part });
     const { cursor, parts } = target.machine.shard(1) ?? {};
     expect(parts).toBe(1);
-    expect(source.machine.part(1, 1, cursor ?? START, 32_768, source.state)).toBe('begin-anew');
+    expect(source.machine.query(partOf(1, 1, cursor ?? START, 32_768), source.state)).toBe(
+      'begin-anew',
+    );
     move(source, target);
     expect(target.machine.shard(1)).toMatchObject({ state: 'serving', items: 300 });
   });

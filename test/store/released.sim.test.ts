@@ -19,6 +19,7 @@ import {
   START,
   stampCommand,
 } from '../../src/store/index.ts';
+import { partOf } from '../../src/store/queries/read-part.ts';
 import { Prng } from '../support/prng.ts';
 import { releasedTree } from '../support/released.ts';
 import { addOf, keyOf, putOf } from '../support/world.ts';
@@ -102,7 +103,7 @@ class Pair {
    */
   part(shard: number, epoch: number, cursor: MoveCursor, bytesMax: number, isReleased: boolean) {
     const [present, earlier] = this.#states;
-    const now = this.now.part(shard, epoch, cursor, bytesMax, present);
+    const now = this.now.query(partOf(shard, epoch, cursor, bytesMax), present);
     const { items, clientAnswers, routerAnswers } = cursor;
     const old = { ...items, ...clientAnswers, ...routerAnswers };
     const before = this.before.part(shard, epoch, old, bytesMax, earlier);

@@ -1,6 +1,6 @@
 // Tokens are no cryptographic hashes, so that requests of two callers for different items can have the same one.
 import { expect, test } from 'vitest';
-import { Retries } from '../../src/store/retries.ts';
+import { IdempotencyStore } from '../../src/store/idempotency-store.ts';
 import { counted, install, TestReplica, write } from './machine.ts';
 
 const token = new Uint8Array(16);
@@ -26,7 +26,7 @@ test('[Z3] tables and partitions keep their own outcomes of transactions, also a
     { table: 1, hash: { high: 1, low: 2 } },
   ].map((place, i) => ({ ...place, token, outcome: Uint8Array.of(i) }));
   const state = { get: () => undefined, range: () => expect.unreachable() };
-  const retries = new Retries();
+  const retries = new IdempotencyStore();
   retries.advance(0, 3, []);
   for (const entry of entries) retries.adopt([entry], state, []);
   expect(retries.count).toBe(entries.length);

@@ -143,7 +143,7 @@ describe('bounds', () => {
     expect(sessions.admit(tag(1, 4, 100)).kind).toBe('sessions-full');
     expect(sessions.admit(tag(2, 1, 100)).kind).toBe('sessions-full');
     expect(sessions.admit(tag(1, 2, 100))).toEqual({ kind: 'repeated', answer });
-    // The router has its answers: there is room again.
+    // The router has its responses: there is room again.
     expect(sessions.admit({ ...tag(1, 4, 100), lowestUnanswered: 4 }).kind).toBe('new');
   });
 

@@ -3,7 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { compareBytes } from '../../src/bytes/index.ts';
 import { hashToHex, sortKeyIn, storagePlace } from '../../src/item/index.ts';
 import { countIn, itemHash, noContents } from '../../src/store/contents.ts';
-import type { Shard } from '../../src/store/index.ts';
+import type { DataCommand, Shard } from '../../src/store/index.ts';
+import { splitExcessOf, splitPointOf } from '../../src/store/index.ts';
 import { contentOf, counted, install, putting, TestReplica, WHOLE, write } from './machine.ts';
 
 const MIDDLE = '8000000000000000';
@@ -173,9 +174,9 @@ describe('a shard that is split', () => {
 
 describe('the middle of a shard', () => {
   const middleOf = ({ machine, state }: TestReplica) => {
-    const finder = machine.middle(1);
+    const finder = splitPointOf(1);
     for (let i = 0; i < 100; i++) {
-      const found = finder?.step(state);
+      const found = machine.query(finder, state);
       if (found !== 'more') return found;
     }
     throw new Error('it does not end');
@@ -224,5 +225,83 @@ describe('a shard that goes', () => {
     await replica.flush();
     const left = contentOf(replica).filter(([key]) => /^0[127]/.test(key));
     expect(left).toEqual([]);
+  });
+});
+
+describe("a shard that is divided by its leader's count", () => {
+  const BEGIN = { ...SPLIT, kind: 'divide-shard', config: 2, excess: undefined } as const;
+  const moment = fc.oneof(step, fc.constantFrom('slice', 'slice', 'restart', 'begin again'));
+
+  test('[S3] [S5] has exact halves, whatever is written before, during and after the count', async () => {
+    await fc.assert(
+      fc.asyncProperty(
+        fc.array(step, { maxLength: 80, size: 'max' }),
+        fc.array(moment, { maxLength: 60, size: 'max' }),
+        fc.array(step),
+        async (before, during, after) => {
+          let leader = await TestReplica.open({ sliceItems: 3 });
+          const follower = await TestReplica.open();
+          const apply = (command: DataCommand) => {
+            follower.apply(2, command);
+            return leader.apply(2, command).kind;
+          };
+          let sequence = 0;
+          const change = ({ key, v }: { key: number; v: string | null }) => {
+            const command = putting(7, ++sequence, `k${key}`, v ?? '');
+            const operation = {
+              kind: 'delete',
+              returnValues: 'NONE',
+              condition: undefined,
+              returnItemOnConditionFailure: false,
+            } as const;
+            apply(v === null ? { ...command, operation } : command);
+          };
+          const slice = () => leader.machine.query(splitExcessOf(SPLIT), leader.state);
+          apply({ kind: 'raise-level', level: 4 });
+          apply(install());
+          before.forEach(change);
+          expect(slice()).toBeUndefined();
+          expect(apply(BEGIN)).toBe('done');
+          for (const one of during) {
+            if (one === 'slice') slice();
+            else if (one === 'restart') leader = await leader.restart();
+            else if (typeof one === 'string') expect(apply(BEGIN)).toBe('done');
+            else change(one);
+          }
+          let excess = slice();
+          while (excess === 'more') excess = slice();
+          after.forEach(change);
+          // A leader of a lower level has counted in vain.
+          expect(apply(STEP)).toBe('wrong-shard');
+          expect(leader.machine.digest()).toEqual(follower.machine.digest());
+          expect(apply({ ...BEGIN, excess })).toBe('done');
+          for (const replica of [leader, follower]) {
+            expect(contents(replica.machine.shard(2))).toEqual(counting(replica, true));
+            expect(contents(replica.machine.shard(3))).toEqual(counting(replica, false));
+          }
+        },
+      ),
+      { seed: 1, numRuns: 60 },
+    );
+  });
+
+  test('[E9] reads no item while an entry is applied, and refuses a count that cannot be right', async () => {
+    const replica = await TestReplica.open();
+    replica.apply(0, { kind: 'raise-level', level: 4 });
+    replica.apply(0, install());
+    for (let i = 1; i <= 200; i++) replica.apply(1, putting(7, i, `k${i}`, 'v'));
+    const workOf = (command: DataCommand, kind: string) => {
+      const before = replica.state.work.units;
+      expect(replica.apply(2, command).kind).toBe(kind);
+      return replica.state.work.units - before;
+    };
+    const wrong = { ...noContents(), items: 201, indexSizes: undefined };
+    expect(workOf({ ...BEGIN, excess: wrong }, 'wrong-shard')).toBeLessThan(5);
+    expect(workOf(BEGIN, 'done')).toBeLessThan(5);
+    expect(workOf({ ...BEGIN, excess: wrong }, 'wrong-shard')).toBeLessThan(5);
+    const excess = replica.machine.query(splitExcessOf(SPLIT), replica.state);
+    if (excess === 'more') throw new Error('one slice');
+    expect(workOf({ ...BEGIN, excess }, 'done')).toBeLessThan(5);
+    expect(replica.machine.shard(1)).toBeUndefined();
   });
 });

@@ -12,6 +12,8 @@ import {
   START,
   TOKEN_WINDOW_MS,
 } from '../../src/store/index.ts';
+import { partOf } from '../../src/store/queries/read-part.ts';
+import { readVersions } from '../../src/store/transactions/reads.ts';
 import { FRAME_BODY_BYTES_MAX } from '../../src/wire/frame.ts';
 import { addOf, keyOf, putOf } from '../support/world.ts';
 import { counted, install, TestReplica, WHOLE, write } from './machine.ts';
@@ -93,7 +95,10 @@ async function group(first: DataCommand = install()): Promise<TestReplica> {
 }
 
 function counters({ machine, state }: TestReplica, ...names: string[]): number[] | undefined {
-  const found = machine.versions(names.map(stored), true, state);
+  const found = machine.query(
+    (group) => readVersions(names.map(stored), true, group, state),
+    state,
+  );
   return found?.items.map(({ item }) => (item ? Number(JSON.parse(utf8Text(item.json)).n.N) : 0));
 }
 
@@ -211,7 +216,10 @@ describe('an attempt in one group', () => {
           operation: { ...putOf(name, ''), kind: 'put', returnValues: 'NONE', item },
         }),
       );
-    const found = replica.machine.versions(names.map(stored), true, replica.state);
+    const found = replica.machine.query(
+      (group) => readVersions(names.map(stored), true, group, replica.state),
+      replica.state,
+    );
     const bytes = found?.items.reduce((sum, one) => sum + (one.item?.json.length ?? 0), 0);
     expect(bytes).toBeLessThan(FRAME_BODY_BYTES_MAX);
   });
@@ -304,7 +312,7 @@ test('[T8] [K1] locks, refusals, floors and tokens move with their shard', async
   for (let number = 0, cursor = START; to.machine.shard(1)?.state !== 'serving'; number++) {
     for (const one of [from, to])
       expect(said(one.apply(0, step('commit', locked)))).toBe('wrong-shard');
-    const made = from.machine.part(1, 1, cursor, 1, from.state);
+    const made = from.machine.query(partOf(1, 1, cursor, 1), from.state);
     if (typeof made !== 'object') throw new Error('no part');
     to.apply(0, {
       kind: 'receive-part',

@@ -5,18 +5,18 @@ import { type CreateOptions, createCertificates } from '../../src/cli/certs/crea
 
 export interface Certificates {
   readonly dir: string;
-  /** The authority's certificate, as a path and as text. */
+  /** The CA's certificate, as a path and as text. */
   readonly caFile: string;
   readonly ca: string;
   filesOf(node: string): { cert: string; key: string; ca: string };
   /** The flags of `flotilla start`. */
   flagsOf(node: string): string[];
-  /** Makes or renews a certificate with the same authority. */
+  /** Makes or renews a certificate with the same CA. */
   issue(node: string, options?: Partial<CreateOptions>): Promise<unknown>;
   remove(): void;
 }
 
-/** A new authority and certificates for loopback, in a temporary directory. Nodes may share one. */
+/** A new CA and certificates for loopback, in a temporary directory. Nodes may share one. */
 export async function makeCertificates(
   nodes: readonly string[] = ['n1'],
   cluster = 'test',

@@ -35,6 +35,7 @@ import {
   runAction,
   type SecondaryIndex,
   type StoredItem,
+  sizeOfItem,
   splitStorageKey,
   storageKey,
   tableEnd,
@@ -54,6 +55,7 @@ import type {
   ItemAddress,
   Page,
   ReadTogetherOutcome,
+  Streams,
   TableStatistics,
   TagTableOutcome,
   TransactionIdentity,
@@ -83,6 +85,15 @@ export class MemoryDatabase implements Database {
    * attempt gets the outcome that is there.
    */
   readonly firsts = new Map<string, WriteOutcome>();
+  /** Streams need the journals of groups. test/cluster/streams.test.ts tests them on a cluster. */
+  readonly streams: Streams = {
+    now: () => 0,
+    known: () => [],
+    newest: async () => [],
+    tableOf: () => undefined,
+    bounds: async () => NO_TABLE,
+    records: async () => NO_TABLE,
+  };
   readonly #fingerprints = new Map<string, string>();
   readonly #tables = new Map<string, Table>();
   readonly #items = new SortedItems();
@@ -312,7 +323,7 @@ export class MemoryDatabase implements Database {
     );
   }
 
-  /** The outcome has the change under way, even if it is complete at once. */
+  /** The outcome has the change in progress, even if it is complete at once. */
   #alterIndexes(
     name: string,
     change: (indexes: readonly GlobalIndexSpec[]) => readonly GlobalIndexSpec[],
@@ -393,17 +404,21 @@ export class MemoryDatabase implements Database {
       .slice(0, limit);
   }
 
-  async tableStatistics(table: Pick<Table, 'id'>): Promise<TableStatistics> {
+  async tableStatistics(table: Pick<Table, 'id'>, localIndex?: number): Promise<TableStatistics> {
+    const known = [...this.#tables.values()].find(({ id }) => id === table.id);
+    const index = known && localIndex !== undefined ? localIndexesOf(known)[localIndex] : undefined;
     let items = 0;
     let bytes = 0;
     for (const [, item] of this.#items.range(hashBound(table.id, LOWEST), tableEnd(table.id))) {
+      const entry = index && entryOf(index, decodeStoredItem(item.json));
+      if (index && !entry) continue;
       items += 1;
-      bytes += item.size;
+      bytes += entry ? sizeOfItem(entry) : item.size;
     }
     return { kind: 'statistics', items, bytes };
   }
 
-  /** Completes the creation and deletion of tables that are under way. */
+  /** Completes the creation and deletion of tables that are in progress. */
   settle(): void {
     for (const [name, table] of this.#tables) {
       const settled: Table = { ...withSettledIndexes(table), status: 'ACTIVE' };

@@ -3,6 +3,7 @@ import {
   type ControllerCommand,
   type ControllerOutcome,
   holdersOf,
+  nextSteps,
 } from '../../src/controller/index.ts';
 import { ClusterClient, ControllerClient } from '../../src/router/index.ts';
 import { Administration } from '../../src/service/index.ts';
@@ -85,7 +86,10 @@ export function isEven(world: World): boolean {
   const all = loads(world);
   const counts = nodes.filter(({ draining }) => !draining).map(({ name }) => all[name] ?? 0);
   const isFull = groups.every(({ replicas }) => replicas.length === Math.min(3, counts.length));
-  return isFull && isSettled(world) && Math.max(...counts) - Math.min(...counts) <= 1;
+  const isDone =
+    isSettled(world) &&
+    !nextSteps(mapOf(world), { down: [], dead: [] }).some(({ kind }) => kind === 'new-group');
+  return isFull && isDone && Math.max(...counts) - Math.min(...counts) <= 1;
 }
 
 export async function expectNothingLost(world: World, workload: Workload): Promise<void> {

@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { threadId } from 'node:worker_threads';
 import type { Node } from '../../src/node/index.ts';
 import type { Buggify, Clock, Random } from '../../src/ports/index.ts';
 import type { Router } from '../../src/router/index.ts';
@@ -21,8 +22,8 @@ export const RELEASED = { 1: '85d7bc4', 3: '07e9028' } as const;
 export function releasedTree(commit: string = RELEASED[1]): string {
   const tree = join(CACHE, commit);
   if (existsSync(join(tree, 'dist/index.js'))) return tree;
-  // Each process builds in a directory of its own, so that two can do it at the same time.
-  const made = `${tree}.${process.pid}`;
+  // Each thread builds in a directory of its own, so that two can do it at the same time.
+  const made = `${tree}.${process.pid}.${threadId}`;
   rmSync(made, { recursive: true, force: true });
   mkdirSync(made, { recursive: true });
   const archive = spawnSync(

@@ -183,7 +183,7 @@ describe('what is large', () => {
     b.ask('one', 'bulk');
     await time.pass(100);
     const bulk = a.taken.at(-1);
-    // The main connection is given up much earlier, since the other side of the bulk stream may still be sending a large answer.
+    // The main connection is given up much earlier, since the other side of the bulk stream may still be sending a large response.
     network.switchOff('b', b.process);
     await time.pass(19_000);
     expect([a.peers.isUp('b'), bulk?.isOpen]).toEqual([false, true]);

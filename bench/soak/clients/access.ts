@@ -9,7 +9,7 @@ const USER_AGENT = 'aws-sdk-js/3.1164.0';
 /** How the clients of a cluster sign and connect. Both may change while they run. */
 export class Access {
   credentials: Credentials = { accessKeyId: 'FLOT0000000000000000', secretAccessKey: 'any' };
-  /** The certificate of the authority. Without it, connections are plain. */
+  /** The certificate of the CA. Without it, connections are plain. */
   ca: string | undefined;
 
   /** A request of the API with the headers that the AWS SDK for JavaScript signs. */
@@ -25,7 +25,7 @@ export class Access {
     });
   }
 
-  /** Sends a request over a connection of its own. Rejects if there is no answer. */
+  /** Sends a request over a connection of its own. Rejects if there is no response. */
   async send(port: number, request: Buffer): Promise<Reply> {
     const wire = new Wire(port, this.ca);
     const timer = setTimeout(() => wire.close(), PATIENCE_MS);

@@ -9,7 +9,7 @@ const READS = 5;
 const CONDITIONAL = 2;
 const OPERATIONS = 10;
 
-/** The kind of a failure: an answer that contradicts what this client did before. */
+/** The kind of a failure: a response that contradicts what this client did before. */
 export const WRONG = 'wrong answer';
 
 export interface CrowdOptions {
@@ -43,7 +43,7 @@ export class Crowd {
   readonly seconds: CrowdSecond[] = [];
   /** Called after each second. */
   onSecond: (second: CrowdSecond) => void = () => {};
-  /** The pace of all clients together, in operations a second. Infinite: each client sends as soon as it has an answer. */
+  /** The pace of all clients together, in operations a second. Infinite: each client sends as soon as it has a response. */
   perSecond = Number.POSITIVE_INFINITY;
 
   readonly #options: CrowdOptions;
@@ -119,7 +119,7 @@ export class Crowd {
     }
   }
 
-  /** Returns the reason of a failure. Undefined if the answer is right. */
+  /** Returns the reason of a failure. Undefined if the response is right. */
   async #operate(client: SdkClient, key: number): Promise<string | undefined> {
     const known = this.#known.get(key) ?? { version: 0, unknown: [] };
     const isCertain = known.unknown.length === 0;
@@ -207,7 +207,7 @@ function conditionOn(version: number): object {
       };
 }
 
-/** The version of an item in an answer. 0 if it has none, and -1 if there is no item. */
+/** The version of an item in a response. 0 if it has none, and -1 if there is no item. */
 function versionIn(body: string): number {
   const { Item } = JSON.parse(body) as { Item?: { n?: { N: string } } };
   return Item ? Number(Item.n?.N ?? 0) : -1;

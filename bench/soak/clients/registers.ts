@@ -37,7 +37,7 @@ const REGISTER: Model<string, Input, Output> = {
 
 export interface RegistersResult {
   readonly operations: number;
-  /** The number of operations without an answer, which may have taken effect or not. */
+  /** The number of operations without a response, which may have taken effect or not. */
   readonly unknown: number;
   /** Describes the registers whose histories are not linearizable, or have too many concurrent operations to decide it. */
   readonly faults: readonly string[];

@@ -19,7 +19,7 @@ interface Waiting {
 /** A connection to one node, which is kept open for one request at a time. It is opened with the first request. */
 export class Wire {
   readonly port: number;
-  /** The authority to trust. Without one, the connection is plain. */
+  /** The CA to trust. Without one, the connection is plain. */
   readonly ca: string | undefined;
   readonly #reader = new ReplyReader();
   #socket: Socket | undefined;

@@ -5,7 +5,7 @@ import type { RequestMaker } from './request-maker.ts';
 export type Kind = 'put' | 'get' | 'batch' | 'batchGet';
 
 const CONNECT_AGAIN_MS = 50;
-/** All connections read into the same buffer, because an answer is not used after its callback has returned. */
+/** All connections read into the same buffer, because a response is not used after its callback has returned. */
 const READ_BYTES = 256 * 1024;
 const readBuffer = Buffer.allocUnsafe(READ_BYTES);
 

@@ -23,9 +23,9 @@ export interface Keys {
 
 /**
  * When requests are sent:
- * - full: each connection sends its next request as soon as it has the answer to the last one.
+ * - full: each connection sends its next request as soon as it has the response to the last one.
  * - paced: the same, but at even intervals, and all connections together send at most `perSecond`.
- * - open: `perSecond` requests are sent without regard to the answers, unless every connection has `depth` unanswered ones.
+ * - open: `perSecond` requests are sent without regard to the responses, unless every connection has `depth` unanswered ones.
  */
 export type Pace =
   | { readonly kind: 'full' }
@@ -38,6 +38,8 @@ export interface Load {
   readonly ports: readonly number[];
   readonly connections: number;
   readonly valueBytes: number;
+  /** Values are random, so that nothing can compress them, and writes have invocation ids, as those of SDKs do. */
+  readonly isRealistic?: boolean;
   readonly work: Work;
   readonly keys: Keys;
   readonly pace: Pace;

@@ -14,7 +14,7 @@ const SECOND_MS = 1000;
 const AGAIN_MS = 20;
 /** How many requests an open loop gives to one connection at a time. */
 export const OPEN_BATCH = 8;
-/** How long {@link Loader.stop} waits for answers, in milliseconds. */
+/** How long {@link Loader.stop} waits for responses, in milliseconds. */
 const DRAIN_MS = 10_000;
 
 /** The kind of a failure: a read did not return what was written. */
@@ -68,7 +68,7 @@ export class Loader implements ConnectionOwner {
     this.#load = load;
     this.#acknowledged = acknowledged;
     this.#onSecond = onSecond;
-    this.#maker = new RequestMaker(load.table, load.valueBytes, work);
+    this.#maker = new RequestMaker(load.table, load.valueBytes, work, load.isRealistic);
     this.#nextKey = keys.first;
     this.#keysLeft = keys.order === 'acknowledged' ? acknowledged.count : keys.count;
     let end = () => {};
@@ -97,7 +97,7 @@ export class Loader implements ConnectionOwner {
     for (const connection of this.#connections) connection.isServed = false;
   }
 
-  /** Sends nothing more, and waits for the answers that are missing. */
+  /** Sends nothing more, and waits for the responses that are missing. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     const until = performance.now() + DRAIN_MS;
@@ -244,7 +244,7 @@ export class Loader implements ConnectionOwner {
     else setTimeout(() => this.#next(connection), AGAIN_MS);
   }
 
-  /** Returns the reason of a failure. Undefined if the answer is right. */
+  /** Returns the reason of a failure. Undefined if the response is right. */
   #faultOf(kind: Kind, key: number, status: number, body: Buffer): string | undefined {
     if (status !== 200) return `${status} ${errorName(body)}`;
     if (kind === 'batchGet' && !body.includes('"UnprocessedKeys":{}')) return '200 but unprocessed';
@@ -317,7 +317,7 @@ export class Loader implements ConnectionOwner {
   }
 }
 
-/** The length of the answer to a batch that was written completely. */
+/** The length of the response to a batch that was written completely. */
 const NOTHING_UNPROCESSED_BYTES = '{"UnprocessedItems":{}}'.length;
 
 function errorName(body: Buffer): string {

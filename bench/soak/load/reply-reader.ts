@@ -9,7 +9,7 @@ const ZERO = 0x30;
 export type OnReply = (status: number, body: Buffer) => void;
 
 /**
- * Divides the stream of a connection into answers, which must have a Content-Length. Bytes are copied only if an answer arrives in pieces.
+ * Divides the stream of a connection into answers, which must have a Content-Length. Bytes are copied only if a response arrives in pieces.
  */
 export class ReplyReader {
   #partial: Buffer | undefined;

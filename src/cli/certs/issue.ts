@@ -32,12 +32,12 @@ const AUTHORITY_DAYS = 3650;
 /** Certificates are valid from this long ago, for machines whose clocks are behind. */
 const BACKDATED_MS = 3_600_000;
 
-/** Makes an authority. It names the cluster, so that later certificates get the same name. */
+/** Makes a CA. It names the cluster, so that later certificates get the same name. */
 export async function issueAuthority(cluster: string): Promise<Pair> {
   const keys = await newKeys();
   const { keyCertSign, cRLSign } = x509.KeyUsageFlags;
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    // The old and the new authority of a rotation have different names.
+    // The old and the new CA of a rotation have different names.
     name: [{ O: [cluster] }, { CN: [`Flotilla CA ${randomBytes(4).toString('hex')}`] }],
     notBefore: new Date(Date.now() - BACKDATED_MS),
     notAfter: new Date(Date.now() + AUTHORITY_DAYS * DAY_MS),
@@ -54,7 +54,7 @@ export async function issueAuthority(cluster: string): Promise<Pair> {
 }
 
 /**
- * Makes the certificate of a node, which ends no later than its authority. Strict clients, such as
+ * Makes the certificate of a node, which ends no later than its CA. Strict clients, such as
  * Python from 3.13 on, need the key identifiers.
  */
 export async function issueNode(authority: Pair, subject: NodeSubject): Promise<Pair> {

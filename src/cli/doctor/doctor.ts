@@ -4,7 +4,9 @@ import type { ListedIndex, SliceOutcome } from '../../service/index.ts';
 import { asking } from '../arguments.ts';
 import { ask, fetchStatus } from '../endpoint.ts';
 import { styled } from '../style.ts';
+import { checkBackups } from './backup-checks.ts';
 import { checkGroups, checkLevels, checkNodes, checkShards } from './cluster-checks.ts';
+import { checkExpiry } from './expiry-checks.ts';
 import { CHECKS, type CheckName, type Finding, ok, problem, skipped, warning } from './finding.ts';
 import { type CompareSlice, checkIndex } from './index-checks.ts';
 import {
@@ -39,6 +41,8 @@ const OF_STATUS = {
   files: checkFiles,
   certificates: checkCertificates,
   access: checkAccess,
+  ttl: checkExpiry,
+  backups: checkBackups,
 };
 
 const COLOURS = { ok: 'green', skipped: 'dim', warning: 'yellow', problem: 'red' } as const;

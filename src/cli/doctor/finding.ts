@@ -8,6 +8,8 @@ export const CHECKS = [
   'files',
   'certificates',
   'access',
+  'ttl',
+  'backups',
   'indexes',
 ] as const;
 

@@ -13,6 +13,7 @@ const USED_SHARE: Limits = [0.8, 0.9];
 const WRITE_MS: Limits = [25, 100];
 const PENDING_WRITE_MS: Limits = [1_000, 5_000];
 const EXPIRED_MS: Limits = [-30 * DAY_MS, -14 * DAY_MS];
+const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
 /** With fewer files, a node takes fewer connections than it could. */
 const FILES_WANTED = 10_256;
 
@@ -38,10 +39,16 @@ export function checkClocks(status: ClusterStatus): readonly Finding[] {
 }
 
 export function checkDisks(status: ClusterStatus): readonly Finding[] {
-  const marked = status.nodes.flatMap(({ name, diskFull, damage }) => [
+  const marked = status.nodes.flatMap(({ name, diskFull, damage, receiving }) => [
     ...(diskFull
       ? [problem(`the disk of ${name} is full`, 'Enlarge it, or delete items or tables.')]
       : []),
+    ...(receiving?.withoutRoom ?? []).map((group) =>
+      problem(
+        `${name} has no room for its replica of group ${group}`,
+        'Enlarge its disk, delete items or tables, or drain the node.',
+      ),
+    ),
     ...damage.map((cause) =>
       warning(
         `${name} has found damage: ${cause}`,
@@ -50,7 +57,7 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
     ),
   ]);
   const measured = withVitals(status, (nodes) => {
-    const findings = nodes.flatMap((node) => [...roomOf(node), ...speedOf(node)]);
+    const findings = nodes.flatMap((node) => [...roomOf(node), ...speedOf(node), ...scrubOf(node)]);
     return marked.length > 0 ? findings : orOk(findings, diskSummary(nodes));
   });
   return [...marked, ...measured];
@@ -75,6 +82,17 @@ function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly
       advice,
     ),
   ];
+}
+
+function scrubOf({ name, scrub }: Measured): readonly Finding[] {
+  if (!scrub) return [];
+  const days = Math.floor(scrub.ageMs / DAY_MS);
+  return judged(
+    scrub.ageMs,
+    SCRUB_MS,
+    `${name} has not checked all its data for ${days} days`,
+    'Its disk or its processors have no capacity to spare. Add nodes, or use a faster disk.',
+  );
 }
 
 function diskSummary(nodes: readonly Measured[]): string {

@@ -1,5 +1,13 @@
 import type { SecondaryIndex } from '../../item/index.ts';
-import type { ConfigNumber, GroupId, HashRange, KeyAttribute, ShardId, TableId } from '../types.ts';
+import type { HashRange } from '../backup-types.ts';
+import type {
+  ConfigNumber,
+  GroupId,
+  KeyAttribute,
+  ShardId,
+  TableId,
+  TimeToLive,
+} from '../types.ts';
 
 /** What a data group really holds. After the loss of a majority, this may be older or newer than any map that is left. */
 export interface Holdings {
@@ -20,6 +28,7 @@ export interface HeldShard extends HashRange {
   readonly items: number;
   readonly settings: {
     readonly map: ConfigNumber;
+    readonly expiry?: TimeToLive | undefined;
     readonly localIndexes: readonly SecondaryIndex[];
     readonly globalIndexes: readonly SecondaryIndex[];
   };

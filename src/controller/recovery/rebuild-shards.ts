@@ -1,5 +1,6 @@
+import type { HashRange } from '../backup-types.ts';
 import { successors } from '../catalogue.ts';
-import type { GroupId, HashRange, ShardId, ShardRecord } from '../types.ts';
+import type { GroupId, ShardId, ShardRecord } from '../types.ts';
 import { type Copy, highest, maximum, overlaps } from './holdings.ts';
 
 // Along the history of any hash, each move, split and merge raises the epoch. The complete copy with the highest epoch therefore has the
@@ -10,7 +11,7 @@ export interface Groups {
   readonly left: ReadonlySet<GroupId>;
   /** Those of them that went on with one replica, and may have lost the end of their history. */
   readonly rescued: ReadonlySet<GroupId>;
-  /** Those that take part in the distribution of shards, and are not removed together with a lost node. */
+  /** Those that take part in the distribution of shards. */
   readonly lasting: readonly GroupId[];
 }
 
@@ -115,8 +116,8 @@ function fits(
   if (state === 'creating' && !own) return !(mayHaveItems && rescued.has(group));
   if (movingTo === 0) return isAtRest(own) || (becomes !== undefined && next.every(isAtRest));
   const [arrived] = next;
-  const isUnderWay = !arrived || arrived.state === 'receiving' || arrived.state === 'purging';
-  if (isUnderWay) return own?.state === 'serving' || own?.state === 'fenced';
+  const isInProgress = !arrived || arrived.state === 'receiving' || arrived.state === 'purging';
+  if (isInProgress) return own?.state === 'serving' || own?.state === 'fenced';
   // If the old group has missed the fence, both groups would serve the shard.
   return isAtRest(arrived) && own?.state !== 'serving';
 }

@@ -1,4 +1,4 @@
-import { type Level, levelFor } from '../../levels/index.ts';
+import { type FeatureLevel, levelFor } from '../../levels/index.ts';
 import { assigned } from '../assignment.ts';
 import type { ControllerState } from '../change.ts';
 import { forgetNodes, LOST_MAPS } from '../nodes.ts';
@@ -15,6 +15,8 @@ import {
 } from '../types.ts';
 import { type Holdings, maximum } from './holdings.ts';
 import { rebuildTables } from './rebuild-tables.ts';
+import { withRenewedBackups } from './renew-backups.ts';
+import { withRenewedStreams } from './renew-streams.ts';
 
 /** The most ids that one map can use: for a table with 5 local and 20 global indexes, each with 8 shards. */
 const TABLES_OF_A_MAP = 26;
@@ -47,7 +49,7 @@ export interface Remains {
   readonly lastReplica: number;
   readonly holdings: readonly Holdings[];
   /** The highest level that any node has recorded. */
-  readonly level: Level;
+  readonly level: FeatureLevel;
   /** The wall time, in milliseconds since the Unix epoch. */
   readonly now: number;
 }
@@ -84,11 +86,10 @@ export function rebuildState(remains: Remains): RebuiltState {
   const isRescued = rescued.some(({ group }) => group === CONTROLLER_GROUP);
   const ids = freshIds(remains, members.groups, missed + (isRescued ? LOST_MAPS : 0));
   const data = members.groups.filter(({ id }) => id !== CONTROLLER_GROUP);
-  const ofLost = members.nodes.flatMap(({ name, group }) => (lost.includes(name) ? group : []));
   const groups = {
     left: new Set(data.map(({ id }) => id)),
     rescued: new Set(rescued.map(({ group }) => group)),
-    lasting: data.flatMap(({ id, joined }) => (joined && !ofLost.includes(id) ? id : [])),
+    lasting: data.flatMap(({ id, joined }) => (joined ? id : [])),
   };
   const { tables, differ, findings, ...next } = rebuildTables(
     { ...ids, map: { ...map, ...members } },
@@ -99,14 +100,18 @@ export function rebuildState(remains: Remains): RebuiltState {
   let state = { ...ids, ...next, map: { ...map, ...members, number, level, tables } };
   state = stateAfter(state, forgetNodes(state, { kind: 'forget-nodes', nodes: lost }));
   state = stateAfter(state, assigned(state, state.map.groups, {}));
+  const isLost = (group: GroupId) => groups.rescued.has(group) || gone.includes(group);
+  const survey = { before: map, isLost, isOutdated: newest > map.number, now };
+  const renewed = withRenewedStreams(state, survey);
+  const backups = withRenewedBackups(renewed.state, survey);
   const rights =
     remains.confirmed > map.number
       ? ['the latest changes of keys and policies are lost: repeat them, revocations first']
       : [];
   return {
-    state,
+    state: backups.state,
     differs: differ || missed > 0 || gone.length > 0,
-    findings: [...findings, ...rights],
+    findings: [...findings, ...renewed.findings, ...backups.findings, ...rights],
   };
 }
 

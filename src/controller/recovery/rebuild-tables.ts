@@ -142,7 +142,17 @@ class Rebuilder {
       this.#findings.push(`table ${name} has a hole: the hashes ${rangeText(hole)} are lost`);
     }
     const status = mayHaveItems ? 'ACTIVE' : table.status;
-    this.#addWithIndexes({ ...table, status, shards }, isChanged || this.#hasAffected(table));
+    const spec = this.#withTimeToLive(table);
+    this.#addWithIndexes({ ...table, spec, status, shards }, isChanged || this.#hasAffected(table));
+  }
+
+  /** Shards that have their settings from a newer map know better. A time to live that was switched off must not come back. */
+  #withTimeToLive({ id, spec }: Table): Table['spec'] {
+    const settings = highest(this.#copiesOf(id), (copy) => copy.settings.map)?.settings;
+    if (!settings || settings.map <= this.#map.number) return spec;
+    const { timeToLive, ...bare } = spec;
+    this.#differ ||= timeToLive?.id !== settings.expiry?.id;
+    return settings.expiry ? { ...bare, timeToLive: settings.expiry } : bare;
   }
 
   /**

@@ -35,15 +35,15 @@ export function commandsFor(
 }
 
 /**
- * A recovery that is under way (C10). From its beginning to its end the map does not change, so that a controller with an outdated map
+ * A recovery that is in progress (C10). From its beginning to its end the map does not change, so that a controller with an outdated map
  * gives out no ids and makes no plans, also after a restart. The new state may be larger than an entry of the log. It therefore arrives
  * in parts, and takes effect with the last command.
  */
 export class Recovery {
-  /** The token of the attempt, followed by the parts. Empty unless a recovery is under way. */
+  /** The token of the attempt, followed by the parts. Empty unless a recovery is in progress. */
   #records: readonly string[] = [];
 
-  get isUnderWay(): boolean {
+  get isInProgress(): boolean {
     return this.#records.length > 0;
   }
 
@@ -64,7 +64,7 @@ export class Recovery {
     if (command.kind === 'begin-recovery') {
       return number < command.before ? DONE : refused('another recovery has ended meanwhile');
     }
-    if (command.kind === 'end-recovery' && number >= command.map && !this.isUnderWay) return DONE;
+    if (command.kind === 'end-recovery' && number >= command.map && !this.isInProgress) return DONE;
     if (command.attempt !== attempt) return refused('another recovery has begun meanwhile');
     const needed = command.kind === 'end-recovery' ? command.parts : command.number;
     if (needed > parts.length) return refused('a part of the recovery is missing');
@@ -103,7 +103,10 @@ function changeTo({ map: next, ...ids }: ControllerState, { map }: ControllerSta
   return {
     ...DONE,
     skips: Math.max(0, number - map.number - 1),
-    head: { ...ids, map: { ...rest, keys: next.keys } },
+    head: {
+      ...ids,
+      map: { ...rest, keys: next.keys, streams: next.streams, backups: next.backups },
+    },
     tables: [
       ...gone.map(({ id }) => ({ id, next: undefined })),
       ...tables.map((table) => ({ id: table.id, next: table })),

@@ -49,6 +49,29 @@ export function authorizeTable(call: Call, table: Guarded, facts: Facts = {}): v
   authorize(call, action, overrides ? { ...table, policy: undefined } : table, () => facts);
 }
 
+/** The same for an operation on the stream with this label. A right to the table is no right to its stream. */
+export function authorizeStream(call: Call, table: Guarded, label: string): void {
+  authorizeItems(call, table, `/stream/${label}`);
+}
+
+/** The same for an operation that shows all items of a table, or of the stream or backup whose ARN has this ending. */
+export function authorizeItems(call: Call, table: Guarded, ending = ''): void {
+  const { caller, budget, access } = call;
+  const [action] = access.actions;
+  const arn = arnOf(table.name, undefined) + ending;
+  call.trail?.note(arn, action);
+  if (caller === undefined) return;
+  const key = `${action} all${ending}`;
+  const kept = KEPT.get(caller, table, key);
+  const rights = kept ?? rightsOf(caller, `dynamodb:${action}`, arn, table.policy, budget);
+  if (kept === undefined && rights !== 'too-costly') KEPT.set(caller, table, key, rights);
+  const verdict = typeof rights === 'string' ? rights : decide(call, rights, table, ALL_OF_ITEMS);
+  if (verdict !== 'allowed') throw denial(call, caller, action, arn, verdict);
+}
+
+/** A stream shows every attribute of every item, so that a condition which limits a caller to some must not hold. */
+const ALL_OF_ITEMS: Facts = { leadingKeys: EVERY, attributes: EVERY };
+
 /** Only a caller who might use a table of this name is told that there is none. */
 export function authorizeMissing(call: Call, name: string, index?: string): void {
   const table = { name, tags: [] };
@@ -97,16 +120,16 @@ function decide(
     ...given,
   };
   if (leadingKeys === undefined || leadingKeys === EVERY || leadingKeys.length <= 1)
-    return rights(facts, call.effort);
+    return rights(facts, call.budget);
   for (const key of leadingKeys) {
-    const verdict = rights({ ...facts, leadingKeys: [key] }, call.effort);
+    const verdict = rights({ ...facts, leadingKeys: [key] }, call.budget);
     if (verdict !== 'allowed') return verdict;
   }
   return 'allowed';
 }
 
 function keptRights(
-  { effort }: Call,
+  { budget }: Call,
   caller: Caller,
   action: DynamoDbAction,
   table: Guarded,
@@ -120,7 +143,7 @@ function keptRights(
     `dynamodb:${action}`,
     arnOf(table.name, index),
     table.policy,
-    effort,
+    budget,
   );
   if (rights !== 'too-costly') KEPT.set(caller, table, key, rights);
   return rights;

@@ -150,6 +150,19 @@ export function long(constraints: NumberConstraints = {}): Shape<number> {
   return number('Long', constraints);
 }
 
+/** Seconds since the Unix epoch, perhaps with a fraction. */
+export function timestamp(): Shape<number> {
+  return {
+    decode(json) {
+      if (typeof json !== 'number')
+        throw serializationError('A timestamp must be a number of seconds');
+      return json;
+    },
+    check() {},
+    print: printText,
+  };
+}
+
 /** Fractions are cut off, as DynamoDB does. */
 function number(type: 'Integer' | 'Long', constraints: NumberConstraints): Shape<number> {
   const { min = Number.NEGATIVE_INFINITY, max = Number.POSITIVE_INFINITY, unseen } = constraints;

@@ -1,7 +1,7 @@
 import { concatBytes, utf8 } from '../../bytes/index.ts';
 
 /**
- * The JSON body of an answer, put together from parts: members that are stored as JSON already
+ * The JSON body of a response, put together from parts: members that are stored as JSON already
  * (items) go in as they are (E4).
  */
 export class JsonBody {

@@ -86,7 +86,7 @@ function sumOfUnits(a: Units, b: Units): Units {
   return sum;
 }
 
-/** The answers to transactions repeat each number under one of these names. */
+/** The responses to transactions repeat each number under one of these names. */
 export type CapacityUse = 'ReadCapacityUnits' | 'WriteCapacityUnits';
 
 interface Consumed extends Partial<Record<CapacityUse, number>> {

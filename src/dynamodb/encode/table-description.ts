@@ -10,19 +10,26 @@ import type { TableStatistics } from '../../router/index.ts';
 import { ACCOUNT, REGION, tableArn } from '../arn.ts';
 import { indexedAttributes } from '../plan/index-changes.ts';
 import { keyAttributes } from '../plan/key.ts';
+import { streamArn, streamLabel } from '../streams/names.ts';
 
 /** The counts of a table and its indexes, while the table can be used. */
 export interface Counted {
   readonly table: TableStatistics;
   /** By the ids of the indexes. Those that are being created or deleted are left out. */
   readonly indexes: ReadonlyMap<TableId, TableStatistics>;
+  /** In the order of the local indexes. */
+  readonly local: readonly TableStatistics[];
 }
 
 /**
  * TableDescription as JSON.stringify takes it. `counted` is undefined while the table is being
  * created.
  */
-export function describeTable(table: Table, counted: Counted | undefined): object {
+export function describeTable(record: Table, counted: Counted | undefined): object {
+  // A table that is being restored gets its global indexes when it has its items.
+  const planned = record.restore?.globalIndexes ?? [];
+  const table =
+    planned.length > 0 ? { ...record, spec: { ...record.spec, globalIndexes: planned } } : record;
   const { partitionKey, localIndexes, globalIndexes } = table.spec;
   const definitions = new Map(indexedAttributes(table).map((key) => [key.name, key]));
   return {
@@ -31,11 +38,11 @@ export function describeTable(table: Table, counted: Counted | undefined): objec
       AttributeType: type,
     })),
     KeySchema: describeKey(keyAttributes(table)),
-    LocalSecondaryIndexes: localIndexes?.map(({ name, sortKey, projection }) => ({
+    LocalSecondaryIndexes: localIndexes?.map(({ name, sortKey, projection }, position) => ({
       IndexName: name,
       KeySchema: describeKey([partitionKey, sortKey]),
       Projection: describeProjection(projection),
-      ...describeContent(table, name, counted?.table),
+      ...describeContent(table, name, counted?.local[position]),
     })),
     GlobalSecondaryIndexes: globalIndexes?.map((index) => ({
       IndexName: index.name,
@@ -48,6 +55,7 @@ export function describeTable(table: Table, counted: Counted | undefined): objec
       ...describeContent(table, index.name, counted?.indexes.get(index.table)),
     })),
     CreationDateTime: seconds(table.createdAt),
+    RestoreSummary: describeOrigin(table),
     ...describeRest(table, counted?.table),
   };
 }
@@ -57,6 +65,17 @@ function describeStatus({ status }: Table, { filled, isDeleted }: GlobalIndexSpe
   if (isDeleted) return { IndexStatus: 'DELETING' };
   if (filled) return { IndexStatus: 'CREATING', Backfilling: filled.length > 0 };
   return { IndexStatus: status };
+}
+
+function describeOrigin({ origin, restore }: Table): object | undefined {
+  if (!origin) return undefined;
+  const source = tableArn(origin.tableName);
+  return {
+    SourceBackupArn: origin.backup && `${source}/backup/${origin.backup}`,
+    SourceTableArn: source,
+    RestoreDateTime: seconds(origin.time),
+    RestoreInProgress: restore !== undefined,
+  };
 }
 
 function describeProjection(projection: IndexProjection): object {
@@ -79,7 +98,7 @@ function describeContent(
 }
 
 /** Without `sort`, the first attribute is the partition key and the second one the sort key. */
-function describeKey(
+export function describeKey(
   keys: readonly KeyAttribute[],
   sort?: readonly KeyAttribute[],
 ): readonly object[] {
@@ -105,13 +124,13 @@ function describeMaximum(maximum: IndexThroughput['onDemandMaximum']): object | 
   return maximum && { MaxReadRequestUnits: maximum.read, MaxWriteRequestUnits: maximum.write };
 }
 
-/** The answer of DeleteTable, which leaves out the key and the time of creation. */
+/** The response of DeleteTable, which leaves out the key and the time of creation. */
 export function describeDeletedTable(table: Table): object {
   return { ...describeRest(table, undefined), TableStatus: 'DELETING' };
 }
 
 function describeRest(table: Table, statistics: TableStatistics | undefined): object {
-  const { spec } = table;
+  const { spec, latestStream } = table;
   return {
     TableName: spec.name,
     TableStatus: table.status,
@@ -132,6 +151,8 @@ function describeRest(table: Table, statistics: TableStatistics | undefined): ob
         ? undefined
         : { TableClass: spec.tableClass },
     StreamSpecification: spec.stream && { StreamEnabled: true, StreamViewType: spec.stream },
+    LatestStreamLabel: latestStream && streamLabel(latestStream),
+    LatestStreamArn: latestStream && streamArn({ ...latestStream, tableName: spec.name }),
     DeletionProtectionEnabled: spec.deletionProtection,
     SSEDescription: spec.encryption && {
       Status: 'ENABLED',

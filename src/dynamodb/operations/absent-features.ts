@@ -24,10 +24,6 @@ function emptyList(name: string, member: string, parameters: string): Operation 
   return operation(name, structure('Input', ignored(parameters)), async () => jsonBytes(answer));
 }
 
-function rethrow(error: unknown): never {
-  throw error;
-}
-
 const table = { TableName: required(managedTableName()) };
 const ofTable = structure('Input', table);
 const ofIndex = structure('Input', { ...table, IndexName: optional(anything, 'ignored') });
@@ -36,12 +32,11 @@ const ofIndex = structure('Input', { ...table, IndexName: optional(anything, 'ig
 function unusedByTable(
   name: string,
   members: (tableName: string) => object,
-  notFound: (error: unknown, tableName: string) => never = rethrow,
+
   input: Shape<{ readonly TableName: string }> = ofTable,
 ): Operation {
   return operation(name, input, async (parameters, call) => {
-    const { TableName: tableName } = parameters;
-    await describedTable(call, tableName).catch((error: unknown) => notFound(error, tableName));
+    await describedTable(call, parameters.TableName);
     return jsonBytes(members(parameters.TableName));
   });
 }
@@ -64,11 +59,6 @@ const globalTableNotFound = (named: string) =>
   `Global table not found: Global table with name: '${named}' does not exist.`;
 
 export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
-  emptyList(
-    'ListBackups',
-    'BackupSummaries',
-    'TableName Limit TimeRangeLowerBound TimeRangeUpperBound ExclusiveStartBackupArn BackupType',
-  ),
   emptyList('ListBulkOperations', 'BulkOperationsSummaryList', 'MaxResults NextToken'),
   emptyList(
     'ListContributorInsights',
@@ -79,12 +69,6 @@ export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
   emptyList('ListGlobalTables', 'GlobalTables', 'ExclusiveStartGlobalTableName Limit RegionName'),
   emptyList('ListImports', 'ImportSummaryList', 'TableArn PageSize NextToken'),
 
-  nothingBy(
-    'DescribeBackup',
-    'BackupArn',
-    'BackupNotFoundException',
-    (arn) => `Backup not found: ${arn}`,
-  ),
   nothingBy(
     'DescribeBulkOperation',
     'BulkOperationArn',
@@ -119,22 +103,8 @@ export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
 
 export const ABSENT_FROM_TABLES: readonly Operation[] = [
   unusedByTable(
-    'DescribeContinuousBackups',
-    () => ({
-      ContinuousBackupsDescription: {
-        ContinuousBackupsStatus: 'ENABLED',
-        PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: 'DISABLED' },
-      },
-    }),
-    (error, tableName) => {
-      if (!(error instanceof ApiError) || error.name !== 'ResourceNotFoundException') throw error;
-      throw new ApiError('TableNotFoundException', `Table not found: ${tableName}`);
-    },
-  ),
-  unusedByTable(
     'DescribeContributorInsights',
     (name) => ({ TableName: name, ContributorInsightsStatus: 'DISABLED' }),
-    rethrow,
     ofIndex,
   ),
   unusedByTable('DescribeKinesisStreamingDestination', (name) => ({
@@ -144,18 +114,4 @@ export const ABSENT_FROM_TABLES: readonly Operation[] = [
   unusedByTable('DescribeTableReplicaAutoScaling', (name) => ({
     TableAutoScalingDescription: { TableName: name, TableStatus: 'ACTIVE', Replicas: [] },
   })),
-  unusedByTable('DescribeTimeToLive', () => ({
-    TimeToLiveDescription: { TimeToLiveStatus: 'DISABLED' },
-  })),
-];
-
-export const ABSENT_STREAMS: readonly Operation[] = [
-  emptyList('ListStreams', 'Streams', 'TableName Limit ExclusiveStartStreamArn'),
-  nothingBy(
-    'DescribeStream',
-    'StreamArn',
-    'ResourceNotFoundException',
-    (arn) => `Requested resource not found: Stream: ${arn} not found`,
-    'Limit ExclusiveStartShardId ShardFilter',
-  ),
 ];

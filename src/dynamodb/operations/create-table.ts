@@ -29,7 +29,7 @@ const input = ofTable(
     ProvisionedThroughput: optional(throughput),
     GlobalSecondaryIndexes: optional(list(globalIndex)),
     LocalSecondaryIndexes: optional(localIndexes),
-    StreamSpecification: optional(streamSpecification, 'kept'),
+    StreamSpecification: optional(streamSpecification),
     Tags: optional(tagList),
     DeletionProtectionEnabled: optional(boolean()),
     ...settingsParameters,

@@ -1,4 +1,4 @@
-import { changesIndexes } from '../../controller/index.ts';
+import { awaitsCopy, changesIndexes } from '../../controller/index.ts';
 import { required, structure } from '../decode/collections.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
@@ -23,6 +23,12 @@ export const deleteTable = operation('DeleteTable', input, async (parameters, ca
         throw new ApiError(
           'ResourceInUseException',
           'Attempt to change a resource which is still in use: Cannot delete table while indexes are being created, updated, or deleted.',
+        );
+      }
+      if (outcome.table.status === 'ACTIVE' && awaitsCopy(outcome.table)) {
+        throw new ApiError(
+          'ResourceInUseException',
+          'Attempt to change a resource which is still in use: Cannot delete table while a backup, or the first copy for point in time recovery, is being created.',
         );
       }
       throw tableInUse(outcome.table);

@@ -15,8 +15,11 @@ export const describeTable = operation('DescribeTable', input, async (parameters
   const table = await describedTable(call, name);
   // While a table is created or deleted, there may be no group that can count its items.
   if (table.status !== 'ACTIVE') return jsonBytes({ Table: describe(table, undefined) });
-  const count = async (counted: Pick<Table, 'id'>): Promise<TableStatistics> => {
-    const statistics = await call.database.tableStatistics(counted);
+  const count = async (
+    counted: Pick<Table, 'id'>,
+    localIndex?: number,
+  ): Promise<TableStatistics> => {
+    const statistics = await call.database.tableStatistics(counted, localIndex);
     if (statistics.kind === 'no-table') throw tableNotFound(name);
     if (statistics.kind !== 'statistics') throw failureError(statistics);
     return statistics;
@@ -25,5 +28,6 @@ export const describeTable = operation('DescribeTable', input, async (parameters
   for (const { table: id, filled, isDeleted } of table.spec.globalIndexes ?? []) {
     if (!filled && !isDeleted) indexes.set(id, await count({ id }));
   }
-  return jsonBytes({ Table: describe(table, { table: await count(table), indexes }) });
+  const local = await Promise.all((table.spec.localIndexes ?? []).map((_, i) => count(table, i)));
+  return jsonBytes({ Table: describe(table, { table: await count(table), indexes, local }) });
 });

@@ -8,7 +8,7 @@ export interface Operation {
   readonly name: string;
   /** All that DynamoDB has for it. */
   readonly parameters: ReadonlyMap<string, FieldState>;
-  /** Gives the body of the answer. Throws an ApiError, or rejects with it. */
+  /** Gives the body of the response. Throws an ApiError, or rejects with it. */
   answer(call: Call): Promise<Uint8Array>;
 }
 

@@ -41,7 +41,7 @@ const input = ofTable(
     ProvisionedThroughput: optional(throughput),
     DeletionProtectionEnabled: optional(boolean()),
     GlobalSecondaryIndexUpdates: optional(indexUpdates),
-    StreamSpecification: optional(streamSpecification, 'kept'),
+    StreamSpecification: optional(streamSpecification),
     ...settingsParameters,
     ...later,
   }),
@@ -66,7 +66,8 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   const types = defined && new Map(defined.map((one) => [one.AttributeName, one.AttributeType]));
   const indexes = planIndexChanges(updates, table, types, billingMode);
   const altered = await change(call.database, table, changes, indexes);
-  if (indexes.create || indexes.remove !== undefined) await call.database.settled(altered);
+  if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
+    await call.database.settled(altered);
   const description = describeTable(altered, undefined);
   return jsonBytes({ TableDescription: { ...description, TableStatus: 'UPDATING' } });
 });

@@ -9,13 +9,13 @@ import type { Column } from './syntax.ts';
 
 /**
  * The attributes that a read has to return. Paths are taken out of them afterwards, since the
- * answer names the value at `m.sub` `sub`, and has it beside the other attributes.
+ * response names the value at `m.sub` `sub`, and has it beside the other attributes.
  */
 export function projectionOf(columns: readonly Column[] | undefined): Projection | undefined {
   return columns && [...new Set(columns.map(({ path }) => path[0]))].map((name) => [name] as const);
 }
 
-/** The items of an answer, from those that a read with this projection returned. */
+/** The items of a response, from those that a read with this projection returned. */
 export function withColumns(
   items: readonly Uint8Array[],
   columns: readonly Column[] | undefined,

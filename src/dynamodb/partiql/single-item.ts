@@ -31,7 +31,7 @@ export interface ItemResult {
 export interface RefusedStatement {
   readonly kind: 'refused';
   readonly error: ApiError;
-  /** Whether the answer names the table. */
+  /** Whether the response names the table. */
   readonly namesTable: boolean;
 }
 

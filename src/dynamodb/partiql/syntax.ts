@@ -55,7 +55,7 @@ export interface Target {
   readonly index: string | undefined;
 }
 
-/** A path of a SELECT and the name of its attribute in the answer. */
+/** A path of a SELECT and the name of its attribute in the response. */
 export interface Column {
   readonly path: Path;
   readonly name: string;

@@ -67,14 +67,14 @@ export function checkSelect(input: PageParameters): void {
 
 interface PlannedPage {
   readonly range: KeyRange;
-  /** Whether the answer has the last key, from which another page can continue. */
+  /** Whether the response has the last key, from which another page can continue. */
   readonly goesOn: boolean;
   readonly reverse: boolean;
   readonly filter: PlannedFilter;
   readonly projection: Projection | undefined;
 }
 
-/** Reads one page and makes the answer. Rejects with an ApiError. */
+/** Reads one page and makes the response. Rejects with an ApiError. */
 export async function readPage(
   call: Call,
   input: PageParameters,

@@ -3,7 +3,7 @@ import { optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf } from '../decode/shape.ts';
 import { validationError } from '../errors.ts';
 
-/** A parameter of CreateTable and UpdateTable. It is kept and shown, but there are no stream records yet. */
+/** A parameter of CreateTable and UpdateTable. */
 export const streamSpecification = structure('StreamSpecification', {
   StreamEnabled: required(boolean()),
   StreamViewType: optional(oneOf('NEW_IMAGE', 'OLD_IMAGE', 'NEW_AND_OLD_IMAGES', 'KEYS_ONLY')),

@@ -4,7 +4,7 @@ import { boolean, type Decoded, long, oneOf, string } from '../decode/shape.ts';
 import { validationError } from '../errors.ts';
 
 // Most of these settings have no effect here. They are kept and shown nevertheless: tools such
-// as Terraform compare the answer with their request, and would repeat it for ever.
+// as Terraform compare the response with their request, and would repeat it for ever.
 
 /** Parameters of CreateTable. */
 export const settingsParameters = {

@@ -36,7 +36,7 @@ export function planTags(tags: Decoded<typeof tagList>): readonly Tag[] {
   return tags.map(({ Key: key, Value: value }) => ({ key, value }));
 }
 
-/** Changes the tags of the table that an ARN names. The answer has no body. */
+/** Changes the tags of the table that an ARN names. The response has no body. */
 export async function changeTags(
   call: Call,
   arn: string,

@@ -79,7 +79,7 @@ interface WriteParameters {
   readonly ReturnItemCollectionMetrics: ReturnItemCollectionMetrics | undefined;
 }
 
-/** Runs one write and makes its answer. Rejects with an ApiError. */
+/** Runs one write and makes its response. Rejects with an ApiError. */
 export function write(
   call: Call,
   input: WriteParameters & { readonly worded?: (message: string) => string },

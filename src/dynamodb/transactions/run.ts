@@ -33,7 +33,7 @@ export interface PlannedAction extends ItemAction {
 }
 
 export interface PlannedGet extends ItemAddress {
-  /** The JSON of the attributes that were asked for. Undefined: the answer is that for an absent item. */
+  /** The JSON of the attributes that were asked for. Undefined: the response is that for an absent item. */
   readonly shown: (item: StoredItem) => Uint8Array | undefined;
 }
 
@@ -56,7 +56,7 @@ export function allFitting<Member extends ItemAddress>(
   throw cancellation(members.map((member) => (member === first ? first : undefined)));
 }
 
-/** Commits the actions, and begins the answer with their capacity. Rejects with an ApiError. */
+/** Commits the actions, and begins the response with their capacity. Rejects with an ApiError. */
 export async function runWrites(
   { database, onBackoff }: Call,
   actions: readonly PlannedAction[],
@@ -95,7 +95,7 @@ export async function runWrites(
   }
 }
 
-/** Reads the items at one moment, and makes the answer. Rejects with an ApiError. */
+/** Reads the items at one moment, and makes the response. Rejects with an ApiError. */
 export async function runGets(
   { database }: Call,
   gets: readonly PlannedGet[],

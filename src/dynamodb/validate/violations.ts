@@ -50,7 +50,7 @@ export class Violations {
 const SKETCH_LENGTH_MAX = 4096;
 
 /**
- * The text of a value, up to the length that a message shows. No answer repeats megabytes of its
+ * The text of a value, up to the length that a message shows. No response repeats megabytes of its
  * request, and the rest is not even printed.
  */
 export class Sketch {

@@ -1,48 +1,18 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { ENVIRONMENT } from './options.ts';
+import { type FileHead, pageFormat } from './page-format.ts';
 
-// The first two pages of the file are meta pages, which say where everything else is (mdb.c, MDB_page and MDB_meta):
-//
-//     0  page number, u64 · transaction, u64 · padding, u16 · flags, u16 · padding, u32
-//    24  magic, u32 · version, u32 · address, u64 · size of the map, u64
-//    48  two trees, of the free pages and of the named databases, 48 bytes each: page size (the first one), u32 · flags, u16 ·
-//        depth, u16 · branch, leaf and overflow pages, entries, root page, u64 each
-//   144  last page, u64 · transaction, u64
-//
-// LMDB uses the page with the higher transaction (mdb_env_pick_meta). From the other one, it uses only the fields that never
-// change. The rest of that page may be wrong: if a commit could not write it, LMDB restores the old transaction number and leaves
-// the new trees.
-const META_BYTES = 160;
+export const FORMAT = pageFormat(ENVIRONMENT.pageSize);
+
+// The fields of a meta page that never change (page-format.ts).
 const FLAGS = 18;
 const MAGIC = 24;
 const VERSION = 28;
 const PAGE_SIZE = 48;
-const DEPTH = 6;
-const ROOT = 40;
-const TREES = [48, 96];
-const LAST_PAGE = 144;
-const TRANSACTION = 152;
 
 const META_FLAG = 0x08;
 const MAGIC_NUMBER = 0xbeefc0de;
 const DATA_VERSION = 2;
-const NO_PAGE = 0xffff_ffff_ffff_ffffn;
-
-/** The content of the two meta pages. */
-export interface FileHead {
-  /** The number of the newest transaction. It increases with each commit. */
-  readonly transaction: bigint;
-  /** The length of the file with all pages that were ever used, in bytes. Free pages at the end may be missing in the file. */
-  readonly fullBytes: number;
-  /** The tree of the free pages and that of the named databases. */
-  readonly trees: readonly Tree[];
-}
-
-export interface Tree {
-  /** The page number of the root; undefined if the tree is empty. */
-  readonly root: number | undefined;
-  readonly depth: number;
-}
 
 /** The file does not have the content that was written. */
 export class DamagedFileError extends Error {
@@ -67,30 +37,28 @@ export async function openFile(path: string): Promise<OpenFile | undefined> {
  */
 export async function readHead(file: OpenFile): Promise<FileHead | undefined> {
   const { size } = await file.stat();
-  // The file was created, and the process ended before it wrote anything.
+  // The file was created, and the process exited before it wrote anything.
   if (size === 0) return undefined;
   const { pageSize } = ENVIRONMENT;
   if (size < 2 * pageSize) throw new DamagedFileError(`it ends after ${size} bytes`);
   const metas: Buffer[] = [];
   for (const page of [0, 1]) {
-    const meta = Buffer.alloc(META_BYTES);
+    const meta = Buffer.alloc(FORMAT.metaBytes);
     await readAt(file, meta, page * pageSize);
     checkKind(meta, page);
     metas.push(meta);
   }
   const [first, second] = metas as [Buffer, Buffer];
-  const isSecond = second.readBigUInt64LE(TRANSACTION) > first.readBigUInt64LE(TRANSACTION);
-  const newest = isSecond ? second : first;
-  const last = Number(newest.readBigUInt64LE(LAST_PAGE));
-  const trees = TREES.map((at) => treeAt(newest, at));
-  for (const { root } of trees) {
+  const head = FORMAT.head(first, second);
+  const last = head.fullBytes / pageSize - 1;
+  for (const { root } of [head.free, head.main]) {
     if (root === undefined) continue;
     if (root >= 2 && root <= last && (root + 1) * pageSize <= size) continue;
-    const page = isSecond ? 1 : 0;
+    // The two meta pages take turns.
+    const page = head.transaction % 2n;
     throw new DamagedFileError(`page ${page} tells of a tree at page ${root} of ${last}`);
   }
-  const transaction = newest.readBigUInt64LE(TRANSACTION);
-  return { transaction, fullBytes: (last + 1) * pageSize, trees };
+  return head;
 }
 
 /** Reads bytes until `into` is full. Rejects with {@link DamagedFileError} if they are missing or cannot be read. */
@@ -118,13 +86,4 @@ function checkKind(meta: Buffer, page: number): void {
   if (pageSize !== ENVIRONMENT.pageSize) {
     throw new DamagedFileError(`page ${page} tells of pages of ${pageSize} bytes`);
   }
-}
-
-/** Decodes the description of a tree that starts at this byte. */
-export function treeAt(page: Buffer, at: number): Tree {
-  const root = page.readBigUInt64LE(at + ROOT);
-  return {
-    root: root === NO_PAGE ? undefined : Number(root),
-    depth: page.readUInt16LE(at + DEPTH),
-  };
 }

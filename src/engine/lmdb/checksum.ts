@@ -8,13 +8,16 @@
 export function checksum(previous: number, bytes: Uint8Array, start: number, end: number): number {
   let h = previous;
   const blocks = start + ((end - start) & ~3);
+  // A view reads words twice as fast, and making it takes as long as some hundred bytes do.
+  const view = end - start < 512 ? undefined : new DataView(bytes.buffer, bytes.byteOffset, end);
   let k = 0;
   for (let i = start; i < blocks; i += 4) {
-    k =
-      (bytes[i] as number) |
-      ((bytes[i + 1] as number) << 8) |
-      ((bytes[i + 2] as number) << 16) |
-      ((bytes[i + 3] as number) << 24);
+    k = view
+      ? view.getInt32(i, true)
+      : (bytes[i] as number) |
+        ((bytes[i + 1] as number) << 8) |
+        ((bytes[i + 2] as number) << 16) |
+        ((bytes[i + 3] as number) << 24);
     k = Math.imul(k, 0xcc9e2d51);
     k = (k << 15) | (k >>> 17);
     h ^= Math.imul(k, 0x1b873593);

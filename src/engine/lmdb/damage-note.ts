@@ -30,7 +30,7 @@ export function writeDamageNote(directory: string, text: string): void {
       closeSync(file);
     }
   } catch {
-    // There is a note already, or there is no room for one. In the second case, the damage is found again after the start.
+    // There is a note already, or there is no space for one. In the second case, the damage is found again after the start.
   }
 }
 

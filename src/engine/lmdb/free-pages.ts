@@ -12,7 +12,7 @@ export interface PageStats extends TreeStats {
 }
 
 /**
- * Estimates the room within LMDB's file. The file never shrinks, so that the file system does not see what deletes have freed.
+ * Estimates the free space within LMDB's file. The file never shrinks, so that the file system does not see what deletes have freed.
  *
  * Not all free pages are of use, since a long value needs adjacent ones. Pages that stayed free while the file grew are not counted, as
  * long as there are enough pages in use to lie between them.
@@ -22,8 +22,8 @@ export class FreePages {
   #free = 0;
   #passedOver = 0;
 
-  /** Returns the room in bytes, given the newest figures. */
-  room(stats: PageStats): number {
+  /** Returns the free space in bytes, given the newest figures. */
+  freeSpace(stats: PageStats): number {
     const used = pagesOf(stats) + pagesOf(stats.free);
     const free = Math.max(0, stats.lastPageNumber - used);
     if (stats.lastPageNumber > this.#last) this.#passedOver = this.#free;

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { Transaction } from 'lmdb';
 import { InvariantError } from '../../invariant/index.ts';
-import { DiskError } from '../../ports/index.ts';
+import { AT_ONCE, DiskError, type Pace } from '../../ports/index.ts';
 import {
   type Commit,
   type Cursor,
@@ -12,22 +12,32 @@ import {
   type EngineSnapshot,
   type Pair,
   type Range,
+  type Reader,
+  type ScrubStatus,
+  type Wanted,
   type Write,
 } from '../engine.ts';
 import { MAX_KEY_BYTES } from '../limits.ts';
 import { endCleanly } from './check-directory.ts';
 import { checksum } from './checksum.ts';
 import { writeDamageNote } from './damage-note.ts';
+import { openDigests } from './digests.ts';
 import { FreePages, type PageStats } from './free-pages.ts';
+import { freeBytes, isFull } from './free-space.ts';
 import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
 import { packWrites, SMALL_COMMIT_BYTES, WriteBuffers } from './packed-writes.ts';
+import { RangeCheck } from './range-check.ts';
+import type { ReaderPool } from './reader-pool.ts';
 import type { RecordCopies } from './record-copies.ts';
-import { freeBytes, isFull } from './room.ts';
+import type { ScrubRecord } from './scrub-record.ts';
+import { ScrubSchedule } from './scrub-schedule.ts';
+import type { ScrubStep } from './scrubber.ts';
 import type { Answer, Failed, WriterThread } from './writer-thread.ts';
 
 interface LmdbRange {
   readonly start: Uint8Array;
-  readonly end: Uint8Array;
+  readonly end?: Uint8Array;
+  readonly limit?: number;
   readonly reverse?: boolean;
   readonly exclusiveStart?: boolean;
   readonly inclusiveEnd?: boolean;
@@ -42,8 +52,10 @@ interface ReadOptions {
 const NO_VALUE = new Uint8Array(0);
 /** The key that is reported if a commit finds damage in the tree itself. */
 const NO_KEY = new Uint8Array(0);
+/** How reads and the scrub describe damage that concerns only one record. */
+const BAD_RECORD = /^a record of \d+ bytes fails its checksum$/;
 const ANY_KEY = Uint8Array.of(0);
-/** If the file system has this much room, that within the file is not worth asking for. */
+/** If the file system has this much free space, that within the file is not worth asking for. */
 const PLENTY_BYTES = 4 * 1024 ** 3;
 
 /** The part of lmdb-js that the engine uses, with the types that it really takes. Keys and values are plain byte arrays. */
@@ -58,8 +70,20 @@ export interface Database {
   getStats(): PageStats;
 }
 
+export interface LmdbParts {
+  readonly file: string;
+  readonly root: { close(): Promise<void> };
+  readonly records: Database;
+  readonly digests: Database;
+  readonly copies: RecordCopies;
+  readonly thread: WriterThread;
+  readonly readers: ReaderPool;
+  readonly scrub: ScrubRecord;
+  readonly freeBytesMin: number;
+}
+
 interface Waiting {
-  readonly resolve: () => void;
+  readonly resolve: (answer: Answer) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -71,39 +95,47 @@ export class LmdbEngine implements Engine {
   readonly maxKeyBytes = MAX_KEY_BYTES;
   onFailure: ((error: DiskError) => void) | undefined;
   onScrubbed: ((records: number) => void) | undefined;
+  isGarbage: (key: Uint8Array) => boolean = () => false;
+  scrubPace: Pace = AT_ONCE;
   readonly ready: Promise<void>;
   readonly #file: string;
   readonly #root: { close(): Promise<void> };
   readonly #records: Database;
+  readonly #digests: Database;
   readonly #copies: RecordCopies;
   readonly #thread: WriterThread;
+  readonly #readers: ReaderPool;
+  readonly #scrub: ScrubSchedule;
   readonly #freeBytesMin: number;
   readonly #freePages = new FreePages();
   readonly #buffers = new WriteBuffers();
-  /** The callers that wait for the thread's answers, in the order of their orders. */
+  /** The callers that wait for the thread's responses, in the order of their orders. */
   readonly #waiting: Waiting[] = [];
   /** Resolves when the newest commit has been packed and sent to the thread. */
   #packed: Promise<void> = Promise.resolve();
   #onDamage: ((damage: EngineDamage) => void) | undefined;
   /** The error after which nothing can be written any more. */
   #failure: DiskError | undefined;
+  #isDamaged = false;
   #isThreadAlive = true;
   #open = true;
 
-  constructor(
-    file: string,
-    root: { close(): Promise<void> },
-    records: Database,
-    copies: RecordCopies,
-    thread: WriterThread,
-    freeBytesMin: number,
-  ) {
+  constructor(parts: LmdbParts) {
+    const { file, root, records, digests, copies, thread, readers, scrub, freeBytesMin } = parts;
     this.#file = file;
     this.#root = root;
     this.#records = records;
+    this.#digests = digests;
     this.#copies = copies;
     this.#thread = thread;
+    this.#readers = readers;
     this.#freeBytesMin = freeBytesMin;
+    this.#scrub = new ScrubSchedule(dirname(file), scrub, {
+      step: (from, bytesMax) => this.#scrubStep(from, bytesMax),
+      pace: (bytes) => this.scrubPace(bytes),
+      isDamaged: () => this.#isDamaged,
+      onPass: (count) => this.onScrubbed?.(count),
+    });
     this.ready = this.#answer();
     const { worker } = thread;
     worker.on('message', (answer: Answer) => this.#take(answer));
@@ -116,8 +148,16 @@ export class LmdbEngine implements Engine {
   }
 
   set onDamage(listener: ((damage: EngineDamage) => void) | undefined) {
-    if (!this.#onDamage && listener) this.#thread.send({ kind: 'scrub' }, []);
     this.#onDamage = listener;
+    if (listener) this.#scrub.start();
+  }
+
+  get isOpen(): boolean {
+    return this.#open;
+  }
+
+  get scrub(): ScrubStatus {
+    return this.#scrub.status;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -128,6 +168,14 @@ export class LmdbEngine implements Engine {
   range(range: Range): Cursor {
     this.#check();
     return this.cursor(range, undefined, () => this.#check());
+  }
+
+  get isCold(): boolean {
+    return this.#readers.isCold;
+  }
+
+  fetch(wanted: Wanted, done: () => void): void {
+    this.#readers.fetch(wanted, done);
   }
 
   snapshot(): EngineSnapshot {
@@ -156,7 +204,23 @@ export class LmdbEngine implements Engine {
     });
   }
 
-  /** Calls `handOver`, which sends a commit to the thread, when all earlier commits have been sent. */
+  #scrubStep(from: Uint8Array, bytesMax: number): Promise<ScrubStep> {
+    return new Promise((resolve, reject) => {
+      const take = (answer: Answer) => {
+        if (answer.kind === 'scrubbed') resolve(answer.step);
+        else if (answer.kind === 'failed')
+          reject(this.#unreadable(NO_KEY, answer.code, answer.message));
+      };
+      this.#inOrder(async () => {
+        if (this.#failure) throw this.#failure;
+        this.#expect({ resolve: take, reject });
+        this.#thread.send({ kind: 'scrub', from, bytesMax }, []);
+        return { durable: Promise.resolve() };
+      }).durable.catch(reject);
+    });
+  }
+
+  /** Calls `handOver`, which sends an order to the thread, when all earlier commits have been sent. */
   #inOrder(handOver: () => Promise<{ readonly durable: Promise<void> }>): Commit {
     this.#check();
     const handedOver = this.#packed.then(handOver);
@@ -169,11 +233,11 @@ export class LmdbEngine implements Engine {
     return { visible: durable, durable };
   }
 
-  async room(): Promise<number> {
+  async freeSpace(): Promise<number> {
     const free = await freeBytes(dirname(this.#file));
     if (free >= PLENTY_BYTES || !this.#open || this.#failure) return free;
     try {
-      return free + this.#freePages.room(this.#records.getStats());
+      return free + this.#freePages.freeSpace(this.#records.getStats());
     } catch (error) {
       this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
       return free;
@@ -183,6 +247,7 @@ export class LmdbEngine implements Engine {
   async close(): Promise<void> {
     if (!this.#open) return;
     this.#open = false;
+    await Promise.all([this.#scrub.stop(), this.#readers.close()]);
     await this.#packed;
     if (this.#isThreadAlive) {
       const closed = this.#answer();
@@ -227,7 +292,7 @@ export class LmdbEngine implements Engine {
         }
         if (step.done) return undefined;
         const found = step.value;
-        if (found instanceof Uint8Array) return { key: found, value: NO_VALUE };
+        if (ArrayBuffer.isView(found)) return { key: found, value: NO_VALUE };
         this.#verify(found.key, found.value);
         return found;
       },
@@ -235,6 +300,66 @@ export class LmdbEngine implements Engine {
         steps.return?.();
       },
     };
+  }
+
+  /** See `EngineSnapshot.verified`. */
+  verified(whole: Pick<Range, 'from' | 'to'>, options: ReadOptions, check: () => void): Reader {
+    const readOnly = () => {
+      throw new InvariantError('a read changes a digest');
+    };
+    const digests = openDigests(
+      {
+        getBinaryFast: (key) => this.#digests.getBinaryFast(key, options),
+        getKeys: (range) => this.#digests.getKeys({ start: whole.from, ...range, ...options }),
+        put: readOnly,
+        remove: readOnly,
+      },
+      checksum,
+      (key, reason) => {
+        throw this.#damaged(key, reason);
+      },
+    );
+    const found = new RangeCheck(digests, whole);
+    return {
+      get: (key) => {
+        check();
+        return this.read(key, options);
+      },
+      range: (range) => {
+        check();
+        return this.#counting(this.cursor(range, options, check), range, options, found);
+      },
+    };
+  }
+
+  #counting(cursor: Cursor, range: Range, options: ReadOptions, found: RangeCheck): Cursor {
+    const { keysOnly } = range;
+    let isFirst = true;
+    return {
+      next: () => {
+        const pair = cursor.next();
+        try {
+          if (!pair) found.end();
+          else if (!isFirst || !found.has(pair.key)) {
+            const { key } = pair;
+            found.add(key, keysOnly ? this.#checksumAt(key, options) : this.#copies.lastChecksum);
+          }
+        } catch (error) {
+          if (error instanceof EngineDamagedError) throw error;
+          throw this.#unreadable(range.from, codeOf(error), reasonOf(error));
+        }
+        isFirst = false;
+        return pair;
+      },
+      close: () => cursor.close(),
+    };
+  }
+
+  /** The stored checksum of a record that a cursor has passed. A large value is neither copied nor read. */
+  #checksumAt(key: Uint8Array, options: ReadOptions): number {
+    const found = this.#records.getBinaryFast(key, options);
+    if (!found) throw this.#damaged(key, 'the tree does not lead to this record');
+    return this.#copies.checksumIn(found, this.#records.lastSize);
   }
 
   /** Throws if the value that was read last does not belong to the key. */
@@ -252,6 +377,8 @@ export class LmdbEngine implements Engine {
   /** Reports damage. The caller throws the result. */
   #damaged(key: Uint8Array, reason: string): EngineDamagedError {
     const damage = { file: this.#file, key: key.slice(), reason };
+    if (BAD_RECORD.test(reason) && this.isGarbage(key)) return new EngineDamagedError(damage);
+    this.#isDamaged = true;
     writeDamageNote(dirname(this.#file), damageText(damage));
     this.#onDamage?.(damage);
     return new EngineDamagedError(damage);
@@ -290,18 +417,29 @@ export class LmdbEngine implements Engine {
     return { durable: durable as Promise<void> };
   }
 
-  /** Refuses a large commit if there is nearly no room, since other files of the node need room as well. */
+  /** Refuses a large commit if there is nearly no free space, since other files of the node need space as well. */
   async #checkRoom(): Promise<void> {
-    const free = await this.room();
+    const free = await this.freeSpace();
     if (free >= this.#freeBytesMin) return;
     const needed = `${this.#freeBytesMin} bytes free, and there are ${free}`;
     throw new DiskError('full', `${this.#file}: a large commit needs ${needed}`);
   }
 
-  /** Returns a promise for the next answer. The process stays alive until it has arrived. */
+  /** Returns a promise for the next response, which rejects if that is a refusal. */
   #answer(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const take = (answer: Answer) => {
+        if (answer.kind === 'failed') void this.#refusal(answer).then(reject);
+        else resolve();
+      };
+      this.#expect({ resolve: take, reject });
+    });
+  }
+
+  /** The process stays alive until the response has arrived. */
+  #expect(waiting: Waiting): void {
     this.#thread.worker.ref();
-    return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
+    this.#waiting.push(waiting);
   }
 
   #take(answer: Answer): void {
@@ -312,22 +450,17 @@ export class LmdbEngine implements Engine {
       case 'damaged':
         this.#damaged(answer.key, answer.reason);
         return;
-      case 'unreadable':
-        this.#unreadable(answer.key, answer.code, answer.reason);
-        return;
       case 'scrubbed':
-        this.onScrubbed?.(answer.records);
-        return;
       case 'closed':
         break;
       default:
         // An earlier read of this turn may have opened an older view.
         this.#records.resetReadTxn();
+        this.#readers.committed();
     }
-    const { resolve, reject } = this.#waiting.shift() as Waiting;
+    const { resolve } = this.#waiting.shift() as Waiting;
     if (this.#waiting.length === 0) this.#thread.worker.unref();
-    if (answer.kind === 'failed') void this.#refusal(answer).then(reject);
-    else resolve();
+    resolve(answer);
   }
 
   /** Returns the reason why a commit failed. */
@@ -383,10 +516,15 @@ class LmdbSnapshot implements EngineSnapshot {
     return this.#engine.cursor(range, this.#options, () => this.#check());
   }
 
+  verified(whole: Pick<Range, 'from' | 'to'>): Reader {
+    this.#check();
+    return this.#engine.verified(whole, this.#options, () => this.#check());
+  }
+
   close(): void {
     if (!this.#open) return;
     this.#open = false;
-    this.#options.transaction.done();
+    if (this.#engine.isOpen) this.#options.transaction.done();
   }
 
   #check(): void {

@@ -3,6 +3,7 @@
  * environment may also fail for another reason: its newest meta page could not be written, or there is no memory or no slot for a
  * reader. Its data is then intact when it is opened again.
  */
+import { types } from 'node:util';
 
 /**
  * The errors for a missing page, a page of another kind than the tree requires, a foreign file, an endless tree and an impossible
@@ -22,10 +23,10 @@ export function isDamageCode(code: number | undefined): boolean {
  * one of LMDB.
  */
 export function codeOf(error: unknown): number | undefined {
-  if (!(error instanceof Error) || !('code' in error)) return undefined;
+  if (!types.isNativeError(error) || !('code' in error)) return undefined;
   return typeof error.code === 'number' ? error.code : undefined;
 }
 
 export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return types.isNativeError(error) ? error.message : String(error);
 }

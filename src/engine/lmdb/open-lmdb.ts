@@ -1,19 +1,21 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { open } from 'lmdb';
+import { RealDate } from '../../timers/index.ts';
 import type { Engine } from '../engine.ts';
 import { beginUse, checkDirectory } from './check-directory.ts';
 import { DamagedFileError } from './check-file.ts';
 import { setAside } from './damage-note.ts';
 import { type Database, LmdbEngine } from './lmdb-engine.ts';
 import { reasonOf } from './lmdb-error.ts';
-import { DATA_FILE, ENVIRONMENT, RECORDS } from './options.ts';
+import { DATA_FILE, DIGESTS, ENVIRONMENT, RECORDS } from './options.ts';
+import { ReaderPool } from './reader-pool.ts';
 import { RecordCopies } from './record-copies.ts';
+import { readScrubRecord, writeScrubRecord } from './scrub-record.ts';
 import { startWriterThread } from './writer-thread.ts';
 
 export interface LmdbOptions {
   /**
-   * A commit of more than 64 KiB is refused as `full` if the engine has less room than this, in bytes. The default is 16
+   * A commit of more than 64 KiB is refused as `full` if the engine has less free space than this, in bytes. The default is 16
    * MiB.
    */
   readonly freeBytesMin?: number;
@@ -23,6 +25,8 @@ export interface LmdbOptions {
    * damaged environment is refused.
    */
   readonly onDamaged?: (found: string) => Promise<void>;
+  /** The memory that the threads which fetch pages may take, in bytes. */
+  readonly readersBytes?: number;
   /** Logs one line for the operator. */
   readonly notice?: (message: string) => void;
 }
@@ -36,6 +40,8 @@ const FREE_BYTES_MIN = 16 * 1024 * 1024;
  */
 export async function openLmdb(directory: string, options: LmdbOptions = {}): Promise<Engine> {
   const { onDamaged, notice = () => {}, freeBytesMin = FREE_BYTES_MIN } = options;
+  // A node in memory starts without this library.
+  const { open } = await import('lmdb');
   const file = join(directory, DATA_FILE);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   try {
@@ -47,13 +53,28 @@ export async function openLmdb(directory: string, options: LmdbOptions = {}): Pr
     await mkdir(directory, { mode: 0o700 });
   }
   try {
+    const scrub = readScrubRecord(directory, RealDate.now());
+    // The file is made now, since the disk may be full when an unclean exit has to be counted.
+    await writeScrubRecord(directory, scrub);
     await beginUse(directory);
     const root = open({ ...ENVIRONMENT, path: directory });
     const copies = new RecordCopies();
     const { name } = RECORDS;
     const records = root.openDB({ name, ...copies.options }) as unknown as Database;
+    const digests = root.openDB(DIGESTS) as unknown as Database;
     const thread = startWriterThread(directory);
-    const engine = new LmdbEngine(file, root, records, copies, thread, freeBytesMin);
+    const readers = new ReaderPool(file, notice, options.readersBytes);
+    const engine = new LmdbEngine({
+      file,
+      root,
+      records,
+      digests,
+      copies,
+      thread,
+      readers,
+      scrub,
+      freeBytesMin,
+    });
     await engine.ready;
     return engine;
   } catch (error) {

@@ -23,7 +23,7 @@ export const ENVIRONMENT = {
 
 /** The database of the committed records. Each value is followed by the checksum of the record. */
 export const RECORDS = { name: 'records', encoding: 'binary', keyEncoding: 'binary' } as const;
-/** The database of digests: the number of the records whose keys begin alike and the sum of their checksums (scrubber.ts). */
+/** The database of digests: the number of the records whose keys begin alike and the sum of their checksums (digests.ts). */
 export const DIGESTS = { name: 'digests', encoding: 'binary', keyEncoding: 'binary' } as const;
 
 export const CHECKSUM_BYTES = 4;

@@ -9,7 +9,7 @@ const BUFFER_BYTES = 256 * 1024;
 /** The number of buffers. It lets many small commits wait while one is written. */
 export const BUFFERS_MAX = 16;
 
-/** Commits below this size, in bytes, may use the last room on the disk, which deletions need. They are also combined. */
+/** Commits below this size, in bytes, may use the last free space on the disk, which deletions need. They are also combined. */
 export const SMALL_COMMIT_BYTES = 64 * 1024;
 
 /** The clock is read after this many writes or bytes. */

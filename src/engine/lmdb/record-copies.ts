@@ -41,21 +41,26 @@ export class RecordCopies {
 
   /** Returns the value without its checksum, which is put into `lastChecksum`. */
   value(bytes: Reused, length: number): Uint8Array {
+    this.lastChecksum = this.checksumIn(bytes, length);
+    if (this.lastChecksum < 0) return NO_VALUE;
+    const end = length - CHECKSUM_BYTES;
+    const value = allocateBytes(end);
+    value.set(this.#plain(bytes).subarray(0, end));
+    return value;
+  }
+
+  /** Returns the checksum that is stored behind a value, or -1 if there is none. */
+  checksumIn(bytes: Reused, length: number): number {
     const view = this.#plain(bytes);
     const end = length - CHECKSUM_BYTES;
-    if (end < 0) {
-      this.lastChecksum = -1;
-      return NO_VALUE;
-    }
-    this.lastChecksum =
+    if (end < 0) return -1;
+    return (
       (((view[end] as number) << 24) |
         ((view[end + 1] as number) << 16) |
         ((view[end + 2] as number) << 8) |
         (view[end + 3] as number)) >>>
-      0;
-    const value = allocateBytes(end);
-    value.set(view.subarray(0, end));
-    return value;
+      0
+    );
   }
 
   /** Returns a plain view of the buffer, since views of a Buffer are Buffers again, which take longer to make. */

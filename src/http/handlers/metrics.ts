@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import { counter, EXPOSITION_TYPE, exposition, gauge, type Metric } from '../metric.ts';
+import { counter, EXPOSITION_TYPE, exposition, gauge, type Metric } from '../metrics/metric.ts';
 import { textReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
@@ -24,7 +24,7 @@ function processMetrics(): readonly Metric[] {
   return [
     counter(
       'flotilla_event_loop_busy_seconds_total',
-      'Time for which the event loop was busy.',
+      'Time for which the event loop was busy. A node whose rate is near 1 is at its limit.',
       active / 1000,
     ),
     counter(

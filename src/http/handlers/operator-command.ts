@@ -23,6 +23,8 @@ export type OperatorCommand =
 const KINDS: readonly OperatorCommand['kind'][] = [...OPERATOR_KINDS, 'forget-nodes'];
 const ID_MAX = 0xffff_ffff;
 const GROUPS_MAX = 1_000;
+/** With less, requests for the pieces of a snapshot would time out. */
+const LIMIT_MIN = 1024 * 1024;
 const HASH = /^[0-9a-f]{16}$/;
 /** The names that the command line accepts. */
 const NODE_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
@@ -66,6 +68,8 @@ export function readOperatorCommand(body: Uint8Array): OperatorCommand | string 
       return isNodeName(value['node'])
         ? { kind: value['kind'], node: value['node'] }
         : `${value['kind']} needs node: its name`;
+    case 'limit-background':
+      return readLimit(value['bytesPerSecond']);
     case 'forget-nodes':
       return isListOf(value['nodes'], isNodeName)
         ? {
@@ -78,6 +82,13 @@ export function readOperatorCommand(body: Uint8Array): OperatorCommand | string 
     default:
       return `kind must be ${KINDS.slice(0, -1).join(', ')} or ${KINDS.at(-1)}`;
   }
+}
+
+function readLimit(bytesPerSecond: unknown): OperatorCommand | string {
+  const isRate = typeof bytesPerSecond === 'number' && Number.isSafeInteger(bytesPerSecond);
+  return bytesPerSecond === null || (isRate && bytesPerSecond >= LIMIT_MIN)
+    ? { kind: 'limit-background', bytesPerSecond }
+    : `limit-background needs bytesPerSecond: a whole number of at least ${LIMIT_MIN}, or null`;
 }
 
 function readSplit(shard: unknown, at: unknown): OperatorCommand | string {

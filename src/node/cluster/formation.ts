@@ -1,6 +1,6 @@
 import { hash64, utf8 } from '../../bytes/index.ts';
 import type { NodeRecord } from '../../controller/index.ts';
-import type { Level } from '../../levels/index.ts';
+import type { FeatureLevel } from '../../levels/index.ts';
 import type { Random } from '../../ports/index.ts';
 import {
   type Hello,
@@ -21,7 +21,7 @@ export interface FormationOptions {
   readonly groups?: number | undefined;
   readonly random: Random;
   /** See `Hello`. */
-  readonly levels: readonly [Level, Level];
+  readonly levels: readonly [FeatureLevel, FeatureLevel];
   readonly progress: () => Progress;
   readonly witnessed: () => readonly Witnessed[];
   /** The nodes of the cluster, and those that were removed. Empty before there is a cluster. */

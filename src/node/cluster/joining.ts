@@ -71,6 +71,8 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
           peers.follow(map.nodes.map(({ name, peer }) => ({ name, address: peer })));
           peers.callOnAll();
           if (map.nodes.some(({ incarnation }) => incarnation === self.incarnation)) return map;
+          // `nodes forget` may have gone back to a map from before this node was added.
+          isAdded = false;
           continue;
         case 'outcome':
           if (reply.outcome.kind === 'refused') {

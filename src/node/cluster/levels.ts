@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, type Level, NEWEST_LEVEL } from '../../levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL, NEWEST_LEVEL } from '../../levels/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { type Hello, newestLevelOf, type Refusal } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
@@ -12,7 +12,7 @@ type LevelsOptions = Pick<NodeOptions, 'disk' | 'identity' | 'maxLevel'>;
  */
 export class Levels {
   readonly #disk: Disk;
-  readonly #max: Level;
+  readonly #max: FeatureLevel;
   readonly #letGo: (judge: (hello: Hello) => Refusal | undefined) => void;
   #identity: Identity;
   #writing: Promise<unknown> = Promise.resolve();
@@ -32,17 +32,17 @@ export class Levels {
   }
 
   /** The lowest and the highest supported level, as the hello reports them. */
-  get supported(): readonly [Level, Level] {
+  get supported(): readonly [FeatureLevel, FeatureLevel] {
     return [FIRST_LEVEL, this.#max];
   }
 
   /** The level that is durable on this disk. */
-  get known(): Level {
+  get known(): FeatureLevel {
     return levelOf(this.#identity);
   }
 
   /** Records the level. Resolves with true once it is durable, and with false if this node does not support it. */
-  prepare(level: Level): Promise<boolean> {
+  prepare(level: FeatureLevel): Promise<boolean> {
     if (level > this.#max) return Promise.resolve(false);
     const written = this.#writing.then(async () => {
       if (level > this.known) {

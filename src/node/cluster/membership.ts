@@ -5,7 +5,7 @@ import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
 import { whereThereIsRoom } from '../records/identity.ts';
 import { type Roster, rosterOf, writeRoster } from '../records/roster.ts';
-import type { Services } from '../services/services.ts';
+import type { Services } from '../rpc/services.ts';
 import { type Formation, removedText } from './formation.ts';
 import { joinCluster } from './joining.ts';
 

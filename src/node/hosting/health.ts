@@ -5,7 +5,7 @@ import type { WriteAheadLog } from '../../log/index.ts';
  * node leads. Milliseconds.
  */
 const DISK_STALL_MS = 500;
-/** How long writes to the log may take on average, over a window in which there was always one under way. Milliseconds. */
+/** How long writes to the log may take on average, over a window in which there was always one in flight. Milliseconds. */
 const SLOW_WRITE_MS = 100;
 const WINDOW_MS = 2_000;
 /**
@@ -23,27 +23,27 @@ const DISK_FULL = 'the disk is full';
 /** The part of `ReplicaStates` that is needed here. */
 export interface StatesView {
   readonly isDiskFull: boolean;
-  /** While `isFull`, nothing is applied until a flush has made room. */
+  /** While `isFull`, nothing is applied until a flush has freed space. */
   readonly budget: { readonly isFull: boolean };
 }
 
 /**
- * Decides whether this node can keep up as a leader (R8): its disk has room and writes fast enough, its engine keeps up, and its event loop
+ * Decides whether this node can keep up as a leader (R8): its disk has free space and writes fast enough, its engine keeps up, and its event loop
  * turns. A slow follower delays no request, since the others are a majority. A slow leader delays every request, and one with a full disk
  * refuses requests that others could serve (L4).
  *
  * The engine matters because a node that comes back has all entries in its log long before it has applied them. By its log alone it would
- * be made a leader, which could not answer while its engine makes room.
+ * be made a leader, which could not answer while its engine frees space.
  *
  * The node calls `tick`, which looks at the log from outside, so that a write that never returns is noticed, too.
  */
 export class Health {
   readonly #log: Pick<WriteAheadLog, 'inFlight' | 'writes' | 'isFull'>;
   readonly #states: StatesView;
-  /** The number of the write that was under way at the last tick. -1: there was none. */
+  /** The number of the write that was in flight at the last tick. -1: there was none. */
   #writing = -1;
   #writingSince = 0;
-  /** Since when the memtables have been full. Undefined if they are not, or may have had room during a stall of the event loop. */
+  /** Since when the memtables have been full. Undefined if they are not, or may have had free space during a stall of the event loop. */
   #fullSince: number | undefined;
   /** Undefined before the first tick, because the clock has an arbitrary origin. */
   #windowFrom: number | undefined;

@@ -16,10 +16,17 @@ const STEP_ASIDE_MS_MAX = 2_000;
 const STEP_DOWN_TICKS = 3;
 /**
  * How long a leader with a full disk keeps a group, in milliseconds. Disks of one size fill up together, and a handover helps only if a
- * majority has room. A node that cannot lead may also be slow and have room, so the leader does not wait for ever.
+ * majority has free space. A node that cannot lead may also be slow and have free space, so the leader does not wait for ever.
  */
 const FULL_DISK_GRACE_MS = 3_000;
 const FULL_DISK_WITHOUT_MAJORITY_MS = 60_000;
+/**
+ * A replica that catches up has the entries in its log long before it has applied them, and fills the memtables that all groups of its node
+ * share. A leader on that node could not respond meanwhile. So a node takes over no group while it has a learner or more than so many bytes
+ * wait to be applied, and for some milliseconds afterwards. It keeps those that it leads.
+ */
+const BACKLOG_BYTES_MAX = 1024 * 1024;
+const CATCH_UP_HOLD_MS = 1_000;
 
 export interface LeadersOptions {
   readonly self: NodeName;
@@ -43,6 +50,9 @@ export class Leaders {
   #ticks = 0;
   #stepDownAt = 0;
   #goes = false;
+  /** The last value sent to the other nodes: whether they may hand groups over to this one. */
+  #isOffered = true;
+  #catchesUpAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeadersOptions) {
     this.#options = options;
@@ -55,16 +65,17 @@ export class Leaders {
   tick(at: number, lateMs: number): void {
     const { peers, nodes, notice } = this.#options;
     this.#ticks++;
-    const wasWell = this.#health.isWell;
     const trouble = this.#health.tick(at, lateMs);
-    const { isWell } = this.#health;
-    if (isWell !== wasWell && !this.#goes) peers.sendHealth(isWell);
+    if (this.#catchesUp) this.#catchesUpAt = at;
+    const isOffered = this.#health.isWell && at - this.#catchesUpAt >= CATCH_UP_HOLD_MS;
+    if (isOffered !== this.#isOffered && !this.#goes) peers.sendHealth(isOffered);
+    this.#isOffered = isOffered;
     if (trouble !== undefined) {
       notice(`others shall lead for a while: ${trouble}`);
       this.#stepDownAt = this.#ticks + STEP_DOWN_TICKS;
     }
     if (this.#ticks !== this.#stepDownAt || this.#goes) return;
-    // If only room is lacking, `balance` decides for each group.
+    // If only free space is lacking, `balance` decides for each group.
     if (this.#health.lacksRoomMs !== undefined) return;
     if (nodes().some((name) => peers.canLead(name))) this.#stepDown();
   }
@@ -102,6 +113,15 @@ export class Leaders {
     while (led.some((replica) => replica.isLeader) && clock.monotonic() < until) {
       await wait(clock, POLL_MS);
     }
+  }
+
+  get #catchesUp(): boolean {
+    const { states, replicas } = this.#options;
+    if (states.budget.waitingBytes > BACKLOG_BYTES_MAX) return true;
+    for (const { replica } of replicas.moving()) {
+      if (!replica.raft.config.incoming.some(({ id }) => id === replica.id)) return true;
+    }
+    return false;
   }
 
   /** Asks followers to take over. Groups without other voters keep their leader. */

@@ -202,12 +202,16 @@ export class Replicas {
     return this.#isUncertain || this.#hasOthers;
   }
 
+  get snapshots(): ReplicaHost['snapshotWork'] {
+    return this.#options.host.snapshotWork;
+  }
+
   /** Creates and deletes replicas by a map that was the newest one at some moment after this node had opened its replicas. */
   settle(map: ClusterMap): Promise<void> {
     if (map.number > this.#roster.number) this.#take(rosterOf(map));
     const { disk } = this.#options.host;
     this.#changing = this.#changing.then(async () => {
-      // This must not happen earlier. A change that is still under way may follow an older map, with replicas that this node has deleted
+      // This must not happen earlier. A change that is still in progress may follow an older map, with replicas that this node has deleted
       // since.
       this.#isUncertain = false;
       const roster = this.#roster;
@@ -344,14 +348,14 @@ export class Replicas {
     return leaving.length > 0 ? [...replicas, ...leaving] : replicas;
   }
 
-  /** The node is stopping. Changes that have not begun do not begin any more, and the one that is under way is waited for. */
+  /** The node is stopping. Changes that have not begun do not begin any more, and the one that is in flight is waited for. */
   async close(): Promise<void> {
     this.#closed = true;
     for (const replica of this.all()) replica.close();
     await this.#changing;
   }
 
-  /** Runs a step. If the disk is full, it tries again until there is room. The other replicas of the group work in the meantime (F7). */
+  /** Runs a step. If the disk is full, it tries again until there is free space. The other replicas of the group work in the meantime (F7). */
   async #whenRoom(step: () => Promise<void>): Promise<void> {
     const { notice, clock } = this.#options.host;
     for (let tries = 0; !this.#closed; tries++) {
@@ -423,7 +427,7 @@ export class Replicas {
     if (machine instanceof ControllerMachine) this.#controller = { replica, machine };
     else this.#data.set(group.id, { replica, machine });
     schedule(replica);
-    replica.campaignIfNew();
+    replica.campaignIfNew(true);
   }
 }
 

@@ -21,7 +21,7 @@ export interface TurnOptions {
  * Ends a turn: everything that a turn of the event loop brought, for all groups of the node, becomes one write to the log and one frame to
  * each peer. Entries are applied while the disk writes.
  *
- * While a write is under way, everything new is held back until it has ended. It could not be written earlier, and one frame with
+ * While a write is in flight, everything new is held back until it has ended. It could not be written earlier, and one frame with
  * everything costs both nodes much less than one frame for each turn. For the same reason, two turns are taken together: under load each of
  * them brings something, and on an idle node the second one follows at once.
  */

@@ -1,6 +1,6 @@
 import { toHex } from '../../bytes/index.ts';
 import type { NodeRecord } from '../../controller/index.ts';
-import { FIRST_LEVEL, type Level, NEWEST_LEVEL } from '../../levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL, NEWEST_LEVEL } from '../../levels/index.ts';
 import { type Disk, DiskError, type Random } from '../../ports/index.ts';
 import { foreignNames } from './fresh-volume.ts';
 import {
@@ -101,7 +101,7 @@ export async function openIdentity(
   return identity;
 }
 
-export function levelOf({ format }: Identity): Level {
+export function levelOf({ format }: Identity): FeatureLevel {
   return format - FIRST_FORMAT + FIRST_LEVEL;
 }
 
@@ -109,7 +109,7 @@ export function levelOf({ format }: Identity): Level {
 export async function writeIdentity(
   disk: Disk,
   identity: Identity,
-  level: Level,
+  level: FeatureLevel,
 ): Promise<Identity> {
   const next = { ...identity, format: FIRST_FORMAT + level - FIRST_LEVEL };
   await writeRecord(disk, IDENTITY_FILE, next);

@@ -7,10 +7,10 @@ import { certificatesIn, clustersOf, objectionTo, subjectOf } from './certificat
 
 /** Paths of PEM files. */
 export interface TlsFiles {
-  /** The certificate, followed by those of intermediate authorities. */
+  /** The certificate, followed by those of intermediate CAs. */
   readonly cert: string;
   readonly key: string;
-  /** The authorities of the cluster. Undefined for a certificate that is shown only to clients. */
+  /** The CAs of the cluster. Undefined for a certificate that is shown only to clients. */
   readonly ca?: string | undefined;
 }
 
@@ -38,7 +38,7 @@ export const MUTUAL = {
   checkServerIdentity: () => undefined,
 } as const;
 
-/** A certificate with its key and authorities, which can be replaced while they are used (SEC-T1). */
+/** A certificate with its key and CAs, which can be replaced while they are used (SEC-T1). */
 export class Credentials {
   readonly #files: TlsFiles;
   readonly #log: TlsLog;
@@ -63,7 +63,7 @@ export class Credentials {
     return this.#identity;
   }
 
-  /** Calls back whenever an authority was removed from the files. */
+  /** Calls back whenever a CA was removed from the files. */
   onDistrust(callback: () => void): void {
     this.#onDistrust.push(callback);
   }

@@ -35,7 +35,7 @@ export class TlsNetwork implements Network {
     this.#credentials = credentials;
     this.#mode = mode;
     this.#log = warn;
-    // Connections last for months. All are made anew, so that none rests on a removed authority.
+    // Connections last for months. All are made anew, so that none rests on a removed CA.
     credentials.onDistrust(() => {
       for (const socket of this.#sockets) socket.destroy();
     });

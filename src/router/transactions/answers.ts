@@ -15,7 +15,7 @@ export function writtenIn(votes: Votes): Written[] | undefined {
   return outcomes;
 }
 
-/** The answer to the client after an attempt that is not known to be committed. Undefined: it is refused, and another one may follow. */
+/** The response to the client after an attempt that is not known to be committed. Undefined: it is refused, and another one may follow. */
 export function refusalIn(votes: Votes): TransactionOutcome | undefined {
   const has = (kind: Vote['kind']) => votes.some((vote) => vote?.kind === kind);
   if (has('replayed')) return { kind: 'replayed', sizes: votes.map(replayedSize) };

@@ -1,9 +1,9 @@
 import type { GroupId } from '../../controller/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import type { Random } from '../../ports/index.ts';
-import type { Attempt, Floor, GroupReply } from '../../store/index.ts';
-import type { Attempts } from '../attempts.ts';
+import type { Attempt, GroupReply, LowWatermark } from '../../store/index.ts';
 import { randomRouterId } from '../group-session.ts';
+import type { RetryState } from '../retry-state.ts';
 
 /** A group counts as silent when a request has found no leader of it for this long, in milliseconds. */
 const SILENT_MS = 500;
@@ -41,12 +41,12 @@ export class AttemptBook {
     this.#open.delete(sequence);
   }
 
-  floor(): Floor {
+  floor(): LowWatermark {
     const [sequence = this.#next] = this.#open;
     return { router: this.#router, sequence };
   }
 
-  hear(group: GroupId, reply: GroupReply, attempts: Attempts): void {
+  hear(group: GroupId, reply: GroupReply, attempts: RetryState): void {
     if (reply.kind === 'votes') this.#age = Math.max(this.#age, reply.age);
     if (reply.kind !== 'unknown' && reply.kind !== 'not-leader') this.silent.delete(group);
     else if (attempts.ageMs >= SILENT_MS) this.silent.add(group);

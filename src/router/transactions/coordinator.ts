@@ -2,8 +2,15 @@ import { InvariantError } from '../../invariant/index.ts';
 import { encodeAction, type StoredItem, storageKey } from '../../item/index.ts';
 import { supports } from '../../levels/index.ts';
 import { wait } from '../../ports/index.ts';
-import { type Attempt, decisionOf, TOO_LARGE, TRANSACTION_BYTES_MAX } from '../../store/index.ts';
-import { REQUEST_TIMEOUT_MS } from '../attempts.ts';
+import type { Mark } from '../../store/index.ts';
+import {
+  type Attempt,
+  decisionOf,
+  markIn,
+  TOO_LARGE,
+  TRANSACTION_BYTES_MAX,
+} from '../../store/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../retry-state.ts';
 import {
   COMMAND_BYTES_MAX,
   COMMAND_TOO_LARGE,
@@ -26,7 +33,7 @@ import { askPlaces } from './places.ts';
 import { Preparation, type TransactionItem } from './preparation.ts';
 import { isOneMoment, isUnchanged, readRound } from './read-round.ts';
 import { SeenTokens } from './seen-tokens.ts';
-import { Settler } from './settler.ts';
+import { TransactionResolver } from './transaction-resolver.ts';
 
 /** A read of several items is tried so many times without locks. */
 const OPTIMISTIC_READS = 2;
@@ -43,14 +50,17 @@ const ANONYMOUS: TransactionIdentity = { token: undefined, call: undefined };
 export class Coordinator {
   readonly #memory: RouterMemory;
   readonly #book: AttemptBook;
-  readonly #settler: Settler;
+  readonly #resolver: TransactionResolver;
   readonly #tokens = new SeenTokens();
 
   constructor(memory: RouterMemory) {
     const { client, ownWrites } = memory;
     this.#memory = memory;
     this.#book = new AttemptBook(client.random);
-    this.#settler = new Settler(client, { ownWrites, floor: () => this.#book.floor() });
+    this.#resolver = new TransactionResolver(client, {
+      ownWrites,
+      floor: () => this.#book.floor(),
+    });
   }
 
   async transact(
@@ -60,8 +70,9 @@ export class Coordinator {
   ): Promise<TransactionOutcome> {
     const now = this.#memory.client.time.now();
     const { token, caller } = identity;
-    if (token && this.#tokens.isMismatch(token, caller, now)) return { kind: 'mismatch' };
-    const refersBack = supports(this.#memory.client.routing.map.level, 'work-budget');
+    const { map } = this.#memory.client.routing;
+    if (token && this.#tokens.isMismatch(token, caller, now, map)) return { kind: 'mismatch' };
+    const refersBack = supports(map.level, 'work-budget');
     const items = actions.map((one, i) => itemOf(one, i, encodeAction(one.action, refersBack)));
     const reasons = items.map(({ bytes }) =>
       bytes > COMMAND_BYTES_MAX ? COMMAND_TOO_LARGE : undefined,
@@ -69,7 +80,7 @@ export class Coordinator {
     if (reasons.includes(COMMAND_TOO_LARGE)) return { kind: 'cancelled', reasons };
     const outcome = await this.#run(items, identity, now + REQUEST_TIMEOUT_MS, onBackoff);
     const isDone = outcome.kind === 'committed' || outcome.kind === 'replayed';
-    if (token && isDone) this.#tokens.add(token, caller, now);
+    if (token && isDone) this.#tokens.add(token, caller, now, actions[0]?.table.id ?? 0);
     return outcome;
   }
 
@@ -77,7 +88,7 @@ export class Coordinator {
     const { client } = this.#memory;
     const until = client.time.now() + REQUEST_TIMEOUT_MS;
     const items = addresses.map((one, i) => itemOf(one, i, GET));
-    this.#settler.hurry();
+    this.#resolver.hurry();
     const tries = client.buggify('router: a read takes locks') ? 0 : OPTIMISTIC_READS;
     for (let left = tries; left > 0; left--) {
       const first = await readRound(client, items, true, until);
@@ -111,13 +122,13 @@ export class Coordinator {
       const attempt = book.begin(age, places);
       const preparation = new Preparation(this.#memory, book, attempt, identity, until);
       try {
-        this.#settler.hurry();
+        this.#resolver.hurry();
         await askPlaces(client, items, preparation, onBackoff);
         const { votes, isUncertain } = preparation;
         if (preparation.failure && decisionOf(votes) !== 'abort') {
           if (!isUncertain && votes.every((vote) => !vote)) return preparation.failure;
           // To be turned down is no vote. The other items may be freed only after a refusal is in a log.
-          await this.#settler.refuse(attempt, votes);
+          await this.#resolver.refuse(attempt, votes);
         }
         const outcome = this.#conclude(attempt, preparation);
         if (outcome?.kind === 'replayed' && votes.some((vote) => vote?.kind !== 'replayed')) {
@@ -134,14 +145,15 @@ export class Coordinator {
   /** Tells the items what the votes have decided, without waiting for them. Undefined: another attempt may follow. */
   #conclude(attempt: Attempt, { votes, failure }: Preparation): TransactionOutcome | undefined {
     const decision = decisionOf(votes);
-    // The leaders of the items that are locked recover the attempt (jobs/transaction-keeper.ts).
+    // The leaders of the items that are locked recover the attempt (jobs/transaction-reconciler.ts).
     if (!decision) return UNAVAILABLE;
     if (decision === 'abort') {
-      void this.#settler.abort(attempt, votes);
+      void this.#resolver.abort(attempt, votes);
       return refusalIn(votes) ?? failure;
     }
     const outcomes = writtenIn(votes);
-    if (votes.some((vote) => vote?.kind === 'prepared')) void this.#commit(attempt, outcomes);
+    if (votes.some((vote) => vote?.kind === 'prepared'))
+      void this.#commit(attempt, markIn(votes), outcomes);
     return outcomes ? { kind: 'committed', outcomes } : UNAVAILABLE;
   }
 
@@ -159,17 +171,21 @@ export class Coordinator {
     // Each item is read alone, since the table of another one may have been deleted.
     const reads = await Promise.all(items.map((item) => readRound(client, [item], false, until)));
     if (reads.some((read) => 'kind' in read && read.kind !== 'no-table')) return false;
-    return this.#settler.refuseAll(attempt);
+    return this.#resolver.refuseAll(attempt);
   }
 
   /** Reads through this node wait for the items until all of them have changed (D2). */
-  async #commit(attempt: Attempt, outcomes: readonly Written[] | undefined): Promise<void> {
+  async #commit(
+    attempt: Attempt,
+    mark: Mark | undefined,
+    outcomes: readonly Written[] | undefined,
+  ): Promise<void> {
     const { client, ownWrites } = this.#memory;
     const release = ownWrites.expect(attempt.places);
     if (client.buggify('router: a commit comes late')) await wait(client.clock, LATE_MS);
     let isDone = false;
     while (!isDone && !client.cluster.isStopped)
-      isDone = await this.#settler.commit(attempt, outcomes);
+      isDone = await this.#resolver.commit(attempt, mark, outcomes);
     // A node that stops leaves the commit to others, and may still answer reads.
     if (isDone) release();
   }

@@ -1,9 +1,9 @@
 import { type ClusterMap, type GroupId, recordWith, type TableId } from '../../controller/index.ts';
 import { compareHash, type StoragePlace } from '../../item/index.ts';
 import type { GroupReply } from '../../store/index.ts';
-import type { Attempts } from '../attempts.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, type RetriedRequest, STALE, type Verdict } from '../retried-request.ts';
+import type { RetryState } from '../retry-state.ts';
 import type { RoutingTable } from '../routing-table.ts';
 import type { OnBackoff } from '../types.ts';
 
@@ -21,14 +21,14 @@ export interface Question<Item> {
   send(
     group: GroupId,
     items: readonly Item[],
-    attempts: Attempts,
+    attempts: RetryState,
   ): Promise<GroupReply> | Verdict<'done' | 'singly'>;
-  /** Keeps the answer. The verdict is `stale` only if the group itself has said that it lacks some of the items. */
+  /** Keeps the response. The verdict is `stale` only if the group itself has said that it lacks some of the items. */
   judge(
     reply: GroupReply,
     group: GroupId,
     items: readonly Item[],
-    attempts: Attempts,
+    attempts: RetryState,
   ): Verdict<'done' | 'singly'>;
   /** The items were deleted with their table, after all transactions on them were complete (T9). */
   gone(items: readonly Item[]): void;
@@ -122,7 +122,7 @@ class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, E
     this.#routing = client.routing;
   }
 
-  send(attempts: Attempts): Promise<GroupReply> | Verdict<End> {
+  send(attempts: RetryState): Promise<GroupReply> | Verdict<End> {
     const { routing } = this.#client;
     if (routing !== this.#routing && messagesOf(routing, this.#items).length > 1) return DIVIDED;
     this.#routing = routing;
@@ -135,7 +135,7 @@ class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, E
     return this.#question.send(this.#group, this.#items, attempts);
   }
 
-  judge(reply: GroupReply, attempts: Attempts): Verdict<End> {
+  judge(reply: GroupReply, attempts: RetryState): Verdict<End> {
     const verdict = this.#question.judge(reply, this.#group, this.#items, attempts);
     return verdict.kind === 'stale' && this.#destination?.kind === 'last' ? this.#gone() : verdict;
   }

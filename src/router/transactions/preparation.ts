@@ -1,4 +1,5 @@
 import type { GroupId, NodeName } from '../../controller/index.ts';
+import { recordWith } from '../../controller/index.ts';
 import { InvariantError } from '../../invariant/index.ts';
 import {
   type Attempt,
@@ -10,8 +11,9 @@ import {
   type Vote,
   voteOf,
 } from '../../store/index.ts';
-import { type Attempts, LOCK_PATIENCE_MS, REQUEST_TIMEOUT_MS } from '../attempts.ts';
+import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, AT_ONCE, STALE, type Verdict } from '../retried-request.ts';
+import { LOCK_PATIENCE_MS, REQUEST_TIMEOUT_MS, type RetryState } from '../retry-state.ts';
 import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure, TransactionIdentity } from '../types.ts';
 import type { AttemptBook } from './attempt-book.ts';
@@ -55,7 +57,7 @@ export class Preparation implements Question<TransactionItem> {
   send(
     group: GroupId,
     items: readonly TransactionItem[],
-    attempts: Attempts,
+    attempts: RetryState,
   ): Promise<GroupReply> | Verdict<'done' | 'singly'> {
     if (this.failure) return DONE;
     const { client, sessions } = this.#memory;
@@ -74,6 +76,7 @@ export class Preparation implements Question<TransactionItem> {
       token: this.#identity.token,
       call: this.#identity.call,
       items,
+      after: stampBefore(client, items),
     });
     return client.sendToLeader({ kind: 'propose', group, command }, attempts);
   }
@@ -82,7 +85,7 @@ export class Preparation implements Question<TransactionItem> {
     reply: GroupReply,
     group: GroupId,
     items: readonly TransactionItem[],
-    attempts: Attempts,
+    attempts: RetryState,
   ): Verdict<'done' | 'singly'> {
     const { client, sessions, ownWrites } = this.#memory;
     client.leaders.learn(group, reply, attempts);
@@ -100,6 +103,7 @@ export class Preparation implements Question<TransactionItem> {
         for (const [i, { position, place }] of items.entries()) {
           const vote = result.votes[i] as Vote;
           this.votes[position] = vote;
+          if (vote.mark?.stamp) client.stamps.note(place.table, vote.mark.stamp);
           if (vote.kind !== 'committed' && vote.kind !== 'replayed') continue;
           ownWrites.acknowledged(group, place.hash, attempts.asked as NodeName, result.sessionTime);
         }
@@ -127,4 +131,17 @@ export class Preparation implements Question<TransactionItem> {
     this.failure ??= failure;
     return DONE;
   }
+}
+
+function stampBefore(
+  { stamps, cluster }: ClusterClient,
+  items: readonly TransactionItem[],
+): number | undefined {
+  if (stamps.isEmpty) return undefined;
+  for (const { place } of items) {
+    const table = recordWith(cluster.map.tables, place.table);
+    const stamp = table && stamps.before(table);
+    if (stamp) return stamp;
+  }
+  return undefined;
 }

@@ -1,8 +1,8 @@
 import type { GroupId } from '../../controller/index.ts';
 import type { GroupReply, ItemVersion, ItemVersions } from '../../store/index.ts';
-import type { Attempts } from '../attempts.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, type Verdict } from '../retried-request.ts';
+import type { RetryState } from '../retry-state.ts';
 import { judgeRefusal, NO_TABLE, UNAVAILABLE } from '../shard-request.ts';
 import type { Failure } from '../types.ts';
 import { askPlaces, DONE } from './places.ts';
@@ -14,7 +14,7 @@ export interface SeenItem extends ItemVersion {
   readonly answer: ItemVersions;
 }
 
-/** Reads each item consistently, in the order given. The reads wait for the transactions that were under way when they began (T4). */
+/** Reads each item consistently, in the order given. The reads wait for the transactions that were in flight when they began (T4). */
 export async function readRound(
   client: ClusterClient,
   items: readonly TransactionItem[],
@@ -23,7 +23,7 @@ export async function readRound(
 ): Promise<readonly SeenItem[] | Failure> {
   const seen = new Map<TransactionItem, SeenItem>();
   let failure = UNAVAILABLE;
-  const judgeOther = (reply: GroupReply, group: GroupId, attempts: Attempts): Verdict<'done'> => {
+  const judgeOther = (reply: GroupReply, group: GroupId, attempts: RetryState): Verdict<'done'> => {
     if (reply.kind === 'not-leader' && reply.leader !== '') {
       client.leaders.learn(group, reply, attempts);
     }

@@ -1,4 +1,5 @@
 import { hash32, readU32, utf8 } from '../../bytes/index.ts';
+import { type ClusterMap, recordWith, type TableId } from '../../controller/index.ts';
 import { type RequestToken, TOKEN_WINDOW_MS } from '../../store/index.ts';
 
 /** A generation has room for so many tokens. Under a high load, tokens are forgotten before their time. */
@@ -10,6 +11,8 @@ interface Seen {
   readonly caller: string | undefined;
   readonly fingerprint: number;
   readonly at: number;
+  /** The table of the first item. */
+  readonly table: TableId;
 }
 
 /**
@@ -20,7 +23,12 @@ export class SeenTokens {
   #newer = new Map<number, Seen>();
   #older = new Map<number, Seen>();
 
-  add({ id, fingerprint }: RequestToken, caller: string | undefined, at: number): void {
+  add(
+    { id, fingerprint }: RequestToken,
+    caller: string | undefined,
+    at: number,
+    table: TableId,
+  ): void {
     if (this.#newer.size >= GENERATION_TOKENS) {
       this.#older = this.#newer;
       this.#newer = new Map();
@@ -30,13 +38,21 @@ export class SeenTokens {
       caller,
       fingerprint: bits(fingerprint, 0),
       at,
+      table,
     });
   }
 
-  isMismatch({ id, fingerprint }: RequestToken, caller: string | undefined, now: number): boolean {
+  isMismatch(
+    { id, fingerprint }: RequestToken,
+    caller: string | undefined,
+    now: number,
+    { tables }: Pick<ClusterMap, 'tables'>,
+  ): boolean {
     const slot = slotOf(id, caller);
     const seen = this.#newer.get(slot) ?? this.#older.get(slot);
     if (seen?.rest !== bits(id, 8) || now - seen.at > TOKEN_WINDOW_MS) return false;
+    // As in the groups, a token goes with its table.
+    if (!recordWith(tables, seen.table)) return false;
     return seen.caller === caller && seen.fingerprint !== bits(fingerprint, 0);
   }
 }

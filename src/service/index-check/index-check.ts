@@ -49,7 +49,7 @@ export type SliceOutcome =
   | { readonly kind: 'unavailable'; readonly reason: string };
 
 /**
- * Compares indexes with their tables while clients write (I7). A difference counts only if it is still there when the index has taken in
+ * Compares indexes with their tables while clients write (I7). A difference counts only if it is still there when the index has applied
  * every earlier change, and the item has kept its version for all that time.
  */
 export class IndexCheck {
@@ -107,7 +107,8 @@ export class IndexCheck {
     if (suspects.length === 0) return differences;
     const shards = suspects.map((pair) => this.#shardOf(pair));
     const versions = await reader.versions(suspects);
-    const isFed = !reader.isGlobal || (await whenFed(this.#node, this.#client.clock, versions));
+    const keys = suspects.map(({ item }) => item);
+    const isFed = !reader.isGlobal || (await whenFed(this.#node, this.#client, keys, versions));
     for await (const { pair, item, difference } of differing(reader, suspects)) {
       const at = suspects.indexOf(pair);
       const before = versions[at] as SeenItem;

@@ -1,17 +1,38 @@
+import { storagePlace } from '../../item/index.ts';
+import { supports } from '../../levels/index.ts';
 import type { Node } from '../../node/index.ts';
 import { type Clock, wait } from '../../ports/index.ts';
-import type { SeenItem } from '../../router/index.ts';
+import { type ClusterClient, type SeenItem, whenDelivered } from '../../router/index.ts';
 
+const WAIT_MS = 5_000;
 const FIRST_PAUSE_MS = 20;
 const PAUSE_MS_MAX = 4_000;
 /** The clock of a leader may run so many times slower than that of this node. */
 const DRIFT = 2;
 
 /**
- * Resolves with true when the global indexes have taken in all changes that the groups had when these items were read. That is so when the
- * oldest change that waits is younger. Resolves with false after some seconds.
+ * Resolves with true when the global indexes have applied all changes that the groups had when these items were read, whose storage
+ * keys are `keys`. Resolves with false after some seconds.
  */
 export async function whenFed(
+  node: Pick<Node, 'status'>,
+  client: ClusterClient,
+  keys: readonly Uint8Array[],
+  items: readonly SeenItem[],
+): Promise<boolean> {
+  const { routing, time, clock } = client;
+  if (!supports(routing.map.level, 'index-waits')) return whenLagIsShorter(node, clock, items);
+  const places = keys.map((key) => storagePlace(key));
+  const tables = new Map(places.map(({ table, hash }) => [routing.route(table, hash), table]));
+  const deadline = time.now() + WAIT_MS;
+  const asked = Array.from(tables, async ([route, table]) =>
+    route ? whenDelivered(client, table, route, false, deadline) : false,
+  );
+  return !(await Promise.all(asked)).includes(false);
+}
+
+/** Below level 4 a group cannot be asked to wait. Its status shows that the changes are gone when the oldest one that waits is younger. */
+async function whenLagIsShorter(
   node: Pick<Node, 'status'>,
   clock: Clock,
   items: readonly SeenItem[],

@@ -1,7 +1,7 @@
 import { crc32c, toHex } from '../../bytes/index.ts';
 import { isShardAtRest } from '../../controller/index.ts';
 import { EngineDamagedError } from '../../engine/index.ts';
-import { isSameContents } from '../../store/index.ts';
+import { isSameContents, localIndexFaults, recount } from '../../store/index.ts';
 import type { World } from '../world.ts';
 
 /** The key of the group's configuration. It is written when a replica is flushed, so some replicas may not have it. */
@@ -15,7 +15,7 @@ function contentOf(world: World, name: string, group: number): Map<string, numbe
   return unlessDamaged(() => readContent(world, name, group));
 }
 
-function unlessDamaged<T>(read: () => T): T | undefined {
+export function unlessDamaged<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -82,7 +82,7 @@ export function miscounted(world: World): string[] {
       for (const shard of machine.shards()) {
         if (shard.state !== 'serving') continue;
         const view = replica.state.view();
-        const found = unlessDamaged(() => machine.recount(shard.id, view));
+        const found = unlessDamaged(() => machine.query(recount(shard.id), view));
         view.close();
         if (!found || isSameContents(found, shard)) continue;
         wrong.push(
@@ -102,7 +102,7 @@ export function misindexed(world: World): string[] {
       for (const shard of machine.shards()) {
         if (shard.state !== 'serving') continue;
         const view = replica.state.view();
-        const found = unlessDamaged(() => machine.indexFaults(shard.id, view)) ?? [];
+        const found = unlessDamaged(() => machine.query(localIndexFaults(shard.id), view)) ?? [];
         view.close();
         for (const fault of found) wrong.push(`${name}: group ${replica.group}: ${fault}`);
       }

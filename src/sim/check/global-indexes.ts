@@ -2,6 +2,7 @@ import { toHex, utf8Text } from '../../bytes/index.ts';
 import { globalIndexesOf, type Table, type TableId } from '../../controller/index.ts';
 import { EngineDamagedError } from '../../engine/index.ts';
 import type { Node } from '../../node/index.ts';
+import { entriesFrom, itemsOf } from '../../store/index.ts';
 import { PRESENT } from '../software.ts';
 import type { World } from '../world.ts';
 
@@ -23,14 +24,14 @@ export function unlikeTheirTables(world: World): string[] {
   for (const table of node?.map.tables ?? []) {
     for (const { id, name } of globalIndexesOf(table)) {
       const wanted = collect(world, table.id, (held, shard, entries) => {
-        const found = held.machine.entriesFrom(shard, id, FIRST, ALL, held.replica.state);
+        const found = held.machine.query(entriesFrom(shard, id, FIRST, ALL), held.replica.state);
         if (!found) wrong.push(`${table.spec.name}: shard ${shard} does not know ${name}`);
         for (const { key, item } of found?.entries ?? []) {
           entries.set(toHex(key), utf8Text(item?.json ?? FIRST));
         }
       });
       const there = collect(world, id, (held, shard, entries) => {
-        for (const { key, json } of held.machine.items(shard, held.replica.state)) {
+        for (const { key, json } of held.machine.query(itemsOf(shard), held.replica.state)) {
           entries.set(toHex(key), utf8Text(json));
         }
       });
@@ -46,7 +47,7 @@ export function unlikeTheirTables(world: World): string[] {
   return wrong;
 }
 
-/** The changes and fillings of global indexes that are under way, in words. */
+/** The changes and fillings of global indexes that are in progress, in words. */
 export function unsettledIndexes({ machines }: World): string[] {
   const nodes = machines.flatMap(({ node }) => node ?? []);
   // Released builds have no such outbox. They are upgraded before a world is at rest.

@@ -1,6 +1,6 @@
 /**
  * Checks whether a history is linearizable. This is the case if its operations can be put into one order in which each takes effect
- * between its call and its return, and a model gives the same answers. The algorithm is that of Wing and Gong, "Testing and
+ * between its call and its return, and a model gives the same responses. The algorithm is that of Wing and Gong, "Testing and
  * Verifying Concurrent Objects" (1993), and remembers visited states as in Lowe, "Testing for Linearizability" (2016).
  *
  * A history has the operations on one object. A history of many keys is checked key by key, since linearizability is a local
@@ -15,30 +15,30 @@ export interface Operation<Input, Output> {
   readonly output: Output | undefined;
   /** A number that grows with time. Two operations may have the same number only if their order is not known. */
   readonly calledAt: number;
-  /** Infinity if there was no answer. */
+  /** Infinity if there was no response. */
   readonly returnedAt: number;
 }
 
 export interface Model<State, Input, Output> {
   readonly initial: State;
   /**
-   * Returns the state after the operation, or undefined if this answer is impossible in this state. Without an answer, every
+   * Returns the state after the operation, or undefined if this response is impossible in this state. Without a response, every
    * outcome is possible.
    */
   step(state: State, input: Input, output: Output | undefined): State | undefined;
   /** Returns a text that is equal for equal states and different for all others. */
   keyOf(state: State): string;
-  /** Whether an operation with this answer never changes the state, because it is a read or was refused. */
+  /** Whether an operation with this response never changes the state, because it is a read or was refused. */
   isRead(input: Input, output: Output | undefined): boolean;
   print(input: Input, output: Output | undefined): string;
   /**
-   * Makes the search faster. Returns whether a read with this answer can still follow this state if no operation for which
+   * Makes the search faster. Returns whether a read with this response can still follow this state if no operation for which
    * `restarts` is true comes before it. Without this, the search may have to try all orders of concurrent writes.
    */
   leadsTo?(state: State, output: Output): boolean;
   restarts?(input: Input, output: Output): boolean;
   /**
-   * Makes the search faster together with `leadsTo`. Set if only the answers of reads depend on the state. Then all states after
+   * Makes the search faster together with `leadsTo`. Set if only the responses of reads depend on the state. Then all states after
    * which no read of the history can follow are treated as one, since nothing depends on them any more.
    */
   readonly onlyReadsSee?: boolean;
@@ -69,7 +69,7 @@ export function checkLinearizable<State, Input, Output>(
 }
 
 /**
- * Returns the operations that matter, without reads that have no answer. Those with an answer come first, in the order of their
+ * Returns the operations that matter, without reads that have no response. Those with a response come first, in the order of their
  * calls, and then those without.
  */
 function relevant<State, Input, Output>(
@@ -93,9 +93,9 @@ type Found<State> =
   | { readonly kind: 'illegal'; readonly order: readonly number[]; readonly state: State };
 
 /**
- * Searches for a valid order. Operations with an answer come first in the list, then those without, each in the order of their
- * calls. The search continues with any operation that was called before the first return of the remaining ones and whose answer
- * fits. If there is none, it goes back. In the end, operations without an answer may remain, since they need not have taken effect.
+ * Searches for a valid order. Operations with a response come first in the list, then those without, each in the order of their
+ * calls. The search continues with any operation that was called before the first return of the remaining ones and whose response
+ * fits. If there is none, it goes back. In the end, operations without a response may remain, since they need not have taken effect.
  */
 function search<State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -115,9 +115,9 @@ function search<State, Input, Output>(
   const forced: boolean[] = [];
   const states: State[] = [model.initial];
   let [bestOrder, bestState]: [readonly number[], State] = [[], model.initial];
-  /** The first operation with an answer that has no place yet. */
+  /** The first operation with a response that has no place yet. */
   let first = 0;
-  /** All operations with an answer from here on have no place yet. */
+  /** All operations with a response from here on have no place yet. */
   let high = 0;
   /** The operation with which the search continues at this place. */
   let at = 0;
@@ -208,7 +208,7 @@ function keysOf<State, Input, Output>(
 }
 
 /**
- * Returns the answer of the first read that has no place yet. Returns undefined if an operation that restarts the object may come
+ * Returns the response of the first read that has no place yet. Returns undefined if an operation that restarts the object may come
  * before it.
  */
 function nextRead<State, Input, Output>(
@@ -306,7 +306,7 @@ function smallest<State, Input, Output>(
   return part;
 }
 
-/** Returns the history up to a moment. Operations that had not returned by then have no answer. */
+/** Returns the history up to a moment. Operations that had not returned by then have no response. */
 function until<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],

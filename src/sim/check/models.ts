@@ -34,7 +34,7 @@ export const REGISTER: Model<string, RegisterInput, string> = {
 };
 
 /**
- * A value with a version: {value, version}. Clients must know the version to write it (§11.2). It is ("", 0) at first. The answer
+ * A value with a version: {value, version}. Clients must know the version to write it (§11.2). It is ("", 0) at first. The response
  * `maybe` means that an attempt may have taken effect or not.
  */
 export type VersionedInput =

@@ -17,7 +17,7 @@ interface Acknowledged {
  * (D2). It is used on items whose number only grows.
  */
 export class OwnWritesCheck {
-  /** The acknowledged numbers by process and item, in the order of the answers. */
+  /** The acknowledged numbers by process and item, in the order of the responses. */
   readonly #acknowledged = new Map<string, Acknowledged[]>();
 
   wrote(key: string, number: number, { life, answeredAt }: AnsweredBy): void {
@@ -35,5 +35,29 @@ export class OwnWritesCheck {
       return `[D2] ${life} read ${key} as ${number} from ${askedAt} to ${answeredAt} ms, and had acknowledged ${known.number} at ${known.at} ms`;
     }
     return undefined;
+  }
+}
+
+/**
+ * Checks that a read of a global index shows each item as the same process has last written it (D3). It is used on items that have one
+ * writer, which does not write while it reads.
+ */
+export class OwnEntriesCheck {
+  /** By item: the process that acknowledged its last write, and the value of its entry. Undefined: the item is not in the index. */
+  readonly #last = new Map<string, { readonly life: string; readonly value: string | undefined }>();
+
+  wrote(key: string, value: string | undefined, { life }: AnsweredBy): void {
+    this.#last.set(key, { life, value });
+  }
+
+  /** `entries` has all entries that the index showed of these items. Throws if they are not those of the last writes. */
+  saw(entries: readonly (readonly [key: string, value: string])[], by: AnsweredBy): void {
+    for (const [key, { life, value }] of this.#last) {
+      const found = entries.filter(([other]) => other === key).map(([, shown]) => shown);
+      if (life !== by.life || found.join() === (value ?? '')) continue;
+      throw new Error(
+        `[D3] ${life} showed (${found}) for ${key} in an index at ${by.answeredAt} ms, and had acknowledged (${value ?? ''})`,
+      );
+    }
   }
 }

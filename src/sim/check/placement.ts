@@ -1,6 +1,7 @@
 import {
-  eveningMove,
+  eveningMoves,
   type GroupRecord,
+  groupsNeeded,
   holdersOf,
   nextSteps,
   type ShardId,
@@ -74,7 +75,7 @@ function membersText(voters: readonly number[], others: readonly number[], plan:
   return `the voters ${voters.toSorted()}${beside} of plan ${plan}`;
 }
 
-/** Whether no shard should move to another group for a better balance, if only the sizes of the shards count (C1). */
+/** Whether there are enough groups for the data (C13), and no shard should move for a better balance if only sizes count (C1). */
 export function isEven(world: World): boolean {
   const { map, machines, thresholds } = world;
   const weights = new Map<ShardId, ShardWeight>();
@@ -83,5 +84,9 @@ export function isEven(world: World): boolean {
       for (const { id, bytes } of machine.shards()) weights.set(id, { bytes, perSecond: 0 });
     }
   }
-  return map !== undefined && eveningMove(map, weights, thresholds) === undefined;
+  if (!map) return false;
+  const bytes = [...weights.values()].reduce((sum, weight) => sum + weight.bytes, 0);
+  const joined = map.groups.filter((group) => group.joined).length;
+  if (joined > 0 && joined < groupsNeeded(map, bytes, thresholds)) return false;
+  return eveningMoves(map, weights, thresholds).length === 0;
 }

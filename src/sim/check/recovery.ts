@@ -10,7 +10,7 @@ import {
 } from '../../controller/index.ts';
 import type { Hole, Node } from '../../node/index.ts';
 import { voteResult } from '../../raft/index.ts';
-import type { Shard } from '../../store/index.ts';
+import { itemsOf, type Shard } from '../../store/index.ts';
 import type { World } from '../world.ts';
 
 type DataReplica = NonNullable<ReturnType<Node['replicas']['data']>>;
@@ -105,7 +105,7 @@ export class RecoveryCheck {
   }
 
   #note(held: DataReplica, states: readonly Shard['state'][]): void {
-    for (const [key, item] of itemsOf(held, states)) {
+    for (const [key, item] of itemsIn(held, states)) {
       const known = this.#items.get(key);
       if (!known || countOf(item.json) > countOf(known.json)) this.#items.set(key, item);
     }
@@ -114,7 +114,7 @@ export class RecoveryCheck {
   #lostItems(): string[] {
     const found = new Map<string, string>();
     for (const replicas of this.#replicas().values()) {
-      for (const [key, { json }] of itemsOf(mostApplied(replicas), ['serving', 'fenced'])) {
+      for (const [key, { json }] of itemsIn(mostApplied(replicas), ['serving', 'fenced'])) {
         if (countOf(json) >= countOf(found.get(key) ?? '')) found.set(key, json);
       }
     }
@@ -170,10 +170,10 @@ function mostApplied(replicas: readonly DataReplica[]): DataReplica {
   return replicas.reduce((a, b) => (applied(b) > applied(a) ? b : a));
 }
 
-function* itemsOf({ machine, replica }: DataReplica, states: readonly Shard['state'][]) {
+function* itemsIn({ machine, replica }: DataReplica, states: readonly Shard['state'][]) {
   for (const { id, table, state } of machine.shards()) {
     if (!states.includes(state)) continue;
-    for (const { key, json } of machine.items(id, replica.state)) {
+    for (const { key, json } of machine.query(itemsOf(id), replica.state)) {
       yield [toHex(key), { table, json: utf8Text(json) }] as const;
     }
   }

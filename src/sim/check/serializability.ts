@@ -116,7 +116,7 @@ function lengthBefore(step: ListStep, order: readonly number[]): number {
   return position < 0 ? order.length : position;
 }
 
-/** Adds a chain of nodes, one for each answer, so that the order in time needs no edge for each pair of transactions. */
+/** Adds a chain of nodes, one for each response, so that the order in time needs no edge for each pair of transactions. */
 function addTime(done: readonly ListTransaction[], after: number[][]): void {
   const events = done.flatMap(({ began, ended, outcome }, node) => [
     { at: began, isEnd: false, node },

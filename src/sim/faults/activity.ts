@@ -25,7 +25,7 @@ const INDEX: GlobalIndexSpec = {
   throughput: { readCapacity: 0, writeCapacity: 0 },
 };
 
-/** What clients and operators do around a disaster: writes, and all changes of the map that a node can miss. No answer is awaited. */
+/** What clients and operators do around a disaster: writes, and all changes of the map that a node can miss. No response is awaited. */
 export class Activity {
   /** The machines that get no requests. */
   avoided: readonly string[] = [];

@@ -12,14 +12,18 @@ import { type Fault, HOLD_MS, type Scene } from './scene.ts';
 const BACKUP_AGE_MS = [12_000, 25_000] as const;
 /** The time for which a clone runs, in milliseconds. */
 const TWIN_MS = [1_000, 15_000] as const;
+/** While a disk is slow, its engine has so many records in memory, and fetches the others. */
+const CACHED_RECORDS = 50;
 
 /** Faults of disks and engines that are reported as errors, or that lose no data which was accepted. */
 export const DISK_FAULTS = {
   'slow-disk': ({ machine, random, until }) => {
     const usual = machine.diskLatencyMs;
     machine.diskLatencyMs = [usual[0], random.between(2, 60)];
+    machine.limitCache(CACHED_RECORDS, machine.diskLatencyMs[1] / 4);
     until(random.between(...HOLD_MS), () => {
       machine.diskLatencyMs = usual;
+      machine.engine.cache = undefined;
     });
     return true;
   },
@@ -107,18 +111,11 @@ export const DISK_FAULTS = {
     return true;
   },
 
-  /** The next snapshot file that is made or fetched gets a wrong bit. The node must make or fetch it again. */
-  'damage-snapshot': (scene) => {
-    const { random } = scene;
-    return lieOnce(scene, (transfer) => {
-      const { kind, path, bytes } = transfer;
-      if (kind !== 'write' || !path.startsWith('snapshots/') || bytes.length === 0)
-        return undefined;
-      const wrong = bytes.slice();
-      const at = random.below(wrong.length);
-      wrong[at] = (wrong[at] as number) ^ (1 << random.below(8));
-      return { ...transfer, bytes: wrong };
-    });
+  /** The next snapshot that the machine sends gets a wrong bit. Its follower must ask for another one. */
+  'damage-snapshot': ({ machine, until, happened }) => {
+    machine.forced.set('group: a wrong bit in a snapshot', happened);
+    until(10_000, () => machine.forced.delete('group: a wrong bit in a snapshot'));
+    return false;
   },
 } as const satisfies Readonly<Record<string, Fault>>;
 

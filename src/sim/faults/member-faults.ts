@@ -12,7 +12,7 @@ const LOOK_MS = 25;
 const LOOKS_MAX = 200;
 
 /** The maximum number of shards of all tables. With more, none is split. */
-const SHARDS_MAX = 12;
+const SHARDS_MAX = 30;
 
 export const RESHARDING = {
   /** A shard moves to another group. */

@@ -20,7 +20,7 @@ import type { World } from '../world.ts';
 /** The pause before a request is repeated, in milliseconds. */
 const AGAIN_MS = [100, 1_000] as const;
 /**
- * The time after which a request has no answer, in milliseconds. It is longer than a node asks the controller, so that the node
+ * The time after which a request has no response, in milliseconds. It is longer than a node asks the controller, so that the node
  * must have ended.
  */
 const TIMEOUT_MS = 9_000;
@@ -173,7 +173,7 @@ export class Operator {
     this.rejoin();
   }
 
-  /** Sends a command to the controller through a node. Returns undefined if the controller gave no outcome or the node ended. */
+  /** Sends a command to the controller through a node. Returns undefined if the controller gave no outcome or the node exited. */
   ask(machine: Machine, command: ControllerCommand): Promise<ControllerOutcome | undefined> {
     return this.#through(machine, TIMEOUT_MS, (controller) => controller.command(command));
   }

@@ -133,7 +133,7 @@ export class BulkClient implements Client {
 
   /**
    * Reads several sequences of pages, one page after the other, and adds the items to the histories. If an expected item was in no
-   * page, it did not exist at some moment meanwhile. A sequence ends if a request has no answer.
+   * page, it did not exist at some moment meanwhile. A sequence ends if a request has no response.
    */
   async #pages(
     operation: 'Scan' | 'Query',

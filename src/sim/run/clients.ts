@@ -1,11 +1,16 @@
+import { BackupClient } from '../backups/backup-client.ts';
 import { SimRandom } from '../random.ts';
+import { StreamClient } from '../streams/stream-client.ts';
 import { TransactionClients } from '../transactions/clients.ts';
 import type { World } from '../world.ts';
 import { BackfillClient } from './backfill-client.ts';
 import { BulkClient } from './bulk-client.ts';
 import type { Client, Shared } from './client.ts';
+import type { Drawn } from './drawn.ts';
+import { ExpiryClient } from './expiry-client.ts';
 import { Histories } from './histories.ts';
 import { IndexClient } from './index-client.ts';
+import { IndexReader } from './index-reader.ts';
 import { Layout } from './items.ts';
 import type { LargeClient } from './large-client.ts';
 import { Requests } from './requests.ts';
@@ -31,17 +36,28 @@ export interface ClientsOptions {
   readonly indexesPerSecond: number;
   /** The rate of some more clients that send transactions. 0 means that there are none. */
   readonly transactionsPerSecond: number;
+  /** See `Drawn`. */
+  readonly expiringPerSecond?: number;
+  readonly streams?: Drawn['streams'];
+  readonly storeMoods?: Drawn['storeMoods'];
   readonly large?: LargeClient | undefined;
 }
 
 /** The number of clients that read all items when the world has come to rest. Each may reach another replica. */
 const READERS = 3;
+/** The clients that read a global index after each of their writes, in worlds that add and delete indexes. */
+const INDEX_READERS = 2;
+const EXPIRY_CLIENTS = 3;
+const STREAM_ROUNDS_PER_SECOND = 3;
 const TRANSACTION_CLIENTS = 6;
 /** The large client has so many requests or bursts in flight at most. It paces itself. */
 const LARGE_CLIENTS = 3;
 
 /** The clients of the DynamoDB API on all nodes of a world. Their histories must be linearizable (D1, S1). */
 export class Clients {
+  readonly streams: StreamClient | undefined;
+  readonly expiry: ExpiryClient | undefined;
+  readonly backups: BackupClient | undefined;
   readonly #requests: Requests;
   readonly #histories = new Histories();
   readonly #seed: number;
@@ -76,6 +92,27 @@ export class Clients {
     if (indexesPerSecond > 0) {
       run('indexes', new IndexClient(requests), indexesPerSecond);
       run('backfills', new BackfillClient(requests), indexesPerSecond);
+      for (let i = 1; i <= INDEX_READERS; i++) {
+        run(`r${i}`, new IndexReader(`r${i}`, requests), 10 * indexesPerSecond);
+      }
+    }
+    const { expiringPerSecond = new SimRandom(seed, 'expiry').pick([0, 10]) } = options;
+    this.expiry = expiringPerSecond > 0 ? new ExpiryClient(world, requests) : undefined;
+    for (let i = 1; this.expiry && i <= EXPIRY_CLIENTS; i++) {
+      run(`expiry ${i}`, this.expiry, expiringPerSecond / EXPIRY_CLIENTS);
+    }
+    const { streams = 'none' } = options;
+    if (streams !== 'none') {
+      const hasTrimmed = () =>
+        world.allMachines.some(({ notices }) =>
+          notices.some((text) => text.includes('stream records early')),
+        );
+      this.streams = new StreamClient(requests, { switches: streams === 'switched', hasTrimmed });
+      run('streams', this.streams, STREAM_ROUNDS_PER_SECOND);
+    }
+    if (world.store && options.storeMoods) {
+      this.backups = new BackupClient(world, world.store, requests, options.storeMoods);
+      for (const client of this.backups.clients) run(...client);
     }
     const { transactionsPerSecond, large } = options;
     this.#large = large;
@@ -107,9 +144,10 @@ export class Clients {
     return this.outcomes.get('answered') ?? 0;
   }
 
-  /** Stops all clients. Each ends when it has its last answer, and then `isIdle` is true. */
+  /** Stops all clients. Each ends when it has its last response, and then `isIdle` is true. */
   stop(): void {
     this.#requests.stop();
+    this.backups?.heal();
   }
 
   get isIdle(): boolean {
@@ -123,15 +161,32 @@ export class Clients {
       new SingleClient(name, this.#shared).readAtRest(this.#randomOf(name));
     const transacted = this.#transactions.readAtRest(this.#randomOf('last transaction'));
     const large = this.#large?.readAtRest(this.#randomOf('large reader'));
-    await Promise.all([...names.map(read), transacted, large]).catch((error: unknown) =>
+    const expiring = this.expiry?.readAtRest(this.#randomOf('expiry reader'));
+    await Promise.all([...names.map(read), transacted, large, expiring]).catch((error: unknown) =>
       this.#isWrong(error),
     );
+    await this.streams
+      ?.readAtRest(this.#randomOf('last streams'))
+      .catch((error: unknown) => this.#isWrong(error));
+  }
+
+  /** Checks the backup store. This takes longer than the other reads, since it waits for the work that the store's faults have delayed. */
+  async readBackups(): Promise<void> {
+    await this.backups
+      ?.readAtRest(this.#randomOf('last backups'))
+      .catch((error: unknown) => this.#isWrong(error));
   }
 
   /** Returns the faults in the histories of the clients, in words. */
   faults(): string[] {
     const large = this.#large?.items.faults() ?? [];
-    return [...this.#histories.faults(), ...this.#transactions.faults(), ...large];
+    return [
+      ...this.#histories.faults(),
+      ...this.#transactions.faults(),
+      ...large,
+      ...(this.streams?.faults() ?? []),
+      ...(this.backups?.faults() ?? []),
+    ];
   }
 
   #randomOf(name: string): SimRandom {

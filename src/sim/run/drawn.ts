@@ -1,5 +1,6 @@
-import { REPLICAS } from '../../controller/index.ts';
+import { REPLICAS, THRESHOLDS } from '../../controller/index.ts';
 import type { BuggifySite } from '../../ports/index.ts';
+import type { StoreMood } from '../backups/sim-store.ts';
 import type { FaultKind } from '../faults/faults.ts';
 import type { SimRandom } from '../random.ts';
 import type { SimBuggify } from './buggify.ts';
@@ -19,6 +20,15 @@ export interface Drawn {
   readonly transactionsPerSecond: number;
   /** Whether another client draws sizes up to every limit (`LargeClient`). */
   readonly hasLargeItems: boolean;
+  /** The rate of the clients whose items expire. By default, one world in two has them. */
+  readonly expiringPerSecond?: number;
+  /** Whether another client follows streams, which the first table has from the beginning, or which it enables, or also disables. */
+  readonly streams: 'none' | 'from-the-start' | 'later' | 'switched';
+  /** The bound for the records of streams in a group, and the size of their blocks, in bytes. */
+  readonly journalBytes: number;
+  readonly journalBlockBytes: number;
+  /** If it is set, other clients take backups and restore them, and the store has these faults now and then. */
+  readonly storeMoods?: readonly StoreMood[] | undefined;
   readonly keys: number;
   /** See `Layout`. */
   readonly partitionItems: number;
@@ -36,9 +46,11 @@ export interface Drawn {
   /** The limits at which shards are split: the size of their items in bytes, and the operations per second. */
   readonly splitBytes: number;
   readonly splitPerSecond: number;
+  /** The bound for the items of a group, in bytes. By default, one world in four has one that its data reaches. */
+  readonly groupBytes?: number;
   /** The maximum number of changes that are listed for a moving shard. */
   readonly listedMax: number;
-  /** The size of the blocks of answers that are kept for repeated requests, in bytes. */
+  /** The size of the blocks of responses that are kept for repeated requests, in bytes. */
   readonly retryBlockBytes: number;
   /** How long groups remember the removed entries of global indexes, in milliseconds. */
   readonly entryLifeMs: number;
@@ -84,6 +96,25 @@ export function drawLarge({ hasLargeItems }: Partial<Drawn>, random: SimRandom):
   };
 }
 
+type StreamOptions = Pick<Drawn, 'streams' | 'journalBytes' | 'journalBlockBytes'>;
+
+/** Half of the worlds have no streams, since shards are not merged with one. `random` is a stream of its own, too. */
+export function drawStreams(random: SimRandom): StreamOptions {
+  const streams = random.pick(['from-the-start', 'later', 'switched'] as const);
+  return {
+    streams: random.once(2) ? streams : 'none',
+    journalBytes: random.once(5) ? 30_000 : THRESHOLDS.journalBytes,
+    journalBlockBytes: random.pick([300, 3_000, 32_000]),
+  };
+}
+
+/** One world in three has backups. `random` is a stream of its own, too. */
+export function drawBackups(random: SimRandom): Pick<Drawn, 'storeMoods'> {
+  const honest = (['slow', 'flaky', 'full', 'away'] as const).filter(() => random.once(2));
+  const lying = (['garbling', 'forgetful'] as const).filter(() => random.once(4));
+  return { storeMoods: random.once(3) ? [...honest, ...lying] : undefined };
+}
+
 /** Draws the options of a world. Those in `given` are not drawn. */
 export function draw(
   nodes: number,
@@ -91,7 +122,7 @@ export function draw(
   given: Partial<Drawn>,
   random: SimRandom,
   buggify: SimBuggify,
-  large: LargeSizes,
+  large: LargeSizes & StreamOptions,
 ): Drawn {
   // Some worlds have few kinds of faults, so that each kind is also tested alone, and some have all.
   const share = random.pick([3, 2, 1]);

@@ -54,7 +54,7 @@ export class Histories {
     this.#wrong.push(what);
   }
 
-  /** A read returned this item, or undefined if there was none. `by` is the process that answered, if there was a single answer. */
+  /** A read returned this item, or undefined if there was none. `by` is the process that answered, if there was a single response. */
   saw(client: string, key: string, item: Item | undefined, calledAt: Stamp, by?: AnsweredBy): void {
     const grows = kindOf(key) === 'counter' || kindOf(key) === 'versioned';
     const old = grows && by && this.#ownWrites.saw(key, numberOf(item), by);
@@ -93,7 +93,7 @@ export class Histories {
     this.#registers.add(key, { ...this.#span(client, calledAt, isKnown), input, output });
   }
 
-  /** `sum` is the answer, or undefined if there was none. */
+  /** `sum` is the response, or undefined if there was none. */
   added(
     client: string,
     key: string,
@@ -105,7 +105,7 @@ export class Histories {
     this.#counters.add(key, { ...span, input: { kind: 'add', amount }, output: sum });
   }
 
-  /** `output` is undefined if there was no answer. */
+  /** `output` is undefined if there was no response. */
   replaced(
     client: string,
     key: string,

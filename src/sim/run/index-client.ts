@@ -16,7 +16,7 @@ export class IndexClient implements Client {
     if (!isAnswered(found)) return;
     const { GlobalSecondaryIndexes: indexes = [] } = parsed<Described>(found).Table;
     const isThere = indexes.some(({ IndexName }) => IndexName === LATER_INDEX);
-    // The request is refused while another change is under way, or a node does not know indexes. A later one succeeds.
+    // The request is refused while another change is in progress, or a node does not know indexes. A later one succeeds.
     await this.#ask('UpdateTable', random, {
       GlobalSecondaryIndexUpdates: [isThere ? { Delete: { IndexName: LATER_INDEX } } : CREATE],
       ...(!isThere && { AttributeDefinitions: [{ AttributeName: 'n', AttributeType: 'N' }] }),

@@ -1,5 +1,6 @@
 import { utf8, utf8Text } from '../../bytes/index.ts';
 import type { ApiRequest, ApiResponse } from '../../dynamodb/index.ts';
+import { supports } from '../../levels/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
@@ -7,7 +8,7 @@ import { PRESENT } from '../software.ts';
 import type { World } from '../world.ts';
 
 /**
- * The time after which an attempt has no answer, in milliseconds. It is longer than a router tries, so that the node must have
+ * The time after which an attempt has no response, in milliseconds. It is longer than a router tries, so that the node must have
  * ended.
  */
 const TIMEOUT_MS = 9_000;
@@ -22,6 +23,8 @@ export interface Request {
   readonly isAnonymous?: boolean;
   /** By default, only time limits the attempts. */
   readonly attemptsMax?: number;
+  /** The name of the machine that is asked. By default, each attempt goes to a random one. */
+  readonly via?: string | undefined;
 }
 
 /**
@@ -30,12 +33,15 @@ export interface Request {
  */
 const INSISTS_MS = 800;
 
-/** An answer, and the process that gave it. */
+/** A response, and the process that gave it. */
 export interface Answer extends ApiResponse {
   readonly by: AnsweredBy;
+  readonly machine?: string;
+  /** Whether the node lets reads of global indexes wait, and has counted no timeout during this request (D3). */
+  readonly hasWaited?: boolean;
 }
 
-/** The outcome of a request: an answer, `refused` if nothing was done, or `unknown`. */
+/** The outcome of a request: a response, `refused` if nothing was done, or `unknown`. */
 export type Ending = Answer | 'refused' | 'unknown';
 
 export function isAnswered(ending: Ending): ending is Answer {
@@ -46,13 +52,13 @@ export function requestOf(operation: string, parameters: object): Request {
   return { operation, body: utf8(JSON.stringify(parameters)) };
 }
 
-/** Returns the body of an answer. Throws if the answer is an error. */
+/** Returns the body of a response. Throws if the response is an error. */
 export function parsed<Body>(response: ApiResponse): Body {
   assertDone(response);
   return JSON.parse(utf8Text(response.body)) as Body;
 }
 
-/** Checks the answer to a write, which has no content apart from its success. */
+/** Checks the response to a write, which has no content apart from its success. */
 export function assertDone({ error, body }: ApiResponse): void {
   if (error !== undefined) {
     throw new Error(`a request was answered with ${error}: ${utf8Text(body)}`);
@@ -77,7 +83,7 @@ export class Requests {
     this.#world = world;
   }
 
-  /** The number of attempts without an answer. */
+  /** The number of attempts without a response. */
   get lost(): number {
     return this.outcomes.get('lost') ?? 0;
   }
@@ -96,15 +102,19 @@ export class Requests {
    * SDKs do (F40).
    */
   async send(sent: Request, random: SimRandom): Promise<Ending> {
-    const { operation, body, isAnonymous, attemptsMax } = sent;
+    const { operation, body, isAnonymous, attemptsMax, via } = sent;
     const { time } = this.#world;
     const invocationId = !isAnonymous && random.once(2) ? uuid(random) : undefined;
     const until = time.now + PATIENCE_MS;
     let mayBeDone = false;
     let attempts = 0;
     while (time.now < until) {
-      const machine = random.pick(this.#world.machines);
-      if (machine.router && machine.isRunning) {
+      const machine =
+        via === undefined
+          ? random.pick(this.#world.machines)
+          : this.#world.allMachines.find(({ name }) => name === via);
+      if (via !== undefined && !machine?.isRunning) break;
+      if (machine?.router && machine.isRunning) {
         const target = `DynamoDB_20120810.${operation}`;
         const attempt = `attempt=${++attempts}; max=99`;
         const request = { target, invocationId, attempt, body };
@@ -132,10 +142,14 @@ export class Requests {
 
   /**
    * Sends one attempt. The request is handled when the process of the node reads it, which is not during a pause. A suspended
-   * machine does not receive it. Resolves with undefined if there is no answer.
+   * machine does not receive it. Resolves with undefined if there is no response.
    */
   #ask(machine: Machine, request: ApiRequest): Promise<Answer | undefined> {
-    const { name, process, api } = machine;
+    const { name, process, api, node } = machine;
+    // Released builds have no such counts, and their clusters do not reach this level.
+    const reads =
+      node && supports(node.map.level, 'index-waits') ? node.monitor.indexReads : undefined;
+    const timeouts = reads?.timeouts;
     return new Promise((resolve, reject) => {
       const { time } = this.#world;
       const askedAt = time.now;
@@ -149,7 +163,9 @@ export class Requests {
         timeout.cancel();
         end();
         const insistsSince = this.#insistsSince(life);
-        resolve({ ...response, by: { life, askedAt, answeredAt: time.now, insistsSince } });
+        const hasWaited = reads !== undefined && reads.timeouts === timeouts;
+        const by = { life, askedAt, answeredAt: time.now, insistsSince };
+        resolve({ ...response, by, machine: name, hasWaited });
       };
       if (process?.isSuspended) return;
       process?.schedule('io', 0, () => {
@@ -201,7 +217,7 @@ function uuid(random: SimRandom): string {
   return `${word()}-${middle}${word()}`;
 }
 
-/** Whether the answer says that nothing was done and the request can be repeated. */
+/** Whether the response says that nothing was done and the request can be repeated. */
 function isRefusal({ error }: ApiResponse): boolean {
   return error === 'ThrottlingException';
 }

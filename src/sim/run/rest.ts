@@ -1,5 +1,6 @@
-import { type Level, NEWEST_LEVEL } from '../../levels/index.ts';
+import { type FeatureLevel, NEWEST_LEVEL } from '../../levels/index.ts';
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
+import { unsettledExpiry } from '../check/expiry.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
 import { inQuarantine, isEven, misplaced } from '../check/placement.ts';
 import { unreleasedResponses } from '../check/responses.ts';
@@ -14,6 +15,8 @@ const REST_MS_MAX = 120_000;
 /** The same for the balance of the shards. The balancer takes one step every ten seconds, and merges idle shards first. */
 const EVEN_MS_MAX = 900_000;
 const LOOK_MS = 100;
+/** The same for the backups that the faults of the store have delayed. */
+const BACKUPS_MS_MAX = 300_000;
 
 /**
  * Waits until a world without faults has come to rest. All operations must end, the operator's tasks must be completed, and every
@@ -45,6 +48,8 @@ export async function comeToRest(
   if (reason !== undefined) return reason;
   operator.tidyUp(faults.toReplace);
   const again = await comesToRest(restless, REST_MS_MAX);
+  if (again === undefined && clients.backups)
+    await world.settle(clients.readBackups(), BACKUPS_MS_MAX);
   if (again !== undefined || faults.damaged !== undefined) return again;
   return comesToRest(() => {
     if (!isAtLevel(world, NEWEST_LEVEL)) return ['the level has not risen'];
@@ -55,7 +60,7 @@ export async function comeToRest(
 }
 
 /** Whether all nodes and all data groups have this level (V4). */
-function isAtLevel({ machines }: World, level: Level): boolean {
+function isAtLevel({ machines }: World, level: FeatureLevel): boolean {
   return machines.every(({ node }) => {
     const groups = [...(node?.replicas.allData() ?? [])];
     return node?.map.level === level && groups.every(({ machine }) => machine.level === level);
@@ -76,8 +81,12 @@ function restlessOf(
   if (world.map?.tables.some(({ status }) => status === 'DELETING')) {
     restless.push('a table is being deleted');
   }
+  if (world.map?.streams?.some(({ status }) => status === 'ENABLING' || status === 'DISABLING')) {
+    restless.push('a stream is being enabled or disabled');
+  }
   if (!operator.isIdle) restless.push('an operator waits');
   restless.push(...unsettledIndexes(world), ...openTransactions(world));
+  restless.push(...unsettledExpiry(world));
   // A new member on the machine that has lost data may never become one, unless the machine reports the loss.
   restless.push(...(damaged === undefined ? misplaced(world) : inQuarantine(world)));
   return restless;

@@ -1,5 +1,8 @@
+import { THRESHOLDS } from '../../controller/index.ts';
+import { SimStore } from '../backups/sim-store.ts';
 import { Checks } from '../check/checks.ts';
 import { differences, miscounted, misindexed } from '../check/contents.ts';
+import { mislisted } from '../check/expiry.ts';
 import { unlikeTheirTables } from '../check/global-indexes.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import { Chronicle, type Happening } from '../chronicle.ts';
@@ -8,11 +11,12 @@ import { FAULTS, type FaultKind, Faults } from '../faults/faults.ts';
 import { Operator } from '../faults/operator.ts';
 import { SimRandom } from '../random.ts';
 import type { Software } from '../software.ts';
+import { BOTH_IMAGES } from '../streams/stream-client.ts';
 import type { Host } from '../virtual-time.ts';
 import { World } from '../world.ts';
 import { SimBuggify } from './buggify.ts';
 import { Clients } from './clients.ts';
-import { type Drawn, draw, drawLarge } from './drawn.ts';
+import { type Drawn, draw, drawBackups, drawLarge, drawStreams } from './drawn.ts';
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE } from './items.ts';
 import { LargeClient } from './large-client.ts';
 import { Neighbours } from './neighbours.ts';
@@ -74,7 +78,17 @@ const LYING_DISK = /damaged|injected|refused/;
 /** This is never expected if a disk only lost unsynced data, since an unfinished write at the end of a log is not damage (L2). */
 const STANDS_BACK = /is quarantined/;
 const FORMATION_MS_MAX = 60_000;
+const HOUR_MS = 3_600_000;
 const PROGRESS_MS = 10_000;
+/** Merges, new bases and the deletion of unused files all happen within a run. */
+const QUICK_BACKUPS = {
+  archiveMs: 700,
+  backupFileBytes: 400,
+  rebaseBytes: 4_000,
+  rebaseMs: 3_000,
+  garbageMs: 8_000,
+};
+
 /**
  * Runs one world. After a time with clients and faults, all faults end, and the world must come to rest. Then the histories of the
  * clients are checked.
@@ -85,16 +99,32 @@ export async function runWorld(options: RunOptions): Promise<Report> {
   const buggify = new SimBuggify(new SimRandom(seed, 'buggify'), options.drawn?.buggify);
   const { nodes, faults: kinds = FAULTS, drawn: given = {} } = options;
   const sizes = drawLarge(given, new SimRandom(seed, 'item sizes'));
-  const drawn = draw(nodes, kinds, given, random, buggify, sizes);
+  const drawn = draw(nodes, kinds, given, random, buggify, {
+    ...sizes,
+    ...drawStreams(new SimRandom(seed, 'streams')),
+    ...drawBackups(new SimRandom(seed, 'backups')),
+  });
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
+  const isBounded = new SimRandom(seed, 'group size').once(4);
+  const { groupBytes = isBounded ? Math.max(4 * splitBytes, 4_000) : THRESHOLDS.groupBytes } =
+    drawn;
   const world = new World({
     ...drawn,
     seed,
     host: options.host,
     buggify: buggify.ask,
     released: options.released,
-    resharding: { splitBytes, splitPerSecond, splitAfterMs: 3_000, mergeAfterMs: 15_000 },
+    resharding: {
+      groupBytes,
+      splitBytes,
+      splitPerSecond,
+      splitAfterMs: 3_000,
+      mergeAfterMs: 15_000,
+      journalBytes: drawn.journalBytes,
+      ...(drawn.storeMoods && QUICK_BACKUPS),
+    },
+    store: drawn.storeMoods && new SimStore(seed),
     limits: {
       logSegmentBytes,
       memtableBytes,
@@ -104,6 +134,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       machine: {
         changes: { min: listedMax, perItem: 0 },
         retryBlockBytes,
+        journalBlockBytes: drawn.journalBlockBytes,
         sliceItems,
         entryLifeMs,
       },
@@ -122,6 +153,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
   };
   const operator = new Operator(world, new SimRandom(seed, 'operator'), chronicle, drawn);
   const disaster = new Disaster(world, new SimRandom(seed, 'disaster'), operator, chronicle);
+  const wrongClock = new SimRandom(seed, 'wrong clock');
   const neighbours = large && new Neighbours(world, large, seed, chronicle);
   let clients: Clients | undefined;
   let faults: Faults | undefined;
@@ -135,10 +167,16 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     buggify.isOn = false;
     await world.start();
     await world.until(() => world.isReady, FORMATION_MS_MAX);
-    await createTable(world, new Layout(drawn.partitionItems, drawn.beginsOld));
+    await createTable(
+      world,
+      new Layout(drawn.partitionItems, drawn.beginsOld),
+      drawn.streams === 'from-the-start',
+    );
     if (!drawn.beginsOld) await neighbours?.play();
     buggify.isOn = true;
     clients = new Clients(world, { seed, ...drawn, large });
+    if (clients.expiry && drawn.faults.includes('clock-jump') && wrongClock.once(2))
+      wrongClock.pick(world.machines).wallErrorMs = wrongClock.between(-HOUR_MS, HOUR_MS);
     faults = new Faults(world, new SimRandom(seed, 'faults'), drawn.faults, operator, chronicle);
     const end = world.time.now + 60_000 * minutes;
     while (world.time.now < end) {
@@ -152,6 +190,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     const restless = await comeToRest(world, clients, faults, operator);
     if (restless !== undefined) blame('liveness', `long after all was healed ${restless}`);
     else await world.settle(clients.readAtRest());
+
     if (answered === 0) blame('liveness', 'no operation was ever answered');
     blameContents(world, restless === undefined, blame);
     if (drawn.endsInDisaster && wrong.length === 0 && faults.damaged === undefined) {
@@ -171,7 +210,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     blameExits(world, faults, blame);
     blame(error instanceof InvariantError ? 'correctness' : 'crash', textOf(error));
   }
-  // Operations that are still under way are not in the histories, although they may have taken effect.
+  // Operations that are still in progress are not in the histories, although they may have taken effect.
   if (clients?.isIdle) for (const fault of clients.faults()) blame('correctness', fault);
   if (outcome === 'clean') blameExits(world, faults, blame);
   return {
@@ -186,6 +225,8 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     occurred: new Map([
       ...occurred(world, checks, buggify, operator, faults, clients),
       ...disaster.counts,
+      ...(clients?.expiry?.counts ?? []),
+      ...(clients?.backups?.counts ?? []),
       ...(neighbours?.counts ?? []),
     ]),
     outcomes: clients?.outcomes ?? new Map(),
@@ -200,6 +241,7 @@ function blameContents(
 ): void {
   for (const difference of differences(world)) blame('correctness', `[S3] ${difference}`);
   for (const count of miscounted(world)) blame('correctness', `[C3] ${count}`);
+  for (const entry of isAtRest ? mislisted(world) : []) blame('correctness', `[X3] ${entry}`);
   const unlike = isAtRest ? unlikeTheirTables(world) : [];
   for (const entry of [...misindexed(world), ...unlike]) blame('correctness', `[I7] ${entry}`);
 }
@@ -225,7 +267,11 @@ function blameExits(
   }
 }
 
-async function createTable(world: World, { hasSortKey, hasIndex }: Layout): Promise<void> {
+async function createTable(
+  world: World,
+  { hasSortKey, hasIndex }: Layout,
+  hasStream: boolean,
+): Promise<void> {
   const { router } = world.machines[0] ?? {};
   if (!router) throw new Error('no node runs');
   const outcome = await world.settle(
@@ -239,6 +285,7 @@ async function createTable(world: World, { hasSortKey, hasIndex }: Layout): Prom
       deletionProtection: false,
       tableClass: 'STANDARD',
       tags: [],
+      ...(hasStream && { stream: BOTH_IMAGES }),
       ...(hasIndex && {
         localIndexes: [
           { name: INDEX, sortKey: { name: 'n', type: 'N' }, projection: { kind: 'ALL' } },
@@ -278,6 +325,7 @@ function occurred(
   for (const [site, count] of buggify.counts) add(`buggify: ${site}`, count);
   for (const [deed, count] of operator.counts) add(deed, count);
   for (const [operation, count] of clients?.answered ?? []) add(`answered: ${operation}`, count);
+  for (const [what, count] of clients?.streams?.counts ?? []) add(what, count);
   const { lost, tail, corrupt, reset } = world.network.counts;
   add('network: a parcel was lost', lost);
   add('network: a parcel took long', tail);

@@ -11,7 +11,7 @@ import {
   requestOf,
 } from './requests.ts';
 
-/** The part of an answer that this client uses. */
+/** The part of a response that this client uses. */
 interface Body {
   readonly Item?: Item;
   readonly Attributes?: Item;
@@ -154,7 +154,7 @@ export class SingleClient implements Client {
     this.#histories.replaced(this.#name, name, { kind: 'put', value, version }, output, calledAt);
   }
 
-  /** Reads an item, sometimes with eventual consistency. Resolves with undefined if there was no answer. */
+  /** Reads an item, sometimes with eventual consistency. Resolves with undefined if there was no response. */
   #get(name: string, random: SimRandom): Promise<Found | undefined> {
     const consistent = isConsistent(this.#shared, random);
     return this.#read(name, consistent, this.#histories.calledAt(consistent), random);

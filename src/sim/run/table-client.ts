@@ -56,7 +56,7 @@ export class TableClient implements Client {
       BillingMode: 'PAY_PER_REQUEST',
     });
     if (!isAnswered(made)) return false;
-    // The first attempt was successful, but its answer was lost.
+    // The first attempt was successful, but its response was lost.
     if (made.error !== IN_USE) assertDone(made);
     return this.#becomes(table, random, ({ status }) => status === 'ACTIVE');
   }

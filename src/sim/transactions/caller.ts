@@ -93,7 +93,7 @@ export class Caller {
     return first('cancelled') ?? first('committed') ?? first('unknown') ?? { outcome: 'cancelled' };
   }
 
-  /** Resolves with undefined if there was no answer. */
+  /** Resolves with undefined if there was no response. */
   async read<Body>(
     operation: string,
     parameters: object,

@@ -20,7 +20,7 @@ import {
 /** A list is replaced by a new one after so many appends, so that reads stay short. */
 const APPENDS_MAX = 30;
 const ITEMS_MAX = 4;
-/** A read is sent at the virtual time of the answer before it, and yet comes after that. */
+/** A read is sent at the virtual time of the response before it, and yet comes after that. */
 const INSTANT_MS = 1e-6;
 const READ_AT_ONCE = 20;
 
@@ -62,7 +62,7 @@ export class Lists implements Workload {
       return;
     }
     await this.#append(lists, random);
-    // The items may still be locked when the answer comes.
+    // The items may still be locked when the response comes.
     if (random.once(3)) await this.#readAlone(random.pick(lists), random);
   }
 

@@ -12,7 +12,7 @@ import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /**
- * The group takes over what global indexes have yet to take in of a shard that has just come from another group (K1). Changes that come twice
+ * The group takes over what global indexes have yet to apply of a shard that has just come from another group (K1). Changes that come twice
  * are sent to the indexes twice, which does no harm.
  */
 export interface AdoptChangesCommand extends ShardEpoch {

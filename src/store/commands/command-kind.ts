@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import type { WriteOutcome } from '../../item/index.ts';
-import type { Level } from '../../levels/index.ts';
+import type { FeatureLevel } from '../../levels/index.ts';
 import type { GroupState } from '../group-state.ts';
 import type { PlannedReads } from '../read-ahead.ts';
 import type { Vote } from '../transactions/vote.ts';
@@ -19,13 +19,15 @@ export interface CommandKind<Command extends { readonly kind: string }> {
   /** The number of the kind in the log. It is never used for another kind. */
   readonly code: number;
   /** Replicas of builds that know only lower levels cannot read the command: it is proposed to groups of this level or higher (V6). */
-  readonly level: Level;
+  readonly level: FeatureLevel;
   /** Writes the fields without the kind. */
   write(writer: ByteWriter, command: Command): void;
   /** Reads what `write` has written. Throws `MalformedError`. */
   read(reader: ByteReader): Command;
   /** False for a command that can be read but not applied (V6). Without this method every command that can be read can be applied. */
-  isApplicable?(command: Command): boolean;
+  isApplicable?(command: Command, level: FeatureLevel): boolean;
+  /** The storage keys of the items that `apply` will probably read, so that they can be fetched from the disk first (E12). */
+  items?(command: Command): readonly Uint8Array[];
   /** For a command that reads ranges: those that `apply` would read now. It changes nothing, and only decides how long a turn takes (E9). */
   reads?(command: Command, group: GroupState): PlannedReads | undefined;
   /**
@@ -47,8 +49,9 @@ export function done(
   { sessions }: GroupState,
   writes = NOTHING,
   outcome?: WriteOutcome | undefined,
+  stamp?: number,
 ): Applied {
-  const result = encodeResult({ kind: 'done', sessionTime: sessions.time, outcome });
+  const result = encodeResult({ kind: 'done', sessionTime: sessions.time, outcome, stamp });
   return { writes, result };
 }
 

@@ -1,5 +1,11 @@
-import { ByteReader, ByteWriter, MalformedError, writeU64 } from '../../bytes/index.ts';
-import type { Level } from '../../levels/index.ts';
+import {
+  allocateBytes,
+  ByteReader,
+  ByteWriter,
+  MalformedError,
+  writeU64,
+} from '../../bytes/index.ts';
+import { type FeatureLevel, supports } from '../../levels/index.ts';
 import type { CommandKind } from './command-kind.ts';
 import { type DataCommand, kindOf, kindWithCode } from './kinds.ts';
 
@@ -7,16 +13,22 @@ import { type DataCommand, kindOf, kindWithCode } from './kinds.ts';
  * The commands of a data group, as entries of its log:
  *
  *     apply-version, u8 · session time, u64 · code of the kind, u8 · fields of the kind
+ *     apply-version, u8 · session time, u64 · code of the kind, u8 · fields of the kind · time of day, u64
  *
- * The proposing leader fills in the session time (`stampCommand`). A replica that meets an apply-version or a kind that it does not know
- * stops, since guessing would make it differ from the others. The leader therefore checks each command first (`isApplicable`).
+ * The proposing leader fills in the session time (`stampCommand`). It makes the second form of a command that may write to the journal
+ * (`withWallTime`). A replica that meets an apply-version or a kind that it does not know stops, since guessing would make it differ from
+ * the others. The leader therefore checks each command first (`isApplicable`).
  */
 const APPLY_VERSION = 4;
+const WITH_WALL_TIME = 5;
+const WALL_TIME_BYTES = 8;
 const TIME_OFFSET = 1;
 const CODE_OFFSET = 9;
 
 export interface Entry {
   readonly sessionTime: number;
+  /** Milliseconds since the Unix epoch. */
+  readonly wallTime: number | undefined;
   readonly kind: CommandKind<DataCommand>;
   readonly command: DataCommand;
 }
@@ -33,6 +45,16 @@ export function stampCommand(command: Uint8Array, sessionTime: number): void {
   writeU64(command, TIME_OFFSET, sessionTime);
 }
 
+/** A copy of an encoded command with the time of day, in whole milliseconds since the Unix epoch. Only for groups of level 4 or higher. */
+export function withWallTime(command: Uint8Array, wallTime: number): Uint8Array {
+  const end = command.length - (command[0] === WITH_WALL_TIME ? WALL_TIME_BYTES : 0);
+  const timed = allocateBytes(end + WALL_TIME_BYTES);
+  timed.set(command);
+  timed[0] = WITH_WALL_TIME;
+  writeU64(timed, end, wallTime);
+  return timed;
+}
+
 /** Whether an encoded command is of a kind that reads ranges. */
 export function readsRanges(data: Uint8Array): boolean {
   return kindWithCode(data[CODE_OFFSET] ?? 0)?.reads !== undefined;
@@ -40,16 +62,19 @@ export function readsRanges(data: Uint8Array): boolean {
 
 /** Throws {@link MalformedError}. */
 export function decodeCommand(data: Uint8Array): Entry {
-  const reader = new ByteReader(data);
+  const isTimed = data[0] === WITH_WALL_TIME && data.length > WALL_TIME_BYTES;
+  const end = data.length - (isTimed ? WALL_TIME_BYTES : 0);
+  const reader = new ByteReader(data, 0, end);
   const version = reader.u8();
-  if (version !== APPLY_VERSION) throw new MalformedError(`apply-version ${version}`);
+  if (version !== APPLY_VERSION && !isTimed) throw new MalformedError(`apply-version ${version}`);
   const sessionTime = reader.u64();
   const code = reader.u8();
   const kind = kindWithCode(code);
   if (!kind) throw new MalformedError(`command kind ${code}`);
   const command = kind.read(reader);
   reader.end();
-  return { sessionTime, kind, command };
+  const wallTime = isTimed ? new ByteReader(data, end).u64() : undefined;
+  return { sessionTime, wallTime, kind, command };
 }
 
 /** Whether a command that is applicable is proposed although disks are full (L4). */
@@ -61,15 +86,18 @@ export function usesReserve(command: DataCommand): boolean {
  * Whether every replica of a group of this level can read and apply the command, whichever node made it (V6). The leader asks before it
  * proposes, because a command that replicas cannot apply would stop the whole group.
  */
-export function isApplicable(data: Uint8Array, level: Level): boolean {
+export function isApplicable(data: Uint8Array, level: FeatureLevel): boolean {
   return applicable(data, level) !== undefined;
 }
 
 /** The decoded command if it {@link isApplicable}. Its bytes are views. */
-export function applicable(data: Uint8Array, level: Level): DataCommand | undefined {
+export function applicable(data: Uint8Array, level: FeatureLevel): DataCommand | undefined {
   try {
-    const { kind, command } = decodeCommand(data);
-    return level >= kind.level && (kind.isApplicable?.(command) ?? true) ? command : undefined;
+    const { wallTime, kind, command } = decodeCommand(data);
+    if (wallTime !== undefined && !supports(level, 'streams')) return undefined;
+    return level >= kind.level && (kind.isApplicable?.(command, level) ?? true)
+      ? command
+      : undefined;
   } catch (error) {
     if (error instanceof MalformedError || error instanceof RangeError) return undefined;
     throw error;

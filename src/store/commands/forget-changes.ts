@@ -3,7 +3,7 @@ import { levelFor } from '../../levels/index.ts';
 import type { RestOfChange } from '../pending-changes.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
-/** Global indexes have taken in these changes (`PendingChange`), except those that are named. */
+/** Global indexes have applied these changes (`PendingChange`), except those that are named. */
 export interface ForgetChangesCommand {
   readonly kind: 'forget-changes';
   readonly changes: readonly RestOfChange[];

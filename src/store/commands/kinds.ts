@@ -2,10 +2,18 @@ import { InvariantError } from '../../invariant/index.ts';
 import { adoptChanges } from './adopt-changes.ts';
 import type { CommandKind } from './command-kind.ts';
 import { configureShard } from './configure-shard.ts';
+import { countIndexes } from './count-indexes.ts';
+import { cutShards } from './cut-shards.ts';
+import { divideShard } from './divide-shard.ts';
+import { dropSegment } from './drop-segment.ts';
+import { expireItems } from './expire-items.ts';
 import { fenceShard } from './fence-shard.ts';
 import { forgetChanges } from './forget-changes.ts';
+import { forgetImages } from './forget-images.ts';
 import { installShard } from './install-shard.ts';
 import { listChanges } from './list-changes.ts';
+import { listExpiry } from './list-expiry.ts';
+import { loadItems } from './load-items.ts';
 import { mergeShards } from './merge-shards.ts';
 import { prepare } from './prepare.ts';
 import { purgeShard } from './purge-shard.ts';
@@ -15,8 +23,10 @@ import { receiveShard } from './receive-shard.ts';
 import { reclaimShards } from './reclaim-shards.ts';
 import { recountShard } from './recount-shard.ts';
 import { releaseResponses } from './release-responses.ts';
+import { sealJournal } from './seal-journal.ts';
 import { settle } from './settle.ts';
 import { splitShard } from './split-shard.ts';
+import { trimJournal } from './trim-journal.ts';
 import { updateEntries } from './update-entries.ts';
 import { write } from './write.ts';
 
@@ -30,6 +40,9 @@ const KINDS = [
   receiveShard,
   receivePart,
   splitShard,
+  divideShard,
+  trimJournal,
+  dropSegment,
   mergeShards,
   raiseLevel,
   configureShard,
@@ -41,6 +54,13 @@ const KINDS = [
   releaseResponses,
   reclaimShards,
   recountShard,
+  listExpiry,
+  expireItems,
+  countIndexes,
+  cutShards,
+  forgetImages,
+  sealJournal,
+  loadItems,
 ];
 
 type CommandOf<Kind> = Kind extends CommandKind<infer Command> ? Command : never;

@@ -1,5 +1,8 @@
 import { FIRST_LEVEL } from '../../levels/index.ts';
+import { commonCuts } from '../backups/cuts.ts';
 import { sumOf } from '../contents.ts';
+import { unlistedOf } from '../expiry/backfill.ts';
+import { combinedSizes } from '../index-sizes.ts';
 import { shardKey } from '../keys.ts';
 import { newerSettings } from '../settings.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
@@ -47,7 +50,11 @@ export const mergeShards: CommandKind<MergeShardsCommand> = {
     for (const { id } of [lower, upper]) shards.remove(id);
     const sequence = Math.max(lower.sequence, upper.sequence) + 1;
     const settings = newerSettings(lower.settings, upper.settings);
-    shards.serve(range, sumOf(lower, upper), { sequence, settings });
+    const indexSizes = combinedSizes(lower.indexSizes, 1, upper.indexSizes);
+    const unlisted = unlistedOf(settings, [lower, upper]);
+    const cuts = commonCuts(lower.cuts, upper.cuts);
+    shards.serve(range, sumOf(lower, upper), { sequence, settings, unlisted, cuts }, indexSizes);
+    group.expiry.review({ table: range.table, settings });
     return done(
       group,
       [lower, upper].map(({ id }) => ({ key: shardKey(id), value: undefined })),

@@ -2,13 +2,14 @@ import { nameOf } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import { compareHash, decodeAction, readList, storagePlace } from '../../item/index.ts';
 import { levelFor, supports } from '../../levels/index.ts';
+import { unitedMarks } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
 import { type Attempt, readAttempt, writeAttempt } from '../transactions/attempt.ts';
 import { ballot, type Candidate, evaluateTogether } from '../transactions/ballot.ts';
-import { commitItem } from '../transactions/commit.ts';
+import { commitItem, newMark } from '../transactions/commit.ts';
 import { closedRecord, lockOf } from '../transactions/record.ts';
 import {
   itemToken,
@@ -36,6 +37,8 @@ export interface PrepareCommand {
   readonly token: RequestToken | undefined;
   readonly call: TransactionCall | undefined;
   readonly items: readonly PreparedItem[];
+  /** See `WriteCommand`. */
+  readonly after?: number | undefined;
 }
 
 export interface PreparedItem {
@@ -58,7 +61,7 @@ export const prepare: CommandKind<PrepareCommand> = {
   code: 15,
   level: levelFor('transactions'),
 
-  write(writer, { attempt, floor, deadline, givesUp, token, call, items }) {
+  write(writer, { attempt, floor, deadline, givesUp, token, call, items, after }) {
     writeAttempt(writer, attempt);
     writer.varint(floor).varint(deadline).boolean(givesUp);
     writeRequestToken(writer, token);
@@ -70,6 +73,7 @@ export const prepare: CommandKind<PrepareCommand> = {
         .boolean(call.isUnnamed ?? false);
     writer.varint(items.length);
     for (const { position, key, action } of items) writer.u8(position).bytes(key).bytes(action);
+    if (after) writer.varint(after);
   },
 
   read: (reader) => ({
@@ -91,9 +95,13 @@ export const prepare: CommandKind<PrepareCommand> = {
       key: reader.bytes(),
       action: reader.bytes(),
     })),
+    after: reader.remaining > 0 ? reader.varint() : undefined,
   }),
 
-  isApplicable({ attempt, items }) {
+  items: ({ items }) => items.map(({ key }) => key),
+
+  isApplicable({ attempt, items, after }, level) {
+    if (after !== undefined && !supports(level, 'backups')) return false;
     for (const { position, key, action } of items) {
       decodeAction(action);
       const [own, named] = [storagePlace(key), attempt.places[position]];
@@ -120,6 +128,7 @@ export const prepare: CommandKind<PrepareCommand> = {
       const isBudgeted = !isLost && supports(group.level, 'work-budget');
       if (isBudgeted && !evaluateTogether(fresh, group)) return refused(group, 'too-heavy');
       const votes = isLost ? fresh.map(() => REFUSED) : ballot(fresh, command, group, state);
+      if (command.after) group.journal.raiseStamp(command.after);
       record(attempt, fresh, votes, group, writes);
     }
     const votes = known().map((vote) => vote ?? FORGOTTEN);
@@ -180,13 +189,20 @@ function record(
   const { ledger } = group;
   const isAgreed = votes.every(({ kind }) => kind === 'prepared');
   const isWhole = items.length === attempt.places.length;
+  const marks = isAgreed ? items.map(({ shard }) => newMark(shard, group)) : [];
+  const united = unitedMarks(marks);
   for (const [i, item] of items.entries()) {
     const { id, place, key, change, token } = item;
     const vote = votes[i] as Vote;
     if (!isAgreed) ledger.put(closedRecord(id, place, vote.kind === 'prepared' ? REFUSED : vote));
     else if (isWhole) {
-      commitItem(item, group, writes);
-      ledger.put(closedRecord(id, place, { kind: 'committed', outcome: vote.outcome }));
-    } else ledger.put({ id, place, vote, attempt, lock: lockOf(key, change.effect, token) });
+      commitItem(item, group, writes, united);
+      ledger.put(
+        closedRecord(id, place, { kind: 'committed', outcome: vote.outcome, mark: united }),
+      );
+    } else {
+      const marked = marks[i] ? { ...vote, mark: marks[i] } : vote;
+      ledger.put({ id, place, vote: marked, attempt, lock: lockOf(key, change.effect, token) });
+    }
   }
 }

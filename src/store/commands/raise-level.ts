@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, type Level } from '../../levels/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../../levels/index.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
 /**
@@ -7,7 +7,7 @@ import { type CommandKind, done } from './command-kind.ts';
  */
 export interface RaiseLevelCommand {
   readonly kind: 'raise-level';
-  readonly level: Level;
+  readonly level: FeatureLevel;
 }
 
 export const raiseLevel: CommandKind<RaiseLevelCommand> = {

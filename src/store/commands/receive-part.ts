@@ -1,7 +1,10 @@
 import type { Write } from '../../engine/index.ts';
 import { InvariantError } from '../../invariant/index.ts';
 import { FIRST_LEVEL } from '../../levels/index.ts';
+import { NO_CUTS } from '../backups/cuts.ts';
 import { contentsText, isCounted, isSameContents, noContents } from '../contents.ts';
+import { unlistedOf } from '../expiry/backfill.ts';
+import { isMiscounted } from '../index-sizes.ts';
 import { isStorable } from '../keys.ts';
 import {
   isSamePlace,
@@ -18,10 +21,10 @@ import { type CommandKind, done, refused } from './command-kind.ts';
 import { checksOverlaps } from './rules.ts';
 
 /**
- * The group takes in one part of a shard. With the last part it serves the shard.
+ * The group applies one part of a shard. With the last part it serves the shard.
  *
  * `number` counts the parts from 0, and `from` is the cursor that the part before ended with. If two parts are made for one number at
- * different moments, one of them is taken in, and what follows the other one is refused.
+ * different moments, one of them is applied, and what follows the other one is refused.
  */
 export interface ReceivePartCommand {
   readonly kind: 'receive-part';
@@ -53,13 +56,15 @@ export const receivePart: CommandKind<ReceivePartCommand> = {
     part: reader.raw(reader.remaining),
   }),
 
+  items: ({ part }) => decodeShardPart(part).pieces.items.map(({ key }) => key),
+
   isApplicable: ({ part }) =>
     decodeShardPart(part).pieces.items.every(({ key }) => isStorable(key)),
 
   apply({ shard: id, epoch, number, from, part: bytes }, group, state) {
     const shard = group.shards.get(id);
     if (shard?.epoch !== epoch || shard.state === 'purging') return refused(group);
-    // The part was taken in already.
+    // The part was applied already.
     if (shard.state !== 'receiving' || number < shard.parts) return done(group);
     if (number !== shard.parts || !isSamePlace(from, shard.cursor)) return refused(group);
     const { pieces, next, end } = decodeShardPart(bytes);
@@ -70,11 +75,13 @@ export const receivePart: CommandKind<ReceivePartCommand> = {
     shard.cursor = next;
     shard.parts += 1;
     const isChecked = checksOverlaps(group);
-    if (isChecked && !isCounted(shard)) {
+    if (isChecked && (!isCounted(shard) || isMiscounted(shard.indexSizes))) {
       // The copy has taken the place of items that another shard left here. Its record cannot hold counts below zero.
       Object.assign(shard, noContents());
       beginPurge(shard);
     } else if (end) complete(shard, end, isChecked);
+    if (end?.backups) group.journal.raiseStamp(end.backups.stamp);
+    if (end) group.expiry.review(shard);
     return done(group, writes);
   },
 };
@@ -91,7 +98,10 @@ function complete(shard: Shard, end: ShardEnd, isChecked: boolean): void {
     );
   }
   shard.sequence = end.sequence;
-  shard.settings = newerSettings(shard.settings, end.settings);
+  shard.cuts = end.backups?.cuts ?? NO_CUTS;
+  const settings = newerSettings(shard.settings, end.settings);
+  shard.unlisted = unlistedOf(settings, [shard]);
+  shard.settings = settings;
   shard.cursor = START;
   shard.parts = 0;
   shard.state = 'serving';

@@ -56,6 +56,7 @@ export const recountShard: CommandKind<RecountShardCommand> = {
     shard.cursor = from ? { ...START, items: { ...START.items, from } } : START;
     if (!from) {
       shard.state = 'serving';
+      group.expiry.review(shard);
       group.deletions.noteAnywhere(group.index);
     }
     return done(group);

@@ -12,17 +12,19 @@ import { readVote, type Vote, writeVote } from '../transactions/vote.ts';
  * - `done`: for a write, `outcome` is there.
  * - `wrong-shard`: the group does not serve the shard under this epoch, and the sender needs a newer map (S2).
  * - `expired`: the deadline is past, or so far ahead that the session could be forgotten before it. Nothing was done.
- * - `answered`: the router said earlier that it has this answer, so that this is a late duplicate. Nothing was done.
- * - `sessions-full`: there is no room to remember the answer. Nothing was done (S1).
+ * - `answered`: the router said earlier that it has this response, so that this is a late duplicate. Nothing was done.
+ * - `sessions-full`: there is no room to remember the response. Nothing was done (S1).
  * - `locked`: a transaction has locked the item. Nothing was done, and the leader proposes the command again later.
  * - `too-heavy`: the stored items are too large to be prepared by one command. Nothing was done.
- * - `voted`: the answer to the commands of transactions.
+ * - `voted`: the response to the commands of transactions.
  */
 export type CommandResult =
   | {
       readonly kind: 'done';
       readonly sessionTime: number;
       readonly outcome: WriteOutcome | undefined;
+      /** That of the change, if its table is archived. */
+      readonly stamp?: number | undefined;
     }
   | { readonly kind: 'voted'; readonly sessionTime: number; readonly votes: readonly Vote[] }
   | {
@@ -38,6 +40,8 @@ export type CommandResult =
 
 /** The length of status and session time. The outcome follows them. */
 const HEADER_BYTES = 9;
+/** A stamp follows this byte, with which no outcome begins. It is remembered as a part of the outcome. */
+const STAMPED = 0x7f;
 
 const STATUSES = [
   'done',
@@ -54,6 +58,7 @@ const resultWriter = new ByteWriter(256);
 
 export function encodeResult(result: CommandResult): Uint8Array {
   const writer = resultWriter.reset().u8(STATUSES.indexOf(result.kind)).u64(result.sessionTime);
+  if (result.kind === 'done' && result.stamp) writer.u8(STAMPED).varint(result.stamp);
   if (result.kind === 'done' && result.outcome) writeWriteOutcome(writer, result.outcome);
   if (result.kind === 'voted') {
     writer.varint(result.votes.length);
@@ -86,7 +91,8 @@ export function decodeResult(bytes: Uint8Array): CommandResult {
   if (kind === 'voted')
     return { kind, sessionTime, votes: readList(reader, () => readVote(reader)) };
   if (kind !== 'done') return { kind, sessionTime };
+  const stamp = reader.skip(STAMPED) ? reader.varint() : undefined;
   const outcome = reader.remaining > 0 ? readWriteOutcome(reader) : undefined;
   reader.end();
-  return { kind, sessionTime, outcome };
+  return { kind, sessionTime, outcome, stamp };
 }

@@ -1,7 +1,9 @@
 import { type ByteReader, MalformedError } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
 import { readList, type StoragePlace } from '../../item/index.ts';
-import { levelFor } from '../../levels/index.ts';
+import { levelFor, supports } from '../../levels/index.ts';
+import type { Mark } from '../backups/mark.ts';
+import { readMark, writeMark } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import type { Shard } from '../shards.ts';
@@ -13,7 +15,7 @@ import {
   writePlace,
 } from '../transactions/attempt.ts';
 import { commitItem } from '../transactions/commit.ts';
-import { closedRecord, type Floor, isPrepared } from '../transactions/record.ts';
+import { closedRecord, isPrepared, type LowWatermark } from '../transactions/record.ts';
 import { FORGOTTEN, REFUSED, type Vote } from '../transactions/vote.ts';
 import { type CommandKind, refused, voted } from './command-kind.ts';
 
@@ -24,7 +26,7 @@ import { type CommandKind, refused, voted } from './command-kind.ts';
 export interface SettleCommand {
   readonly kind: 'settle';
   readonly steps: readonly SettleStep[];
-  readonly floors: readonly Floor[];
+  readonly floors: readonly LowWatermark[];
 }
 
 export interface SettleStep {
@@ -37,7 +39,12 @@ export interface SettleStep {
   readonly kind: (typeof STEPS)[number];
   readonly id: ItemId;
   readonly place: StoragePlace;
+  /** With `commit`, the mark of the transaction. */
+  readonly mark?: Mark | undefined;
 }
+
+/** Added to the number of the kind if a mark follows. */
+const MARKED = 0x80;
 
 const STEPS = ['refuse', 'commit', 'abort', 'close'] as const;
 
@@ -49,9 +56,10 @@ export const settle: CommandKind<SettleCommand> = {
 
   write(writer, { steps, floors }) {
     writer.varint(steps.length);
-    for (const { kind, id, place } of steps) {
-      writeItemId(writer.u8(STEPS.indexOf(kind)), id);
+    for (const { kind, id, place, mark } of steps) {
+      writeItemId(writer.u8(STEPS.indexOf(kind) + (mark ? MARKED : 0)), id);
       writePlace(writer, place);
+      if (mark) writeMark(writer, mark);
     }
     writer.varint(floors.length);
     for (const { router, sequence } of floors) writer.u64(router).varint(sequence);
@@ -62,6 +70,8 @@ export const settle: CommandKind<SettleCommand> = {
     steps: readList(reader, () => readStep(reader)),
     floors: readList(reader, () => ({ router: reader.u64(), sequence: reader.varint() })),
   }),
+
+  isApplicable: ({ steps }, level) => supports(level, 'backups') || !steps.some(({ mark }) => mark),
 
   apply({ steps, floors }, group, state) {
     const { ledger, sessions } = group;
@@ -81,7 +91,7 @@ export const settle: CommandKind<SettleCommand> = {
 };
 
 function take(
-  { kind, id, place }: SettleStep,
+  { kind, id, place, mark }: SettleStep,
   shard: Shard,
   group: GroupState,
   state: Reader,
@@ -101,8 +111,8 @@ function take(
       const { lock, attempt } = record;
       const change = new ItemChange(lock.key, place, shard, state);
       change.effect = lock.effect;
-      commitItem({ shard, place, change, token: lock.token }, group, writes);
-      const vote: Vote = { kind: 'committed', outcome: record.vote.outcome };
+      commitItem({ shard, place, change, token: lock.token }, group, writes, mark);
+      const vote: Vote = { kind: 'committed', outcome: record.vote.outcome, mark };
       ledger.put({ id, place, vote, attempt, lock: undefined });
       break;
     }
@@ -113,7 +123,9 @@ function take(
 }
 
 function readStep(reader: ByteReader): SettleStep {
-  const kind = STEPS[reader.u8()];
+  const code = reader.u8();
+  const kind = STEPS[code % MARKED];
   if (!kind) throw new MalformedError('a step of an unknown kind');
-  return { kind, id: readItemId(reader), place: readPlace(reader) };
+  const step = { kind, id: readItemId(reader), place: readPlace(reader) };
+  return code < MARKED ? step : { ...step, mark: readMark(reader) };
 }

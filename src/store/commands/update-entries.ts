@@ -4,8 +4,8 @@ import { type StoredItem, storagePlace } from '../../item/index.ts';
 import { levelFor } from '../../levels/index.ts';
 import { assertCounted, countIn, countOut, itemHashIn } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
+import { ENTRIES_MAX, type ENTRY_LIFE_MS } from '../index-tombstones.ts';
 import { isStorable, itemKey } from '../keys.ts';
-import { ENTRIES_MAX, type ENTRY_LIFE_MS } from '../removed-entries.ts';
 import { countersOf, type Shard } from '../shards.ts';
 import { encodeStoredValue, versionIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
@@ -56,6 +56,8 @@ export const updateEntries: CommandKind<UpdateEntriesCommand> = {
     for (let left = reader.varint(); left > 0; left--) entries.push(readEntry(reader));
     return { kind: 'update-entries', ...shard, readAfter, entries };
   },
+
+  items: ({ entries }) => entries.map(({ key }) => key),
 
   isApplicable: ({ entries }) =>
     entries.length <= ENTRIES_MAX &&

@@ -6,7 +6,7 @@ import {
   type WriteOperation,
   writeWriteOperation,
 } from '../../item/index.ts';
-import { FIRST_LEVEL } from '../../levels/index.ts';
+import { FIRST_LEVEL, supports } from '../../levels/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { RETRY_TOKEN_BYTES, type RetryToken } from '../retry-token.ts';
@@ -27,6 +27,8 @@ export interface WriteCommand extends SessionTag {
   /** Storage key (item/key.ts). */
   readonly key: Uint8Array;
   readonly operation: WriteOperation;
+  /** The newest stamp that the router has seen, which that of the write must exceed (P5). Only set for tables that are archived. */
+  readonly after?: number | undefined;
 }
 
 /** The byte before a retry token. 0: there is no token. */
@@ -53,6 +55,7 @@ export const write: CommandKind<WriteCommand> = {
     if (command.retry) writeRetryToken(writer, command.retry);
     writer.bytes(command.key);
     writeWriteOperation(writer, command.operation, command.refersBack);
+    if (command.after) writer.varint(command.after);
   },
 
   read: (reader) => ({
@@ -66,9 +69,13 @@ export const write: CommandKind<WriteCommand> = {
     ...readRetry(reader),
     key: reader.bytes(),
     operation: readWriteOperation(reader),
+    after: reader.remaining > 0 ? reader.varint() : undefined,
   }),
 
-  isApplicable: ({ key }) => isStorable(key),
+  items: ({ key }) => [key],
+
+  isApplicable: ({ key, after }, level) =>
+    isStorable(key) && (after === undefined || supports(level, 'backups')),
 
   apply(command, group, state) {
     const { sessions, retries, shards } = group;
@@ -93,8 +100,9 @@ export const write: CommandKind<WriteCommand> = {
     const change = new ItemChange(command.key, place, shard, state);
     const outcome = change.evaluate(command.operation, group);
     const writes: Write[] = [];
-    change.install(group, writes);
-    const applied = done(group, writes, outcome);
+    if (command.after) group.journal.raiseStamp(command.after);
+    const stamp = change.install(group, writes);
+    const applied = done(group, writes, outcome, stamp);
     sessions.remember(command, place, applied.result);
     if (retry) {
       const { table, hash } = place;

@@ -3,9 +3,9 @@ import type { RetryEntry } from '../retry-generation.ts';
 import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
 import type { ShardSection } from './section.ts';
 
-/** The number of remembered answers that one part looks at. They include those for other shards of the group. */
+/** The number of remembered responses that one part looks at. They include those for other shards of the group. */
 const LOOKED_AT_MAX = 2_000;
-/** The size of a remembered answer besides its outcome, at most, in bytes. */
+/** The size of a remembered response besides its outcome, at most, in bytes. */
 const OVERHEAD_BYTES = 48;
 
 export interface ClientAnswerPlace {
@@ -14,7 +14,7 @@ export interface ClientAnswerPlace {
   readonly position: number;
 }
 
-/** The answers that clients may ask for again, by retry token (S1). */
+/** The responses that clients may ask for again, by retry token (S1). */
 export const clientAnswers = answersIn('retries');
 /** The tokens of committed transactions (T7). */
 export const requestTokens = { ...answersIn('tokens'), isAdded: true };

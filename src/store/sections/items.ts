@@ -1,13 +1,15 @@
-import { afterKey, type ByteReader, type ByteWriter, nameOf } from '../../bytes/index.ts';
+import { afterKey, type ByteReader, type ByteWriter, nameOf, readU32 } from '../../bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX, type Write } from '../../engine/index.ts';
+import { spaceOf } from '../backups/cuts.ts';
 import { type Contents, countIn, countOut, itemHashIn } from '../contents.ts';
+import { countEntries } from '../index-sizes.ts';
 import { changesAfter, itemKey, sequenceIn, storageKeyOf } from '../keys.ts';
 import { indexWrites, itemIn } from '../local-indexes.ts';
 import { decodeStoredValue } from '../stored-value.ts';
 import type { CopySource, PartRoom, PurgeTarget, ShardSection } from './section.ts';
 
-/** The number of items in one part, which is made and taken in within 5 ms (E7). */
-const PART_ITEMS = 200;
+/** The number of items in one part, which is made and applied within 5 ms (E7). */
+export const PART_ITEMS = 200;
 /** A part looks at so many changes, or at so many bytes of their keys, to find the items that change again. */
 const CHANGES_AHEAD = 500;
 const CHANGE_BYTES_AHEAD = 128 * 1024;
@@ -26,7 +28,7 @@ export interface ItemPlace {
   readonly changes: number;
 }
 
-/** The items in the order of their keys, then those that changed meanwhile in the order of the change log, as they are now. */
+/** The items and their saved images in the order of their keys, then those that changed meanwhile in the order of the change log, as they are now. */
 export const items: ShardSection<ItemPlace, ItemPiece> = {
   start: { from: new Uint8Array(0), changes: 0 },
 
@@ -59,13 +61,19 @@ export const items: ShardSection<ItemPlace, ItemPiece> = {
     return { place: { from, changes }, isDone };
   },
 
-  take(pieces, { shard, state, writes }) {
-    writes.push(...takeItems(shard, pieces, state));
+  take(all, { shard, group, state, writes }) {
+    writes.push(...takeItems(shard, all, state));
+    const pieces = all.filter(({ key }) => spaceOf(key) === undefined);
+    for (const { key, value } of shard.settings.expiry ? pieces : []) {
+      group.expiry.change(shard, key, state.get(itemKey(key)), value, writes);
+    }
     const { localIndexes } = shard.settings;
     if (localIndexes.length > 0) {
       for (const { key, value } of pieces) {
         const old = state.get(itemKey(key));
-        writes.push(...indexWrites(localIndexes, key, old && itemIn(old), value && itemIn(value)));
+        const [before, after] = [old && itemIn(old), value && itemIn(value)];
+        writes.push(...indexWrites(localIndexes, key, before, after));
+        countEntries(shard.indexSizes, localIndexes, key, before, after);
       }
     }
   },
@@ -73,7 +81,8 @@ export const items: ShardSection<ItemPlace, ItemPiece> = {
   purge(target, { from, changes }) {
     let next = from;
     for (const range of from ? target.ranges(from) : []) {
-      const last = deleteRange(target, range);
+      const isOfItems = readU32(storageKeyOf(range.from), 0) === target.shard.table;
+      const last = deleteRange(target, range, isOfItems && !!target.shard.settings.expiry);
       if (last) next = afterKey(storageKeyOf(last));
     }
     if (target.writes.length === target.writesMax) return { from: next, changes };
@@ -90,6 +99,7 @@ export function takeItems(
 ): Write[] {
   return pieces.map(({ key, value }) => {
     const engineKey = itemKey(key);
+    if (spaceOf(key) !== undefined) return { key: engineKey, value };
     const old = state.get(engineKey);
     const hash = itemHashIn(key);
     if (old) countOut(contents, hash, old);
@@ -100,12 +110,20 @@ export function takeItems(
 
 /** Returns where to go on; undefined: all items were read. */
 function copyItems(
-  { range, state }: CopySource,
+  { ranges, state }: CopySource,
   first: Uint8Array,
   copied: CopiedItems,
 ): Uint8Array | undefined {
-  const pairs = state.range({ ...range(first), deletedMax: SLICE_DELETED_MAX });
-  let from = first;
+  for (const range of ranges(first)) {
+    const from = copyRange(range, state, copied);
+    if (from) return from;
+  }
+  return undefined;
+}
+
+function copyRange(range: Range, state: Reader, copied: CopiedItems): Uint8Array | undefined {
+  const pairs = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
+  let from = storageKeyOf(range.from);
   try {
     while (!copied.isFull) {
       const pair = pairs.next();
@@ -164,18 +182,21 @@ function changesAhead({ shard, state }: CopySource, after: number) {
   }
 }
 
-/** Deletes keys until the purge has to pause, and returns the last one. */
+/** Deletes keys until the purge has to pause, and returns the last one. Entries of the expiry index go with their items, and do not count. */
 function deleteRange(
-  { state, writes, writesMax }: PurgeTarget,
+  { shard, group, state, writes, writesMax }: PurgeTarget,
   range: Range,
+  hasEntries = false,
 ): Uint8Array | undefined {
   let last: Uint8Array | undefined;
-  const cursor = state.range({ ...range, keysOnly: true });
+  const cursor = state.range({ ...range, keysOnly: !hasEntries });
   while (writes.length < writesMax) {
     const pair = cursor.next();
     if (!pair) break;
     last = pair.key;
     writes.push({ key: last, value: undefined });
+    if (hasEntries)
+      group.expiry.change(shard, storageKeyOf(last), pair.value, undefined, group.extra);
   }
   cursor.close();
   return last;

@@ -24,7 +24,7 @@ export function makePart(
   cursor: MoveCursor,
   bytesMax: number,
 ): MadePart {
-  const { state, sequence, items, bytes, digestHigh, digestLow, settings } = shard;
+  const { state, sequence, items, bytes, digestHigh, digestLow, settings, cuts } = shard;
   const next: Record<SectionName, unknown> = { ...cursor };
   const pieces = Object.fromEntries(SECTION_LIST.map(([name]) => [name, [] as unknown[]]));
   const made = (end?: ShardPart['end']): ShardPart => ({
@@ -51,6 +51,8 @@ export function makePart(
     next[name] = place;
     if (!isDone) return { part: made(), caughtUp: false };
   }
-  const end = { sequence, items, bytes, digestHigh, digestLow, settings };
+  const hasBackups = cuts.length > 0 || settings.archive !== undefined;
+  const backups = hasBackups ? { cuts, stamp: source.group.journal.stamp } : undefined;
+  const end = { sequence, items, bytes, digestHigh, digestLow, settings, backups };
   return { part: made(end), caughtUp: false };
 }

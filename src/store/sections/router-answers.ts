@@ -3,7 +3,7 @@ import { encodeAgain, outcomeOf } from '../commands/result.ts';
 import type { MovedAnswer } from '../sessions.ts';
 import type { ShardSection } from './section.ts';
 
-/** The size of a remembered answer besides its result, at most, in bytes. */
+/** The size of a remembered response besides its result, at most, in bytes. */
 const OVERHEAD_BYTES = 48;
 
 /** Everything up to this command of this router was read. */
@@ -12,7 +12,7 @@ export interface RouterAnswerPlace {
   readonly sequence: number;
 }
 
-/** The answers that routers may ask for again, by session (S1). */
+/** The responses that routers may ask for again, by session (S1). */
 export const routerAnswers: ShardSection<RouterAnswerPlace, MovedAnswer> = {
   start: { router: 0, sequence: 0 },
   isLast: true,

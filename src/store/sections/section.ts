@@ -2,9 +2,10 @@ import type { ByteReader, ByteWriter } from '../../bytes/index.ts';
 import type { Range, Reader, Write } from '../../engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import type { Contents } from '../contents.ts';
-import type { Retries } from '../retries.ts';
+import type { ExpiringShard, ExpiryIndex } from '../expiry/expiry-index.ts';
+import type { IdempotencyStore } from '../idempotency-store.ts';
+import type { IndexSizes } from '../index-sizes.ts';
 import type { Sessions } from '../sessions.ts';
-import type { ShardSettings } from '../settings.ts';
 import type { Ledger } from '../transactions/ledger.ts';
 
 /**
@@ -38,10 +39,14 @@ export interface ShardSection<Place, Piece> {
 
 /** The state that a group remembers for all of its shards. */
 interface Remembered {
-  readonly retries: Retries;
+  readonly expiry: ExpiryIndex;
+  readonly retries: IdempotencyStore;
   readonly sessions: Sessions;
-  readonly tokens: Retries;
+  readonly tokens: IdempotencyStore;
   readonly ledger: Ledger;
+  readonly journal: { readonly stamp: number };
+  /** Writes that follow those of the command. */
+  readonly extra: Write[];
 }
 
 /** A shard whose changes are logged for the group that fetches it. */
@@ -49,8 +54,8 @@ export interface CopySource {
   readonly shard: { readonly id: number };
   readonly group: Remembered;
   readonly state: Reader;
-  /** The engine's keys of the shard's items from this storage key on. */
-  readonly range: (first: Uint8Array) => Range;
+  /** The engine's keys of the shard's items and of their saved images, from this storage key on and in their order. */
+  readonly ranges: (first: Uint8Array) => readonly Range[];
   readonly covers: (place: StoragePlace) => boolean;
 }
 
@@ -72,7 +77,7 @@ export interface Copied<Place> {
 
 export interface TakeTarget {
   /** Its contents count the items that the shard has. */
-  readonly shard: Contents & { readonly settings: ShardSettings };
+  readonly shard: Contents & ExpiringShard & { readonly indexSizes: IndexSizes | undefined };
   readonly group: Remembered;
   /** The state before this entry. */
   readonly state: Reader;
@@ -80,7 +85,7 @@ export interface TakeTarget {
 }
 
 export interface PurgeTarget {
-  readonly shard: { readonly id: number };
+  readonly shard: ExpiringShard & { readonly id: number };
   readonly state: Reader;
   readonly writes: Write[];
   readonly group: Remembered;

@@ -1,4 +1,6 @@
 import { ByteReader, ByteWriter } from '../../bytes/index.ts';
+import type { Cut } from '../backups/cuts.ts';
+import { readCuts, writeCuts } from '../backups/cuts.ts';
 import { type Contents, readContents, writeContents } from '../contents.ts';
 import { NO_SETTINGS, readSettings, type ShardSettings, writeSettings } from '../settings.ts';
 import {
@@ -29,7 +31,12 @@ export interface ShardEnd extends Readonly<Contents> {
   readonly sequence: number;
   /** The other group takes them over if they are newer than its own, because it continues what they say (K2). */
   readonly settings: ShardSettings;
+  /** Set if the shard has cuts or is archived. The other group's stamps go on above that of this one. */
+  readonly backups?: { readonly cuts: readonly Cut[]; readonly stamp: number } | undefined;
 }
+
+/** `backups` follows this byte. Settings never begin with it. */
+const OF_BACKUPS = 0;
 
 /** Pieces of added sections follow this byte. It stands where the released build has 0 or 1. */
 const ADDED_PIECES = 2;
@@ -43,6 +50,7 @@ export function encodeShardPart({ pieces, next, end }: ShardPart): Uint8Array {
   if (end) {
     writer.varint(end.sequence);
     writeContents(writer, end);
+    if (end.backups) writeCuts(writer.u8(OF_BACKUPS), end.backups.cuts).varint(end.backups.stamp);
     // The released build knows no settings, and shards of tables without indexes have none.
     if (end.settings.map > 0) writeSettings(writer, end.settings);
   }
@@ -64,6 +72,7 @@ function readEnd(reader: ByteReader): ShardEnd {
   return {
     sequence: reader.varint(),
     ...readContents(reader),
+    ...(reader.skip(OF_BACKUPS) && { backups: { cuts: readCuts(reader), stamp: reader.varint() } }),
     settings: reader.remaining > 0 ? readSettings(reader) : NO_SETTINGS,
   };
 }

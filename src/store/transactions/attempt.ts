@@ -18,7 +18,7 @@ export function countedBytes(size: number, json: Uint8Array): number {
 
 /** Names one attempt of a router to commit a transaction. */
 export interface AttemptId {
-  /** A random number below 2^53 that the router keeps until its process ends. */
+  /** A random number below 2^53 that the router keeps until its process exits. */
   readonly router: number;
   /** Counts the attempts of the router from 1. */
   readonly sequence: number;

@@ -1,5 +1,8 @@
 import type { Write } from '../../engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
+import { voidOpenCuts } from '../backups/cuts.ts';
+import type { Mark } from '../backups/mark.ts';
+import { NO_MARK } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ItemChange } from '../item-change.ts';
 import type { Shard } from '../shards.ts';
@@ -14,12 +17,26 @@ export interface CommittedItem {
 }
 
 /** Lets the action on one item take effect, and remembers its token (T7). */
-export function commitItem(item: CommittedItem, group: GroupState, writes: Write[]): void {
+export function commitItem(
+  item: CommittedItem,
+  group: GroupState,
+  writes: Write[],
+  mark = NO_MARK,
+): void {
   const { shard, place, change, token } = item;
-  change.install(group, writes);
+  change.install(group, writes, 'client', mark);
   group.shards.touch(shard.id);
   if (!token) return;
   const { table, hash } = place;
   const entry = { token: token.id, table, hash, outcome: token.fingerprint };
   group.tokens.remember(entry, group.extra, false);
+}
+
+/** The mark of an item that is prepared now. Undefined: no backup concerns its shard. */
+export function newMark(shard: Shard, { journal, shards }: GroupState): Mark | undefined {
+  if (shard.cuts.length === 0 && !shard.settings.archive) return undefined;
+  voidOpenCuts(shard);
+  shards.touch(shard.id);
+  const cuts = shard.cuts.filter(({ state }) => state === 'taken').map(({ id }) => id);
+  return { stamp: shard.settings.archive ? journal.nextStamp() : 0, cuts };
 }

@@ -5,9 +5,9 @@ import type { StoragePlace } from '../../item/index.ts';
 import { FLOORS_KEY, LEDGER_RANGE, ledgerKey } from '../keys.ts';
 import type { AttemptId, ItemId } from './attempt.ts';
 import {
-  type Floor,
   type ItemRecord,
   isPrepared,
+  type LowWatermark,
   type PreparedRecord,
   readRecord,
   recordBytes,
@@ -28,7 +28,7 @@ interface OfRouter {
   readonly attempts: Map<number, Map<number, ItemRecord>>;
 }
 
-export interface KeptFloor extends Floor {
+export interface KeptFloor extends LowWatermark {
   /** For how long it is still to be kept, in milliseconds. */
   readonly lifeMs: number;
 }
@@ -126,7 +126,7 @@ export class Ledger {
   }
 
   /** Raises the floor of a router, and forgets the closed records below it. `time` is the session time. */
-  raise({ router, sequence: floor }: Floor, time: number, lifeMs = FLOOR_LIFE_MS): void {
+  raise({ router, sequence: floor }: LowWatermark, time: number, lifeMs = FLOOR_LIFE_MS): void {
     const from = this.#routers.get(router)?.floor ?? 0;
     if (floor <= from) return;
     if (from === 0) this.#dropRouters(time);

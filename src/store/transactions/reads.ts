@@ -56,10 +56,11 @@ export function readVersions(
   return { index, isLocked: locksOnKeys(ledger, keys).length > 0, items };
 }
 
-/** One item or a page of a shard, or items of any shards. */
+/** One item, a page or all items of a shard, or items of any shards. */
 export type WantedItems =
   | { readonly shard: number; readonly key: Uint8Array }
   | { readonly shard: number; readonly operation: PageOperation }
+  | { readonly shard: number; readonly table: number }
   | { readonly keys: readonly Uint8Array[] };
 
 /**
@@ -77,6 +78,11 @@ export function locksOn(
   const shard = shards.get(wanted.shard);
   if (shard?.state !== 'serving') return undefined;
   if (ledger.lockCount === 0) return [];
+  if ('table' in wanted) {
+    return [...ledger.locks()].filter(
+      ({ place, lock }) => lock.effect && shards.covers(shard, place),
+    );
+  }
   return 'key' in wanted
     ? locksOnKeys(ledger, [wanted.key])
     : locksOnPage(ledger, shard.table, wanted.operation);

@@ -43,7 +43,7 @@ export interface Lock {
 }
 
 /** A router's attempts below `sequence` are over: none of them is prepared from now on, so that their records need not be kept. */
-export interface Floor {
+export interface LowWatermark {
   readonly router: number;
   readonly sequence: number;
 }
@@ -101,13 +101,13 @@ export function writeRecord(writer: ByteWriter, record: ItemRecord): void {
 export function readRecord(reader: ByteReader): ItemRecord {
   const id = readItemId(reader);
   const place = readPlace(reader);
-  const { kind, outcome } = readVote(reader);
+  const vote = readVote(reader);
   const attempt = reader.boolean() ? readAttempt(reader) : undefined;
   const lock =
-    kind === 'prepared'
+    vote.kind === 'prepared'
       ? lockOf(reader.bytes(), readEffect(reader), readRequestToken(reader))
       : undefined;
-  return { id, place, vote: { kind, outcome: copyBytes(outcome) }, attempt, lock };
+  return { id, place, vote: { ...vote, outcome: copyBytes(vote.outcome) }, attempt, lock };
 }
 
 function readEffect(reader: ByteReader): WriteEffect | undefined {

@@ -1,6 +1,6 @@
 import { type ByteReader, type ByteWriter, mix128, state128, writeU32 } from '../../bytes/index.ts';
+import type { RetryKind } from '../idempotency-store.ts';
 import { TOKEN_KEYS } from '../keys.ts';
-import type { RetryKind } from '../retries.ts';
 import { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from '../retry-token.ts';
 
 /** A ClientRequestToken: the transaction takes effect once, however many requests have it (T7). */
@@ -25,7 +25,7 @@ export const FINGERPRINT_BYTES = 8;
 /** A token is remembered for at least this long after its last request, in milliseconds. */
 export const TOKEN_WINDOW_MS = 600_000;
 
-/** The tokens of committed transactions are remembered like the answers to single writes, with the fingerprint as the outcome. */
+/** The tokens of committed transactions are remembered like the responses to single writes, with the fingerprint as the outcome. */
 export const REQUEST_TOKENS: RetryKind = {
   keys: TOKEN_KEYS,
   rules: {

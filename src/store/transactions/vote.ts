@@ -1,5 +1,7 @@
 import { ByteReader, ByteWriter, MalformedError } from '../../bytes/index.ts';
 import { readWriteOutcome, type WriteOutcome, writeWriteOutcome } from '../../item/index.ts';
+import type { Mark } from '../backups/mark.ts';
+import { readMark, unitedMarks, writeMark } from '../backups/mark.ts';
 
 const KINDS = [
   // The item is locked, and its action will take effect if all other items are prepared, too.
@@ -29,7 +31,12 @@ export interface Vote {
   readonly kind: (typeof KINDS)[number];
   /** An encoded `WriteOutcome` for `prepared`, `committed`, `failed` and `replayed`, and empty otherwise. */
   readonly outcome: Uint8Array;
+  /** With `prepared`, the mark of the item. With `committed`, that of the whole transaction. */
+  readonly mark?: Mark | undefined;
 }
+
+/** Added to the number of the kind if a mark follows. */
+const MARKED = 0x80;
 
 const NOTHING = new Uint8Array(0);
 const outcomeWriter = new ByteWriter(256);
@@ -57,13 +64,23 @@ export function decisionOf(votes: readonly (Vote | undefined)[]): 'commit' | 'ab
   return votes.includes(undefined) ? undefined : 'commit';
 }
 
-export function writeVote(writer: ByteWriter, { kind, outcome }: Vote): ByteWriter {
-  return writer.u8(KINDS.indexOf(kind)).bytes(outcome);
+export function writeVote(writer: ByteWriter, { kind, outcome, mark }: Vote): ByteWriter {
+  writer.u8(KINDS.indexOf(kind) + (mark ? MARKED : 0)).bytes(outcome);
+  return mark ? writeMark(writer, mark) : writer;
 }
 
 /** The outcome is a view. Throws {@link MalformedError}. */
 export function readVote(reader: ByteReader): Vote {
-  const kind = KINDS[reader.u8()];
+  const code = reader.u8();
+  const kind = KINDS[code % MARKED];
   if (!kind) throw new MalformedError('a vote of an unknown kind');
-  return { kind, outcome: reader.bytes() };
+  const outcome = reader.bytes();
+  return code < MARKED ? { kind, outcome } : { kind, outcome, mark: readMark(reader) };
+}
+
+/** The mark of a transaction that these votes have committed. */
+export function markIn(votes: readonly (Vote | undefined)[]): Mark | undefined {
+  return votes.some((vote) => vote?.mark)
+    ? unitedMarks(votes.map((vote) => vote?.mark))
+    : undefined;
 }

@@ -153,3 +153,19 @@ assert.equal((await Member.scan().exec()).count, 0);
 const { ddb } = dynamoose.aws;
 await ddb().deleteTable({ TableName: 'dynamoose-members' });
 await assert.rejects(Member.get(key), { name: 'ResourceNotFoundException' });
+
+// Day tickets expire. Dynamoose switches time to live on, and adds the attribute to each item.
+const Ticket = dynamoose.model('dynamoose-tickets', { id: String });
+await new dynamoose.Table('dynamoose-tickets', [Ticket], {
+  initialize: false,
+  create: true,
+  throughput: 'ON_DEMAND',
+  waitForActive: { enabled: true, check: { timeout: 20_000, frequency: 50 } },
+  expires: { ttl: 2_000, attribute: 'until' },
+}).initialize();
+await Ticket.create({ id: 'day' });
+await Ticket.create({ id: 'year', until: new Date(Date.now() + 365 * 86_400_000) });
+const tickets = async () => ids(await Ticket.scan().consistent().exec()).sort();
+assert.deepEqual(await tickets(), ['day', 'year']);
+assert.deepEqual(await eventually(tickets, ({ length }) => length === 1), ['year']);
+await ddb().deleteTable({ TableName: 'dynamoose-tickets' });

@@ -47,7 +47,7 @@ export class ControllerCluster extends GroupCluster<ControllerHost> {
     });
   }
 
-  /** Clients' calls suffer as the servers' messages do. Besides, many arrive once more when nobody waits for the answer. */
+  /** Clients' calls suffer as the servers' messages do. Besides, many arrive once more when nobody waits for the response. */
   override setUnreliable(unreliable: boolean): void {
     super.setUnreliable(unreliable);
     this.#isUnreliable = unreliable;

@@ -6,7 +6,7 @@ import {
   type NodeRecord,
 } from '../../../src/controller/index.ts';
 import type { Replica } from '../../../src/group/index.ts';
-import { ControllerService } from '../../../src/node/services/controller-service.ts';
+import { ControllerService } from '../../../src/node/rpc/controller-service.ts';
 import type { Clock } from '../../../src/ports/index.ts';
 import type { Service } from '../group/cluster.ts';
 

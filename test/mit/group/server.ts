@@ -1,17 +1,15 @@
+import { BackgroundBudget } from '../../../src/budgets/index.ts';
 import { type MemoryEngine, openReplicaStates } from '../../../src/engine/index.ts';
 import {
-  ReadBackPace,
   Replica,
   type ReplicaHost,
   readRecovered,
-  SNAPSHOT_DIRECTORY,
   SnapshotWork,
   type StateMachine,
   TICK_MS,
 } from '../../../src/group/index.ts';
 import { openLog, type WriteAheadLog } from '../../../src/log/index.ts';
 import { Turn } from '../../../src/node/hosting/turn.ts';
-import { fetchSnapshot } from '../../../src/node/services/snapshot-transfer.ts';
 import { type Disk, NEVER } from '../../../src/ports/index.ts';
 import type { Config, Member, Message } from '../../../src/raft/index.ts';
 import { type SimProcess, SimRandom } from '../../../src/sim/index.ts';
@@ -21,6 +19,8 @@ export const GROUP = 1;
 
 /** A part of a snapshot file, as another server asks for it. */
 export interface Piece {
+  /** The server that asks. */
+  readonly from: number;
   readonly index: number;
   readonly offset: number;
 }
@@ -44,7 +44,6 @@ export interface GroupServerOptions {
 
 /** Never a reason to flush. Segments are filled with zeros, which costs real time. */
 const LOG = { segmentBytes: 256 * 1024, segmentsMax: 1_000_000 };
-const PIECE_BYTES = 64 * 1024;
 
 /** One life of one server: a replica of the one group, run as a node runs it, without the rest of the node. */
 export class GroupServer {
@@ -56,8 +55,6 @@ export class GroupServer {
 
   static async start(options: GroupServerOptions): Promise<GroupServer> {
     const { server, disk, engine, process, seed, stateBytesMax, machine } = options;
-    await disk.remove(SNAPSHOT_DIRECTORY);
-    await disk.makeDirectory(SNAPSHOT_DIRECTORY);
     const random = new SimRandom(seed, `server ${server}, process ${process.id}`);
     const { log, replicas } = await openLog(disk, 'log', {
       ...LOG,
@@ -112,10 +109,11 @@ export class GroupServer {
     return this.replica.state.durableIndex > 0;
   }
 
-  readPiece({ index, offset }: Piece, reply: (bytes: Uint8Array | undefined) => void): void {
-    this.replica
-      .readSnapshot(index, offset, PIECE_BYTES, (bytes) => reply(bytes?.slice()))
-      .catch((error) => this.process.fail(error));
+  readPiece({ from, index, offset }: Piece, reply: (bytes: Uint8Array | undefined) => void): void {
+    const { group } = this.replica;
+    this.replica.readSnapshot(`${from}`, { group, index, offset }, (bytes) =>
+      reply(bytes?.slice()),
+    );
   }
 
   /** The end in good order, without leading on: whoever waits is told. */
@@ -142,23 +140,28 @@ function hostOf(
 ): Omit<ReplicaHost, 'onLeading'> {
   const { process, disk } = options;
   const { clock } = process;
+  const budget = new BackgroundBudget(clock);
   return {
     clock,
     random,
     disk,
     log,
     snapshotWork: new SnapshotWork(clock),
-    readBackPace: new ReadBackPace(clock, log),
+    paceSnapshot: (bytes) => budget.spend('recovery', bytes),
+    paceReadBack: (bytes, isUrgent) => budget.spend('recovery', bytes, isUrgent),
     buggify: NEVER,
     notice: () => {},
+    warn: () => {},
     fatal: (error) => process.fail(error),
     send: (_, message) => options.send(message.to - 1, message),
-    fetchSnapshot: (group, from, index, path, pace) => {
-      const ask = async ({ offset }: { offset: number }) => {
-        const result = await options.askForPiece(from - 1, { index, offset });
-        return result === 'failed' ? 'unanswered' : (result.reply ?? 'gone');
-      };
-      return fetchSnapshot(ask, { group, index }, disk, path, clock, pace);
+    nodeOf: (_, replica) => `${replica - 1}`,
+    askForPiece: async (node, { index, offset }) => {
+      const result = await options.askForPiece(Number(node), {
+        from: options.server,
+        index,
+        offset,
+      });
+      return result === 'failed' ? 'unanswered' : (result.reply ?? 'gone');
     },
   };
 }

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../../../src/bytes/index.ts';
 import type { Replica } from '../../../src/group/index.ts';
-import { DataService } from '../../../src/node/services/data-service.ts';
+import { DataService } from '../../../src/node/data/data-service.ts';
 import type { Clock } from '../../../src/ports/index.ts';
 import {
   DataMachine,
@@ -35,7 +35,7 @@ export class KvService implements Service {
   #isInstalling = false;
 
   /**
-   * The first leader makes the group serve its shard, as a node's shard keeper would: a leader that takes no proposals at first tries
+   * The first leader makes the group serve its shard, as a node's shard reconciler would: a leader that takes no proposals at first tries
    * again when it is asked for something.
    */
   onLeading(replica: Replica): void {

@@ -25,7 +25,7 @@ async function begin(cluster: ShardedCluster, store: Store, length = 20): Promis
   await store.fill(length, KEYS);
 }
 
-/** Without the group some keys have no answer. */
+/** Without the group some keys have no response. */
 async function down(cluster: ShardedCluster, store: Store, group: number): Promise<void> {
   cluster.crash(group);
   expect(await store.answered()).toBeLessThan(KEYS);

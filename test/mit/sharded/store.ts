@@ -66,7 +66,7 @@ export class Store {
     };
   }
 
-  /** How many keys fresh clients get an answer for, until two seconds pass without a new one. */
+  /** How many keys fresh clients get a response for, until two seconds pass without a new one. */
   async answered(clients: KvClients = this.cluster): Promise<number> {
     const { cluster } = this;
     let [answers, last] = [0, cluster.world.time.now];

@@ -1,0 +1,49 @@
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { atEnd, giveUp } from './processes.ts';
+
+const CONTROL_GROUPS = '/sys/fs/cgroup';
+
+type Limit = readonly [file: string, text: string];
+
+/** Makes a control group that limits the memory of its processes, their page cache included. */
+export function memoryGroup(name: string, bytes: number): string {
+  const limit = String(Math.floor(bytes));
+  return limitedGroup('memory', name, ['memory.limit_in_bytes', limit], ['memory.max', limit]);
+}
+
+/** Makes a control group whose processes may read a whole disk, given as `major:minor`, only so many times a second. */
+export function readsGroup(name: string, device: string, perSecond: number): string {
+  return limitedGroup(
+    'blkio',
+    name,
+    ['blkio.throttle.read_iops_device', `${device} ${perSecond}`],
+    ['io.max', `${device} riops=${perSecond}`],
+  );
+}
+
+/**
+ * The group is removed at the end of the run. In version 1 of control groups it lies within that of this process. Version 2 allows no
+ * children beside processes, and has one group for all limits.
+ */
+function limitedGroup(controller: string, name: string, inFirst: Limit, inSecond: Limit): string {
+  const groups = readFileSync('/proc/self/cgroup', 'utf8');
+  const own = new RegExp(`^\\d+:${controller}:(.*)$`, 'm').exec(groups)?.[1];
+  const parent = own === undefined ? CONTROL_GROUPS : join(CONTROL_GROUPS, controller, own);
+  const group = join(parent, `flotilla-bench-${process.pid}-${name}`);
+  try {
+    if (!existsSync(group)) {
+      mkdirSync(group);
+      atEnd(() => rmdirSync(group));
+    }
+    const [file, text] = own === undefined ? inSecond : inFirst;
+    writeFileSync(join(group, file), text);
+  } catch (error) {
+    giveUp(`no control group can be made, which needs root: ${error}`);
+  }
+  return group;
+}
+
+export function enter(group: string, pid: number): void {
+  writeFileSync(join(group, 'cgroup.procs'), String(pid));
+}

@@ -1,0 +1,198 @@
+import type { BackupProgress, BackupSchedule, TableId } from '../controller/index.ts';
+import { backupProgressOf, backupsOf, lookupOf } from '../controller/index.ts';
+import type { Backups } from './backups.ts';
+import { BackupRefusal, isBeingRestored } from './backups.ts';
+import { deleteArchive } from './catalogue.ts';
+import type { ClusterSource, PlanRequest, RestorePlan } from './cluster-restore.ts';
+import { ClusterRestore } from './cluster-restore.ts';
+import { DamagedError } from './folder.ts';
+import { archiveFolder } from './format.ts';
+import { windowInMs } from './snapshots.ts';
+
+/** The requests of `flotilla backup` and `flotilla restore`. */
+export type BackupRequest =
+  | {
+      readonly kind: 'create';
+      readonly name: string;
+      readonly tables?: readonly string[] | undefined;
+    }
+  | { readonly kind: 'delete'; readonly id: string }
+  | { readonly kind: 'schedule'; readonly schedule?: BackupSchedule | undefined }
+  | ({ readonly kind: 'plan' } & PlanRequest)
+  | { readonly kind: 'restore-keys'; readonly source: ClusterSource }
+  | {
+      readonly kind: 'restore-table';
+      readonly source: ClusterSource;
+      readonly table: string;
+      readonly suffix: string;
+      readonly withTtl: boolean;
+    };
+
+export interface BackupAnswers {
+  readonly create: { readonly id: string; readonly time: number };
+  readonly delete: { readonly deleted: 'backup' | 'archive' };
+  readonly schedule: object;
+  readonly plan: RestorePlan;
+  readonly 'restore-keys': { readonly notes: readonly string[] };
+  readonly 'restore-table': { readonly id: TableId; readonly notes: readonly string[] };
+}
+
+/** Everything in the store. Times are in milliseconds since the Unix epoch. `isOwn`: this cluster has made it, or still writes to it. */
+export interface BackupListing {
+  readonly store: string;
+  readonly backups: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly time: number;
+    readonly isScheduled: boolean;
+    readonly isOwn: boolean;
+    readonly tables: readonly string[];
+    readonly items: number;
+    readonly bytes: number;
+  }[];
+  readonly archives: readonly {
+    readonly id: string;
+    readonly isOwn: boolean;
+    readonly tables: readonly {
+      readonly name: string;
+      readonly isDeleted: boolean;
+      readonly windows: readonly (readonly [number, number])[];
+    }[];
+  }[];
+  /** The manifests and heads that cannot be read. */
+  readonly damaged: readonly string[];
+  readonly progress: BackupProgress;
+}
+
+/** An archive with a head that is younger than this may belong to a cluster that runs, in milliseconds. */
+const ACTIVE_MS = 10 * 60_000;
+
+/** The operators' requests for backups that the DynamoDB API lacks. Methods reject like those of {@link Backups}. */
+export class BackupAdministration {
+  readonly #backups: Backups;
+  readonly #restore: ClusterRestore;
+
+  constructor(backups: Backups, masterKeys: () => readonly string[]) {
+    this.#backups = backups;
+    this.#restore = new ClusterRestore(backups, masterKeys);
+  }
+
+  async progress(): Promise<BackupProgress> {
+    return backupProgressOf(await this.#backups.map());
+  }
+
+  async list(): Promise<BackupListing> {
+    const { catalogue } = this.#backups;
+    const map = await this.#backups.map();
+    const found = await catalogue.backups();
+    const damaged = found.damaged.map(({ message }) => message);
+    const backups = found.manifests.map(({ id, name, time, isScheduled, clusterId, tables }) => ({
+      id,
+      name,
+      time,
+      isScheduled,
+      isOwn: clusterId === map.clusterId,
+      tables: tables.map((table) => table.name),
+      items: tables.reduce((sum, { items }) => sum + items, 0),
+      bytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
+    }));
+    const archives: BackupListing['archives'][number][] = [];
+    for (const id of await catalogue.archives()) {
+      const head = await catalogue.newestHead(id).catch((error: unknown) => {
+        if (!(error instanceof DamagedError)) throw error;
+        damaged.push(error.message);
+      });
+      const tables = (head?.tables ?? []).map(({ name, deletedAt, windows }) => ({
+        name,
+        isDeleted: deletedAt !== undefined,
+        windows: windows.map(windowInMs),
+      }));
+      archives.push({ id, isOwn: id === map.backups?.archive?.name, tables });
+    }
+    return {
+      store: catalogue.access.store.location,
+      backups,
+      archives,
+      damaged,
+      progress: backupProgressOf(map),
+    };
+  }
+
+  async run(request: BackupRequest): Promise<BackupAnswers[BackupRequest['kind']]> {
+    const backups = this.#backups;
+    switch (request.kind) {
+      case 'create':
+        return this.#create(request.name, request.tables);
+      case 'delete':
+        return { deleted: await this.#delete(request.id) };
+      case 'schedule':
+        if (request.schedule) backups.needStore();
+        await backups.command({
+          kind: 'schedule-backups',
+          request: backups.token(),
+          schedule: request.schedule,
+          time: backups.now(),
+        });
+        return {};
+      case 'plan':
+        return this.#restore.plan(request);
+      case 'restore-keys':
+        return { notes: await this.#restore.keys(request.source) };
+      case 'restore-table':
+        return this.#restore.table(request.source, request.table, request.suffix, request.withTtl);
+    }
+  }
+
+  async #create(
+    name: string,
+    names: readonly string[] | undefined,
+  ): Promise<BackupAnswers['create']> {
+    const map = await this.#backups.map();
+    const tables =
+      names &&
+      [...new Set(names)].map((one) => {
+        const table = lookupOf(map.tables).named(one);
+        if (!table || table.indexOf !== undefined)
+          throw new BackupRefusal('no-table', `there is no table ${one}`);
+        return table;
+      });
+    const { id, cutAt: time = 0 } = await this.#backups.create(name, tables);
+    return { id, time };
+  }
+
+  async #delete(id: string): Promise<'backup' | 'archive'> {
+    const backups = this.#backups;
+    const map = await backups.map();
+    const job = backupsOf(map).jobs.find((one) => one.id === id);
+    // This needs no store, which may be the reason why the backup does not end.
+    if (job) {
+      await backups.command({
+        kind: 'end-backup',
+        cut: job.cut,
+        end: { reason: 'it was cancelled' },
+        time: backups.now(),
+      });
+      return 'backup';
+    }
+    const { catalogue } = backups;
+    if (!(await catalogue.archives()).includes(id)) {
+      await backups.delete(id).catch((error: unknown) => {
+        if (!(error instanceof DamagedError)) throw error;
+        return catalogue.remove(id);
+      });
+      return 'backup';
+    }
+    if (id === map.backups?.archive?.name || isBeingRestored(map, archiveFolder(id)))
+      throw new BackupRefusal('backup-in-use', `this cluster uses the archive ${id}`);
+    const head = await catalogue.newestHead(id).catch((error: unknown) => {
+      if (!(error instanceof DamagedError)) throw error;
+    });
+    if (head && backups.now() - head.time < ACTIVE_MS)
+      throw new BackupRefusal(
+        'backup-in-use',
+        `a cluster has written to the archive ${id} within the last ten minutes`,
+      );
+    await deleteArchive(catalogue.access, id);
+    return 'archive';
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Backups and archives in the backup store: their format, how they are read and checked, and the requests that begin backups and restores.
+ * docs/internals/backups.md explains the design. The work itself is done by the jobs in `jobs/backups/`.
+ *
+ * In: a `BackupStore`, and for requests a `ClusterClient`. Out: files, and commands to the controller and the groups.
+ * Assumed: the store may be slow, full, away or wrong at any time.
+ * Promised: nothing that is read from the store is used before its checksum is verified (P4). A failure of the store is a `StoreError`, and
+ * a file that stays missing or wrong is a `DamagedError`. Neither stops a node (P8).
+ *
+ * Begin with `format.ts`. `folder.ts` reads and writes files, `runs.ts` sorted records, and `backups.ts` is what the API calls.
+ */
+
+export type { BackupAnswers, BackupListing, BackupRequest } from './administration.ts';
+export { BackupAdministration } from './administration.ts';
+export {
+  needsBase,
+  ownersOf,
+  runsToMerge,
+  windowsOf,
+  withLoss,
+  withoutExpired,
+} from './archive-index.ts';
+export type { BackupEntry, FoundBackup } from './backups.ts';
+export { BackupRefusal, Backups, isBeingRestored, restoredSpec } from './backups.ts';
+export type { NamedHead } from './catalogue.ts';
+export { Catalogue } from './catalogue.ts';
+export type { ClusterSource, RestorePlan } from './cluster-restore.ts';
+export { isDoneIn } from './cut.ts';
+export type { StoreAccess } from './folder.ts';
+export { DamagedError, Folder, ownerOf, randomHex } from './folder.ts';
+export type {
+  ArchivedTable,
+  ArchiveIndex,
+  Head,
+  HeadSettings,
+  Manifest,
+  Run,
+  TableDefinition,
+} from './format.ts';
+export {
+  archiveFolder,
+  backupsFolder,
+  CATALOGUE,
+  DAY_MS,
+  definitionOf,
+  folderOf,
+  headsFolder,
+  idOf,
+  isId,
+  RECOVERY_DAYS_MAX,
+  settingsOf,
+} from './format.ts';
+export { MemoryStore } from './memory-store.ts';
+export { ALL_HASHES, itemsFrom, merged, ownerOfCopy, putBase } from './merge.ts';
+export type { KeyVersion } from './runs.ts';
+export { compareVersions, hashOf, RunWriter, readRun, withoutTable, withTable } from './runs.ts';
+export type { TableSnapshot } from './snapshots.ts';
+export {
+  isRestorableTo,
+  latestStamp,
+  snapshotInArchive,
+  tablesAt,
+  windowInMs,
+} from './snapshots.ts';
+export type { Verification } from './verify.ts';
+export { verifyArchive, verifyBackup } from './verify.ts';

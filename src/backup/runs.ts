@@ -1,0 +1,191 @@
+import {
+  allocateBytes,
+  ByteReader,
+  ByteWriter,
+  compareBytes,
+  MalformedError,
+  toHex,
+  writeU32,
+} from '../bytes/index.ts';
+import type { DataFile, FileList, HashRange } from '../controller/index.ts';
+import { firstNotBelow } from '../controller/index.ts';
+import { invariant } from '../invariant/index.ts';
+import type { Folder } from './folder.ts';
+import type { Run } from './format.ts';
+
+/**
+ * An item, or a change of one. A data file is a compressed sequence of these:
+ *
+ *     key · stamp, varint · size, varint · JSON
+ *
+ * Key and JSON have their lengths in front.
+ */
+export interface KeyVersion {
+  /** The storage key without its table id. */
+  readonly key: Uint8Array;
+  /** 0 in a base. */
+  readonly stamp: number;
+  /** By DynamoDB's rules. */
+  readonly size: number;
+  /** Empty if the change has deleted the item. */
+  readonly json: Uint8Array;
+}
+
+const TABLE_ID_BYTES = 4;
+const HASH_BYTES = 8;
+/** A list of more files than this is a file of its own. */
+const INLINE_FILES_MAX = 1;
+
+export function withoutTable(storageKey: Uint8Array): Uint8Array {
+  return storageKey.subarray(TABLE_ID_BYTES);
+}
+
+export function withTable(table: number, key: Uint8Array): Uint8Array {
+  const storageKey = allocateBytes(TABLE_ID_BYTES + key.length);
+  writeU32(storageKey, 0, table);
+  storageKey.set(key, TABLE_ID_BYTES);
+  return storageKey;
+}
+
+export function hashOf({ key }: Pick<KeyVersion, 'key'>): string {
+  return toHex(key.subarray(0, HASH_BYTES));
+}
+
+export function compareVersions(a: KeyVersion, b: KeyVersion): number {
+  return compareBytes(a.key, b.key) || a.stamp - b.stamp;
+}
+
+/** Writes records in their order to data files. One file is uploaded while the next one is filled. */
+export class RunWriter {
+  /** The totals of the records so far. `bytes` is their size in the files before compression. */
+  readonly totals = {
+    records: 0,
+    size: 0,
+    bytes: 0,
+    firstStamp: Number.MAX_SAFE_INTEGER,
+    lastStamp: 0,
+  };
+  readonly #folder: Folder;
+  readonly #owner: string;
+  readonly #fileBytes: number;
+  readonly #files: DataFile[] = [];
+  #writer = new ByteWriter(4096);
+  #records = 0;
+  #firstHash = '';
+  #last: KeyVersion | undefined;
+  #upload: Promise<void> = Promise.resolve();
+
+  constructor(folder: Folder, owner: string, fileBytes: number) {
+    this.#folder = folder;
+    this.#owner = owner;
+    this.#fileBytes = fileBytes;
+  }
+
+  async add(records: readonly KeyVersion[]): Promise<void> {
+    const { totals } = this;
+    for (const record of records) {
+      const { key, stamp, size, json } = record;
+      invariant(
+        !this.#last || compareVersions(this.#last, record) < 0,
+        'the records of a run are out of order',
+      );
+      if (this.#records++ === 0) this.#firstHash = hashOf(record);
+      this.#last = record;
+      this.#writer.bytes(key).varint(stamp).varint(size).bytes(json);
+      totals.records++;
+      totals.size += size;
+      totals.firstStamp = Math.min(totals.firstStamp, stamp);
+      totals.lastStamp = Math.max(totals.lastStamp, stamp);
+      if (this.#writer.length >= this.#fileBytes) await this.#close();
+    }
+  }
+
+  /** Resolves when all records so far are in the store. More may be added afterwards. */
+  async files(): Promise<FileList> {
+    await this.#close();
+    await this.#upload;
+    return this.#files.length > INLINE_FILES_MAX
+      ? this.#folder.putDocument(this.#owner, this.#files)
+      : [...this.#files];
+  }
+
+  async run(): Promise<Run> {
+    const files = await this.files();
+    const { bytes, firstStamp, lastStamp } = this.totals;
+    return { owner: this.#owner, files, bytes, firstStamp, lastStamp };
+  }
+
+  async #close(): Promise<void> {
+    if (this.#records === 0 || !this.#last) return;
+    const bytes = this.#writer.view();
+    const about = {
+      records: this.#records,
+      firstHash: this.#firstHash,
+      lastHash: hashOf(this.#last),
+    };
+    this.totals.bytes += bytes.length;
+    this.#writer = new ByteWriter(bytes.length);
+    this.#records = 0;
+    await this.#upload;
+    this.#upload = this.#folder.putCompressed(this.#owner, bytes).then((file) => {
+      this.#files.push({ ...file, ...about });
+    });
+    // The next call reports a failure. There may be none, if the work is given up.
+    this.#upload.catch(() => {});
+  }
+}
+
+export async function filesOf(folder: Folder, list: FileList): Promise<readonly DataFile[]> {
+  return 'name' in list ? folder.getDocument<DataFile[]>(list) : list;
+}
+
+/** Reads a data file, and checks that it is what its list says. The bytes are views. */
+export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyVersion[]> {
+  const reader = new ByteReader(await folder.getCompressed(file));
+  const records: KeyVersion[] = [];
+  try {
+    for (let last: KeyVersion | undefined; reader.remaining > 0; ) {
+      const record = {
+        key: reader.bytes(),
+        stamp: reader.varint(),
+        size: reader.varint(),
+        json: reader.bytes(),
+      };
+      if (last && compareVersions(last, record) >= 0)
+        throw new MalformedError('they are out of order');
+      records.push(record);
+      last = record;
+    }
+  } catch (error) {
+    if (error instanceof MalformedError)
+      throw folder.damaged(file, `has malformed records: ${error.message}`);
+    throw error;
+  }
+  const [first, last] = [records[0], records.at(-1)];
+  const isListed =
+    first &&
+    last &&
+    records.length === file.records &&
+    hashOf(first) === file.firstHash &&
+    hashOf(last) === file.lastHash;
+  if (!isListed) throw folder.damaged(file, 'has other records than its list says');
+  return records;
+}
+
+/** The records in a range of hashes, one file at a time. The lists must follow each other in the order of their keys. */
+export async function* readRun(
+  folder: Folder,
+  lists: readonly FileList[],
+  { hashStart, hashEnd }: HashRange,
+): AsyncGenerator<readonly KeyVersion[], void> {
+  const isBeforeEnd = (hash: string) => hashEnd === '' || hash < hashEnd;
+  for (const list of lists) {
+    for (const file of await filesOf(folder, list)) {
+      if (file.lastHash < hashStart || !isBeforeEnd(file.firstHash)) continue;
+      const records = await readDataFile(folder, file);
+      const from = firstNotBelow(records, (record) => hashOf(record) < hashStart);
+      const to = firstNotBelow(records, (record) => isBeforeEnd(hashOf(record)));
+      if (from < to) yield records.slice(from, to);
+    }
+  }
+}

@@ -1,0 +1,75 @@
+import type { DataFile, FileList, FileRef } from '../controller/index.ts';
+import type { NamedHead } from './catalogue.ts';
+import type { StoreAccess } from './folder.ts';
+import { DamagedError, Folder } from './folder.ts';
+import type { ArchiveIndex, Base, Manifest } from './format.ts';
+import { archiveFolder, folderOf } from './format.ts';
+import { partsOf } from './merge.ts';
+import { readDataFile } from './runs.ts';
+
+/** The result of a verification: how much was read, and one line for each faulty file. */
+export interface Verification {
+  files: number;
+  bytes: number;
+  records: number;
+  readonly problems: string[];
+}
+
+/** Reads every file of a backup (P4). Rejects with `StoreError` if the store fails. */
+export async function verifyBackup(access: StoreAccess, manifest: Manifest): Promise<Verification> {
+  const verifier = new Verifier(new Folder(access, folderOf(manifest)));
+  await verifier.document(manifest.header);
+  for (const table of manifest.tables) await verifier.base(table);
+  return verifier.result;
+}
+
+/** The same for all bases and changes of the tables of an archive. */
+export async function verifyArchive(access: StoreAccess, head: NamedHead): Promise<Verification> {
+  const verifier = new Verifier(new Folder(access, archiveFolder(head.archive)));
+  await verifier.document(head.settings);
+  for (const table of head.tables) {
+    const index = await verifier.document<ArchiveIndex>(table.index);
+    for (const base of index?.bases ?? []) await verifier.base(base);
+    for (const run of index?.runs ?? []) await verifier.list(run.files);
+  }
+  return verifier.result;
+}
+
+class Verifier {
+  /** The root has been read. */
+  readonly result: Verification = { files: 1, bytes: 0, records: 0, problems: [] };
+  readonly #folder: Folder;
+
+  constructor(folder: Folder) {
+    this.#folder = folder;
+  }
+
+  document<Document>(file: FileRef): Promise<Document | undefined> {
+    return this.#read(file, () => this.#folder.getDocument<Document>(file));
+  }
+
+  async base({ parts: file }: Base): Promise<void> {
+    for (const { files } of (await this.#read(file, () => partsOf(this.#folder, file))) ?? [])
+      await this.list(files);
+  }
+
+  async list(list: FileList): Promise<void> {
+    const files = 'name' in list ? await this.document<DataFile[]>(list) : list;
+    for (const file of files ?? []) {
+      const records = await this.#read(file, () => readDataFile(this.#folder, file));
+      this.result.records += records?.length ?? 0;
+    }
+  }
+
+  async #read<T>({ bytes }: FileRef, read: () => Promise<T>): Promise<T | undefined> {
+    this.result.files++;
+    this.result.bytes += bytes;
+    try {
+      return await read();
+    } catch (error) {
+      if (!(error instanceof DamagedError)) throw error;
+      this.result.problems.push(error.message);
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,207 @@
+import { invariant } from '../invariant/index.ts';
+import type { Clock } from '../ports/index.ts';
+import { ClientLatency, type Tolerance } from './client-latency.ts';
+
+/**
+ * - `recovery` gives replicas what they lack: snapshots and entries from the log.
+ * - `index` delivers changes to global indexes. It is part of the clients' writes, so it never waits, and leaves less for `bulk`.
+ * - `bulk` is everything else: moves, splits, backfills, purges and the scrub. During a recovery it gets only its minimum.
+ */
+export type Priority = 'recovery' | 'index' | 'bulk';
+type Paced = Exclude<Priority, 'index'>;
+
+const MIB = 1024 * 1024;
+/** The rate with which work begins after a pause, in bytes per second. */
+const FIRST_RATE = 16 * MIB;
+/**
+ * Work must end however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has to gain on
+ * the log, and moves have to keep up with a bulk load.
+ */
+const MINIMUM_RATE = { recovery: 4 * MIB, bulk: 2 * MIB };
+const PROPOSALS_FACTOR = 2;
+/** How much longer the requests of clients may take because of background work. */
+const TOLERANCE: Readonly<Record<Paced, Tolerance>> = {
+  recovery: { factor: 2, slackMs: 10 },
+  bulk: { factor: 1.5, slackMs: 2 },
+};
+/** The rate is adjusted once in so many milliseconds. */
+const WINDOW_MS = 250;
+const GROWTH = 1.25;
+const GROWTH_WITHOUT_CLIENTS = 2;
+/** The rate does not grow for so long after clients were delayed, since those with few requests show it only now and then. */
+const HOLD_MS = 1_000;
+/** After this time without work, what was learned about the rate no longer holds. */
+const FORGET_MS = 5_000;
+/** Unused rate is saved up for this long, so that the time that a piece of work takes counts as part of its pause. */
+const BURST_MS = 50;
+/** Waiting work is looked at this often, since the rate may have changed. */
+const LOOK_MS = 100;
+
+interface Waiter {
+  readonly bytes: number;
+  readonly isUrgent: (() => boolean) | undefined;
+  readonly resolve: () => void;
+}
+
+/** A token bucket with its queue. */
+interface Lane {
+  waiting: Waiter[];
+  tokens: number;
+  filledAt: number;
+  spentAt: number;
+  isDue: boolean;
+}
+
+/**
+ * The one budget of a node for background work (Q2). Work takes what disk, network and processor have to spare: the rate grows as long as
+ * the requests of clients are not delayed, and is halved when they are. The budget sets no timer while no work waits.
+ */
+export class BackgroundBudget {
+  /** The operator's limit for `recovery` and `bulk` together, in bytes per second. */
+  limit: number;
+  readonly clients: ClientLatency;
+  /** All bytes since the start. */
+  readonly spent: Record<Priority, number> = { recovery: 0, index: 0, bulk: 0 };
+  readonly #clock: Clock;
+  readonly #lanes: Readonly<Record<Paced, Lane>> = { recovery: newLane(), bulk: newLane() };
+  #rate = FIRST_RATE;
+  #delayedAt = Number.NEGATIVE_INFINITY;
+  #windowAt: number;
+  /** Bytes of the present window, and bytes per second of the one before. */
+  #window = noTraffic();
+  #last = noTraffic();
+
+  constructor(clock: Clock, limit = Number.POSITIVE_INFINITY) {
+    this.limit = limit;
+    this.clients = new ClientLatency(clock, (now) => this.#adjust(now));
+    this.#clock = clock;
+    this.#windowAt = clock.monotonic();
+  }
+
+  /**
+   * Must be called after each piece of work, with its size. Resolves when the work may go on, in the order of the calls and never within
+   * the same turn's work. Work that is or becomes urgent goes on without a pause.
+   */
+  spend(priority: Priority, bytes: number, isUrgent?: () => boolean): Promise<void> {
+    invariant(bytes >= 0, 'background work has a negative size');
+    const now = this.#clock.monotonic();
+    this.#adjust(now);
+    this.spent[priority] += bytes;
+    if (priority === 'index') {
+      this.#window.index += bytes;
+      return Promise.resolve();
+    }
+    if (isUrgent?.()) return Promise.resolve();
+    const lane = this.#lanes[priority];
+    return new Promise((resolve) => {
+      if (lane.waiting.length === 0) {
+        const rate = this.rateOf(priority);
+        lane.tokens = Math.min(this.#filled(lane, rate, now), (rate * BURST_MS) / 1000);
+      }
+      lane.waiting.push({ bytes, isUrgent, resolve });
+      if (lane.isDue) return;
+      lane.isDue = true;
+      this.#clock.endOfTurn(() => this.#release(priority));
+    });
+  }
+
+  /** Counts a command that is proposed on this node. */
+  proposed(bytes: number, isOfClient: boolean): void {
+    this.#window.proposals += bytes;
+    if (isOfClient) this.#window.writes += bytes;
+  }
+
+  /** The present rate in bytes per second. */
+  rateOf(priority: Paced): number {
+    const { limit } = this;
+    const now = this.#clock.monotonic();
+    const besideRecovery = Math.min(this.#minimum('bulk'), limit / 4);
+    if (priority === 'recovery') {
+      const rest = this.#isActive('bulk', now) ? limit - besideRecovery : limit;
+      return Math.min(Math.max(this.#rate, this.#minimum('recovery')), rest);
+    }
+    if (this.#isActive('recovery', now)) return besideRecovery;
+    return Math.min(Math.max(this.#rate - this.#last.index, this.#minimum('bulk')), limit);
+  }
+
+  #minimum(priority: Paced): number {
+    const { proposals, writes } = this.#last;
+    return MINIMUM_RATE[priority] + (priority === 'bulk' ? writes : PROPOSALS_FACTOR * proposals);
+  }
+
+  #isActive(priority: Paced, now: number, withinMs = HOLD_MS): boolean {
+    const { waiting, spentAt } = this.#lanes[priority];
+    return waiting.length > 0 || now - spentAt < withinMs;
+  }
+
+  #filled(lane: Lane, rate: number, now: number): number {
+    const tokens = lane.tokens + (rate * (now - lane.filledAt)) / 1000;
+    lane.filledAt = now;
+    return tokens;
+  }
+
+  #release(priority: Paced): void {
+    const lane = this.#lanes[priority];
+    const now = this.#clock.monotonic();
+    this.#adjust(now);
+    const rate = this.rateOf(priority);
+    lane.tokens = this.#filled(lane, rate, now);
+    const left: Waiter[] = [];
+    for (const waiter of lane.waiting) {
+      const isPaid = left.length === 0 && waiter.bytes <= lane.tokens;
+      if (!isPaid && !waiter.isUrgent?.()) {
+        left.push(waiter);
+        continue;
+      }
+      if (isPaid) lane.tokens -= waiter.bytes;
+      lane.spentAt = now;
+      this.#window.paced += waiter.bytes;
+      waiter.resolve();
+    }
+    lane.waiting = left;
+    const [first] = left;
+    lane.isDue = first !== undefined;
+    if (!first) return;
+    const waitMs = Math.ceil((1000 * (first.bytes - lane.tokens)) / rate);
+    this.#clock.after(Math.min(waitMs, LOOK_MS), () => this.#release(priority));
+  }
+
+  #adjust(now: number): void {
+    const ms = now - this.#windowAt;
+    if (ms < WINDOW_MS) return;
+    const last = this.#window;
+    for (const name of ['paced', 'index', 'proposals', 'writes'] as const) last[name] *= 1000 / ms;
+    // A few large writes leave some windows empty.
+    const kept = Math.exp(-ms / HOLD_MS);
+    for (const name of ['proposals', 'writes'] as const)
+      last[name] += kept * (this.#last[name] - last[name]);
+    this.#last = last;
+    this.#window = noTraffic();
+    this.#windowAt = now;
+    const priority = this.#isActive('recovery', now) ? 'recovery' : 'bulk';
+    const minimum = this.#minimum(priority);
+    const isCalm = last.paced <= minimum || this.#rate <= minimum;
+    const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now);
+    const used = last.paced + (priority === 'bulk' ? last.index : 0);
+    if (verdict === 'delayed' && !isCalm) {
+      this.#delayedAt = now;
+      this.#rate = Math.max(Math.min(this.#rate, used) / 2, MINIMUM_RATE.bulk);
+    } else if (
+      !this.#isActive('recovery', now, FORGET_MS) &&
+      !this.#isActive('bulk', now, FORGET_MS)
+    ) {
+      this.#rate = FIRST_RATE;
+    } else if (now - this.#delayedAt >= HOLD_MS && 2 * used > this.#rate) {
+      this.#rate *= verdict === 'idle' ? GROWTH_WITHOUT_CLIENTS : GROWTH;
+    }
+  }
+}
+
+function newLane(): Lane {
+  const never = Number.NEGATIVE_INFINITY;
+  return { waiting: [], tokens: 0, filledAt: never, spentAt: never, isDue: false };
+}
+
+function noTraffic() {
+  return { paced: 0, index: 0, proposals: 0, writes: 0 };
+}

@@ -1,0 +1,77 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { asking, duration, lazily, names, wholeNumber } from './arguments.ts';
+import { addStoreFlags } from './store-flags.ts';
+
+const backup = () => import('./backup.ts');
+const AS_JSON = ['--json', 'print JSON'] as const;
+const NO_WAIT = ['--no-wait', 'exit when the cluster goes on by itself'] as const;
+
+/** Adds `flotilla backup` and `flotilla restore`. */
+export function addBackupCommands(program: Command): void {
+  const command = program.command('backup').description('backups in the backup store');
+  asking(command.command('create', { isDefault: true }))
+    .description('back up tables at one instant; this is what `flotilla backup` alone does')
+    .option(
+      '--tables <list>',
+      'only these tables (default: all, with the keys of the cluster)',
+      names,
+    )
+    .option('--name <name>', 'name of the backup', 'manual')
+    .option(...NO_WAIT)
+    .option(...AS_JSON)
+    .action(lazily(async () => (await backup()).createBackup));
+  asking(command.command('list'))
+    .description('list the backups and archives in the store, also those of other clusters')
+    .option(...AS_JSON)
+    .action(lazily(async () => (await backup()).listBackups));
+  asking(command.command('delete'))
+    .description(
+      'delete a backup, cancel one in progress, or delete an archive that is no longer written',
+    )
+    .argument('<id>', 'id of the backup or the archive')
+    .action(lazily(async () => (await backup()).deleteBackup));
+  asking(command.command('schedule'))
+    .description('back up the whole cluster regularly')
+    .addOption(
+      new Option('--every <duration>', 'time between two backups: 30m, 24h').argParser(duration),
+    )
+    .option('--keep <n>', 'number of scheduled backups that are kept', wholeNumber(1, 100_000), 7)
+    .addOption(new Option('--off', 'end the schedule; its backups stay').conflicts('every'))
+    .action(lazily(async () => (await backup()).scheduleBackups));
+  addStoreFlags(command.command('verify'))
+    .description(
+      'read and check every file of backups and archives; it needs only the store, and the exit code is 1 if one is damaged',
+    )
+    .argument('[ids...]', 'ids or names of backups, or ids of archives (default: all)')
+    .action(lazily(async () => (await import('./verify-backups.ts')).verifyBackups));
+
+  asking(program.command('restore'))
+    .description('create tables and keys from a backup, or from an archive as of a time')
+    .argument('[backup]', 'id of a backup, or a name for the newest backup with it')
+    .option(
+      '--time <time>',
+      'restore from the archive: latest, or a time such as 2026-01-31T12:00:00Z',
+      time,
+    )
+    .option(
+      '--archive <id>',
+      "with --time (default: this cluster's if it has the time, else the only other one)",
+    )
+    .option('--tables <list>', 'only these tables, and no keys', names)
+    .option('--suffix <text>', 'append this to the names of the tables')
+    .option(
+      '--with-ttl',
+      'switch time to live on again, which deletes the items that have expired since',
+    )
+    .option('--no-keys', 'leave out the access keys')
+    .option(...NO_WAIT)
+    .action(lazily(async () => (await import('./restore.ts')).restore));
+}
+
+function time(text: string): 'latest' | number {
+  if (text === 'latest') return text;
+  const ms = Date.parse(text);
+  // Without a zone, the time would depend on the machine.
+  if (/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) && ms > 0) return ms;
+  throw new InvalidArgumentError('It must be latest, or like 2026-01-31T12:00:00Z.');
+}

@@ -1,0 +1,158 @@
+import { setTimeout } from 'node:timers/promises';
+import type { BackupAnswers, BackupListing, BackupRequest } from '../backup/index.ts';
+import type { BackupProgress } from '../controller/index.ts';
+import type { CommandAnswer } from '../http/index.ts';
+import { isoTime, percent, progressLines } from './backup-status.ts';
+import { answerTo } from './endpoint.ts';
+import { fail } from './fail.ts';
+import { sizeText } from './progress.ts';
+import { send } from './send.ts';
+import { styled } from './style.ts';
+import { table } from './table.ts';
+
+const PATH = '/_flotilla/backups';
+/** Waiting goes on for so long while no node answers, in milliseconds. */
+const PATIENCE_MS = 60_000;
+
+interface Asking {
+  readonly endpoint: string;
+  readonly json?: boolean;
+}
+
+/** Sends a request. Unless it is done, the process exits with the reason. */
+export function askBackups<Kind extends BackupRequest['kind']>(
+  endpoint: string,
+  request: BackupRequest & { readonly kind: Kind },
+): Promise<BackupAnswers[Kind]> {
+  return answerTo<BackupAnswers[Kind] & CommandAnswer>(endpoint, PATH, request);
+}
+
+/** Asks for the work in progress until `isDone` says so. The cluster goes on by itself, so that a node may be away meanwhile. */
+export async function awaitProgress(
+  endpoint: string,
+  isDone: (progress: BackupProgress) => boolean,
+): Promise<BackupProgress> {
+  let answeredAt = Date.now();
+  for (let pauseMs = 20; ; pauseMs = Math.min(1_000, 1.5 * pauseMs)) {
+    const answer = await send(new URL(`${PATH}?progress=true`, endpoint)).catch(() => undefined);
+    if (answer?.status === 200) {
+      answeredAt = Date.now();
+      const progress = JSON.parse(answer.text) as BackupProgress;
+      if (isDone(progress)) return progress;
+    } else if (answer?.status === 403 || Date.now() - answeredAt > PATIENCE_MS) {
+      fail(
+        `${endpoint} ${answer ? `answers ${answer.status}` : 'does not answer'}; the cluster goes on, and flotilla backup list shows how far it is`,
+      );
+    }
+    await setTimeout(pauseMs);
+  }
+}
+
+/** Prints a line on the progress to stderr, at most every five seconds. */
+export function progressPrinter(): (line: string) => void {
+  let printedAt = Date.now();
+  return (line) => {
+    if (Date.now() - printedAt < 5_000) return;
+    printedAt = Date.now();
+    console.error(line);
+  };
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+export async function createBackup({
+  endpoint,
+  json,
+  name,
+  tables,
+  wait,
+}: Asking & {
+  readonly name: string;
+  readonly tables?: readonly string[];
+  readonly wait: boolean;
+}): Promise<void> {
+  const { id, time } = await askBackups(endpoint, { kind: 'create', name, tables });
+  if (wait) {
+    const print = progressPrinter();
+    const { failures } = await awaitProgress(endpoint, ({ backups }) => {
+      const job = backups.find((one) => one.id === id);
+      if (job) print(`backup ${id}: ${percent(job.done)} copied`);
+      return !job;
+    });
+    const failure = failures.find((one) => one.name === id);
+    if (failure) fail(`the backup ${id} has failed: ${failure.reason}`);
+  }
+  console.log(
+    json
+      ? JSON.stringify({ id, name, time, isComplete: wait })
+      : `backup ${id} as of ${isoTime(time)} is ${wait ? 'complete' : 'being copied'}`,
+  );
+}
+
+export async function listBackups({ endpoint, json }: Asking): Promise<void> {
+  const {
+    outcome: _,
+    reason: __,
+    ...listing
+  } = await answerTo<BackupListing & CommandAnswer>(endpoint, PATH);
+  if (json) return console.log(JSON.stringify(listing));
+  const { backups, archives, damaged, progress, store } = listing;
+  const own = (isOwn: boolean) => (isOwn ? 'this' : 'other');
+  const windowsText = (windows: readonly (readonly [number, number])[]) =>
+    windows.map(([from, until]) => `${isoTime(from)} to ${isoTime(until)}`).join(', ') || 'not yet';
+  const backupRows = backups.map(({ id, name, time, tables, items, bytes, isOwn }) => [
+    id,
+    name,
+    isoTime(time),
+    `${tables.length}`,
+    `${items}`,
+    sizeText(bytes),
+    own(isOwn),
+  ]);
+  const archiveRows = archives.flatMap(({ id, isOwn, tables }) =>
+    tables.map(({ name, isDeleted, windows }) => [
+      id,
+      own(isOwn),
+      isDeleted ? `${name} (deleted)` : name,
+      windowsText(windows),
+    ]),
+  );
+  const sections = [
+    `store ${store}`,
+    backupRows.length > 0
+      ? table(['backup', 'name', 'as of', 'tables', 'items', 'size', 'cluster'], backupRows)
+      : 'no backups',
+    archiveRows.length > 0 ? table(['archive', 'cluster', 'table', 'restorable'], archiveRows) : '',
+    [...progressLines(progress), ...damaged.map((problem) => styled('red', problem))].join('\n'),
+  ];
+  console.log(sections.filter(Boolean).join('\n\n'));
+}
+
+export async function deleteBackup(id: string, { endpoint }: Asking): Promise<void> {
+  const { deleted } = await askBackups(endpoint, { kind: 'delete', id });
+  console.log(`${deleted} ${id} is deleted`);
+}
+
+export async function scheduleBackups({
+  endpoint,
+  every,
+  keep,
+  off,
+}: Asking & {
+  readonly every?: number;
+  readonly keep: number;
+  readonly off?: boolean;
+}): Promise<void> {
+  if (every === undefined && !off) fail('give --every or --off');
+  await askBackups(endpoint, {
+    kind: 'schedule',
+    schedule: every === undefined ? undefined : { everyMs: every, keep },
+  });
+  console.log(
+    off
+      ? 'the schedule has ended'
+      : `the cluster is backed up every ${every === undefined ? '' : every / 1000} s, and keeps ${counted(keep, 'backup')}`,
+  );
+}

@@ -1,0 +1,27 @@
+import type { CopyProgress } from '../node/index.ts';
+
+const UNITS = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
+
+export function sizeText(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(1, bytes)) / 10), UNITS.length - 1);
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${UNITS[power]}`;
+}
+
+export function timeText(seconds: number): string {
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3_600).toFixed(1)} h`;
+}
+
+/** For example "3 replicas and 1.2 GiB left, 48.0 MiB/s, about 26 s". */
+export function progressText({
+  groups,
+  bytesLeft,
+  bytesPerSecond,
+  secondsLeft,
+  withoutRoom,
+}: CopyProgress): string {
+  const left = `${groups} ${groups === 1 ? 'replica' : 'replicas'} and ${sizeText(bytesLeft)} left`;
+  if (withoutRoom) return `${left}, but the disk has no room for group ${withoutRoom.join(', ')}`;
+  if (secondsLeft === null) return left;
+  return `${left}, ${sizeText(bytesPerSecond)}/s, about ${timeText(secondsLeft)}`;
+}

@@ -1,0 +1,82 @@
+import { askBackups, awaitProgress, counted, progressPrinter } from './backup.ts';
+import { isoTime, percent } from './backup-status.ts';
+import { fetchStatus } from './endpoint.ts';
+import { fail } from './fail.ts';
+
+interface RestoreOptions {
+  readonly endpoint: string;
+  readonly time?: 'latest' | number;
+  readonly archive?: string;
+  readonly tables?: readonly string[];
+  readonly suffix?: string;
+  readonly withTtl?: boolean;
+  readonly keys: boolean;
+  readonly wait: boolean;
+}
+
+/** `flotilla restore`. It can be repeated after an interruption: what has been restored from the same instant is left as it is. */
+export async function restore(
+  backup: string | undefined,
+  { endpoint, time, archive, tables, suffix = '', withTtl = false, keys, wait }: RestoreOptions,
+): Promise<void> {
+  if ((backup === undefined) === (time === undefined)) fail('name a backup, or give --time');
+  if (archive !== undefined && time === undefined) fail('--archive needs --time');
+  const withKeys = keys && tables === undefined && suffix === '';
+  const plan = await askBackups(endpoint, {
+    kind: 'plan',
+    backup,
+    time,
+    archive,
+    tables,
+    suffix,
+    withKeys,
+  });
+  const { source } = plan;
+  console.log(
+    `restoring ${counted(plan.tables.length, 'table')} as of ${isoTime(plan.time)} from the ${'backup' in source ? `backup ${source.backup}` : `archive ${source.archive}`}`,
+  );
+  for (const line of plan.omissions) console.log(line);
+  if (withKeys)
+    for (const line of (await askBackups(endpoint, { kind: 'restore-keys', source })).notes)
+      console.log(line);
+  const names = new Map<number, string>();
+  for (const table of plan.tables) {
+    const { id, notes } = await askBackups(endpoint, {
+      kind: 'restore-table',
+      source,
+      table,
+      suffix,
+      withTtl,
+    });
+    names.set(id, table + suffix);
+    for (const line of notes) console.log(line);
+  }
+  if (!wait) return;
+  const print = progressPrinter();
+  const { failures } = await awaitProgress(endpoint, ({ restores }) => {
+    const own = restores.filter(({ id }) => names.has(id));
+    if (own.length > 0)
+      print(
+        `${counted(own.length, 'table')} left, ${percent(own.reduce((sum, { done }) => sum + done, 0) / own.length)} of their items loaded`,
+      );
+    return own.length === 0;
+  });
+  const active = new Set(
+    (await fetchStatus(endpoint)).tables.flatMap(({ name, status }) =>
+      status === 'ACTIVE' ? name : [],
+    ),
+  );
+  const failed = [...names.values()].filter((name) => !active.has(name));
+  for (const name of failed)
+    console.error(
+      `table ${name} was not restored: ${failures.findLast((one) => one.name === name)?.reason ?? 'it has been deleted'}`,
+    );
+  if (failed.length > 0)
+    fail(`${failed.length} of ${counted(names.size, 'table')} could not be restored`);
+  // Only now, since a scheduled backup of an empty cluster would count for the retention.
+  if (withKeys && plan.schedule) {
+    await askBackups(endpoint, { kind: 'schedule', schedule: plan.schedule });
+    console.log('the schedule of backups is restored');
+  }
+  console.log(`${counted(names.size, 'table')} restored`);
+}

@@ -1,0 +1,35 @@
+import type { Command } from 'commander';
+import type { StoreOptions } from '../object-store/index.ts';
+
+export interface StoreFlags {
+  readonly backupStore?: string;
+  readonly s3Endpoint?: string;
+  readonly s3Region?: string;
+  readonly s3Credentials?: string;
+}
+
+/** The names of these flags. Commands take them from the environment, too. */
+export const STORE_FLAGS = ['backup-store', 's3-endpoint', 's3-region', 's3-credentials'];
+
+export function addStoreFlags(command: Command): Command {
+  return command
+    .option(
+      '--backup-store <place>',
+      'where backups are kept: a directory that all nodes share, or s3://BUCKET/PREFIX (docs/backup.md)',
+    )
+    .option('--s3-endpoint <url>', 'URL of an S3-compatible service (default: Amazon S3)')
+    .option('--s3-region <name>', 'region of the bucket (default: us-east-1)')
+    .option(
+      '--s3-credentials <file>',
+      'file with aws_access_key_id and aws_secret_access_key for the bucket',
+    );
+}
+
+export function storeOf({
+  backupStore: location,
+  s3Endpoint: endpoint,
+  s3Region: region,
+  s3Credentials: credentialsFile,
+}: StoreFlags): StoreOptions | undefined {
+  return location === undefined ? undefined : { location, endpoint, region, credentialsFile };
+}

@@ -1,0 +1,90 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { asking, duration, lazily, pause, wholeNumber } from './arguments.ts';
+
+/** Adds `flotilla streams`. */
+export function addStreamsCommands(program: Command): void {
+  const streams = program.command('streams').description('changes of tables');
+  reading(streams.command('tail'), 'latest')
+    .description('print the changes of a table as JSON lines, until interrupted')
+    .option('--no-follow', 'exit when the changes up to now are printed')
+    .action(lazily(async () => (await import('./streams.ts')).tail));
+  reading(streams.command('trigger'), 'oldest')
+    .description("deliver the changes of a table to a handler, as AWS Lambda's events")
+    .addOption(new Option('--handler <file>', 'module with the handler').conflicts('url'))
+    .option('--export <name>', 'name of the handler in the module', 'handler')
+    .option('--url <url>', 'post the events to this URL instead', webAddress)
+    .option(
+      '--name <name>',
+      'name of the checkpoints (default: the path of the handler, or the URL)',
+    )
+    .option('--checkpoint-table <name>', 'table for the checkpoints', 'flotilla-triggers')
+    .option('--batch-size <n>', 'most records in an event (default: 100)', wholeNumber(1, 10_000))
+    .option(
+      '--batch-window <time>',
+      'collect records for so long, up to 5m (default: 0s)',
+      upTo(300_000, '5m', pause),
+    )
+    .option(
+      '--timeout <time>',
+      'time after which a call fails (default: 1m)',
+      upTo(86_400_000, '24h', duration),
+    )
+    .option(
+      '--max-retries <n>',
+      'give up failing records after so many retries (default: never)',
+      wholeNumber(0, 10_000),
+    )
+    .option(
+      '--max-record-age <time>',
+      'give up older records (default: none)',
+      upTo(7 * 86_400_000, '168h', duration),
+    )
+    .option('--bisect', 'halve a failing batch until the failing records are alone')
+    .option('--on-failure <file or url>', 'append or post the records that are given up')
+    .action(lazily(async () => (await import('./streams.ts')).trigger));
+}
+
+function reading(command: Command, from: string): Command {
+  return asking(command)
+    .argument('<table>', 'name of the table')
+    .option('--from <start>', 'oldest, latest, or a time such as 2026-01-31T12:00:00Z', start, from)
+    .option(
+      '--filter <json>',
+      "only records that match this pattern of Lambda's; may be repeated",
+      each,
+    )
+    .option(
+      '--filter-file <file>',
+      'the same from a file with patterns or FilterCriteria in JSON',
+      each,
+    );
+}
+
+function start(text: string): string | Date {
+  if (text === 'oldest' || text === 'latest') return text;
+  const time = new Date(text);
+  // Without a zone, the time would depend on the machine.
+  if (/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) && time.getTime() >= 0) return time;
+  throw new InvalidArgumentError('It must be oldest, latest, or like 2026-01-31T12:00:00Z.');
+}
+
+function webAddress(text: string): URL {
+  if (/^https?:\/\//.test(text) && URL.canParse(text)) return new URL(text);
+  throw new InvalidArgumentError('It must begin with http:// or https://.');
+}
+
+function upTo(
+  mostMs: number,
+  most: string,
+  parse: (text: string) => number,
+): (text: string) => number {
+  return (text) => {
+    const ms = parse(text);
+    if (ms > mostMs) throw new InvalidArgumentError(`It must be at most ${most}.`);
+    return ms;
+  };
+}
+
+function each(text: string, before: readonly string[] = []): string[] {
+  return [...before, text];
+}

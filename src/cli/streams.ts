@@ -1,0 +1,197 @@
+import { appendFileSync, existsSync } from 'node:fs';
+import { appendFile } from 'node:fs/promises';
+import { relative, resolve } from 'node:path';
+import type { Trigger, TriggerOptions } from '../public-types.ts';
+import { setTimeout } from '../timers/index.ts';
+import {
+  compileFilters,
+  HandlerPool,
+  LOAD_MS,
+  patternsIn,
+  post,
+  startTrigger,
+  TIMEOUT_MS,
+  urlHandler,
+} from '../triggers/index.ts';
+import { credentialsOf } from './credentials.ts';
+import { fail } from './fail.ts';
+import { readJsonText, readText } from './user-files.ts';
+
+const DESTINATION_TIMEOUT_MS = 30_000;
+/** Signals within this time count as one. Wrappers such as `timeout` and `npx` pass on a signal that the whole process group gets, too. */
+const SAME_SIGNAL_MS = 2_000;
+
+interface ReadingFlags {
+  readonly endpoint: string;
+  readonly masterKey?: string;
+  readonly tlsCa?: string;
+  readonly from: TriggerOptions['from'];
+  readonly filter?: readonly string[];
+  readonly filterFile?: readonly string[];
+}
+
+interface TriggerFlags extends ReadingFlags {
+  readonly handler?: string;
+  readonly export: string;
+  readonly url?: URL;
+  readonly name?: string;
+  readonly checkpointTable: string;
+  readonly batchSize?: number;
+  readonly batchWindow?: number;
+  readonly timeout?: number;
+  readonly maxRetries?: number;
+  readonly maxRecordAge?: number;
+  readonly bisect?: boolean;
+  readonly onFailure?: string;
+}
+
+export async function tail(
+  table: string,
+  flags: ReadingFlags & { readonly follow: boolean },
+): Promise<void> {
+  const running = await start({
+    ...(await readingOptions(table, flags)),
+    batchSize: 1_000,
+    // A reader of the output, such as a pager, may wait for hours.
+    timeoutMs: TIMEOUT_MS.most,
+    handler({ Records }) {
+      const lines = Records.map((record) => `${JSON.stringify(record)}\n`).join('');
+      return new Promise((written) => process.stdout.write(lines, written));
+    },
+  });
+  if (flags.follow) notice(`following the changes of ${table}`);
+  await (flags.follow ? interrupted() : running.caughtUp());
+  await running.stop();
+}
+
+export async function trigger(table: string, flags: TriggerFlags): Promise<void> {
+  const { url, handler: file, checkpointTable, batchSize, maxRetries, bisect } = flags;
+  const reading = await readingOptions(table, flags);
+  const onFailure = destinationOf(flags);
+  const { timeout = TIMEOUT_MS.otherwise } = flags;
+  const pool = file === undefined ? undefined : await startPool(file, flags, timeout);
+  const handler = pool?.call.bind(pool) ?? (url && urlHandler(url));
+  if (!handler) return fail('name the handler with --handler FILE or --url URL');
+  const { name = defaultName(flags) } = flags;
+  const running = await start({
+    ...reading,
+    handler,
+    name,
+    checkpointTable,
+    batchSize,
+    batchWindowMs: flags.batchWindow,
+    // The pool ends a call at its timeout, but may have to start a process first.
+    timeoutMs: pool ? Math.min(timeout + LOAD_MS, TIMEOUT_MS.most) : timeout,
+    maxRetries,
+    maxRecordAgeMs: flags.maxRecordAge,
+    bisect,
+    onFailure,
+  });
+  const signalled = interrupted();
+  notice(`the trigger ${name} follows the changes of ${table}`);
+  await signalled;
+  await running.stop();
+  pool?.close();
+}
+
+/** Two handlers must not share their checkpoints, or each would get only a part of the records. The query of a URL may be a secret. */
+function defaultName({ url, handler = '', export: name }: TriggerFlags): string {
+  if (url) return `${url.origin}${url.pathname}`;
+  return `${relative('.', handler).replaceAll('\\', '/')}#${name}`;
+}
+
+async function readingOptions(
+  table: string,
+  flags: ReadingFlags,
+): Promise<Omit<TriggerOptions, 'handler'>> {
+  const { endpoint, masterKey, tlsCa, from, filter = [], filterFile = [] } = flags;
+  const filters = [...filter, ...filterFile.flatMap(filtersIn)];
+  const ca = tlsCa === undefined ? undefined : readText(tlsCa);
+  return {
+    endpoint,
+    credentials: await credentialsOf(masterKey),
+    ca,
+    table,
+    from,
+    filters,
+    notice,
+  };
+}
+
+function filtersIn(file: string): (object | string)[] {
+  const patterns = patternsIn(JSON.parse(readJsonText(file)));
+  if (patterns.length === 0) fail(`${file} has no pattern`);
+  try {
+    compileFilters(patterns);
+  } catch (error) {
+    fail(`${file}: ${(error as Error).message}`);
+  }
+  return patterns;
+}
+
+async function startPool(
+  path: string,
+  { endpoint, export: name }: TriggerFlags,
+  timeoutMs: number,
+): Promise<HandlerPool> {
+  const file = resolve(path);
+  if (!existsSync(file)) fail(`there is no file ${file}`);
+  // A client that the handler makes without options then talks to this cluster, and not to AWS.
+  const environment = { AWS_REGION: 'local', AWS_ENDPOINT_URL_DYNAMODB: endpoint, ...process.env };
+  const pool = new HandlerPool({ file, name, environment, timeoutMs });
+  await pool.start().catch((error: Error) => fail(error.message));
+  return pool;
+}
+
+function destinationOf({
+  onFailure: place,
+  maxRetries,
+  maxRecordAge,
+}: TriggerFlags): TriggerOptions['onFailure'] {
+  if (place === undefined) return undefined;
+  if (maxRetries === undefined && maxRecordAge === undefined)
+    fail(
+      '--on-failure needs --max-retries or --max-record-age, since no record is given up otherwise',
+    );
+  if (/^https?:\/\//.test(place)) {
+    if (!URL.canParse(place)) fail('--on-failure has no valid URL');
+    return (failure) => post(new URL(place), failure, DESTINATION_TIMEOUT_MS);
+  }
+  // The file has the contents of items.
+  const options = { mode: 0o600, flush: true };
+  try {
+    appendFileSync(place, '', options);
+  } catch (error) {
+    fail(`can not write ${place}: ${(error as Error).message}`);
+  }
+  // A long line is written in pieces, which must not mix with those of another shard.
+  let last: Promise<unknown> = Promise.resolve();
+  return (failure) => {
+    const append = () => appendFile(place, `${JSON.stringify(failure)}\n`, options);
+    last = last.then(append, append);
+    return last;
+  };
+}
+
+function start(options: TriggerOptions): Promise<Trigger> {
+  return startTrigger(options).catch((error: Error) => fail(error.message));
+}
+
+/** Resolves at the first signal. A later one ends the process at once. */
+function interrupted(): Promise<void> {
+  return new Promise((done) => {
+    const signals = ['SIGINT', 'SIGTERM'];
+    const stopListening = () => {
+      for (const signal of signals) process.off(signal, onSignal);
+    };
+    const onSignal = () => {
+      setTimeout(stopListening, SAME_SIGNAL_MS).unref();
+      done();
+    };
+    for (const signal of signals) process.on(signal, onSignal);
+  });
+}
+
+function notice(message: string): void {
+  console.error(`flotilla: ${message}`);
+}

@@ -1,0 +1,200 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { ColumnType } from '../../formats/index.ts';
+import { asking, duration, endpoint, lazily, wholeNumber } from '../arguments.ts';
+import type { KeyFlag } from './import.ts';
+
+const COLUMN_TYPES: readonly ColumnType[] = ['S', 'N', 'B', 'BOOL', 'SS', 'NS', 'BS', 'JSON'];
+
+/** Adds `flotilla import`, `flotilla export` and `flotilla migrate`. */
+export function addTransferCommands(program: Command): void {
+  common(
+    asking(program.command('import'))
+      .description('check files of items and write them to a table; an interrupted import resumes')
+      .argument(
+        '<files...>',
+        'CSV, JSON or Ion, also in gzip or zstd; the directory of an export; or -',
+      )
+      .requiredOption('--table <name>', 'name of the table')
+      .option(
+        '--create <key>',
+        'create the table if it is missing: KEY[:TYPE][,SORT_KEY[:TYPE]] with S, N or B',
+        key,
+      )
+      .addOption(
+        new Option('--create-from <file>', 'the same from a file as for dev --tables').conflicts(
+          'create',
+        ),
+      )
+      .addOption(
+        new Option('--format <name>', 'format of the files (default: detected)').choices([
+          'csv',
+          'json',
+          'ion',
+        ]),
+      )
+      .option(
+        '--encoding <name>',
+        'encoding of files that are not in Unicode, such as windows-1252',
+        encoding,
+      )
+      .option('--delimiter <character>', 'delimiter of CSV, or tab (default: detected)', delimiter)
+      .option(
+        '--columns <list>',
+        'names of the columns of CSV that has no header: NAME,NAME,…',
+        list,
+      )
+      .option(
+        '--types <list>',
+        `types of columns: NAME=TYPE,… with ${COLUMN_TYPES.join(', ')}; may be repeated`,
+        types,
+      )
+      .addOption(
+        new Option('--decimal <mark>', 'decimal mark in CSV (default: detected)').choices([
+          'point',
+          'comma',
+        ]),
+      )
+      .option(
+        '--skip-bad-rows',
+        'import the other rows; by default nothing is written if a row is bad',
+      )
+      .addOption(
+        new Option(
+          '--duplicates <row>',
+          'the row to keep of those with the same key; by default nothing is written',
+        ).choices(['first', 'last']),
+      )
+      .option(
+        '--report <file>',
+        'write all bad rows and duplicate keys to this file, as JSON lines',
+      )
+      .option('--dry-run', 'only check the files')
+      .option('--state <file>', 'file of the progress (default: flotilla-import-TABLE.json)')
+      .option(
+        '--max-expansion <n>',
+        'refuse files that decompress to more than so many times their size (default: 500)',
+        wholeNumber(1, 1e9),
+      ),
+  ).action(lazily(async () => (await import('./import.ts')).importFiles));
+
+  common(
+    asking(program.command('export'))
+      .description('write the items of a table to a file')
+      .argument('<table>', 'name of the table')
+      .option(
+        '--output <file>',
+        'file to write, in gzip if it ends with .gz (default: standard output)',
+      )
+      .addOption(
+        new Option(
+          '--format <name>',
+          'format; aws is a directory with manifests (default: csv, jsonl or ion by the name of the file, or dynamodb-json)',
+        ).choices(['dynamodb-json', 'ion', 'json', 'jsonl', 'csv', 'aws']),
+      )
+      .option('--columns <list>', 'attributes to write to CSV: NAME,NAME,… (default: all)', list)
+      .option('--delimiter <character>', 'delimiter of CSV, or tab (default: a comma)', delimiter)
+      .option(
+        '--verbatim',
+        'write CSV for programs: no byte order mark, and no apostrophes before text',
+      )
+      .option(...SEGMENTS),
+  ).action(lazily(async () => (await import('./export.ts')).exportTable));
+
+  const migrate = program
+    .command('migrate')
+    .description(
+      'copy tables between two DynamoDB endpoints, and follow their changes until Ctrl-C',
+    );
+  for (const [side, role] of [
+    ['from', 'source'],
+    ['to', 'target'],
+  ] as const) {
+    const variables = `FLOTILLA_${side.toUpperCase()}_ACCESS_KEY_ID, _SECRET_ACCESS_KEY and _SESSION_TOKEN`;
+    migrate
+      .requiredOption(`--${side} <url>`, `endpoint of the ${role}`, endpoint)
+      .option(`--${side}-region <name>`, `region of the ${role}`, 'local')
+      .option(
+        `--${side}-master-key <file>`,
+        `sign as root of the ${role} (default: with the key in ${variables})`,
+      )
+      .option(`--${side}-tls-ca <file>`, `certificate authority to trust for the ${role}`);
+  }
+  common(
+    migrate
+      .option(
+        '--from-streams <url>',
+        'endpoint of the Streams API of the source, if it has its own',
+        endpoint,
+      )
+      .option('--tables <list>', 'tables to copy: NAME,NAME,… (default: all)', list)
+      .option('--state <dir>', 'directory of the progress and the spool', 'flotilla-migration')
+      .option('--enable-stream', 'enable the stream of each table of the source that has none')
+      .option('--overwrite', 'let tables of the target have items, which are replaced or deleted')
+      .option(
+        '--finish',
+        'after the writes have stopped: catch up, compare all items, switch on expiry, and exit',
+      )
+      .option(...SEGMENTS),
+  ).action(lazily(async () => (await import('./migrate.ts')).migrate));
+}
+
+const SEGMENTS = [
+  '--segments <n>',
+  'number of parallel scans of a table',
+  wholeNumber(1, 64),
+  4,
+] as const;
+
+function common(command: Command): Command {
+  return command
+    .addOption(
+      new Option(
+        '--patience <duration>',
+        'how long a request is repeated while an endpoint is away or throttles it',
+      )
+        .argParser(duration)
+        .default(duration('5m'), '5m'),
+    )
+    .option('--json', 'print the result as JSON');
+}
+
+function key(text: string): KeyFlag[] {
+  const keys = list(text).map((part) => {
+    const [, name = part, type = 'S'] = /^(.+):([SNB])$/i.exec(part) ?? [];
+    return { name, type: type.toUpperCase() };
+  });
+  if (keys.length <= 2) return keys;
+  throw new InvalidArgumentError('It must be like id or customer:S,time:N.');
+}
+
+function list(text: string): string[] {
+  const names = text.split(',').map((name) => name.trim());
+  if (!names.includes('') && new Set(names).size === names.length) return names;
+  throw new InvalidArgumentError('It must be different names with commas between them.');
+}
+
+function types(text: string, before?: ReadonlyMap<string, ColumnType>): Map<string, ColumnType> {
+  const all = new Map(before);
+  for (const part of list(text)) {
+    const [, name, written] = /^(.+)=(\w+)$/.exec(part) ?? [];
+    const type = COLUMN_TYPES.find((one) => one === written?.toUpperCase());
+    if (name === undefined || !type)
+      throw new InvalidArgumentError(`It must be NAME=TYPE,… with ${COLUMN_TYPES.join(', ')}.`);
+    all.set(name, type);
+  }
+  return all;
+}
+
+function delimiter(text: string): string {
+  if (text === 'tab' || text === '\\t') return '\t';
+  if (/^[^"\r\n]$/.test(text)) return text;
+  throw new InvalidArgumentError('It must be one character other than a quote, or tab.');
+}
+
+function encoding(text: string): string {
+  try {
+    return new TextDecoder(text.replace(/^latin-/i, 'latin')).encoding;
+  } catch {
+    throw new InvalidArgumentError('It must be like windows-1252, latin1, utf-16le or shift_jis.');
+  }
+}

@@ -1,0 +1,61 @@
+import { Export, type ExportOptions } from '../../transfer/index.ts';
+import { fail } from '../fail.ts';
+import { sizeText } from '../progress.ts';
+import { type ClusterFlags, counted, Session } from './session.ts';
+
+const FORMATS_BY_EXTENSION = new Map<string, ExportOptions['format']>([
+  ['csv', 'csv'],
+  ['tsv', 'csv'],
+  ['ion', 'ion'],
+  ['jsonl', 'jsonl'],
+  ['ndjson', 'jsonl'],
+]);
+
+interface ExportFlags
+  extends ClusterFlags,
+    Pick<ExportOptions, 'columns' | 'delimiter' | 'segments'> {
+  readonly output?: string;
+  readonly format?: ExportOptions['format'];
+  readonly verbatim?: boolean;
+}
+
+export async function exportTable(table: string, flags: ExportFlags): Promise<void> {
+  const output = flags.output === '-' ? undefined : flags.output;
+  const [, extension = '', gz] = /(?:\.(\w+?))?(\.gz)?$/.exec(output?.toLowerCase() ?? '') ?? [];
+  const format = flags.format ?? FORMATS_BY_EXTENSION.get(extension) ?? 'dynamodb-json';
+  if (['zst', 'zstd', 'zip', 'xz', 'bz2', 'xlsx', 'parquet'].includes(extension))
+    fail(
+      `an export cannot be a .${extension} file: use .json, .ion, .jsonl or .csv, with or without .gz`,
+    );
+  if (flags.json && output === undefined)
+    fail('--json needs --output; for items in plain JSON, use --format json');
+  if (format !== 'csv' && (flags.columns ?? flags.delimiter ?? flags.verbatim))
+    fail('--columns, --delimiter and --verbatim are only for CSV');
+  const session = new Session(flags);
+  await session.run(async () => {
+    const running = new Export(await session.connectToCluster(flags), {
+      ...flags,
+      table,
+      format,
+      output,
+      isCompressed: gz !== undefined || extension === 'gz',
+      delimiter: flags.delimiter ?? (extension === 'tsv' ? '\t' : undefined),
+      isVerbatim: flags.verbatim,
+      notice: session.notice,
+    });
+    const { status } = running;
+    // The line would be mixed with the items.
+    if (output !== undefined || !process.stdout.isTTY) {
+      session.showProgress(() => {
+        const whole = status.expected > status.items ? ` of about ${status.expected}` : '';
+        return `exporting: ${counted(status.items, 'item')}${whole}, ${sizeText(status.bytes)} written`;
+      });
+    }
+    await running.run();
+    session.endProgress();
+    const { items, bytes } = status;
+    if (flags.json) console.log(JSON.stringify({ table, output, format, items, bytes }, null, 2));
+    else if (output !== undefined)
+      console.log(`exported ${counted(items, 'item')} to ${output}, ${sizeText(bytes)}`);
+  });
+}

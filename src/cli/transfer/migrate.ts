@@ -1,0 +1,110 @@
+import { type Endpoint, reasonOf } from '../../client/index.ts';
+import { Migration, type TableStatus } from '../../transfer/index.ts';
+import { credentialsIn, credentialsOf } from '../credentials.ts';
+import { sizeText, timeText } from '../progress.ts';
+import { readText } from '../user-files.ts';
+import { counted, INTERRUPTED, Session, type SessionFlags } from './session.ts';
+
+const JSON_MS = 1_000;
+/** With more tables, the line of progress has only those that are furthest behind. */
+const TABLES_SHOWN = 3;
+
+type Side = 'from' | 'to';
+
+type MigrateFlags = SessionFlags &
+  Readonly<Record<Side | `${Side}Region` | 'state', string>> &
+  Readonly<Partial<Record<`${Side}MasterKey` | `${Side}TlsCa` | 'fromStreams', string>>> & {
+    readonly tables?: readonly string[];
+    readonly segments: number;
+    readonly enableStream?: boolean;
+    readonly overwrite?: boolean;
+    readonly finish?: boolean;
+  };
+
+export async function migrate(flags: MigrateFlags): Promise<void> {
+  const session = new Session(flags);
+  const { finish: finishes = false } = flags;
+  const explain = (error: unknown) => {
+    const lacksStreams = /ListStreams: UnknownOperation/.test(reasonOf(error));
+    return `${reasonOf(error)}${lacksStreams ? ': name the endpoint of its streams with --from-streams' : ''}`;
+  };
+  await session.run(async () => {
+    const migration = new Migration({
+      from: await session.connect({
+        ...(await endpointOf('from', flags)),
+        streamsEndpoint: flags.fromStreams,
+      }),
+      to: await session.connect(await endpointOf('to', flags)),
+      tables: flags.tables,
+      directory: flags.state,
+      segments: flags.segments,
+      enablesStream: flags.enableStream ?? false,
+      overwrites: flags.overwrite ?? false,
+      finishes,
+      stop: session.stop,
+      notice: session.notice,
+    });
+    const printJson = () => console.log(JSON.stringify({ tables: migration.status }));
+    if (flags.json) session.every(JSON_MS, printJson);
+    else session.showProgress(() => progressOf(migration.status));
+    await migration.run().catch((error: unknown) => {
+      if (finishes || error !== INTERRUPTED) throw error;
+    });
+    session.endProgress();
+    if (flags.json) printJson();
+    else
+      for (const table of migration.status)
+        console.log(
+          [lineOf(table), ...table.examples.map((key) => `  ${JSON.stringify(key)}`)].join('\n'),
+        );
+    const has = (phase: TableStatus['phase']) =>
+      migration.status.some((table) => table.phase === phase);
+    if (has('changing'))
+      session.fail('the source still takes writes: stop them, and run the command again');
+    else if (has('different'))
+      session.fail(
+        'the tables differ: see that nothing writes to them, and run the command again to repair the target',
+      );
+  }, explain);
+}
+
+/** The variables of the AWS SDKs are not used, since they do not say for which side they are. */
+async function endpointOf(side: Side, flags: MigrateFlags): Promise<Endpoint> {
+  const [masterKey, tlsCa] = [flags[`${side}MasterKey`], flags[`${side}TlsCa`]];
+  return {
+    endpoint: flags[side],
+    region: flags[`${side}Region`],
+    credentials:
+      masterKey === undefined
+        ? credentialsIn(`FLOTILLA_${side.toUpperCase()}`)
+        : await credentialsOf(masterKey),
+    ca: tlsCa === undefined ? undefined : readText(tlsCa),
+  };
+}
+
+function progressOf(tables: readonly TableStatus[]): string {
+  const behind = ({ phase, lagSeconds }: TableStatus) =>
+    lagSeconds ?? (phase.endsWith('ing') ? Number.MAX_SAFE_INTEGER : -1);
+  const shown = tables.toSorted((a, b) => behind(b) - behind(a)).slice(0, TABLES_SHOWN);
+  const more = tables.length > shown.length ? [`${tables.length - shown.length} more`] : [];
+  return [...shown.map(lineOf), ...more].join('; ') || 'creating the tables';
+}
+
+function lineOf({
+  table,
+  phase,
+  items,
+  changes,
+  spoolBytes,
+  lagSeconds,
+  differences,
+}: TableStatus): string {
+  const parts = [
+    phase,
+    lagSeconds === null ? items > 0 && counted(items, 'item') : `lag ${timeText(lagSeconds)}`,
+    changes > 0 && `${counted(changes, 'change')} replayed`,
+    spoolBytes > 0 && `${sizeText(spoolBytes)} to replay`,
+    differences > 0 && counted(differences, 'difference'),
+  ];
+  return `${table}: ${parts.filter(Boolean).join(', ')}`;
+}

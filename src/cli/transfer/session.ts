@@ -1,0 +1,122 @@
+import { setMaxListeners } from 'node:events';
+import { type ApiClient, type Endpoint, reasonOf } from '../../client/index.ts';
+import { patientClient } from '../../transfer/index.ts';
+import { credentialsOf } from '../credentials.ts';
+import { readText } from '../user-files.ts';
+
+/** Progress is shown this often in a terminal, and in a log. */
+const TERMINAL_MS = 500;
+const LOG_MS = 5_000;
+const NOTICES_REMEMBERED = 100;
+const SIGNALS = ['SIGINT', 'SIGTERM'];
+
+export const INTERRUPTED = new Error('interrupted');
+
+export interface SessionFlags {
+  readonly patience: number;
+  readonly json?: boolean;
+}
+
+export interface ClusterFlags extends SessionFlags {
+  readonly endpoint: string;
+  readonly masterKey?: string;
+  readonly tlsCa?: string;
+}
+
+/** What the long commands share: progress and notices on standard error, the stop by a signal, and the end with one line. */
+export class Session {
+  readonly stop = new AbortController();
+  readonly #flags: SessionFlags;
+  readonly #clients: ApiClient[] = [];
+  readonly #told = new Set<string>();
+  #timer: NodeJS.Timeout | undefined;
+  #hasProgressLine = false;
+
+  constructor(flags: SessionFlags) {
+    this.#flags = flags;
+    setMaxListeners(0, this.stop.signal);
+  }
+
+  /** An error ends the command with its line, as `explain` gives it, and the exit code 1. A second signal ends the process at once. */
+  async run(
+    work: () => Promise<void>,
+    explain: (error: unknown) => string = reasonOf,
+  ): Promise<void> {
+    const onSignal = () => {
+      for (const signal of SIGNALS) process.off(signal, onSignal);
+      this.stop.abort(INTERRUPTED);
+    };
+    for (const signal of SIGNALS) process.on(signal, onSignal);
+    try {
+      await work();
+    } catch (error) {
+      this.fail(explain(this.stop.signal.aborted ? this.stop.signal.reason : error));
+    }
+    this.endProgress();
+    onSignal();
+    for (const client of this.#clients) client.close();
+  }
+
+  async connect(endpoint: Endpoint): Promise<ApiClient> {
+    const patience = {
+      patienceMs: this.#flags.patience,
+      stopping: this.stop.signal,
+      notice: this.notice,
+    };
+    const client = await patientClient(endpoint, patience);
+    this.#clients.push(client);
+    return client;
+  }
+
+  async connectToCluster({ endpoint, masterKey, tlsCa }: ClusterFlags): Promise<ApiClient> {
+    const ca = tlsCa === undefined ? undefined : readText(tlsCa);
+    return this.connect({ endpoint, ca, credentials: await credentialsOf(masterKey) });
+  }
+
+  readonly notice = (message: string): void => {
+    this.#clearLine();
+    console.error(`flotilla: ${message}`);
+  };
+
+  readonly noticeOnce = (message: string): void => {
+    if (this.#told.has(message) || this.#told.size >= NOTICES_REMEMBERED) return;
+    this.#told.add(message);
+    this.notice(message);
+  };
+
+  fail(reason: string): void {
+    this.endProgress();
+    this.notice(reason);
+    process.exitCode = 1;
+  }
+
+  /** Calls `show` at intervals, until the progress is ended. */
+  every(ms: number, show: () => void): void {
+    this.#timer = setInterval(show, ms);
+  }
+
+  showProgress(textOf: () => string): void {
+    const { isTTY } = process.stderr;
+    this.every(isTTY ? TERMINAL_MS : LOG_MS, () => {
+      const text = textOf();
+      if (!isTTY) return this.notice(text);
+      process.stderr.write(`\r${text.slice(0, (process.stderr.columns || 80) - 1)}\x1b[K`);
+      this.#hasProgressLine = true;
+    });
+  }
+
+  endProgress(): void {
+    clearInterval(this.#timer);
+    this.#clearLine();
+  }
+
+  #clearLine(): void {
+    if (this.#hasProgressLine) process.stderr.write('\r\x1b[K');
+    this.#hasProgressLine = false;
+  }
+}
+
+/** For example "1 row" and "2 rows". */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

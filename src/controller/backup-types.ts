@@ -1,0 +1,123 @@
+// The records of backups in the map. They describe only work in progress: whatever is complete is found in the backup store.
+
+/** Hashes as in `ShardRecord`. */
+export interface HashRange {
+  readonly hashStart: string;
+  readonly hashEnd: string;
+}
+
+/** A file of the backup store. Its name is relative to the folder of its backup or archive. */
+export interface FileRef {
+  readonly name: string;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+/** A file with records in the order of their keys. The hashes are those of its first and its last key. */
+export interface DataFile extends FileRef {
+  readonly records: number;
+  readonly firstHash: string;
+  readonly lastHash: string;
+}
+
+/** Data files in the order of their keys. A longer list is a file of its own. */
+export type FileList = readonly DataFile[] | FileRef;
+
+/** The copy of all items in a range of hashes. */
+export interface CopiedPart extends HashRange {
+  readonly files: FileList;
+  readonly items: number;
+  /** By DynamoDB's rules. */
+  readonly bytes: number;
+  /** No item has a change with a higher stamp. */
+  readonly stamp: number;
+}
+
+/** A table is being copied to the store: as of a cut for a backup, or as it is for the base of its archive. */
+export type TableCopy = {
+  /** With a backup, this is the id of the cut. */
+  readonly id: number;
+  readonly folder: string;
+  /** In the order of their hashes. They do not overlap. */
+  readonly parts: readonly CopiedPart[];
+} & (
+  | { readonly kind: 'backup'; readonly space: number; readonly isCut: boolean }
+  /** The copy has all changes up to the stamp `after`. */
+  | { readonly kind: 'base'; readonly after: number }
+);
+
+/** Point-in-time recovery of a table. */
+export interface TableArchive {
+  /** It is counted together with the ids of shards. The table gets another one when recovery is switched on again. */
+  readonly id: number;
+  readonly days: number;
+  /** The groups that may have records for the archive, since they have or had shards of the table. */
+  readonly groups: readonly number[];
+  /** Whether the store has a first base, so that the table could be restored after its deletion. */
+  readonly isRestorable: boolean;
+}
+
+/** The items of a table at one instant, in the store. */
+export type RestoreSource = { readonly folder: string } & (
+  | { readonly base: FileRef }
+  /** `stamp` is in microseconds since the Unix epoch. */
+  | { readonly index: FileRef; readonly stamp: number }
+);
+
+/** Where a restored table has come from. */
+export interface TableOrigin {
+  readonly tableName: string;
+  /** The id of the backup. Undefined: the table was restored to a point in time. */
+  readonly backup?: string | undefined;
+  /** The instant that the items show, in milliseconds since the Unix epoch. */
+  readonly time: number;
+}
+
+/** A backup in progress. */
+export interface BackupJob {
+  readonly id: string;
+  readonly name: string;
+  /** The file with the settings of its tables. */
+  readonly header: FileRef;
+  readonly isScheduled: boolean;
+  /** The token of the present attempt to cut, and the id of its cut. */
+  readonly attempt: string;
+  readonly cut: number;
+  /** In milliseconds since the Unix epoch. `cutAt` is set once the cut is taken. */
+  readonly beganAt: number;
+  readonly cutAt?: number | undefined;
+}
+
+export interface BackupSchedule {
+  readonly everyMs: number;
+  /** The number of scheduled backups that are kept. */
+  readonly keep: number;
+}
+
+/** The newest state of the archives of all tables: a file in the folder of this name. */
+export interface ArchivePointer {
+  readonly name: string;
+  readonly head: string;
+}
+
+/** A backup or a restore that was given up. */
+export interface BackupFailure {
+  readonly kind: 'backup' | 'restore';
+  /** The id of the backup, or the name of the table. */
+  readonly name: string;
+  readonly time: number;
+  readonly reason: string;
+}
+
+export interface BackupState {
+  readonly jobs: readonly BackupJob[];
+  /** The newest ones, oldest first. */
+  readonly failures: readonly BackupFailure[];
+  /** The archives of deleted tables whose last records are not in the store yet. */
+  readonly deleted: readonly (Pick<TableArchive, 'id' | 'groups'> & { readonly time: number })[];
+  readonly archive?: ArchivePointer | undefined;
+  /** `newestAt` is the instant of the newest scheduled backup that is complete, or the time at which the schedule was set. */
+  readonly schedule?:
+    | (BackupSchedule & { readonly dueAt: number; readonly newestAt: number })
+    | undefined;
+}

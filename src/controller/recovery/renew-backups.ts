@@ -1,0 +1,63 @@
+import { archivingGroups, newArchive, withoutArchive } from '../archives.ts';
+import { withoutCopies } from '../backups.ts';
+import type { ControllerState } from '../change.ts';
+import { recordWith } from '../records.ts';
+import type { Table } from '../types.ts';
+import type { StreamsSurvey } from './renew-streams.ts';
+
+/**
+ * After a recovery, tables may have lost writes that their archives have, and archives may lack records. The archives then begin anew in
+ * another folder, and nothing touches the old one again, since it may be the best copy of what was lost (P9). Backups in progress are given
+ * up.
+ */
+export function withRenewedBackups(
+  state: ControllerState,
+  { before, isLost, isOutdated, now }: StreamsSurvey,
+): { readonly state: ControllerState; readonly findings: readonly string[] } {
+  const { map } = state;
+  if (!map.backups) return { state, findings: [] };
+  const { jobs, archive, schedule } = map.backups;
+  const isAffected = ({ id }: Table) => {
+    const [old, next] = [before, map].map(({ tables }) => recordWith(tables, id)?.shards ?? []);
+    const names = (shards: Table['shards'] = []) =>
+      shards.map((one) => `${one.id} ${one.epoch}`).join();
+    return (
+      isOutdated ||
+      names(old) !== names(next) ||
+      !!old?.some(({ group, movingTo }) => isLost(group) || isLost(movingTo))
+    );
+  };
+  const isRenewed =
+    isOutdated ||
+    [...archivingGroups(map)].some(isLost) ||
+    map.tables.some((table) => table.archive && isAffected(table));
+  const findings = jobs.map(({ name }) => `the backup ${name}, which was in progress, is given up`);
+  if (isRenewed && archive)
+    findings.push(
+      `point-in-time recovery begins anew; flotilla restore --archive ${archive.name} reaches the time before`,
+    );
+  let { nextShard } = state;
+  const tables = map.tables.map((old): Table => {
+    const table = withoutCopies(old, ({ kind }) => isRenewed || kind === 'backup');
+    if (isRenewed && table.status === 'DELETING') return withoutArchive(table);
+    if (table.archive && isRenewed)
+      return { ...table, archive: newArchive(nextShard++, table.archive.days, table) };
+    if (!table.restore) return table;
+    if (!isAffected(table)) return { ...table, status: 'CREATING' };
+    if (table.status === 'CREATING') return { ...table, restore: { ...table.restore, loaded: [] } };
+    // A newer map may have completed the restore, and clients may have written since.
+    findings.push(
+      `table ${table.spec.name} was being restored, and may be incomplete: delete it, and restore it again`,
+    );
+    const { restore: _, origin: __, ...bare } = table;
+    return bare;
+  });
+  const backups = {
+    ...map.backups,
+    jobs: [],
+    ...(isRenewed && { archive: undefined, deleted: [] }),
+    ...(schedule &&
+      jobs.some(({ isScheduled }) => isScheduled) && { schedule: { ...schedule, dueAt: now } }),
+  };
+  return { state: { ...state, nextShard, map: { ...map, tables, backups } }, findings };
+}

@@ -1,0 +1,70 @@
+import { newArchive } from './archives.ts';
+import { backupsOf, headWith, isCopied, withFailure } from './backups.ts';
+import type { Change, ControllerState } from './change.ts';
+import { DONE } from './change.ts';
+import type { Command } from './command.ts';
+import { changed, deleted, united, withIndexes } from './indexes.ts';
+import { recordWith } from './records.ts';
+import { changesIndexes } from './rest.ts';
+import type { Table } from './types.ts';
+
+// A restored table is CREATING while its items are loaded, and then while its global indexes are filled (P7).
+
+export function rangeLoaded(
+  state: ControllerState,
+  { table: id, hashStart, hashEnd }: Command<'range-loaded'>,
+): Change {
+  const table = recordWith(state.map.tables, id);
+  if (!table?.restore || isCopied(table.restore.loaded)) return DONE;
+  const loaded = united([...table.restore.loaded, { hashStart, hashEnd }]);
+  if (!isCopied(loaded))
+    return { ...DONE, tables: changed([{ ...table, restore: { ...table.restore, loaded } }]) };
+  const indexes = table.restore.globalIndexes.map((index) => ({ ...index, filled: [] }));
+  const complete = { ...table, restore: { ...table.restore, loaded, globalIndexes: [] } };
+  const { table: indexed, indexTables, ...ids } = withIndexes(state.map, complete, indexes, state);
+  return withRestores(state, { ...DONE, head: ids, tables: changed([indexed, ...indexTables]) });
+}
+
+export function restoreFailed(
+  { map }: ControllerState,
+  { table: id, reason, time }: Command<'restore-failed'>,
+): Change {
+  const table = recordWith(map.tables, id);
+  if (!table?.restore || isCopied(table.restore.loaded)) return DONE;
+  const failures = withFailure(backupsOf(map), {
+    kind: 'restore',
+    name: table.spec.name,
+    time,
+    reason,
+  });
+  return {
+    ...DONE,
+    head: headWith(map, { failures }),
+    tables: changed([deleted(table, '', true)]),
+  };
+}
+
+/** Completes a change: a table that has all its items and indexes by now becomes ACTIVE, and gets its last settings. */
+export function withRestores(state: ControllerState, change: Change): Change {
+  const done = change.tables?.find(
+    ({ next }) => next?.restore && isCopied(next.restore.loaded) && !changesIndexes(next.spec),
+  )?.next;
+  if (!done?.restore) return change;
+  const { restore, ...table } = done;
+  const { stream, expiryAttribute: attribute, recoveryDays: days } = restore.finally;
+  const nextShard = change.head?.nextShard ?? state.nextShard;
+  const timeToLive = attribute === undefined ? undefined : { attribute, id: state.map.number + 1 };
+  const active: Table = {
+    ...table,
+    status: 'ACTIVE',
+    spec: { ...table.spec, ...(stream && { stream }), ...(timeToLive && { timeToLive }) },
+    ...(days !== undefined && { archive: newArchive(nextShard, days, table) }),
+  };
+  return {
+    ...change,
+    head: { ...change.head, nextShard: nextShard + 1 },
+    tables: (change.tables ?? []).map((one) =>
+      one.next === done ? { id: one.id, next: active } : one,
+    ),
+  };
+}

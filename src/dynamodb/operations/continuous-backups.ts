@@ -1,0 +1,180 @@
+import type { ArchivedTable, TableSnapshot } from '../../backup/index.ts';
+import {
+  DamagedError,
+  definitionOf,
+  latestStamp,
+  RECOVERY_DAYS_MAX,
+  snapshotInArchive,
+  tablesAt,
+  windowInMs,
+} from '../../backup/index.ts';
+import type { Table } from '../../controller/index.ts';
+import { recordWith } from '../../controller/index.ts';
+import { StoreError } from '../../ports/index.ts';
+import { authorizeItems } from '../access/authorize.ts';
+import {
+  backupOperation,
+  backupsFor,
+  guardOf,
+  presentTable,
+  tableToBackUp,
+} from '../backups/calls.ts';
+import { refuseLaterOverrides, restoreParameters, restoreTable } from '../backups/restore.ts';
+import type { Call } from '../call.ts';
+import { optional, required, structure } from '../decode/collections.ts';
+import { boolean, integer, string, timestamp } from '../decode/shape.ts';
+import { managedTableName, otherName } from '../decode/table-name.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { tableNameOf } from '../plan/resource.ts';
+
+/** Tools such as Terraform describe the recovery of every table, and should not wait for a store that hangs. Milliseconds. */
+const HEAD_MS_MAX = 3_000;
+
+const TableName = required(managedTableName());
+
+export const describeContinuousBackups = backupOperation(
+  'DescribeContinuousBackups',
+  structure('DescribeContinuousBackupsInput', { TableName }),
+  async (parameters, call) =>
+    describeRecovery(call, await tableToBackUp(call, parameters.TableName)),
+);
+
+const specification = structure('PointInTimeRecoverySpecification', {
+  PointInTimeRecoveryEnabled: required(boolean()),
+  RecoveryPeriodInDays: optional(integer({ min: 1, max: RECOVERY_DAYS_MAX })),
+});
+
+export const updateContinuousBackups = backupOperation(
+  'UpdateContinuousBackups',
+  structure('UpdateContinuousBackupsInput', {
+    TableName,
+    PointInTimeRecoverySpecification: required(specification),
+  }),
+  async (parameters, call) => {
+    const { PointInTimeRecoveryEnabled: isOn, RecoveryPeriodInDays: days = RECOVERY_DAYS_MAX } =
+      parameters.PointInTimeRecoverySpecification;
+    const table = await tableToBackUp(call, parameters.TableName);
+    if (table.status === 'DELETING')
+      throw new ApiError('TableNotFoundException', `Table not found: ${table.spec.name}`);
+    if (table.status === 'CREATING')
+      throw new ApiError(
+        'ContinuousBackupsUnavailableException',
+        `Backups are being enabled for the table: ${table.spec.name}. Please retry later`,
+      );
+    if (!isOn && !table.archive) return describeRecovery(call, table);
+    const backups = backupsFor(call);
+    await backups.setRecovery(table, isOn ? days : undefined);
+    await backups.settled(
+      ({ tables }) => recordWith(tables, table.id)?.archive?.isRestorable !== false,
+    );
+    return describeRecovery(call, recordWith(backups.client.cluster.map.tables, table.id) ?? table);
+  },
+);
+
+/** The times are left out while there is nothing to restore. If the store is away, they are the last ones that this node has read. */
+async function describeRecovery({ backups }: Call, { archive }: Table): Promise<object> {
+  const head =
+    archive &&
+    (await backups
+      ?.within(HEAD_MS_MAX, backups.head(backups.client.cluster.map))
+      .catch((error: unknown) => {
+        if (error instanceof StoreError || error instanceof DamagedError)
+          return backups.catalogue.knownHead;
+        throw error;
+      }));
+  const window = head?.tables.find(({ id }) => id === archive?.id)?.windows.at(-1);
+  const [earliest, latest] = window ? windowInMs(window).map((ms) => ms / 1000) : [];
+  return {
+    ContinuousBackupsDescription: {
+      ContinuousBackupsStatus: 'ENABLED',
+      PointInTimeRecoveryDescription: {
+        PointInTimeRecoveryStatus: archive ? 'ENABLED' : 'DISABLED',
+        RecoveryPeriodInDays: archive?.days,
+        EarliestRestorableDateTime: earliest,
+        LatestRestorableDateTime: latest,
+      },
+    },
+  };
+}
+
+const restoreInput = structure('RestoreTableToPointInTimeInput', {
+  SourceTableArn: optional(string({ min: 1, max: 1024 })),
+  SourceTableName: optional(otherName()),
+  UseLatestRestorableTime: optional(boolean()),
+  RestoreDateTime: optional(timestamp()),
+  ...restoreParameters,
+});
+
+/** Unlike in DynamoDB, the source may be a table that has been deleted. */
+export const restoreTableToPointInTime = backupOperation(
+  'RestoreTableToPointInTime',
+  restoreInput,
+  async (parameters, call) => {
+    refuseLaterOverrides(parameters);
+    const {
+      SourceTableArn: arn,
+      SourceTableName,
+      UseLatestRestorableTime: isLatest = false,
+      RestoreDateTime: seconds,
+    } = parameters;
+    const name = arn === undefined ? SourceTableName : tableNameOf(arn);
+    if (name === undefined || (SourceTableName ?? name) !== name)
+      throw validationError(
+        'Invalid Request: exactly one of SourceTableArn and SourceTableName must be specified',
+      );
+    if (isLatest === (seconds !== undefined))
+      throw validationError(
+        'Invalid Request: exactly one of RestoreDateTime and UseLatestRestorableTime must be specified',
+      );
+    const present = await presentTable(call, name);
+    // A caller without the right learns nothing about the archive.
+    const found = await findSnapshot(call, name, present, seconds).catch((error: unknown) => {
+      authorizeItems(call, guardOf(name, present, undefined));
+      throw error;
+    });
+    authorizeItems(call, guardOf(name, present, found.definition));
+    return restoreTable(call, found, parameters);
+  },
+);
+
+async function findSnapshot(
+  { backups }: Call,
+  name: string,
+  present: Table | undefined,
+  seconds: number | undefined,
+): Promise<TableSnapshot> {
+  const head = await backups?.head(backups.client.cluster.map);
+  const isLive = ({ id }: ArchivedTable) => id === present?.archive?.id;
+  const isOff = ({ uuid, id }: ArchivedTable) =>
+    uuid === present?.uuid && id !== present.archive?.id;
+  const named =
+    head?.tables
+      .filter((table) => table.name === name && !isOff(table))
+      .sort((a, b) => a.id - b.id) ?? [];
+  // The latest time of a table that exists is never that of an earlier table with its name.
+  const tables = seconds === undefined ? (present ? named.filter(isLive) : named.slice(-1)) : named;
+  if (!backups || !head || !tables.some(({ windows }) => windows.length > 0)) {
+    if (!present) throw new ApiError('TableNotFoundException', `Table not found: ${name}`);
+    const reason = present.archive ? 'is still being prepared' : 'is not enabled';
+    throw new ApiError(
+      'PointInTimeRecoveryUnavailableException',
+      `Point in time recovery ${reason} for table '${name}'`,
+    );
+  }
+  const asked = seconds === undefined ? latestStamp(tables) : 1000 * Math.round(1000 * seconds);
+  // A window that is shorter than a millisecond is reported as the millisecond in which it lies.
+  const stamp =
+    tables
+      .flatMap(({ windows }) => windows)
+      .find((window) => window[0] > (asked ?? 0) && 1000 * windowInMs(window)[0] === asked)?.[0] ??
+    asked ??
+    0;
+  const [table] = tablesAt(tables, stamp);
+  if (!table)
+    throw new ApiError(
+      'InvalidRestoreTimeException',
+      'RestoreDateTime must be between EarliestRestorableDateTime and LatestRestorableDateTime',
+    );
+  const snapshot = await snapshotInArchive(backups.catalogue.access, head.archive, table, stamp);
+  return present && isLive(table) ? { ...snapshot, definition: definitionOf(present) } : snapshot;
+}

@@ -1,0 +1,50 @@
+import { optional, required, structure } from '../decode/collections.ts';
+import { integer, string } from '../decode/shape.ts';
+import { JsonBody } from '../encode/body.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { failureError } from '../plan/table.ts';
+import { findSegment, trimmedError } from '../streams/find.ts';
+import { decodeIterator, encodeIterator } from '../streams/names.ts';
+import { recordJson } from '../streams/records.ts';
+import { operation } from './operation.ts';
+
+const RECORDS_MAX = 1_000;
+const ITERATOR_LIFE_MS = 15 * 60_000;
+
+const input = structure('GetRecordsInput', {
+  ShardIterator: required(string({ min: 1, max: 2048 })),
+  Limit: optional(integer({ min: 1, max: RECORDS_MAX })),
+});
+
+export const getRecords = operation('GetRecords', input, async (parameters, call) => {
+  const { streams } = call.database;
+  const iterator = decodeIterator(parameters.ShardIterator);
+  if (!iterator) throw validationError('Invalid ShardIterator');
+  const { arn, stream: id, shard, epoch, after, issuedAt } = iterator;
+  const { stream, segment } = await findSegment(
+    call,
+    { arn, id },
+    (one) => one.shard === shard && one.epoch === epoch,
+  );
+  if (streams.now() - issuedAt > ITERATOR_LIFE_MS)
+    throw new ApiError(
+      'ExpiredIteratorException',
+      'The shard iterator has expired: it is valid for 15 minutes.',
+    );
+  if (!segment) throw trimmedError();
+  const limit = parameters.Limit ?? RECORDS_MAX;
+  const page = await streams.records(stream, segment, { after, limit }, call.onBackoff);
+  if (page.kind !== 'records') throw failureError(page);
+  if (after !== undefined && after < page.trimmed) throw trimmedError();
+  // Even an empty page fixes the place, so that a reader which is overtaken afterwards is told (Y5).
+  const reached = page.records.at(-1)?.position ?? after ?? page.trimmed;
+  const isAtEnd = segment.state === 'closed' && reached >= page.last;
+  const next = { ...iterator, after: reached, issuedAt: streams.now() };
+  return new JsonBody()
+    .rawList(
+      'Records',
+      page.records.map((record) => recordJson(stream, segment, record)),
+    )
+    .member('NextShardIterator', isAtEnd ? undefined : encodeIterator(next))
+    .finish();
+});

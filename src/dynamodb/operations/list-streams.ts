@@ -1,0 +1,43 @@
+import { optional, structure } from '../decode/collections.ts';
+import { integer, string } from '../decode/shape.ts';
+import { managedTableName } from '../decode/table-name.ts';
+import { jsonBytes } from '../encode/body.ts';
+import { validationError } from '../errors.ts';
+import { newestStreams } from '../streams/find.ts';
+import { partsOfArn, streamArn, streamLabel } from '../streams/names.ts';
+import { operation } from './operation.ts';
+
+const STREAMS_MAX = 100;
+
+const input = structure('ListStreamsInput', {
+  TableName: optional(managedTableName()),
+  Limit: optional(integer({ min: 1 })),
+  ExclusiveStartStreamArn: optional(string()),
+});
+
+/** Streams are listed by the names of their tables, and those of one table from the oldest to the newest. */
+export const listStreams = operation('ListStreams', input, async (parameters, call) => {
+  const {
+    TableName: name,
+    ExclusiveStartStreamArn: start,
+    Limit: limit = STREAMS_MAX,
+  } = parameters;
+  const after = start === undefined ? { tableName: '', label: '' } : partsOfArn(start);
+  if (!after) throw validationError(`Invalid StreamArn: ${start}`);
+  // A space sorts before every character of a name.
+  const from = `${after.tableName} ${after.label}`;
+  const found = (await newestStreams(call))
+    .filter(({ tableName }) => name === undefined || tableName === name)
+    .map((stream) => ({ stream, place: `${stream.tableName} ${streamLabel(stream)}` }))
+    .filter(({ place }) => place > from)
+    .sort((a, b) => (a.place < b.place ? -1 : 1));
+  const page = found.slice(0, Math.min(limit, STREAMS_MAX)).map(({ stream }) => ({
+    StreamArn: streamArn(stream),
+    TableName: stream.tableName,
+    StreamLabel: streamLabel(stream),
+  }));
+  return jsonBytes({
+    Streams: page,
+    LastEvaluatedStreamArn: found.length > page.length ? page.at(-1)?.StreamArn : undefined,
+  });
+});

@@ -1,0 +1,59 @@
+import { required, structure } from '../decode/collections.ts';
+import { boolean, string } from '../decode/shape.ts';
+import { managedTableName } from '../decode/table-name.ts';
+import { jsonBytes } from '../encode/body.ts';
+import { validationError } from '../errors.ts';
+import { describedTable, failureError, oldNodesError, tableInUse } from '../plan/table.ts';
+import { operation } from './operation.ts';
+
+const TableName = required(managedTableName());
+
+export const describeTimeToLive = operation(
+  'DescribeTimeToLive',
+  structure('DescribeTimeToLiveInput', { TableName }),
+  async (parameters, call) => {
+    const { timeToLive } = (await describedTable(call, parameters.TableName)).spec;
+    return jsonBytes({
+      TimeToLiveDescription: timeToLive
+        ? { AttributeName: timeToLive.attribute, TimeToLiveStatus: 'ENABLED' }
+        : { TimeToLiveStatus: 'DISABLED' },
+    });
+  },
+);
+
+const specification = structure('TimeToLiveSpecification', {
+  Enabled: required(boolean()),
+  AttributeName: required(string({ min: 1, max: 255 })),
+});
+
+/** DynamoDB refuses a second change within an hour, which only gets in the way of tests. */
+export const updateTimeToLive = operation(
+  'UpdateTimeToLive',
+  structure('UpdateTimeToLiveInput', {
+    TableName,
+    TimeToLiveSpecification: required(specification),
+  }),
+  async (parameters, call) => {
+    const { AttributeName: attribute, Enabled } = parameters.TimeToLiveSpecification;
+    const { database } = call;
+    const table = await describedTable(call, parameters.TableName);
+    if (table.status !== 'ACTIVE') throw tableInUse(table);
+    const present = table.spec.timeToLive?.attribute;
+    if (present !== undefined && present !== attribute) {
+      throw validationError(
+        `TimeToLive is active on a different AttributeName: current AttributeName is ${present}`,
+      );
+    }
+    if (Enabled === (present !== undefined))
+      throw validationError(`TimeToLive is already ${Enabled ? 'enabled' : 'disabled'}`);
+    const outcome =
+      (await database.oldNodes('time-to-live')) ??
+      (await (Enabled
+        ? database.alterTable(table, { timeToLive: { attribute, id: 0 } }, [])
+        : database.alterTable(table, {}, ['timeToLive'])));
+    if (outcome.kind === 'old-nodes') throw oldNodesError('Expiring items', outcome);
+    if (outcome.kind === 'busy') throw tableInUse(outcome.table);
+    if (outcome.kind !== 'altered') throw failureError(outcome);
+    return jsonBytes({ TimeToLiveSpecification: { AttributeName: attribute, Enabled } });
+  },
+);

@@ -1,0 +1,41 @@
+/** The share of the time that the threads must have waited for the disk, while there were jobs for at least so many milliseconds. */
+const BUSY_SHARE = 0.6;
+const WINDOW_MS = 20;
+
+/**
+ * Decides whether another reader thread would help. A thread costs memory, and tens of milliseconds to start. If the jobs wait for a
+ * processor and not for the disk, more threads only take time from the event loop.
+ */
+export class ReaderDemand {
+  /** Since the last decision: for how long there were jobs, the most at once, and the times of those that went to the disk. */
+  #activeMs = 0;
+  #jobs = 0;
+  #readsMs: number[] = [];
+  #countedAt = 0;
+
+  /** Must be called when there is a job after there were none. */
+  resume(now: number): void {
+    this.#countedAt = now;
+  }
+
+  /** Counts a job that went to the disk. */
+  count(readMs: number): void {
+    this.#readsMs.push(readMs);
+  }
+
+  /** Must be called when results were collected. `jobs` is the number of those that were in flight before. */
+  exceeds(threads: number, jobs: number, now: number): boolean {
+    this.#activeMs += now - this.#countedAt;
+    this.#countedAt = now;
+    this.#jobs = Math.max(this.#jobs, jobs);
+    if (this.#activeMs < WINDOW_MS) return false;
+    // The time of a read includes the wait for a processor after it. The fast ones show what the disk takes.
+    const reads = this.#readsMs.sort((a, b) => a - b);
+    const diskMs = reads.length * (reads[reads.length >> 2] ?? 0);
+    const isBusy = this.#jobs > threads && diskMs > BUSY_SHARE * threads * this.#activeMs;
+    this.#activeMs = 0;
+    this.#jobs = 0;
+    this.#readsMs = [];
+    return isBusy;
+  }
+}

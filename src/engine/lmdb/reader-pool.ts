@@ -1,0 +1,207 @@
+import type { Worker } from 'node:worker_threads';
+import { InvariantError } from '../../invariant/index.ts';
+import { clearInterval, performance, setImmediate, setInterval } from '../../timers/index.ts';
+import { FETCHES_MAX, type Wanted, type WantedRange } from '../engine.ts';
+import { ColdDetector } from './cold-detector.ts';
+import { type FetchJob, type FetchResult, type FetchSlots, fetchSlots } from './fetch-slots.ts';
+import { reasonOf } from './lmdb-error.ts';
+import { ReaderDemand } from './reader-demand.ts';
+import { startReaderThread } from './reader-thread.ts';
+
+/** Each thread has one read in flight. */
+const THREADS_MAX = 16;
+const THREAD_BYTES = 8 * 1024 * 1024;
+/** So many threads help with one range, so that it leaves the others for single keys. */
+const STRIPES_MAX = 7;
+/** The threads end after one to two of these times without a job, in milliseconds. */
+const IDLE_MS = 30_000;
+
+const NO_RESULT: FetchResult = { wasSlow: false, readUs: 0, leavesLeft: 0 };
+
+/** Threads that share their slots. They end together, since a thread that is terminated may have taken a job. */
+interface Crew {
+  readonly slots: FetchSlots;
+  readonly threads: Worker[];
+  readonly free: number[];
+  /** By their slots. */
+  readonly jobs: Map<number, (result: FetchResult) => void>;
+  readonly idleTimer: NodeJS.Timeout;
+  readonly demand: ReaderDemand;
+  isStarting: boolean;
+  wasUsed: boolean;
+}
+
+/**
+ * Fetches pages of LMDB's file on threads of its own. The four threads of libuv would be too few, and the log needs them. A node whose
+ * data is in memory has none of these threads: they are started one by one while jobs wait for the disk.
+ */
+export class ReaderPool {
+  readonly #file: string;
+  readonly #notice: (message: string) => void;
+  readonly #detector = new ColdDetector();
+  #threadsMax: number;
+  #crew: Crew | undefined;
+  #stripes = 0;
+  #ended: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+  #wakes = false;
+  readonly #wake = () => {
+    this.#wakes = false;
+    this.#crew?.slots.wake();
+  };
+
+  constructor(
+    file: string,
+    notice: (message: string) => void,
+    memoryBytes = Number.POSITIVE_INFINITY,
+  ) {
+    this.#threadsMax = Math.min(THREADS_MAX, Math.floor(memoryBytes / THREAD_BYTES));
+    this.#file = file;
+    this.#notice = notice;
+  }
+
+  get isCold(): boolean {
+    return this.#threadsMax > 0 && this.#detector.isCold;
+  }
+
+  /** Must be called after each commit. */
+  committed(): void {
+    this.#crew?.slots.committed();
+  }
+
+  /** See `Engine.fetch`. */
+  fetch(wanted: Wanted, done: () => void): void {
+    this.#submit({ wanted, leaves: 1, first: 0, stride: 0 }, ({ wasSlow, leavesLeft }) => {
+      this.#detector.fetched(wasSlow);
+      if (leavesLeft === 0 || wanted instanceof Uint8Array) done();
+      else this.#fetchRest(wanted, leavesLeft, done);
+    });
+  }
+
+  /** Fetches that are in flight never end. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#dismiss();
+    await this.#ended;
+  }
+
+  /** Most ranges end in their first leaf. The leaves of a longer one are anywhere in the file, so several threads read them. */
+  #fetchRest(wanted: WantedRange, leavesLeft: number, done: () => void): void {
+    const all = { wanted, leaves: Number.POSITIVE_INFINITY, first: 0, stride: 0 };
+    this.#submit(all, ({ wasSlow }) => {
+      this.#detector.fetched(wasSlow);
+      done();
+    });
+    const spare = (this.#crew?.slots.SLOTS ?? 0) - FETCHES_MAX - this.#stripes;
+    const stride = Math.min(STRIPES_MAX, leavesLeft - 1, spare);
+    for (let i = 0; i < stride; i++) {
+      this.#stripes++;
+      this.#submit({ wanted, leaves: 1 + leavesLeft, first: 2 + i, stride }, () => this.#stripes--);
+    }
+  }
+
+  #submit(job: FetchJob, done: (result: FetchResult) => void): void {
+    if (this.#isClosed) return;
+    if (this.#threadsMax === 0) {
+      this.#skip([done]);
+      return;
+    }
+    this.#crew ??= this.#newCrew();
+    const crew = this.#crew;
+    const slot = crew.free.pop();
+    if (slot === undefined) throw new InvariantError(`more than ${FETCHES_MAX} fetches at a time`);
+    crew.wasUsed = true;
+    crew.jobs.set(slot, done);
+    crew.slots.submit(slot, job);
+    // A thread that is woken may take the processor from this one. That should not happen for each job of a batch.
+    if (!this.#wakes) void Promise.resolve().then(this.#wake);
+    this.#wakes = true;
+    // The process stays alive while it waits for a job.
+    if (crew.jobs.size === 1) {
+      crew.threads[0]?.ref();
+      crew.demand.resume(performance.now());
+    }
+    if (crew.threads.length === 0) this.#addThread(crew);
+  }
+
+  #newCrew(): Crew {
+    const slots = fetchSlots();
+    const idleTimer = setInterval(() => {
+      if (!crew.wasUsed && crew.jobs.size === 0) this.#dismiss();
+      crew.wasUsed = false;
+    }, IDLE_MS).unref();
+    const crew: Crew = {
+      slots,
+      threads: [],
+      free: Array.from({ length: slots.SLOTS }, (_, i) => slots.SLOTS - 1 - i),
+      jobs: new Map(),
+      idleTimer,
+      demand: new ReaderDemand(),
+      isStarting: false,
+      wasUsed: true,
+    };
+    return crew;
+  }
+
+  #addThread(crew: Crew): void {
+    crew.isStarting = true;
+    let thread: Worker;
+    try {
+      thread = startReaderThread(this.#file, crew.slots.memory);
+    } catch (error) {
+      this.#onError(crew, error);
+      return;
+    }
+    thread.on('error', (error) => this.#onError(crew, error));
+    thread.on('message', (message: 'ready' | 'done') => {
+      if (crew !== this.#crew) return;
+      if (message === 'done') this.#collect(crew);
+      else crew.isStarting = false;
+    });
+    if (crew.threads.push(thread) > 1) thread.unref();
+  }
+
+  #collect(crew: Crew): void {
+    const { slots, jobs, free, threads, demand } = crew;
+    const outstanding = jobs.size;
+    slots.listen();
+    // The callbacks submit further jobs, which belong to a later turn.
+    const results: [(result: FetchResult) => void, FetchResult][] = [];
+    for (const [slot, done] of jobs) {
+      const result = slots.result(slot);
+      if (!result) continue;
+      jobs.delete(slot);
+      free.push(slot);
+      if (result.wasSlow) demand.count(result.readUs / 1000);
+      results.push([done, result]);
+    }
+    if (jobs.size === 0) threads[0]?.unref();
+    const needsMore = demand.exceeds(threads.length, outstanding, performance.now());
+    if (needsMore && !crew.isStarting && threads.length < this.#threadsMax) this.#addThread(crew);
+    for (const [done, result] of results) done(result);
+  }
+
+  /** The system may allow no more threads or files. The node goes on with fewer, and without any if need be. */
+  #onError(crew: Crew, error: unknown): void {
+    if (crew !== this.#crew) return;
+    this.#threadsMax = crew.threads.length >> 1;
+    this.#notice(`${this.#threadsMax} threads are left to read ${this.#file}: ${reasonOf(error)}`);
+    this.#dismiss();
+    this.#skip([...crew.jobs.values()]);
+  }
+
+  #skip(jobs: readonly ((result: FetchResult) => void)[]): void {
+    setImmediate(() => {
+      for (const done of jobs) if (!this.#isClosed) done(NO_RESULT);
+    });
+  }
+
+  #dismiss(): void {
+    const crew = this.#crew;
+    if (!crew) return;
+    this.#crew = undefined;
+    clearInterval(crew.idleTimer);
+    const ends = crew.threads.map((thread) => thread.terminate());
+    this.#ended = Promise.all([this.#ended, ...ends]).then(() => {});
+  }
+}

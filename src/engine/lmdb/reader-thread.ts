@@ -1,0 +1,169 @@
+import type * as Fs from 'node:fs';
+import type { MessagePort, Worker } from 'node:worker_threads';
+import type { WantedRange } from '../engine.ts';
+import { type FetchJob, fetchSlots } from './fetch-slots.ts';
+import { ENVIRONMENT, RECORDS } from './options.ts';
+import { pageFormat, type Tree } from './page-format.ts';
+import { type Require, startThread } from './start-thread.ts';
+import { treeReader } from './tree-reader.ts';
+
+interface ThreadData {
+  readonly file: string;
+  readonly pageBytes: number;
+  readonly records: string;
+  readonly memory: SharedArrayBuffer;
+}
+
+const PARTS = { fetchSlots, pageFormat, treeReader };
+
+/** Starts a thread that takes jobs from the slots until it is terminated. It sends `ready` first, and `done` when there are results. */
+export function startReaderThread(file: string, memory: SharedArrayBuffer): Worker {
+  const pageBytes = ENVIRONMENT.pageSize;
+  const workerData: ThreadData = { file, pageBytes, records: RECORDS.name, memory };
+  // The options of the process may load code into each thread, which this one does not need.
+  const options = { workerData, execArgv: [], env: {} };
+  const resourceLimits = { maxYoungGenerationSizeMb: 1 };
+  return startThread(runReaderThread, PARTS, { ...options, resourceLimits });
+}
+
+/**
+ * Reads the pages that LMDB will need for a job, so that they are in the page cache. It runs in the thread, so that it must not refer to
+ * anything outside.
+ *
+ * The thread has no transaction, so a commit may use a page again while the thread is on its way there. It may then read the wrong pages,
+ * which does no harm: nothing of what it reads is used.
+ */
+function runReaderThread(require: Require, parts: typeof PARTS): void {
+  /** A read from the page cache takes a few microseconds. */
+  const SLOW_MS = 0.04;
+  const VALUE_BYTES = 64 * 1024;
+  const { parentPort, workerData } = require('node:worker_threads') as {
+    parentPort: MessagePort;
+    workerData: ThreadData;
+  };
+  const fs = require('node:fs') as typeof Fs;
+  const { pageBytes } = workerData;
+  const fd = fs.openSync(workerData.file, 'r');
+  const slots = parts.fetchSlots(workerData.memory);
+  const format = parts.pageFormat(pageBytes);
+  const scratch = Buffer.allocUnsafeSlow(VALUE_BYTES);
+  /** The page that was read last on each level. Those of the upper levels are the same for many jobs. */
+  const levels: { number: number; readonly page: Buffer }[] = [];
+  let commits: number | undefined;
+  let tree: Tree = { root: undefined, depth: 0 };
+  let reads = 0;
+  let slowReads = 0;
+  let readUs = 0;
+
+  const read = (into: Buffer, length: number, position: number): void => {
+    const began = performance.now();
+    if (fs.readSync(fd, into, 0, length, position) === 0) throw new RangeError('no such page');
+    const ms = performance.now() - began;
+    readUs += 1000 * ms;
+    reads++;
+    if (ms > SLOW_MS * Math.ceil(length / pageBytes)) slowReads++;
+  };
+
+  const pageAt = (number: number, level: number, { depth }: Tree): Buffer => {
+    levels[level] ??= { number: -1, page: Buffer.allocUnsafeSlow(pageBytes) };
+    const held = levels[level];
+    if (held.number === number && level < depth) return held.page;
+    held.number = -1;
+    read(held.page, pageBytes, number * pageBytes);
+    if (!format.isKind(held.page, level < depth ? format.BRANCH : format.LEAF)) {
+      throw new RangeError('the page has been used again');
+    }
+    held.number = number;
+    return held.page;
+  };
+  const reader = parts.treeReader(format, pageAt);
+
+  const findTree = (): void => {
+    const now = slots.commits();
+    if (now === commits) return;
+    for (const held of levels) if (held) held.number = -1;
+    read(scratch, pageBytes + format.metaBytes, 0);
+    tree = reader.named(format.head(scratch, scratch.subarray(pageBytes)).main, workerData.records);
+    commits = now;
+  };
+
+  const fetchValue = (leaf: Buffer, i: number): void => {
+    const number = format.overflow(leaf, i);
+    if (number === undefined) return;
+    const length = format.headBytes + format.valueBytes(leaf, i);
+    for (let at = 0; at < length; at += VALUE_BYTES) {
+      read(scratch, Math.min(VALUE_BYTES, length - at), number * pageBytes + at);
+    }
+  };
+
+  const fetchKey = (key: Uint8Array): void => {
+    const leaf = reader.leafFor(tree, key);
+    if (!leaf) return;
+    const i = reader.indexOf(leaf, key);
+    if (i < format.count(leaf) && format.compare(leaf, i, key) === 0) fetchValue(leaf, i);
+  };
+
+  /** Returns `leavesLeft`. Like a cursor, it reads one record more than is asked for. */
+  const fetchRange = (range: WantedRange, leavesMax: number): number => {
+    const { from, to, reverse = false } = range;
+    let { keys, bytes } = range;
+    let leaves = 0;
+    for (const { number } of reader.leaves(tree, { start: reverse ? to : from, reverse })) {
+      const leaf = pageAt(number, tree.depth, tree);
+      const count = format.count(leaf);
+      const [low, high] = [reader.indexOf(leaf, from), reader.indexOf(leaf, to)];
+      for (let n = 0; n < high - low; n++) {
+        const i = reverse ? high - 1 - n : low + n;
+        fetchValue(leaf, i);
+        if (keys-- <= 0 || bytes <= 0) return 0;
+        bytes -= format.valueBytes(leaf, i);
+      }
+      if (reverse ? low > 0 : high < count) return 0;
+      if (++leaves < leavesMax) continue;
+      let leafBytes = 1;
+      for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
+      return Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
+    }
+    return 0;
+  };
+
+  const fetchStripe = ({ from, to, reverse = false }: WantedRange, job: FetchJob): void => {
+    let index = 0;
+    for (const { number, low, high } of reader.leaves(tree, {
+      start: reverse ? to : from,
+      reverse,
+    })) {
+      const isBeyond = reverse
+        ? high && Buffer.compare(high, from) <= 0
+        : low && Buffer.compare(low, to) >= 0;
+      if (isBeyond || index === job.leaves) return;
+      if (index >= job.first && (index - job.first) % job.stride === 0) {
+        pageAt(number, tree.depth, tree);
+      }
+      index++;
+    }
+  };
+
+  parentPort.postMessage('ready');
+  for (;;) {
+    const slot = slots.take();
+    let leavesLeft = 0;
+    reads = 0;
+    slowReads = 0;
+    readUs = 0;
+    try {
+      const job = slots.job(slot);
+      const { wanted } = job;
+      findTree();
+      if (wanted instanceof Uint8Array) fetchKey(wanted);
+      else if (job.stride > 0) fetchStripe(wanted, job);
+      else leavesLeft = fetchRange(wanted, job.leaves);
+    } catch {
+      // If the file is damaged, the read that follows or the scrub reports it.
+      commits = undefined;
+    }
+    // Among the many reads of a range, some are slow only because the thread was preempted.
+    const wasSlow = 8 * slowReads > reads;
+    if (slots.finish(slot, { wasSlow, readUs, leavesLeft })) parentPort.postMessage('done');
+  }
+}

@@ -1,0 +1,106 @@
+import type { PageFormat, Tree } from './page-format.ts';
+
+/** Returns a page of a tree. The root has level 1. The memory may be used again for the next page of the same level. */
+export type PageAt = (number: number, level: number, tree: Tree) => Buffer;
+
+export interface Walk {
+  /** The walk begins at the leaf to which a search for this key leads. Undefined: at the first one. */
+  readonly start: Uint8Array | undefined;
+  readonly reverse?: boolean;
+  /** Whether the keys are numbers, as in the tree of the free pages. */
+  readonly hasNumbers?: boolean;
+}
+
+/** Searches lead to this leaf for the keys from `low` on and below `high`. Undefined: there is no such bound. */
+export interface LeafPlace {
+  readonly number: number;
+  readonly low: Uint8Array | undefined;
+  readonly high: Uint8Array | undefined;
+}
+
+export type TreeReader = ReturnType<typeof treeReader>;
+
+/**
+ * Finds its way in LMDB's trees with ordinary reads. Unlike an access to the memory map, these can bypass the page cache, take a whole
+ * page at once, and fail with an error instead of a signal. It runs in threads, so that it must not refer to anything outside.
+ */
+export function treeReader(format: PageFormat, pageAt: PageAt) {
+  /** The number of nodes from `first` on whose keys are below `key`, or below or equal to it, plus `first`. */
+  const search = (
+    page: Buffer,
+    first: number,
+    key: Uint8Array,
+    passesEqual: boolean,
+    hasNumbers: boolean,
+  ): number => {
+    let low = first;
+    let high = format.count(page);
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const order = format.compare(page, middle, key, hasNumbers);
+      if (order < 0 || (passesEqual && order === 0)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
+
+  const childFor = (branch: Buffer, key: Uint8Array, hasNumbers = false) =>
+    search(branch, 1, key, true, hasNumbers) - 1;
+
+  function* below(tree: Tree, place: LeafPlace, level: number, walk: Walk): Generator<LeafPlace> {
+    if (level >= tree.depth) {
+      yield place;
+      return;
+    }
+    const branch = pageAt(place.number, level, tree);
+    const last = format.count(branch) - 1;
+    const { start, reverse = false, hasNumbers } = walk;
+    const first = start ? childFor(branch, start, hasNumbers) : reverse ? last : 0;
+    for (let i = first; i >= 0 && i <= last; i += reverse ? -1 : 1) {
+      const child = {
+        number: format.child(branch, i),
+        low: i > 0 ? format.key(branch, i) : place.low,
+        high: i < last ? format.key(branch, i + 1) : place.high,
+      };
+      yield* below(tree, child, level + 1, i === first ? walk : { ...walk, start: undefined });
+    }
+  }
+
+  /** Yields the leaves in the order of their keys. Only branches are read. */
+  function* leaves(tree: Tree, walk: Walk): Generator<LeafPlace> {
+    if (tree.root === undefined) return;
+    yield* below(tree, { number: tree.root, low: undefined, high: undefined }, 1, walk);
+  }
+
+  return {
+    leaves,
+
+    /** Reads the leaf that has the key, if any has. */
+    leafFor: (tree: Tree, key: Uint8Array): Buffer | undefined => {
+      if (tree.root === undefined) return undefined;
+      let page = pageAt(tree.root, 1, tree);
+      for (let level = 2; level <= tree.depth; level++) {
+        page = pageAt(format.child(page, childFor(page, key)), level, tree);
+      }
+      return page;
+    },
+
+    /** The index of the first node of a leaf whose key is not below `key`. */
+    indexOf: (leaf: Buffer, key: Uint8Array, hasNumbers = false): number =>
+      search(leaf, 0, key, false, hasNumbers),
+
+    /** The tree of a named database. It is empty if there is none. */
+    named: (main: Tree, name: string): Tree => {
+      for (const { number } of leaves(main, { start: undefined })) {
+        const leaf = pageAt(number, main.depth, main);
+        for (let i = 0; i < format.count(leaf); i++) {
+          // The key may end with a zero byte.
+          const isNamed = format.key(leaf, i).toString('latin1', 0, name.length) === name;
+          const tree = isNamed ? format.tree(leaf, i) : undefined;
+          if (tree) return tree;
+        }
+      }
+      return { root: undefined, depth: 0 };
+    },
+  };
+}

@@ -1,0 +1,41 @@
+import type { Bytes } from './rows.ts';
+
+/** Takes bytes from a source in other portions than they come in. */
+export class ByteQueue {
+  readonly #source: AsyncIterator<Uint8Array>;
+  #held: Buffer = Buffer.alloc(0);
+
+  constructor(bytes: Bytes) {
+    this.#source = bytes[Symbol.asyncIterator]();
+  }
+
+  /** The next bytes, which stay in the queue. There are fewer only at the end. */
+  async peek(count: number): Promise<Buffer> {
+    const parts: Uint8Array[] = [this.#held];
+    for (let length = this.#held.length; length < count; ) {
+      const next = await this.#source.next();
+      if (next.done) break;
+      parts.push(next.value);
+      length += next.value.length;
+    }
+    if (parts.length > 1) this.#held = Buffer.concat(parts);
+    return this.#held.subarray(0, count);
+  }
+
+  async take(count: number): Promise<Buffer> {
+    const taken = await this.peek(count);
+    this.#held = this.#held.subarray(taken.length);
+    return taken;
+  }
+
+  /** All that is left, in chunks of at most this size. */
+  async *rest(bytesMax = 65_536): AsyncGenerator<Buffer> {
+    while ((await this.peek(1)).length > 0) {
+      yield await this.take(Math.min(this.#held.length, bytesMax));
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#source.return?.();
+  }
+}

@@ -1,0 +1,71 @@
+import { pipeline } from 'node:stream';
+import { createGunzip, createGzip } from 'node:zlib';
+import { ByteQueue } from './byte-queue.ts';
+import { type Bytes, FormatError } from './rows.ts';
+import { isZstd, unzstd } from './zstd.ts';
+
+export type Compression = 'none' | 'gzip' | 'zstd';
+
+/** Real data shrinks to a tenth or a fiftieth. A file of one repeated byte shrinks to a thousandth with gzip, and further with zstd. */
+export const EXPANSION_MAX = 500;
+/** So much may come out of any file. */
+const FREE_BYTES = 32 * 1024 * 1024;
+const CHUNK_BYTES = 65_536;
+/** Small, so that what was taken from the source is close to what was decompressed. */
+const INPUT_BYTES = 4_096;
+
+/** With `detect`, the first bytes decide. */
+export async function* decompress(
+  bytes: Bytes,
+  compression: Compression | 'detect',
+  expansionMax = EXPANSION_MAX,
+): AsyncGenerator<Uint8Array> {
+  const queue = new ByteQueue(bytes);
+  try {
+    const kind = compression === 'detect' ? compressionOf(await queue.peek(4)) : compression;
+    if (kind === 'none') return yield* queue.rest();
+    let [taken, given] = [0, 0];
+    const counted = async function* () {
+      for await (const chunk of queue.rest(INPUT_BYTES)) {
+        taken += chunk.length;
+        yield chunk;
+      }
+    };
+    for await (const chunk of kind === 'gzip'
+      ? gunzip(counted(), () => taken)
+      : unzstd(counted())) {
+      given += chunk.length;
+      if (given > FREE_BYTES + expansionMax * taken) {
+        const reason = `it expands to more than ${expansionMax} times its size`;
+        throw new FormatError(reason, undefined, 'expansion');
+      }
+      yield chunk;
+    }
+  } finally {
+    await queue.close();
+  }
+}
+
+function compressionOf(head: Buffer): Compression {
+  if (head[0] === 0x1f && head[1] === 0x8b) return 'gzip';
+  return isZstd(head) ? 'zstd' : 'none';
+}
+
+async function* gunzip(bytes: Bytes, taken: () => number): AsyncGenerator<Uint8Array> {
+  const stream = createGunzip({ chunkSize: CHUNK_BYTES });
+  try {
+    // The iteration gets every error of the pipeline.
+    yield* pipeline(bytes, stream, () => {});
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!code?.startsWith('Z_')) throw error;
+    throw new FormatError(`it is damaged, or not gzip: ${message}`);
+  }
+  // zlib ends without an error at a zero that follows a member.
+  if (stream.bytesWritten < taken()) throw new FormatError('it has other data after its gzip');
+}
+
+/** The fastest level takes a third of the time of the usual one, for a sixth more bytes. */
+export async function* gzip(bytes: Bytes): AsyncGenerator<Uint8Array> {
+  yield* pipeline(bytes, createGzip({ level: 1, chunkSize: CHUNK_BYTES }), () => {});
+}

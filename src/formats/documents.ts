@@ -1,0 +1,181 @@
+import { IonParser } from './ion-parser.ts';
+import { ExactNumber, JsonParser } from './json-parser.ts';
+import { foldedName, rowOf } from './keys.ts';
+import { isMembers, type Members, membersOf } from './members.ts';
+import type { ReadOptions } from './options.ts';
+import { attributesOf, isTypedValue } from './plain.ts';
+import { FormatError, type Row, shown } from './rows.ts';
+import { INCOMPLETE, SyntaxFault, type TextWindow } from './text-window.ts';
+
+const MORE_PAGES = ['LastEvaluatedKey', 'NextToken'];
+const SCAN_MEMBERS = ['Count', 'ScannedCount', 'ConsumedCapacity', '$metadata', ...MORE_PAGES];
+/** An object that begins like the output of Scan, and is longer than this, is no item. */
+const PLAIN_ITEM_LENGTH_MAX = 1024 * 1024;
+
+/** Reads JSON or Ion: values in a row, each of which is an item, a list of items, or the output of Scan or Query. */
+export class DocumentReader {
+  readonly #window: TextWindow;
+  readonly #options: ReadOptions;
+  readonly #parser: JsonParser;
+  readonly #keyNames: readonly string[];
+  #hasMorePages = false;
+
+  constructor(window: TextWindow, options: ReadOptions) {
+    this.#window = window;
+    this.#options = options;
+    this.#parser = options.format === 'ion' ? new IonParser(window) : new JsonParser(window);
+    this.#keyNames = options.keys.filter((key) => !key.isOfIndex).map(({ name }) => name);
+  }
+
+  async *rows(): AsyncGenerator<Row> {
+    const { format, isStrict, notice } = this.#options;
+    const takesScans = format === 'json' && !isStrict;
+    try {
+      for (;;) {
+        const first = await this.#step((parser) => parser.nextAtTop());
+        if (first === '') break;
+        if (first === '[' && (format === 'ion' || takesScans)) yield* this.#list();
+        else if (first === '{' && takesScans && (await this.#isScan())) yield* this.#scan();
+        else yield await this.#window.read(() => this.#line());
+      }
+    } catch (error) {
+      if (!(error instanceof SyntaxFault)) throw error;
+      throw new FormatError(error.reason, this.#window.lineAt(error.at));
+    }
+    if (this.#hasMorePages)
+      notice?.('its last page names a next one, so that it has only a part of the table');
+  }
+
+  /** Parses something, and goes past it. */
+  #step<T>(parse: (parser: JsonParser) => T): Promise<T> {
+    return this.#window.read(() => {
+      const result = parse(this.#parser.restart());
+      this.#window.advance(this.#parser.at);
+      return result;
+    });
+  }
+
+  /** After a fault, a file with an item on each line goes on in the next line. In an indented one, nothing tells where to go on. */
+  #line(): Row {
+    const window = this.#window;
+    const { line } = window;
+    try {
+      const row = this.#row(this.#parser.restart());
+      window.advance(this.#parser.at);
+      return row;
+    } catch (error) {
+      if (!(error instanceof SyntaxFault)) throw error;
+      const end = window.afterLine(window.at);
+      if (/[[{]$/.test(window.text.slice(window.at, end).trimEnd())) throw error;
+      const problem = error.at < end ? error.reason : 'the line ends within its item';
+      window.advance(end);
+      return { line, problem };
+    }
+  }
+
+  async *#list(): AsyncGenerator<Row> {
+    let goesOn = await this.#step((parser) => parser.take('[') && !parser.take(']'));
+    while (goesOn) {
+      await this.#step((parser) => parser.next());
+      yield await this.#step((parser) => this.#row(parser));
+      goesOn = await this.#step((parser) => parser.goesOn(']'));
+    }
+  }
+
+  async #isScan(): Promise<boolean> {
+    const window = this.#window;
+    const parses = (parse: (parser: JsonParser) => boolean) => {
+      try {
+        return parse(this.#parser.restart());
+      } catch (error) {
+        if (error instanceof SyntaxFault) return false;
+        throw error;
+      }
+    };
+    if (!(await window.read(() => parses((parser) => this.#toItems(parser))))) return false;
+    // A plain item may have a list of this name too, but it also has a key.
+    await window.fill(PLAIN_ITEM_LENGTH_MAX);
+    try {
+      return !parses((parser) => this.#hasKey(membersOf(parser.value())));
+    } catch (error) {
+      if (error === INCOMPLETE) return true;
+      throw error;
+    }
+  }
+
+  /** Goes to the list `Items`, if only other members of Scan's output come before it. */
+  #toItems(parser: JsonParser): boolean {
+    this.#hasMorePages = false;
+    parser.expect('{');
+    for (let name = parser.name(); name !== 'Items'; name = parser.name()) {
+      if (!SCAN_MEMBERS.includes(name)) return false;
+      this.#passMember(parser, name);
+      parser.expect(',');
+    }
+    return parser.next() === '[';
+  }
+
+  async *#scan(): AsyncGenerator<Row> {
+    await this.#step((parser) => this.#toItems(parser));
+    yield* this.#list();
+    await this.#step((parser) => {
+      while (parser.goesOn('}')) {
+        const name = parser.name();
+        if (SCAN_MEMBERS.includes(name)) this.#passMember(parser, name);
+        else throw new SyntaxFault(`the output of Scan has no member ${shown(name)}`, parser.at);
+      }
+    });
+  }
+
+  #passMember(parser: JsonParser, name: string): void {
+    if (parser.value() !== null && MORE_PAGES.includes(name)) this.#hasMorePages = true;
+  }
+
+  #row(parser: JsonParser): Row {
+    const { line } = this.#window;
+    const value = parser.value();
+    if (parser.problem !== undefined) return { line, problem: parser.problem };
+    try {
+      return rowOf(line, this.#typed(value), this.#options.keys);
+    } catch (error) {
+      if (!(error instanceof TypeError)) throw error;
+      return { line, problem: error.message };
+    }
+  }
+
+  /** Throws a TypeError if the value can be no item. */
+  #typed(value: unknown): Members {
+    const { format, isStrict } = this.#options;
+    const outer = membersOf(value);
+    const isObject = (one: unknown) => isMembers(one) && !(one instanceof ExactNumber);
+    const isWrapped = isObject(outer['Item']) && Object.keys(outer).length === 1;
+    if (isStrict && !isWrapped) throw new TypeError('expected an object whose only member is Item');
+    if (!isObject(value)) throw new TypeError('expected an object');
+    const written = isWrapped ? membersOf(outer['Item']) : outer;
+    const item = isStrict ? written : this.#withKeyNames(written);
+    const isTyped = format === 'json' && (isStrict || isTypedValue(item[this.#keyNames[0] ?? '']));
+    return isTyped ? item : attributesOf(item, 'item');
+  }
+
+  #hasKey(item: Members): boolean {
+    return Object.hasOwn(this.#withKeyNames(item), this.#keyNames[0] ?? '');
+  }
+
+  /** A key that is missing may be there in another letter case. */
+  #withKeyNames(item: Members): Members {
+    let renamed = item;
+    for (const key of this.#keyNames) {
+      if (Object.hasOwn(item, key)) continue;
+      const [name, other] = Object.keys(item).filter(
+        (one) => foldedName(one) === foldedName(key) && !this.#keyNames.includes(one),
+      );
+      if (name === undefined || other !== undefined) continue;
+      this.#options.notice?.(`${shown(name)} is taken for the key ${shown(key)}`);
+      const entries = Object.entries(renamed);
+      renamed = Object.fromEntries(
+        entries.map(([one, value]) => [one === name ? key : one, value]),
+      );
+    }
+    return renamed;
+  }
+}

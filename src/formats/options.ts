@@ -1,0 +1,32 @@
+import type { KeyAttribute } from './keys.ts';
+import type { Format } from './rows.ts';
+
+/** A cell of a set is a list in JSON, and `JSON` is any plain value. */
+export type ColumnType = 'S' | 'N' | 'B' | 'BOOL' | 'SS' | 'NS' | 'BS' | 'JSON';
+export type DecimalMark = 'point' | 'comma';
+
+export interface Column {
+  readonly type: ColumnType;
+  readonly decimal: DecimalMark;
+}
+
+export interface ReadOptions {
+  readonly format: Format;
+  /** See `keysOfTable`. */
+  readonly keys: readonly KeyAttribute[];
+  /** Only UTF-8 is read, and nothing is guessed. In CSV, every attribute that is no key is a string. */
+  readonly isStrict?: boolean | undefined;
+  /** A label of the Encoding Standard. By default, UTF-8, UTF-16 and UTF-32 are recognized. */
+  readonly encoding?: string | undefined;
+  /** One character. By default it is found in the header, or is a comma if `isStrict`. */
+  readonly delimiter?: string | undefined;
+  /** The names of the columns of a CSV file that has no header. */
+  readonly header?: readonly string[] | undefined;
+  /** The types that the user has given to columns, and the mark in their numbers. Both are for `surveyColumns`. */
+  readonly types?: ReadonlyMap<string, ColumnType> | undefined;
+  readonly decimal?: DecimalMark | undefined;
+  /** The result of `surveyColumns`. Without it, columns that are no keys are strings. */
+  readonly columns?: ReadonlyMap<string, Column> | undefined;
+  /** Gets one line for each thing that was passed over or renamed. The same line may come many times. */
+  readonly notice?: ((message: string) => void) | undefined;
+}

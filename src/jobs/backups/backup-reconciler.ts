@@ -1,0 +1,141 @@
+import {
+  backupsFolder,
+  CATALOGUE,
+  DamagedError,
+  Folder,
+  folderOf,
+  isBeingRestored,
+  isId,
+  putBase,
+} from '../../backup/index.ts';
+import { Turns } from '../../budgets/index.ts';
+import type { BackupJob, ClusterMap, Command, Table } from '../../controller/index.ts';
+import { backupsOf, copiesOfCut, isCopied } from '../../controller/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../router/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+import { Garbage } from './garbage.ts';
+
+/** An attempt to cut that is this old has lost its node, in milliseconds. */
+const UNCUT_MS_MAX = 3 * REQUEST_TIMEOUT_MS;
+const UPLOADS_MAX = 8;
+
+export const SCHEDULED_NAME = 'scheduled';
+
+/**
+ * On the controller's leader: completes the backups whose tables are copied, begins scheduled ones, and deletes those beyond the retention
+ * and whatever failed backups have left in the store.
+ */
+export class BackupReconciler {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #garbage: Garbage;
+  /** The state of the schedule for which old backups were last deleted. */
+  #retained = '';
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    this.#garbage = new Garbage(context.clock, context.thresholds.garbageMs);
+  }
+
+  run(changed?: readonly Table[]): void {
+    const { map, leadsController, clusterClock } = this.#node;
+    if (!map.backups) return;
+    if (!leadsController) {
+      this.#garbage.forget();
+      return;
+    }
+    const { runner, backups } = this.#context;
+    const { jobs, schedule } = map.backups;
+    const time = clusterClock.now();
+    for (const job of jobs) {
+      const { cut, cutAt, beganAt } = job;
+      if (cutAt === undefined) {
+        if (Math.abs(time - beganAt) > UNCUT_MS_MAX)
+          runner.begin(cut, () => this.#end(cut, 'uncut'));
+      } else if (copiesOfCut(map, cut).every(({ copy }) => isCopied(copy.parts)))
+        runner.begin(cut, () => this.#complete(job, cutAt, map));
+    }
+    if (changed) return;
+    if (schedule && schedule.dueAt <= time && !jobs.some(({ isScheduled }) => isScheduled))
+      runner.begin('schedule', () => backups.create(SCHEDULED_NAME, undefined, true));
+    const retained = schedule ? `${schedule.newestAt} ${schedule.keep}` : '';
+    if (schedule && retained !== this.#retained)
+      runner.begin('retention', () => this.#retain(schedule.keep, retained));
+    if (backups.hasStore && this.#garbage.isDue) runner.begin('garbage', () => this.#sweep());
+  }
+
+  async #complete(
+    { id, name, header, isScheduled, cut }: BackupJob,
+    time: number,
+    map: ClusterMap,
+  ): Promise<void> {
+    const { catalogue } = this.#context.backups;
+    const backup = { id, name, clusterId: map.clusterId, time, isScheduled, header };
+    const folder = new Folder(catalogue.access, folderOf(backup));
+    const turns = new Turns(UPLOADS_MAX);
+    try {
+      const listed = new Set(await folder.sortedNames());
+      await catalogue.header(backup);
+      const tables = await Promise.all(
+        copiesOfCut(map, cut).map(async ({ table: { spec, uuid }, copy }) => ({
+          name: spec.name,
+          uuid,
+          ...(await turns.run(() => putBase(folder, 'parts', copy.parts, listed))),
+        })),
+      );
+      // The backup may have been cancelled, or completed by another leader and deleted since.
+      if (!(await this.#context.client.refreshMap())?.backups?.jobs.some((job) => job.cut === cut))
+        return;
+      await catalogue.add({ ...backup, tables });
+    } catch (error) {
+      if (!(error instanceof DamagedError)) throw error;
+      const reason = `${error.message}${error.isMissing ? ': do all nodes have the same backup store?' : ''}`;
+      this.#context.warn(`the backup ${id} has failed: ${reason}`);
+      return this.#end(cut, { reason });
+    }
+    await this.#end(cut, 'completed');
+  }
+
+  async #end(cut: number, end: Command<'end-backup'>['end']): Promise<void> {
+    await this.#context.controller.command({
+      kind: 'end-backup',
+      cut,
+      end,
+      time: this.#node.clusterClock.now(),
+    });
+  }
+
+  /** Only complete backups count, so that a schedule which fails deletes nothing. */
+  async #retain(keep: number, retained: string): Promise<void> {
+    const { backups } = this.#context;
+    const { manifests } = await backups.catalogue.backups();
+    const map = await backups.map();
+    if (map.backups?.schedule?.keep !== keep) return;
+    const own = manifests.filter(
+      ({ isScheduled, clusterId }) => isScheduled && clusterId === map.clusterId,
+    );
+    const old = own.slice(0, -keep);
+    const unused = old.filter((manifest) => !isBeingRestored(map, folderOf(manifest)));
+    for (const { id } of unused) await (await backups.delete(id)).files;
+    if (unused.length === old.length) this.#retained = retained;
+  }
+
+  /** Deletes the folders of this cluster that belong neither to a complete backup nor to one in progress. */
+  async #sweep(): Promise<void> {
+    const { backups } = this.#context;
+    const { catalogue } = backups;
+    const { clusterId } = this.#node.map;
+    const ids = (await new Folder(catalogue.access, backupsFolder(clusterId)).sortedNames()).filter(
+      isId,
+    );
+    // In this order, a backup that is completed meanwhile is found in one of the two.
+    const used = new Set(backupsOf(await backups.map()).jobs.map(({ id }) => id));
+    for (const id of await new Folder(catalogue.access, CATALOGUE).sortedNames()) used.add(id);
+    for (const id of this.#garbage.ripe(ids.filter((one) => !used.has(one)))) {
+      if (!(await catalogue.manifest(id)))
+        await new Folder(catalogue.access, folderOf({ clusterId, id })).deleteAll();
+    }
+  }
+}

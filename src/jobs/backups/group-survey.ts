@@ -1,0 +1,56 @@
+import type { GroupId, ShardId, Table, TableArchive } from '../../controller/index.ts';
+import type { ArchiveState } from '../../store/index.ts';
+import { archiveOf } from '../../store/index.ts';
+import type { ReportedSegment } from './journal-drain.ts';
+
+/** The answers of the groups in one round. All were asked after the map of the round was read. */
+export class GroupSurvey {
+  readonly #states: ReadonlyMap<GroupId, ArchiveState>;
+  readonly #resolved = new Map<string, number>();
+  readonly #segments = new Map<number | undefined, ReportedSegment[]>();
+
+  constructor(states: ReadonlyMap<GroupId, ArchiveState>) {
+    this.#states = states;
+    for (const [group, { stamp, shards, segments }] of states) {
+      for (const { archive, shard, epoch, resolved } of shards)
+        this.#resolved.set(`${archive} ${shard} ${epoch}`, resolved);
+      for (const segment of segments) {
+        const others = this.#segments.get(archiveOf(segment)) ?? [];
+        this.#segments.set(archiveOf(segment), others);
+        others.push({ group, stamp, segment });
+      }
+    }
+  }
+
+  get highestStamp(): number {
+    return [...this.#states.values()].reduce((highest, { stamp }) => Math.max(highest, stamp), 0);
+  }
+
+  segmentsOf(archive: number): readonly ReportedSegment[] {
+    return this.#segments.get(archive) ?? [];
+  }
+
+  /** One of these groups that has not answered. */
+  silentAmong(groups: readonly GroupId[]): GroupId | undefined {
+    return groups.find((group) => !this.#states.has(group));
+  }
+
+  /**
+   * The stamp up to which the reported segments have all changes of the table (P5), or the reason why there is none. Each shard must be
+   * served exactly as the map says. Its predecessors have then written their last records before any group was asked.
+   */
+  resolved(
+    { shards }: Table,
+    { id: archive, groups }: TableArchive,
+  ): { readonly stamp: number; readonly lowest: ShardId } | string {
+    const silent = this.silentAmong(groups);
+    if (silent !== undefined) return `group ${silent} does not answer`;
+    let found = { stamp: Number.POSITIVE_INFINITY, lowest: 0 };
+    for (const { id, epoch } of shards) {
+      const stamp = this.#resolved.get(`${archive} ${id} ${epoch}`);
+      if (stamp === undefined) return `shard ${id} is not served with the archive`;
+      if (stamp < found.stamp) found = { stamp, lowest: id };
+    }
+    return found;
+  }
+}

@@ -1,0 +1,42 @@
+/** What a node has last seen of its backup store. Times are in milliseconds since 1970. */
+export interface StoreReport {
+  readonly location: string;
+  readonly checkedAt: number;
+  /** Since when the store has had the file of this node. */
+  readonly writtenAt: number | null;
+  /** The nodes whose files this node finds in the store. */
+  readonly sees: readonly string[];
+  readonly error: string | null;
+}
+
+/** The state of a table's archive, as the controller's leader knows it. */
+export interface ArchiveReport {
+  readonly table: string;
+  /** The time up to which its changes are in the store, in milliseconds since 1970. */
+  readonly completeAt: number;
+  /** False while the base for the present changes is still to be copied. */
+  readonly isRestorable: boolean;
+  /** Why the last round has not advanced it. */
+  readonly obstacle: string | null;
+}
+
+/** So many archives are reported to other nodes. */
+const REPORTS_MAX = 20;
+
+/** What the jobs for backups have found on this node. */
+export class BackupMonitor {
+  store: StoreReport | undefined;
+  /** Empty unless the node leads the controller. */
+  archives: readonly ArchiveReport[] = [];
+  /** How often an archive has lost changes since the start. */
+  gaps = 0;
+
+  /** The archives that cannot be restored, and then those that are furthest behind. */
+  worstArchives(): ArchiveReport[] {
+    return this.archives
+      .toSorted(
+        (a, b) => Number(a.isRestorable) - Number(b.isRestorable) || a.completeAt - b.completeAt,
+      )
+      .slice(0, REPORTS_MAX);
+  }
+}

@@ -1,0 +1,103 @@
+import type { GroupId, NodeName } from '../../controller/index.ts';
+import type { ReplicaStates } from '../../engine/index.ts';
+import type { WriteAheadLog } from '../../log/index.ts';
+import { DiskError } from '../../ports/index.ts';
+import type { Peers } from '../../wire/index.ts';
+import type { NodeOptions } from '../options.ts';
+import type { Replicas } from './replicas.ts';
+
+/** A node that writes nothing asks for the free space once in this many ticks. */
+const IDLE_TICKS = 10;
+
+export interface DiskSpaceMonitorOptions {
+  readonly node: Pick<NodeOptions, 'identity' | 'background' | 'notice' | 'warn' | 'fatal'>;
+  readonly log: WriteAheadLog;
+  readonly states: ReplicaStates;
+  readonly replicas: Replicas;
+  readonly peers: Pick<Peers, 'isUp' | 'isDiskFull' | 'sendDiskFull'>;
+  readonly isStopped: () => boolean;
+}
+
+/** Watches the free space on this node's disk, and knows which groups take no more data because disks are full (L4). */
+export class DiskSpaceMonitor {
+  readonly #options: DiskSpaceMonitorOptions;
+  #ticks = 0;
+  #writes = -1;
+  #wasFull = false;
+  #isDeleting = false;
+  #isAnyPeerFull = false;
+
+  constructor(options: DiskSpaceMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** Whether this node has no more than its reserve. */
+  get isFull(): boolean {
+    return this.#options.states.isDiskFull || this.#options.log.isFull;
+  }
+
+  /** The free space that writes may still use, in bytes. */
+  get spareBytes(): number {
+    return this.#options.states.reserve.spareBytes;
+  }
+
+  /** Whether some group has no majority with free space. */
+  get isAnyGroupFull(): boolean {
+    if (!this.#isAnyPeerFull && !this.isFull) return false;
+    return this.#options.replicas.roster.groups.some(({ id }) => this.#missedBy(id) !== undefined);
+  }
+
+  /** The node whose full disk keeps a group that is led here from taking more data; undefined if there is none. */
+  fullNode(group: GroupId): NodeName | undefined {
+    if (this.isFull) return this.#options.node.identity.name;
+    return this.#isAnyPeerFull ? this.#missedBy(group) : undefined;
+  }
+
+  tick(): void {
+    const { node, log, states, replicas, peers } = this.#options;
+    if (++this.#ticks % IDLE_TICKS === 0 || log.writes !== this.#writes) {
+      this.#writes = log.writes;
+      states.reserve.look().catch(node.fatal);
+    }
+    log.tick(states.reserve.isNear(log.segmentBytes));
+    this.#isAnyPeerFull = replicas.roster.nodes.some(({ name }) => peers.isDiskFull(name));
+    this.#announce();
+    if (!this.#isDeleting && states.hasDeletedSpaces) this.#deleteSpaces();
+  }
+
+  /** A node with a full disk, if the nodes that have free space are no majority of the group. */
+  #missedBy(group: GroupId): NodeName | undefined {
+    const { node, replicas, peers } = this.#options;
+    const self = node.identity.name;
+    const nodes = replicas.members(group).flatMap((id) => replicas.nodeOf(group, id) ?? []);
+    const isFull = (name: NodeName) => (name === self ? this.isFull : peers.isDiskFull(name));
+    const withRoom = nodes.filter((name) => !isFull(name) && (name === self || peers.isUp(name)));
+    return 2 * withRoom.length > nodes.length ? undefined : nodes.find(isFull);
+  }
+
+  #announce(): void {
+    const { isFull } = this;
+    if (isFull === this.#wasFull) return;
+    this.#wasFull = isFull;
+    this.#options.peers.sendDiskFull(isFull);
+    const { identity, notice, warn = notice } = this.#options.node;
+    if (isFull) warn(`disk full on node ${identity.name}: delete items or tables, or enlarge it`);
+    else notice(`the disk of node ${identity.name} has room again`);
+  }
+
+  /** Deletes the states of replicas that were replaced or removed. If the disk is full, a later tick tries again. */
+  #deleteSpaces(): void {
+    const { node, log, states, isStopped } = this.#options;
+    const needsSpace = () => this.isFull || states.reserve.isNear(log.segmentBytes);
+    this.#isDeleting = true;
+    states
+      .deleteSpaces((bytes) => node.background.spend('bulk', bytes, needsSpace))
+      .catch((error) => {
+        const isFull = error instanceof DiskError && error.code === 'full';
+        if (!isFull && !isStopped()) node.fatal(error);
+      })
+      .finally(() => {
+        this.#isDeleting = false;
+      });
+  }
+}

@@ -1,0 +1,135 @@
+import { randomUUID } from 'node:crypto';
+import { constants } from 'node:fs';
+import { lstat, mkdir, open, readdir, rename, rmdir, unlink } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { Turns } from '../budgets/index.ts';
+import { codeOf } from '../platform/index.ts';
+import type { BackupStore } from '../ports/index.ts';
+import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
+import { NODE_CODEC } from './codec.ts';
+
+/** A directory, usually on a network file system. It is created when the first file is written. Only its owner may read it. */
+export class DirectoryStore implements BackupStore {
+  readonly location: string;
+  readonly codec = NODE_CODEC;
+  readonly #limitMs: number;
+  /** A mount that hangs keeps its thread for ever. The next call therefore waits until the last one has really ended. */
+  readonly #turns = new Turns(1);
+
+  constructor(location: string, limitMs = CALL_MS_MAX) {
+    this.location = location;
+    this.#limitMs = limitMs;
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#call('writing', name, async (path) => {
+      await this.#enter(dirname(name), true);
+      // It has the same owner as the file, so that it is deleted with it if it is left behind.
+      const temporary = join(dirname(path), `${basename(path)}.${randomUUID()}.tmp`);
+      try {
+        const file = await open(temporary, 'wx', 0o600);
+        try {
+          await file.writeFile(bytes);
+          await file.sync();
+        } finally {
+          await file.close();
+        }
+        await rename(temporary, path);
+      } catch (error) {
+        await unlink(temporary).catch(() => {});
+        throw error;
+      }
+      await syncFolder(dirname(path));
+    });
+  }
+
+  get(name: string, bytesMax: number): Promise<Uint8Array | undefined> {
+    return this.#call('reading', name, async (path) => {
+      if (!(await this.#enter(dirname(name), false))) return undefined;
+      // Without O_NONBLOCK, a pipe in the place of the file would never open.
+      const file = await open(
+        path,
+        constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
+      ).catch(unlessMissing);
+      if (!file) return undefined;
+      try {
+        const bytes = new Uint8Array(Math.min((await file.stat()).size, bytesMax));
+        let length = 0;
+        for (let more = bytes.length; more > 0 && length < bytes.length; length += more)
+          more = (await file.read(bytes, length, bytes.length - length, length)).bytesRead;
+        return bytes.subarray(0, length);
+      } finally {
+        await file.close();
+      }
+    });
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#call('deleting', name, async (path) => {
+      if (!(await this.#enter(dirname(name), false))) return;
+      await unlink(path).catch(unlessMissing);
+      // As in S3, a folder exists only through its files.
+      for (let folder = dirname(name); folder.includes('/'); folder = dirname(folder)) {
+        if (
+          !(await rmdir(join(this.location, folder)).then(
+            () => true,
+            () => false,
+          ))
+        )
+          break;
+      }
+    });
+  }
+
+  async *list(folder: string): AsyncIterable<string> {
+    const names = await this.#call('listing', folder, async (path) =>
+      (await this.#enter(folder, false)) ? readdir(path).catch(unlessMissing) : undefined,
+    );
+    for (const name of names ?? []) if (!name.endsWith('.tmp')) yield name;
+  }
+
+  async #call<T>(verb: string, name: string, call: (path: string) => Promise<T>): Promise<T> {
+    checkName(name);
+    const path = join(this.location, name);
+    return bounded(`${verb} ${path}`, this.#limitMs, (signal) =>
+      this.#turns.run(() => {
+        signal.throwIfAborted();
+        return call(path);
+      }),
+    );
+  }
+
+  /** Checks that a folder of the store is reached without a symbolic link. Resolves with false if it does not exist. */
+  async #enter(folder: string, creates: boolean): Promise<boolean> {
+    let path = this.location;
+    for (const segment of folder === '.' ? [] : folder.split('/')) {
+      path = join(path, segment);
+      const found = await lstat(path).catch(unlessMissing);
+      if (found && !found.isDirectory()) throw new Error(`${path} is not a directory`);
+      if (found) continue;
+      if (!creates) return false;
+      await mkdir(path, { recursive: true, mode: 0o700 });
+      await syncFolder(dirname(path));
+    }
+    return true;
+  }
+}
+
+function unlessMissing(error: unknown): undefined {
+  if (codeOf(error) === 'ENOENT') return undefined;
+  throw error;
+}
+
+/** Some systems cannot sync a directory. */
+async function syncFolder(path: string): Promise<void> {
+  try {
+    const folder = await open(path, 'r');
+    try {
+      await folder.sync();
+    } finally {
+      await folder.close();
+    }
+  } catch (error) {
+    if (!['EINVAL', 'EISDIR', 'EPERM', 'ENOTSUP'].includes(codeOf(error))) throw error;
+  }
+}

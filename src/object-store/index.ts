@@ -1,0 +1,9 @@
+/**
+ * The backup store on Node.js: a directory, or a bucket of an S3-compatible service.
+ *
+ * In: the location, which only the configuration of a server or a command names. Out: a `BackupStore`.
+ * Promised: no name leads outside the location, and no redirect is followed (P1). Every call ends within a minute, and rejects with nothing
+ * but `StoreError`. A store that hangs takes at most one of the threads that the node's own disk needs (P8).
+ */
+export { NODE_CODEC } from './codec.ts';
+export { openStore, type StoreOptions } from './open-store.ts';

@@ -1,0 +1,261 @@
+// The types of the package's main entry point. This file imports nothing, because the build also
+// makes the declarations for `require` of it, and those cannot import an ES module.
+
+declare global {
+  interface SymbolConstructor {
+    /** Projects whose `lib` lacks this symbol can still use these types. */
+    readonly asyncDispose: unique symbol;
+  }
+}
+
+export interface ClusterOptions {
+  /** The number of nodes, 1 to 9. The default is 3. */
+  readonly nodes?: number;
+  /**
+   * The port of the first node's API. The other nodes take the next ones. The default is any free
+   * ports.
+   */
+  readonly port?: number;
+  /**
+   * The directory for the data. Without it, the cluster keeps everything in memory and loses it
+   * when it stops. A cluster with a directory must always be started with the same number of nodes.
+   */
+  readonly directory?: string;
+  /**
+   * The tables to create: inputs of CreateTable, or the path of a JSON or YAML file with such inputs
+   * or with a CloudFormation template. A table that the directory already has is left as it is.
+   */
+  readonly tables?: readonly TableDefinition[] | string | undefined;
+  /** The values of the parameters of that template. Those that are not given have their defaults. */
+  readonly parameters?: Readonly<Record<string, string>> | undefined;
+  /**
+   * The items that a table gets when it is created, by the name of the table. Each item is either
+   * plain, such as `{ id: 'a' }`, or typed, such as `{ id: { S: 'a' } }`.
+   */
+  readonly items?: Readonly<Record<string, readonly object[]>> | undefined;
+  /**
+   * The origins of web pages that may call the API, for example `http://localhost:5173`. The
+   * default is none.
+   */
+  readonly corsOrigins?: readonly string[] | undefined;
+  /**
+   * Refuse requests above the throughput of their table, as DynamoDB does. The default is to serve
+   * them.
+   */
+  readonly enforceThroughput?: boolean | undefined;
+  /**
+   * Whether a read of a global index waits for the writes that the same node has acknowledged. The
+   * default is true. With false, it may miss them, as in DynamoDB.
+   */
+  readonly waitForIndexes?: boolean | undefined;
+  /** Called with each message for the operator, which has one line. */
+  readonly notice?: (message: string) => void;
+}
+
+/** The input of CreateTable. Without `BillingMode` and `ProvisionedThroughput`, the table is on demand. */
+export interface TableDefinition {
+  readonly TableName: string | undefined;
+  readonly KeySchema?: readonly object[] | undefined;
+  readonly AttributeDefinitions?: readonly object[] | undefined;
+  readonly GlobalSecondaryIndexes?: readonly object[] | undefined;
+  readonly LocalSecondaryIndexes?: readonly object[] | undefined;
+  readonly BillingMode?: string | undefined;
+  readonly ProvisionedThroughput?: object | undefined;
+  readonly OnDemandThroughput?: object | undefined;
+  readonly WarmThroughput?: object | undefined;
+  readonly StreamSpecification?: object | undefined;
+  /** As in CloudFormation: `{ AttributeName, Enabled }`. */
+  readonly TimeToLiveSpecification?: object | undefined;
+  readonly SSESpecification?: object | undefined;
+  readonly TableClass?: string | undefined;
+  readonly DeletionProtectionEnabled?: boolean | undefined;
+  readonly ResourcePolicy?: string | undefined;
+  readonly Tags?: readonly object[] | undefined;
+}
+
+/** The argument for `new DynamoDBClient()` of the AWS SDK. */
+export interface ClientConfig {
+  endpoint: string;
+  region: string;
+  credentials: { accessKeyId: string; secretAccessKey: string };
+}
+
+export interface Cluster {
+  /** The URLs of the nodes' DynamoDB endpoints. Each of them serves all data. */
+  readonly endpoints: readonly string[];
+  /** The configuration of a client of the first node. */
+  readonly clientConfig: ClientConfig;
+  /** The nodes, in the order of `endpoints`. */
+  readonly nodes: readonly ClusterNode[];
+  /**
+   * Brings the cluster back to its first state. All nodes run and are connected, all tables are
+   * deleted, and those of the option `tables` are created again with their items.
+   */
+  reset(): Promise<void>;
+  /** Stops all nodes, and resolves when their ports and files are closed. */
+  stop(): Promise<void>;
+  /** The same as `stop`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** A node of a cluster. Calls take effect in the order in which they were made, and each may be repeated. */
+export interface ClusterNode {
+  /** `n1`, `n2` and so on. */
+  readonly name: string;
+  /** The URL of the node's API, which stays the same when the node is restarted. */
+  readonly endpoint: string;
+  /** The configuration of a client of this node. */
+  readonly clientConfig: ClientConfig;
+  /** Lets the node hand over its leadership, and closes its ports. It keeps its data, in memory too. */
+  stop(): Promise<void>;
+  /**
+   * Starts the node again, after stopping it if it runs. Resolves when it serves. If it is
+   * isolated, or too many other nodes are away, it resolves when the node listens.
+   */
+  restart(): Promise<void>;
+  /** Cuts the node off from the other nodes without warning. Clients still reach it. */
+  isolate(): Promise<void>;
+  /** Ends the isolation. Resolves when the node serves, or at once if too many other nodes are away. */
+  reconnect(): Promise<void>;
+}
+
+/** The options of `startTrigger`. The members of a cluster's `clientConfig` are among them. */
+export interface TriggerOptions {
+  /** The URL of any node, or of a load balancer. */
+  readonly endpoint: string;
+  /** Needed only if the cluster authenticates requests. */
+  readonly credentials?: TriggerCredentials | undefined;
+  /** It has no effect. */
+  readonly region?: string | undefined;
+  /** The certificate authority to trust for an https endpoint, in PEM. */
+  readonly ca?: string | undefined;
+  /** The name of a table that has a stream. */
+  readonly table: string;
+  /**
+   * A handler as for AWS Lambda. It gets the records of one shard at a time, and is called for several shards at once. If it throws, or names
+   * `batchItemFailures`, it gets those records again.
+   */
+  handler(event: StreamEvent, context: TriggerContext, callback: TriggerCallback): unknown;
+  /**
+   * With a name, the trigger keeps its checkpoints in a table and continues from them at its next start. Of several triggers with the same
+   * name and table, one delivers and the others stand by. Without a name, the checkpoints are in memory.
+   */
+  readonly name?: string | undefined;
+  /** The table for the checkpoints, which is created if it is missing. The default is `flotilla-triggers`. */
+  readonly checkpointTable?: string | undefined;
+  /** Where a trigger without checkpoints begins. The default is `oldest`. */
+  // biome-ignore lint/style/noRestrictedGlobals: this is only a type, and reads no clock
+  readonly from?: 'oldest' | 'latest' | Date | undefined;
+  /** Patterns as in Lambda's FilterCriteria, as objects or JSON. A record is delivered if one of them matches. */
+  readonly filters?: readonly (object | string)[] | undefined;
+  /** The most records in an event, from 1 to 10 000. The default is 100. */
+  readonly batchSize?: number | undefined;
+  /** For how long records are collected to fill a batch, up to 300 000. The default is 0. */
+  readonly batchWindowMs?: number | undefined;
+  /** After this time a call of the handler counts as failed. The default is 60 000. */
+  readonly timeoutMs?: number | undefined;
+  /** How often failing records are delivered again before they are given up. By default there is no limit, and their shard waits. */
+  readonly maxRetries?: number | undefined;
+  /** Older records are given up. By default there is no limit. */
+  readonly maxRecordAgeMs?: number | undefined;
+  /** Whether a failing batch is halved until the records that fail are alone. */
+  readonly bisect?: boolean | undefined;
+  /** Gets the records that are given up. If it throws, it is called again. */
+  readonly onFailure?: ((failure: TriggerFailure) => unknown) | undefined;
+  /** Gets one line for each failure and each loss of records. By default it goes to `console.warn`. */
+  readonly notice?: ((message: string) => void) | undefined;
+}
+
+export interface TriggerCredentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string | undefined;
+}
+
+/** A running trigger. It keeps the process alive until it is stopped. */
+export interface Trigger {
+  /** Resolves when all changes that the endpoint had acknowledged before the call are delivered or given up. Rejects at `stop`. */
+  caughtUp(): Promise<void>;
+  /** Waits for the calls of the handler that are in flight, and saves their checkpoints. */
+  stop(): Promise<void>;
+  /** The same as `stop`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** The event that AWS Lambda gives to the handler of a stream. */
+export interface StreamEvent {
+  Records: StreamRecord[];
+}
+
+export interface StreamRecord {
+  eventID: string;
+  eventName: 'INSERT' | 'MODIFY' | 'REMOVE';
+  eventVersion: string;
+  eventSource: string;
+  eventSourceARN: string;
+  awsRegion: string;
+  dynamodb: {
+    /** In seconds since 1970. */
+    ApproximateCreationDateTime: number;
+    Keys: Record<string, StreamValue>;
+    NewImage?: Record<string, StreamValue>;
+    OldImage?: Record<string, StreamValue>;
+    SequenceNumber: string;
+    SizeBytes: number;
+    StreamViewType: 'KEYS_ONLY' | 'NEW_IMAGE' | 'OLD_IMAGE' | 'NEW_AND_OLD_IMAGES';
+  };
+  /** Set if the item has expired. */
+  userIdentity?: { type: string; principalId: string };
+}
+
+/** A typed value in JSON. Binary values are in base64. */
+export interface StreamValue {
+  S?: string;
+  N?: string;
+  B?: string;
+  BOOL?: boolean;
+  NULL?: boolean;
+  SS?: string[];
+  NS?: string[];
+  BS?: string[];
+  L?: StreamValue[];
+  M?: Record<string, StreamValue>;
+}
+
+/** The members of Lambda's context that loggers and middleware read. */
+export interface TriggerContext {
+  awsRequestId: string;
+  functionName: string;
+  functionVersion: string;
+  invokedFunctionArn: string;
+  memoryLimitInMB: string;
+  logGroupName: string;
+  logStreamName: string;
+  callbackWaitsForEmptyEventLoop: boolean;
+  getRemainingTimeInMillis(): number;
+}
+
+export type TriggerCallback = (error?: unknown, result?: unknown) => void;
+
+/** Records that were given up, in the form in which Lambda writes them to a bucket. */
+export interface TriggerFailure {
+  readonly version: '1.0';
+  readonly timestamp: string;
+  readonly requestContext: {
+    readonly condition: 'RetryAttemptsExhausted' | 'RecordAgeExceeded';
+    readonly approximateInvokeCount: number;
+  };
+  /** The last error of the handler, if it was called. */
+  readonly responseContext?: { readonly functionError: string };
+  readonly DDBStreamBatchInfo: {
+    readonly streamArn: string;
+    readonly shardId: string;
+    readonly startSequenceNumber: string;
+    readonly endSequenceNumber: string;
+    readonly approximateArrivalOfFirstRecord: string;
+    readonly approximateArrivalOfLastRecord: string;
+    readonly batchSize: number;
+  };
+  /** The event with these records, in JSON. */
+  readonly payload: string;
+}

@@ -1,0 +1,25 @@
+import type { Table, TableId } from '../controller/index.ts';
+
+/**
+ * The newest stamp of the writes that this node has acknowledged. Later writes to archived tables get higher ones, so that a restore to any
+ * time keeps their order, whatever the clocks of the leaders show (P5).
+ */
+export class SeenStamps {
+  #newest = 0;
+  /** The tables whose writes have had stamps. The map of this node may not show their archives yet. */
+  readonly #tables = new Set<TableId>();
+
+  get isEmpty(): boolean {
+    return this.#newest === 0;
+  }
+
+  note(table: TableId, stamp: number): void {
+    this.#newest = Math.max(this.#newest, stamp);
+    this.#tables.add(table);
+  }
+
+  /** The stamp that a write to the table has to exceed. Undefined: there is none, and the command stays as it is without archives. */
+  before({ id, archive }: Table): number | undefined {
+    return this.#newest > 0 && (archive || this.#tables.has(id)) ? this.#newest : undefined;
+  }
+}

@@ -1,0 +1,45 @@
+import { recordWith } from '../../controller/index.ts';
+import { supports } from '../../levels/index.ts';
+import { dueEntries, dueSeconds, expiryFaults, isRetired } from '../../store/index.ts';
+import type { World } from '../world.ts';
+import { unlessDamaged } from './contents.ts';
+
+/** A world is not at rest while an item expires within so many milliseconds. */
+const SOON_MS = 60_000;
+
+function* replicasOf(world: World) {
+  for (const { name, node } of world.machines) {
+    if (!node || !supports(node.map.level, 'time-to-live')) continue;
+    for (const held of node.replicas.allData()) yield { name, map: node.map, ...held };
+  }
+}
+
+/** What expiry has yet to do, in words (X4). */
+export function unsettledExpiry(world: World): string[] {
+  const { first, last } = dueSeconds(world.time.wall + SOON_MS);
+  const reasons = new Set<string>();
+  for (const { map, machine, replica } of replicasOf(world)) {
+    for (const { table, settings, unlisted } of machine.shards()) {
+      if (settings.expiry?.id !== recordWith(map.tables, table)?.spec.timeToLive?.id)
+        reasons.add('a shard has another time to live than its table');
+      if (unlisted) reasons.add('the expiry index is being backfilled');
+    }
+    for (const { id, table } of replica.isLeader ? machine.expiry.schedules() : []) {
+      const request = { id, from: { second: first }, last, entriesMax: 1, bytesMax: 1 };
+      const due = unlessDamaged(() => machine.query(dueEntries(request), replica.state));
+      if (isRetired(id, machine.shards(table))) reasons.add('an old expiry index is left');
+      else if (due && (due.entries.length > 0 || due.next)) reasons.add('items have not expired');
+    }
+  }
+  return [...reasons];
+}
+
+/** Returns what is wrong with the expiry indexes of a world at rest, in words (X3). */
+export function mislisted(world: World): string[] {
+  return [...replicasOf(world)].flatMap(({ name, machine, replica }) => {
+    const view = replica.state.view();
+    const faults = unlessDamaged(() => machine.query(expiryFaults, view)) ?? [];
+    view.close();
+    return faults.slice(0, 3).map((fault) => `${name}: group ${replica.group}: ${fault}`);
+  });
+}

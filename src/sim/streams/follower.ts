@@ -1,0 +1,158 @@
+/** An item or a key in the JSON of the API. */
+export type Image = Readonly<Record<string, unknown>>;
+
+export interface StreamRecord {
+  readonly eventID: string;
+  readonly eventName: 'INSERT' | 'MODIFY' | 'REMOVE';
+  readonly dynamodb: {
+    readonly Keys: Image;
+    readonly OldImage?: Image;
+    readonly NewImage?: Image;
+    readonly SequenceNumber: string;
+    readonly ApproximateCreationDateTime: number;
+  };
+}
+
+export interface StreamShard {
+  readonly ShardId: string;
+  readonly ParentShardId?: string;
+  readonly SequenceNumberRange: {
+    readonly StartingSequenceNumber: string;
+    readonly EndingSequenceNumber?: string;
+  };
+}
+
+/** Sends a request of the API. Resolves with the body of the response, the name of its error, or undefined if there was no response. */
+export type Ask = (operation: string, parameters: object) => Promise<object | string | undefined>;
+
+interface Description {
+  readonly StreamDescription: {
+    readonly StreamStatus: string;
+    readonly Shards: readonly StreamShard[];
+    readonly LastEvaluatedShardId?: string;
+  };
+}
+
+interface Progress {
+  readonly shard: StreamShard;
+  iterator?: string | undefined;
+  last?: StreamRecord['dynamodb'];
+  /** Records were trimmed before they were read, so that it goes on with the oldest one. */
+  isOvertaken?: boolean;
+  isDone?: boolean;
+}
+
+/**
+ * Reads a stream through the API, parents before children, and checks what is promised about its shards (Y3). Like many consumers, it
+ * asks only for the shards after the last one that it knows.
+ */
+export class StreamFollower {
+  readonly arn: string;
+  status = 'ENABLING';
+  /** Whether records were trimmed before they were read. */
+  hasGaps = false;
+  readonly #shards = new Map<string, Progress>();
+  readonly #take: (record: StreamRecord) => void;
+
+  constructor(arn: string, take: (record: StreamRecord) => void) {
+    this.arn = arn;
+    this.#take = take;
+  }
+
+  get shards(): readonly StreamShard[] {
+    return Array.from(this.#shards.values(), ({ shard }) => shard);
+  }
+
+  /** Whether the stream is disabled and was read to its end. */
+  get isDone(): boolean {
+    return this.status === 'DISABLED' && [...this.#shards.values()].every(({ isDone }) => isDone);
+  }
+
+  /** Makes the next round begin from the sequence numbers, as after a restart of the consumer. */
+  forgetIterators(): void {
+    for (const progress of this.#shards.values()) progress.iterator = undefined;
+  }
+
+  /** Reads one page of each shard whose turn it is. Resolves with true if all requests were answered, and nothing was new. Throws for a fault. */
+  async round(ask: Ask, limit = 1_000): Promise<boolean> {
+    const isListed = await this.#list(ask, limit);
+    const due = [...this.#shards.values()].filter(
+      ({ shard, isDone }) =>
+        !isDone && (!shard.ParentShardId || this.#shards.get(shard.ParentShardId)?.isDone),
+    );
+    const quiet = await Promise.all(due.map((progress) => this.#read(progress, ask, limit)));
+    return isListed && !quiet.includes(false);
+  }
+
+  async #list(ask: Ask, Limit: number): Promise<boolean> {
+    for (;;) {
+      const ExclusiveStartShardId = [...this.#shards.keys()].at(-1);
+      const parameters = { StreamArn: this.arn, ExclusiveStartShardId, Limit };
+      const found = body<Description>(await ask('DescribeStream', parameters));
+      if (!found) return false;
+      const { Shards, StreamStatus, LastEvaluatedShardId } = found.StreamDescription;
+      for (const shard of Shards) {
+        const { ShardId: id, ParentShardId: parent } = shard;
+        if (parent !== undefined && !this.#shards.has(parent))
+          throw new Error(`[Y3] the parent of ${id} was never listed`);
+        this.#shards.set(id, { shard });
+      }
+      if (LastEvaluatedShardId !== undefined) continue;
+      this.status = StreamStatus;
+      return true;
+    }
+  }
+
+  async #read(progress: Progress, ask: Ask, Limit: number): Promise<boolean> {
+    const ShardIterator = progress.iterator ?? (await this.#iteratorOf(progress, ask));
+    if (ShardIterator === undefined) return false;
+    const page = this.#unlessLost<{ Records: readonly StreamRecord[]; NextShardIterator?: string }>(
+      await ask('GetRecords', { ShardIterator, Limit }),
+      progress,
+    );
+    if (!page) return false;
+    for (const record of page.Records) {
+      const { last } = progress;
+      const { SequenceNumber: number, ApproximateCreationDateTime: time } = record.dynamodb;
+      if (last && (number <= last.SequenceNumber || time < last.ApproximateCreationDateTime))
+        throw new Error(
+          `[Y1] ${number} of ${time} follows ${last.SequenceNumber} of ${last.ApproximateCreationDateTime}`,
+        );
+      progress.last = record.dynamodb;
+      progress.isOvertaken = false;
+      this.#take(record);
+    }
+    progress.iterator = page.NextShardIterator;
+    progress.isDone = page.NextShardIterator === undefined;
+    return page.Records.length === 0 && !progress.isDone;
+  }
+
+  async #iteratorOf(progress: Progress, ask: Ask): Promise<string | undefined> {
+    const { shard, last, isOvertaken } = progress;
+    const SequenceNumber = last?.SequenceNumber ?? shard.SequenceNumberRange.StartingSequenceNumber;
+    const place = isOvertaken
+      ? { ShardIteratorType: 'TRIM_HORIZON' }
+      : { ShardIteratorType: `${last ? 'AFTER' : 'AT'}_SEQUENCE_NUMBER`, SequenceNumber };
+    const found = await ask('GetShardIterator', {
+      StreamArn: this.arn,
+      ShardId: shard.ShardId,
+      ...place,
+    });
+    return this.#unlessLost<{ ShardIterator: string }>(found, progress)?.ShardIterator;
+  }
+
+  #unlessLost<Body>(response: object | string | undefined, progress: Progress): Body | undefined {
+    const isTrimmed = response === 'TrimmedDataAccessException';
+    if (!isTrimmed && response !== 'ExpiredIteratorException') return body<Body>(response);
+    progress.iterator = undefined;
+    progress.isOvertaken ||= isTrimmed;
+    this.hasGaps ||= isTrimmed;
+    return undefined;
+  }
+}
+
+function body<Body>(response: object | string | undefined): Body | undefined {
+  if (typeof response === 'string')
+    throw new Error(`[Y6] a request for a stream was answered with ${response}`);
+  return response as Body | undefined;
+}

@@ -1,0 +1,53 @@
+import { readList } from '../../item/index.ts';
+import { levelFor } from '../../levels/index.ts';
+import type { SegmentId } from '../journal/segment.ts';
+import { archiveOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { CommandKind } from './command-kind.ts';
+import { done } from './command-kind.ts';
+
+/**
+ * Every later write and prepare of the group gets a stamp above this one, so that the archives can be complete up to it (P5). One entry
+ * serves all tables of the group. It also says which records are in the backup store by now.
+ */
+export interface SealJournalCommand {
+  readonly kind: 'seal-journal';
+  readonly stamp: number;
+  readonly archived: readonly ArchivedPosition[];
+}
+
+export interface ArchivedPosition {
+  readonly segment: SegmentId;
+  readonly position: number;
+}
+
+export const sealJournal: CommandKind<SealJournalCommand> = {
+  kind: 'seal-journal',
+  code: 42,
+  level: levelFor('backups'),
+  usesReserve: () => true,
+
+  write(writer, { stamp, archived }) {
+    writer.varint(stamp).varint(archived.length);
+    for (const { segment, position } of archived) {
+      writeSegmentId(writer, segment);
+      writer.varint(position);
+    }
+  },
+
+  read: (reader) => ({
+    kind: 'seal-journal',
+    stamp: reader.varint(),
+    archived: readList(reader, () => ({
+      segment: readSegmentId(reader),
+      position: reader.varint(),
+    })),
+  }),
+
+  isApplicable: ({ archived }) => archived.every(({ segment }) => archiveOf(segment) !== undefined),
+
+  apply({ stamp, archived }, group) {
+    group.journal.raiseStamp(stamp);
+    for (const { segment, position } of archived) group.journal.noteArchived(segment, position);
+    return done(group);
+  },
+};

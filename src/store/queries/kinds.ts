@@ -1,0 +1,40 @@
+import { archiveState } from './archive-state.ts';
+import { awaitDelivery } from './await-delivery.ts';
+import { findPosition } from './find-position.ts';
+import type { QueryKind } from './query.ts';
+import { readFencedChanges } from './read-changes.ts';
+import { readItem } from './read-item.ts';
+import { readPage } from './read-page.ts';
+import { readPart } from './read-part.ts';
+import { readRecordPage } from './read-records.ts';
+import { readItemsTogether } from './read-versions.ts';
+import { statistics } from './statistics.ts';
+
+/** Every kind of query that a node can send to a data group. */
+const KINDS = [
+  readItem,
+  readPage,
+  readItemsTogether,
+  statistics,
+  readRecordPage,
+  findPosition,
+  readPart,
+  readFencedChanges,
+  awaitDelivery,
+  archiveState,
+];
+
+type Listed = (typeof KINDS)[number];
+export type QueryRequest = ReturnType<Listed['read']>;
+export type QueryReply = ReturnType<Listed['reply']['read']>;
+
+/** Each kind is given requests of its own kind only, which the type of a table cannot say. */
+export type AnyQueryKind = QueryKind<QueryRequest, QueryReply>;
+
+export const QUERY_KINDS = KINDS as readonly unknown[] as readonly AnyQueryKind[];
+
+const BY_NAME = new Map(QUERY_KINDS.map((kind) => [kind.kind, kind]));
+
+export function queryKindOf(request: QueryRequest): AnyQueryKind {
+  return BY_NAME.get(request.kind) as AnyQueryKind;
+}

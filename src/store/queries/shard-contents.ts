@@ -1,0 +1,68 @@
+import type { StoredItem } from '../../item/index.ts';
+import { type Contents, countIn, itemHashIn, noContents } from '../contents.ts';
+import { storageKeyOf } from '../keys.ts';
+import { indexFaults } from '../local-indexes.ts';
+import { takeItems } from '../sections/items.ts';
+import type { ShardPart } from '../sections/shard-part.ts';
+import type { ShardRange } from '../shards.ts';
+import { decodeStoredValue } from '../stored-value.ts';
+import type { Query } from './query.ts';
+
+/** The items of a shard, by their storage keys. The bytes are views. */
+export function itemsOf(id: number): Query<Iterable<{ readonly key: Uint8Array } & StoredItem>> {
+  return function* ({ shards }, state) {
+    const shard = shards.get(id);
+    if (!shard) return;
+    const cursor = state.range(shards.range(shard));
+    try {
+      for (let pair = cursor.next(); pair; pair = cursor.next()) {
+        yield { key: storageKeyOf(pair.key), ...decodeStoredValue(pair.value) };
+      }
+    } finally {
+      cursor.close();
+    }
+  };
+}
+
+/** Counts the items of a shard at once. The result differs from what the shard's record says only if the record is wrong. */
+export function recount(id: number): Query<Contents> {
+  return ({ shards }, state) => {
+    const contents = noContents();
+    const shard = shards.get(id);
+    if (!shard) return contents;
+    const cursor = state.range(shards.range(shard));
+    for (let pair = cursor.next(); pair; pair = cursor.next()) {
+      countIn(contents, itemHashIn(storageKeyOf(pair.key)), pair.value);
+    }
+    cursor.close();
+    return contents;
+  };
+}
+
+/** Compares the local indexes of a shard with its items at once, and returns what is wrong, in words (I7). */
+export function localIndexFaults(id: number): Query<readonly string[]> {
+  return ({ shards }, state) => {
+    const shard = shards.get(id);
+    return shard ? indexFaults(shard, (table) => shards.range(shard, undefined, table), state) : [];
+  };
+}
+
+/**
+ * Whether no other shard of the group has hashes in common with this range, so that a shard may come there (K6). The leader looks before
+ * it proposes, because a group looks by itself only from level 2 on.
+ */
+export function isVacant(range: ShardRange): Query<boolean> {
+  return ({ shards }) => shards.overlapping(range).length === 0;
+}
+
+/** The contents that a shard on its way here will hold after this part, which is the next one. Undefined: no such shard is on its way. */
+export function contentsWith(id: number, { pieces }: ShardPart): Query<Contents | undefined> {
+  return ({ shards }, state) => {
+    const shard = shards.get(id);
+    if (shard?.state !== 'receiving') return undefined;
+    const { items, bytes, digestHigh, digestLow } = shard;
+    const contents = { items, bytes, digestHigh, digestLow };
+    takeItems(contents, pieces.items, state);
+    return contents;
+  };
+}

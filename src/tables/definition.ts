@@ -1,0 +1,116 @@
+import { isMembers, type Members, mapMembers, membersOf } from '../formats/index.ts';
+
+/** The members of the input of CreateTable that are passed on. */
+export const CREATE_TABLE_MEMBERS: readonly string[] = [
+  'TableName',
+  'KeySchema',
+  'AttributeDefinitions',
+  'GlobalSecondaryIndexes',
+  'LocalSecondaryIndexes',
+  'BillingMode',
+  'ProvisionedThroughput',
+  'OnDemandThroughput',
+  'WarmThroughput',
+  'StreamSpecification',
+  'SSESpecification',
+  'TableClass',
+  'DeletionProtectionEnabled',
+  'ResourcePolicy',
+  'Tags',
+];
+
+/** CloudFormation has this beside them. It takes a call of UpdateTimeToLive. */
+export const TIME_TO_LIVE = 'TimeToLiveSpecification';
+
+/** The members of a description that report the state of a table, and are no settings. */
+const REPORTED = [
+  'TableStatus',
+  'CreationDateTime',
+  'TableSizeBytes',
+  'ItemCount',
+  'TableArn',
+  'TableId',
+  'LatestStreamLabel',
+  'LatestStreamArn',
+  'BillingModeSummary',
+  'TableClassSummary',
+];
+
+/** YAML and CloudFormation give numbers and Booleans as text. */
+const NUMBER_NAME = /Units(PerSecond)?$/;
+const BOOLEAN_NAME = /Enabled$/;
+const BOOLEANS = new Map([
+  ['true', true],
+  ['yes', true],
+  ['false', false],
+  ['no', false],
+]);
+
+export interface Definition {
+  /** The input of CreateTable. */
+  readonly input: Members;
+  /** The attribute that has the time at which an item expires. */
+  readonly timeToLive: string | undefined;
+  /** The names of the settings that have no effect. */
+  readonly ignored: readonly string[];
+}
+
+/** Reads the input of CreateTable, or the description of a table. The result shares no object with it. */
+export function definitionOf(given: Members): Definition {
+  const table = typed(given, '') as Members;
+  const ignored = Object.keys(table).filter(
+    (name) =>
+      !CREATE_TABLE_MEMBERS.includes(name) && !REPORTED.includes(name) && name !== TIME_TO_LIVE,
+  );
+  const input = mapMembers(table, (value, name) =>
+    CREATE_TABLE_MEMBERS.includes(name) ? value : undefined,
+  );
+  return {
+    input: { ...input, ...summarized(table), ...billingOf(table) },
+    timeToLive: timeToLiveOf(table[TIME_TO_LIVE]),
+    ignored,
+  };
+}
+
+function timeToLiveOf(specification: unknown): string | undefined {
+  if (specification === undefined) return undefined;
+  const { Enabled, AttributeName } = membersOf(specification);
+  if (Enabled === false) return undefined;
+  if (Enabled === true && typeof AttributeName === 'string') return AttributeName;
+  throw new Error(`${TIME_TO_LIVE} needs Enabled, as true or false, and an AttributeName`);
+}
+
+function summarized({ TableClassSummary }: Members): Members {
+  const { TableClass } = membersOf(TableClassSummary);
+  return TableClass === undefined ? {} : { TableClass };
+}
+
+/** The description of a table on demand has a throughput of zero, and so have its indexes. CreateTable refuses that. */
+function billingOf(table: Members): Members {
+  const throughputOf = ({ ProvisionedThroughput: units }: Members) => {
+    const { ReadCapacityUnits, WriteCapacityUnits } = membersOf(units);
+    return ReadCapacityUnits === 0 && WriteCapacityUnits === 0 ? undefined : units;
+  };
+  const ProvisionedThroughput = throughputOf(table);
+  const indexes = table['GlobalSecondaryIndexes'];
+  return {
+    BillingMode: table['BillingMode'] ?? (ProvisionedThroughput ? undefined : 'PAY_PER_REQUEST'),
+    ProvisionedThroughput,
+    GlobalSecondaryIndexes: Array.isArray(indexes)
+      ? indexes.map((index: unknown) =>
+          isMembers(index) ? { ...index, ProvisionedThroughput: throughputOf(index) } : index,
+        )
+      : indexes,
+  };
+}
+
+/** Gives each value the type that its name asks for. Members that are null or an empty list are left out. */
+function typed(value: unknown, name: string): unknown {
+  if (Array.isArray(value)) {
+    return value.length === 0 ? undefined : value.map((one) => typed(one, name));
+  }
+  if (isMembers(value)) return mapMembers(value, typed);
+  if (typeof value !== 'string') return value ?? undefined;
+  if (NUMBER_NAME.test(name) && /^-?\d+(\.0*)?$/.test(value)) return Number(value);
+  return BOOLEAN_NAME.test(name) ? (BOOLEANS.get(value.toLowerCase()) ?? value) : value;
+}

@@ -1,0 +1,174 @@
+import { isMembers, type Members, mapMembers, membersOf } from '../formats/index.ts';
+
+/** The pseudo parameters. Region and account are those of Flotilla's ARNs. */
+const PSEUDO_PARAMETERS = new Map([
+  ['AWS::AccountId', '000000000000'],
+  ['AWS::Partition', 'aws'],
+  ['AWS::Region', 'local'],
+  [
+    'AWS::StackId',
+    'arn:aws:cloudformation:local:000000000000:stack/local/00000000-0000-0000-0000-000000000000',
+  ],
+  ['AWS::StackName', 'local'],
+  ['AWS::URLSuffix', 'amazonaws.com'],
+]);
+const TABLE_TYPE = /^AWS::(DynamoDB::(Global)?Table|Serverless::SimpleTable)$/;
+/** Conditions and names that refer to each other in a circle end here. */
+const DEPTH_MAX = 100;
+
+/** The name of a table that has none in the template: the logical id of its resource, with the three characters that a name needs. */
+export function nameFor(id: string): string {
+  return id.padEnd(3, '_');
+}
+
+/** Evaluates the intrinsic functions of a CloudFormation template, as far as that is possible without AWS. */
+export class Intrinsics {
+  readonly #template: Members;
+  readonly #given: ReadonlyMap<string, string>;
+  #depth = 0;
+
+  /** `given` has values of parameters and pseudo parameters. Throws if the template lacks one of them. */
+  constructor(template: Members, given: Readonly<Record<string, string>>) {
+    this.#template = template;
+    this.#given = new Map(Object.entries(given));
+    for (const name of this.#given.keys()) {
+      if (!PSEUDO_PARAMETERS.has(name) && this.#entry('Parameters', name) === undefined) {
+        throw new Error(`the template has no parameter ${name}`);
+      }
+    }
+  }
+
+  /** Returns the value with all its functions evaluated, or undefined for `AWS::NoValue`. Throws if only AWS could know it. */
+  evaluate(value: unknown): unknown {
+    if (Array.isArray(value)) {
+      return value.map((one) => this.evaluate(one)).filter((one) => one !== undefined);
+    }
+    if (typeof value === 'string' && value.includes('{{resolve:')) {
+      throw new Error(`${value} has a value only in AWS`);
+    }
+    if (!isMembers(value)) return value;
+    const [name = '', ...others] = Object.keys(value);
+    const isCall = others.length === 0 && /^(Ref$|Condition$|Fn::)/.test(name);
+    return isCall ? this.#call(name, value[name]) : mapMembers(value, (one) => this.evaluate(one));
+  }
+
+  /** Whether the condition of this name holds. */
+  holds(name: unknown): boolean {
+    const condition = this.#entry('Conditions', String(name));
+    if (condition === undefined) throw new Error(`the template has no condition ${name}`);
+    return this.#deeper(`the condition ${name}`, () => this.#isTrue(condition));
+  }
+
+  #call(name: string, argument: unknown): unknown {
+    const all: readonly unknown[] = Array.isArray(argument) ? argument : [argument];
+    const [first, second, third, fourth] = all;
+    switch (name) {
+      case 'Ref':
+        return this.#ref(this.#text(first));
+      case 'Condition':
+        return this.holds(first);
+      case 'Fn::If':
+        return this.evaluate(this.holds(first) ? second : third);
+      case 'Fn::Equals':
+        return this.#text(first) === this.#text(second);
+      case 'Fn::Not':
+        return !this.#isTrue(first);
+      case 'Fn::And':
+        return all.every((one) => this.#isTrue(one));
+      case 'Fn::Or':
+        return all.some((one) => this.#isTrue(one));
+      case 'Fn::Sub':
+        return this.#substitute(this.#text(first), membersOf(second));
+      case 'Fn::Join':
+        return this.#list(second)
+          .map((one) => this.#text(one))
+          .join(this.#text(first));
+      case 'Fn::Split':
+        return this.#text(second).split(this.#text(first));
+      case 'Fn::Select':
+        return found(this.#list(second)[Number(this.#text(first))], 'the index of Fn::Select');
+      case 'Fn::FindInMap': {
+        const path = [first, second, third].map((key) => this.#text(key));
+        const value = path.reduce(memberOf, this.#template['Mappings']);
+        const fallback = membersOf(fourth)['DefaultValue'];
+        return this.evaluate(found(value ?? fallback, `the mapping ${path.join('.')}`));
+      }
+      default:
+        throw new Error(`${name} cannot be evaluated without AWS`);
+    }
+  }
+
+  #ref(name: string): unknown {
+    if (name === 'AWS::NoValue') return undefined;
+    const parameter = this.#entry('Parameters', name);
+    if (parameter === undefined) {
+      const value = this.#given.get(name) ?? PSEUDO_PARAMETERS.get(name);
+      if (value !== undefined) return value;
+      return this.#tableName(name);
+    }
+    const { Type, Default } = membersOf(parameter);
+    // The default of such a parameter is only the name under which AWS has the value.
+    const isStored = String(Type).startsWith('AWS::SSM::Parameter::Value');
+    const value = this.#given.get(name) ?? (isStored ? undefined : Default);
+    if (value === undefined || value === null) {
+      throw new Error(`the parameter ${name} has no default: give it a value in the parameters`);
+    }
+    const text = this.#text(value);
+    return /List/.test(String(Type)) ? text.split(',').map((one) => one.trim()) : text;
+  }
+
+  /** A reference to a table stands for its name. */
+  #tableName(id: string): string {
+    const { Type, Properties } = membersOf(this.#entry('Resources', id));
+    if (!TABLE_TYPE.test(String(Type))) throw new Error(`${id} is no parameter of the template`);
+    const name = this.#deeper(`the name of ${id}`, () =>
+      this.evaluate(membersOf(Properties)['TableName']),
+    );
+    return name === undefined ? nameFor(id) : this.#text(name);
+  }
+
+  #deeper<T>(what: string, evaluate: () => T): T {
+    if (this.#depth === DEPTH_MAX) throw new Error(`${what} depends on itself`);
+    this.#depth++;
+    try {
+      return evaluate();
+    } finally {
+      this.#depth--;
+    }
+  }
+
+  #substitute(text: string, variables: Members): string {
+    return text.replaceAll(/\$\{(!?)([^}]*)\}/g, (_, isLiteral: string, name: string) =>
+      isLiteral ? `\${${name}}` : this.#text(memberOf(variables, name) ?? { Ref: name.trim() }),
+    );
+  }
+
+  #isTrue(value: unknown): boolean {
+    return this.#text(value).toLowerCase() === 'true';
+  }
+
+  #text(value: unknown): string {
+    const result = this.evaluate(value);
+    if (['string', 'number', 'boolean'].includes(typeof result)) return String(result);
+    throw new Error(`expected a string, found ${JSON.stringify(result) ?? 'nothing'}`);
+  }
+
+  #list(value: unknown): readonly unknown[] {
+    const result = this.evaluate(value);
+    if (Array.isArray(result)) return result;
+    throw new Error(`expected a list, found ${JSON.stringify(result) ?? 'nothing'}`);
+  }
+
+  #entry(section: string, name: string): unknown {
+    return memberOf(this.#template[section], name);
+  }
+}
+
+function memberOf(value: unknown, name: string): unknown {
+  return isMembers(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+}
+
+function found(value: unknown, what: string): unknown {
+  if (value === undefined) throw new Error(`${what} leads to no value`);
+  return value;
+}

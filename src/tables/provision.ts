@@ -1,0 +1,193 @@
+import { type ApiClient, Backoff, forEach, isRefusal, type Refusal } from '../client/index.ts';
+import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import type { DeclaredTable } from './declare.ts';
+import { errorAt } from './error-at.ts';
+
+/** Why a node reports that it is not ready until {@link createTables} is done. */
+export const TABLES_PENDING = 'the tables are being created';
+
+const TABLES_IN_FLIGHT = 16;
+/** For each table. */
+const ITEMS_IN_FLIGHT = 64;
+
+/**
+ * Creates the tables that are missing, with their items, through the first of the nodes. Resolves when all nodes serve them. `notice` is
+ * told of each table that exists with other keys or indexes. Resolves with the names of the tables that existed.
+ */
+export async function createTables(
+  nodes: readonly ApiClient[],
+  tables: readonly DeclaredTable[],
+  notice: (message: string) => void,
+): Promise<string[]> {
+  const [api, ...others] = nodes;
+  const existing: string[] = [];
+  if (!api || tables.length === 0) return existing;
+  await forEach(tables, TABLES_IN_FLIGHT, async (table) => {
+    const { name, input } = table;
+    const isNew = await create(api, input).catch((error: unknown) => {
+      throw errorAt(`the table ${name} cannot be created`, error);
+    });
+    const found = await whenActive(api, name);
+    if (!isNew && keysOf(found) !== keysOf(input)) {
+      notice(`the table ${name} exists with other keys or indexes, and is left as it is`);
+    }
+    if (!isNew) {
+      if (table.timeToLive !== undefined && table.timeToLive !== (await timeToLiveOf(api, name)))
+        notice(`the table ${name} exists without this time to live, and is left as it is`);
+      existing.push(name);
+      return;
+    }
+    // Items that expired while the indexes are awaited would never be found there.
+    const prepared = seed(api, others, table).then(() => enableTimeToLive(api, table));
+    await prepared.catch(async (error: unknown) => {
+      // The next start would find the table and leave it half filled.
+      await remove(api, name).catch(() => {});
+      throw error;
+    });
+  });
+  await learnMap(others);
+  return existing;
+}
+
+/** Deletes all tables, even those that are protected against it. */
+export async function deleteAllTables(nodes: readonly ApiClient[]): Promise<void> {
+  const [api, ...others] = nodes;
+  if (!api) return;
+  for (;;) {
+    const names = (await api.call('ListTables', {}))['TableNames'] as readonly string[];
+    if (names.length === 0) return learnMap(others);
+    await forEach(names, TABLES_IN_FLIGHT, (name) =>
+      remove(api, name).catch((error: unknown) => {
+        if (isRefusal(error, 'ResourceNotFound')) return;
+        throw errorAt(`the table ${name} cannot be deleted`, error);
+      }),
+    );
+  }
+}
+
+/** Resolves with false if the table exists. */
+async function create(api: ApiClient, input: Members): Promise<boolean> {
+  // CreateTable alone cannot tell: if it is repeated after an error, it may find the table that it has made.
+  const existed = await api.call('DescribeTable', { TableName: input['TableName'] }).then(
+    () => true,
+    (error: unknown) => (isRefusal(error, 'ResourceNotFound') ? false : Promise.reject(error)),
+  );
+  try {
+    await api.call('CreateTable', input);
+    return true;
+  } catch (error) {
+    if (!isRefusal(error, 'ResourceInUse')) throw error;
+    return !existed && (error as Refusal).wasRepeated;
+  }
+}
+
+async function timeToLiveOf(api: ApiClient, TableName: string): Promise<unknown> {
+  const { TimeToLiveDescription } = await api.call('DescribeTimeToLive', { TableName });
+  return membersOf(TimeToLiveDescription)['AttributeName'];
+}
+
+async function enableTimeToLive(
+  api: ApiClient,
+  { name, timeToLive }: DeclaredTable,
+): Promise<void> {
+  if (timeToLive === undefined) return;
+  const TimeToLiveSpecification = { AttributeName: timeToLive, Enabled: true };
+  try {
+    await api.call('UpdateTimeToLive', { TableName: name, TimeToLiveSpecification });
+  } catch (error) {
+    // A call that is repeated after an error is refused if the first one took effect.
+    if ((await timeToLiveOf(api, name)) === timeToLive) return;
+    throw errorAt(`the table ${name} cannot get its time to live`, error);
+  }
+}
+
+async function remove(api: ApiClient, TableName: string): Promise<void> {
+  const busy = 'ResourceInUse';
+  try {
+    await api.call('DeleteTable', { TableName }, busy);
+  } catch (error) {
+    if (!isRefusal(error, 'Validation')) throw error;
+    await api.call('UpdateTable', { TableName, DeletionProtectionEnabled: false }, busy);
+    await api.call('DeleteTable', { TableName }, busy);
+  }
+}
+
+/** Resolves with the description of the table. */
+async function whenActive(api: ApiClient, TableName: string): Promise<Members> {
+  const backoff = new Backoff(api.retries);
+  for (;;) {
+    const table = membersOf((await api.call('DescribeTable', { TableName }))['Table']);
+    if (table['TableStatus'] !== 'CREATING') return table;
+    if (!(await backoff.pause())) throw new Error(`the table ${TableName} does not become active`);
+  }
+}
+
+async function seed(
+  api: ApiClient,
+  others: readonly ApiClient[],
+  table: DeclaredTable,
+): Promise<void> {
+  const { name: TableName, input, items } = table;
+  if (items.length === 0) return;
+  await forEach(items, ITEMS_IN_FLIGHT, async (Item, i) => {
+    await api.call('PutItem', { TableName, Item }).catch((error: unknown) => {
+      throw errorAt(`items.${TableName}[${i}]`, error);
+    });
+  });
+  // After these, even an eventually consistent read finds the items. A consistent read lets a node's replicas catch up.
+  await learnMap(others);
+  const indexes = objectsOf(input['GlobalSecondaryIndexes']);
+  await Promise.all([
+    ...[api, ...others].flatMap((node) => indexes.map((index) => whenIndexed(node, table, index))),
+    ...others.map((other) => count(other, { TableName, ConsistentRead: true })),
+  ]);
+}
+
+/** Reads of indexes may not wait for writes, or not long enough, so the entries are counted. */
+async function whenIndexed(
+  api: ApiClient,
+  { name, items }: DeclaredTable,
+  index: Members,
+): Promise<void> {
+  const { IndexName, KeySchema } = index;
+  const keys = objectsOf(KeySchema).map(({ AttributeName }) => String(AttributeName));
+  const entries = items.filter((item) => keys.every((key) => item[key] !== undefined)).length;
+  const backoff = new Backoff(api.retries);
+  while ((await count(api, { TableName: name, IndexName })) < entries) {
+    if (!(await backoff.pause())) throw new Error(`the index ${IndexName} of ${name} lacks items`);
+  }
+}
+
+async function count(api: ApiClient, input: Members): Promise<number> {
+  let ExclusiveStartKey: unknown;
+  let sum = 0;
+  do {
+    const page = await api.call('Scan', { ...input, Select: 'COUNT', ExclusiveStartKey });
+    ExclusiveStartKey = page['LastEvaluatedKey'];
+    sum += Number(page['Count']);
+  } while (ExclusiveStartKey !== undefined);
+  return sum;
+}
+
+/** ListTables is linearizable, so that it makes a node fetch the newest map. */
+async function learnMap(nodes: readonly ApiClient[]): Promise<void> {
+  await Promise.all(nodes.map((node) => node.call('ListTables', { Limit: 1 })));
+}
+
+/** The keys of a table and of its indexes, as a text that is the same for the input of CreateTable and for the description. */
+function keysOf(table: Members): string {
+  const rows = (list: unknown, ...names: readonly string[]) =>
+    objectsOf(list).map((one) => JSON.stringify(names.map((name) => one[name])));
+  const keyOf = ({ KeySchema }: Members) => rows(KeySchema, 'AttributeName', 'KeyType');
+  const indexes = [table['GlobalSecondaryIndexes'], table['LocalSecondaryIndexes']].map((list) =>
+    objectsOf(list)
+      .map((index) => {
+        const { ProjectionType, NonKeyAttributes } = membersOf(index['Projection']);
+        const projected = Array.isArray(NonKeyAttributes) ? NonKeyAttributes.toSorted() : [];
+        return JSON.stringify([index['IndexName'], keyOf(index), ProjectionType, projected]);
+      })
+      .sort(),
+  );
+  const types = rows(table['AttributeDefinitions'], 'AttributeName', 'AttributeType').sort();
+  return JSON.stringify([keyOf(table), types, indexes]);
+}

@@ -1,0 +1,95 @@
+import {
+  type Bytes,
+  decompress,
+  detectFormat,
+  type Format,
+  FormatError,
+  type ReadOptions,
+  type Row,
+  readItems,
+  surveyColumns,
+} from '../../formats/index.ts';
+import type { Source } from './sources.ts';
+
+export interface InputOptions extends Omit<ReadOptions, 'format' | 'columns' | 'isStrict'> {
+  /** By default, each file's name or beginning tells. */
+  readonly format?: Format | undefined;
+  readonly expansionMax?: number | undefined;
+  readonly stopping: AbortSignal;
+}
+
+/** The rows of all files of an import. Each pass gives the same ones. */
+export class Input {
+  /** Of the pass that is running, before decompression. */
+  bytesRead = 0;
+  readonly sources: readonly Source[];
+  readonly #options: InputOptions;
+  readonly #formats = new Map<Source, Format>();
+  #columns: ReadOptions['columns'];
+
+  constructor(sources: readonly Source[], options: InputOptions) {
+    this.sources = sources;
+    this.#options = options;
+  }
+
+  /** Finds the formats, and the types of the columns, with which it resolves. This is a pass of its own for CSV. */
+  async survey(): Promise<ReadOptions['columns']> {
+    const options = this.#options;
+    for (const source of this.sources) {
+      const detect = () =>
+        detectFormat(source.name, this.#bytesOf(source), options).catch((error: unknown) =>
+          failIn(source, error),
+        );
+      this.#formats.set(source, options.format ?? (await detect()));
+    }
+    this.bytesRead = 0;
+    const files = this.sources
+      .filter((source) => this.#formats.get(source) === 'csv')
+      .map((source) => ({ name: source.name, bytes: this.#bytesOf(source) }));
+    if (files.length > 0) this.#columns = await surveyColumns(files, { ...options, format: 'csv' });
+    else if (options.types ?? options.delimiter ?? options.header ?? options.decimal)
+      options.notice?.('the options for CSV have no effect, since no file is read as CSV');
+    return this.#columns;
+  }
+
+  /** `file` is a position in `sources`. */
+  async *rows(): AsyncGenerator<{ readonly file: number; readonly row: Row }> {
+    this.bytesRead = 0;
+    for (const [file, source] of this.sources.entries()) {
+      const format = this.#formats.get(source) as Format;
+      let count = 0;
+      try {
+        for await (const row of readItems(this.#bytesOf(source), {
+          ...this.#options,
+          format,
+          columns: this.#columns,
+        })) {
+          count++;
+          yield { file, row };
+        }
+        if (count === 0 && !source.listed) this.#options.notice?.(`${source.name} has no rows`);
+        const { itemCount = count } = source.listed ?? {};
+        if (count !== itemCount)
+          throw new FormatError(`it has ${count} items, and the manifest says ${itemCount}`);
+      } catch (error) {
+        failIn(source, error);
+      }
+    }
+  }
+
+  #bytesOf(source: Source): Bytes {
+    return decompress(this.#counted(source), 'detect', this.#options.expansionMax);
+  }
+
+  async *#counted(source: Source): Bytes {
+    for await (const chunk of source.bytes()) {
+      this.#options.stopping.throwIfAborted();
+      this.bytesRead += chunk.length;
+      yield chunk;
+    }
+  }
+}
+
+function failIn({ name }: Source, error: unknown): never {
+  throw error instanceof FormatError ? error.in(name) : error;
+}

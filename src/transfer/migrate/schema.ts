@@ -1,0 +1,133 @@
+import { isRefusal, pause, reasonOf } from '../../client/index.ts';
+import { type Members, membersOf, objectsOf } from '../../formats/index.ts';
+import { Table } from '../table.ts';
+
+/** These belong to the account or the service of the source. */
+const NOT_COPIED = ['SSEDescription', 'Replicas', 'VectorIndexes'];
+
+type Notice = (message: string) => void;
+
+/** The input of CreateTable for a copy. It has no stream, whose consumers would take every copied item for a change. */
+export function definitionOf({ name, description: table }: Table, notice: Notice): Members {
+  const isOnDemand =
+    membersOf(table['BillingModeSummary'])['BillingMode'] === 'PAY_PER_REQUEST' ||
+    !membersOf(table['ProvisionedThroughput'])['WriteCapacityUnits'];
+  const throughputOf = ({ ProvisionedThroughput, OnDemandThroughput }: Members) => {
+    const { ReadCapacityUnits, WriteCapacityUnits } = membersOf(ProvisionedThroughput);
+    if (!isOnDemand) return { ProvisionedThroughput: { ReadCapacityUnits, WriteCapacityUnits } };
+    const limits = Object.entries(membersOf(OnDemandThroughput)).filter(
+      ([, units]) => Number(units) > 0,
+    );
+    return limits.length > 0 ? { OnDemandThroughput: Object.fromEntries(limits) } : {};
+  };
+  const indexOf = ({ IndexName, KeySchema, Projection }: Members) => ({
+    IndexName,
+    KeySchema,
+    Projection,
+  });
+  const local = objectsOf(table['LocalSecondaryIndexes']).map(indexOf);
+  const global = objectsOf(table['GlobalSecondaryIndexes'])
+    .filter((index) => index['IndexStatus'] !== 'DELETING')
+    .map((index) => ({ ...indexOf(index), ...throughputOf(index) }));
+  const used = [table, ...local, ...global].flatMap(({ KeySchema }) =>
+    objectsOf(KeySchema).map((key) => key['AttributeName']),
+  );
+  const left = NOT_COPIED.filter((member) => Object.keys(table[member] ?? {}).length > 0);
+  if (left.length > 0) notice(`these settings are not copied: ${left.join(', ')}`);
+  return {
+    TableName: name,
+    KeySchema: table['KeySchema'],
+    AttributeDefinitions: objectsOf(table['AttributeDefinitions']).filter((one) =>
+      used.includes(one['AttributeName']),
+    ),
+    LocalSecondaryIndexes: local.length > 0 ? local : undefined,
+    GlobalSecondaryIndexes: global.length > 0 ? global : undefined,
+    BillingMode: isOnDemand ? 'PAY_PER_REQUEST' : 'PROVISIONED',
+    ...throughputOf(table),
+    TableClass: membersOf(table['TableClassSummary'])['TableClass'],
+  };
+}
+
+/** Throws unless a table that exists can take the items of the source. */
+export async function checkTarget(source: Table, target: Table, notice: Notice): Promise<void> {
+  if (source.identity === target.identity)
+    throw new Error('the source and the target are the same table');
+  const keyOf = ({ keys }: Table) => JSON.stringify(keys.filter((key) => !key.isOfIndex));
+  if (keyOf(source) !== keyOf(target))
+    throw new Error('the target has this table with another key');
+  if ((await target.timeToLive()) !== undefined)
+    throw new Error(
+      'switch off the time to live of the target, which could delete an item whose refresh is on its way',
+    );
+  const indexesOf = ({ description }: Table) =>
+    [description['GlobalSecondaryIndexes'], description['LocalSecondaryIndexes']]
+      .flatMap(objectsOf)
+      .map((index) => String(index['IndexName']));
+  const missing = indexesOf(source).filter((name) => !indexesOf(target).includes(name));
+  if (missing.length > 0) notice(`the table of the target lacks the indexes ${missing.join(', ')}`);
+}
+
+/** A migration goes on without tags if a side does not have or allow them. */
+export async function copyTags(source: Table, target: Table, notice: Notice): Promise<void> {
+  try {
+    let NextToken: unknown;
+    do {
+      const page = await source.client.call('ListTagsOfResource', {
+        ResourceArn: source.description['TableArn'],
+        NextToken,
+      });
+      // Only AWS may set these.
+      const Tags = objectsOf(page['Tags']).filter(({ Key }) => !String(Key).startsWith('aws:'));
+      if (Tags.length > 0)
+        await target.client.call('TagResource', {
+          ResourceArn: target.description['TableArn'],
+          Tags,
+        });
+      NextToken = page['NextToken'];
+    } while (NextToken);
+  } catch (error) {
+    if (!isRefusal(error, 'AccessDenied', 'UnknownOperation', 'Validation')) throw error;
+    notice(`the tags are not copied: ${reasonOf(error)}`);
+  }
+}
+
+/** The ARN of the table's stream, if that is enabled. */
+export function streamOf({ description }: Table): string | undefined {
+  const { StreamSpecification, LatestStreamArn: arn } = description;
+  return membersOf(StreamSpecification)['StreamEnabled'] === true && typeof arn === 'string'
+    ? arn
+    : undefined;
+}
+
+/** Resolves with the table's new description. */
+export async function enableStream(table: Table, StreamViewType: unknown): Promise<Table> {
+  const StreamSpecification = { StreamEnabled: true, StreamViewType };
+  const failure = await table.call('UpdateTable', { StreamSpecification }, 'ResourceInUse').then(
+    () => undefined,
+    (error: unknown) => error,
+  );
+  // A call that was repeated is refused if the first one took effect.
+  for (;;) {
+    const now = await Table.find(table.client, table.name);
+    if (now?.description['TableStatus'] === 'UPDATING' && !failure)
+      await pause(200, table.client.retries.stopping);
+    else if (now && streamOf(now) !== undefined) return now;
+    else throw failure ?? new Error('the endpoint has no streams');
+  }
+}
+
+/** Gives the target what had to wait for the switch. It may be repeated. */
+export async function completeSettings(source: Table, target: Table): Promise<void> {
+  const timeToLive = await source.timeToLive();
+  if (timeToLive !== undefined) await target.enableTimeToLive(timeToLive);
+  if (streamOf(source) !== undefined && streamOf(target) === undefined)
+    await enableStream(
+      target,
+      membersOf(source.description['StreamSpecification'])['StreamViewType'],
+    );
+  if (
+    source.description['DeletionProtectionEnabled'] &&
+    !target.description['DeletionProtectionEnabled']
+  )
+    await target.call('UpdateTable', { DeletionProtectionEnabled: true }, 'ResourceInUse');
+}

@@ -1,0 +1,92 @@
+import { Backoff, forEach } from '../client/index.ts';
+import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+import type { Table } from './table.ts';
+
+const BATCH_KEYS_MAX = 100;
+const BATCHES_IN_FLIGHT = 4;
+
+/** Where a segment of a scan goes on: after this key, or at one of its ends. */
+export type Cursor = Members | 'start' | 'end';
+
+export interface Page {
+  readonly segment: number;
+  readonly items: readonly Members[];
+  readonly next: Cursor;
+}
+
+export function startOfScan(segments: number): Cursor[] {
+  return Array.from({ length: segments }, () => 'start');
+}
+
+/** Scans a table consistently, with one segment for each cursor. Each segment reads one page ahead. */
+export async function* pagesOf(
+  table: Table,
+  cursors: readonly Cursor[],
+  input: object = {},
+): AsyncGenerator<Page> {
+  const reading: Promise<Page>[] = [];
+  const read = (cursor: Cursor, segment: number) => {
+    if (cursor === 'end') return;
+    const ExclusiveStartKey = cursor === 'start' ? undefined : cursor;
+    const place = { Segment: segment, TotalSegments: cursors.length, ExclusiveStartKey };
+    const page = table.call('Scan', { ...input, ...place, ConsistentRead: true }).then(
+      ({ Items, LastEvaluatedKey: last }): Page => ({
+        segment,
+        items: objectsOf(Items),
+        next: last ? membersOf(last) : 'end',
+      }),
+    );
+    // An error is thrown when it is the turn of its page.
+    page.catch(() => {});
+    reading.push(page);
+  };
+  cursors.forEach(read);
+  for (let next = reading.shift(); next; next = reading.shift()) {
+    const page = await next;
+    table.client.retries.stopping?.throwIfAborted();
+    read(page.next, page.segment);
+    yield page;
+  }
+}
+
+/** The members of a read that returns only keys. */
+export function onlyKeys({ keyNames }: Table): object {
+  const ExpressionAttributeNames = Object.fromEntries(keyNames.map((name, i) => [`#k${i}`, name]));
+  return {
+    ExpressionAttributeNames,
+    ProjectionExpression: Object.keys(ExpressionAttributeNames).join(','),
+  };
+}
+
+/** Reads items consistently, by different keys as `Table.keyOf` gives them. `take` gets each key, with its item if there is one. */
+export async function readEach(
+  table: Table,
+  keys: readonly string[],
+  input: object,
+  take: (found: ReadonlyMap<string, Members | undefined>) => void | Promise<void>,
+): Promise<void> {
+  const batches = Array.from({ length: Math.ceil(keys.length / BATCH_KEYS_MAX) }, (_, i) =>
+    keys.slice(i * BATCH_KEYS_MAX, (i + 1) * BATCH_KEYS_MAX),
+  );
+  await forEach(batches, BATCHES_IN_FLIGHT, async (batch) => {
+    let backoff = new Backoff(table.client.retries);
+    for (let left = batch; left.length > 0; ) {
+      const Keys = left.map((key): unknown => JSON.parse(key));
+      const RequestItems = { [table.name]: { ...input, Keys, ConsistentRead: true } };
+      const { Responses, UnprocessedKeys } = await table.client.call('BatchGetItem', {
+        RequestItems,
+      });
+      const found = new Map<string, Members | undefined>(left.map((key) => [key, undefined]));
+      for (const item of objectsOf(membersOf(Responses)[table.name]))
+        found.set(table.keyOf(item), item);
+      left = objectsOf(membersOf(membersOf(UnprocessedKeys)[table.name])['Keys']).map((key) =>
+        table.keyOf(key),
+      );
+      for (const key of left) found.delete(key);
+      await take(found);
+      if (found.size > 0) backoff = new Backoff(table.client.retries);
+      else if (!(await backoff.pause()))
+        throw new Error(`the table ${table.name} throttles all reads`);
+    }
+  });
+}

@@ -1,0 +1,55 @@
+/** Where the reading of a shard goes on. */
+export type Position =
+  | { readonly kind: 'at' | 'after'; readonly sequence: string }
+  /** Records were trimmed before they were read, and the trigger has said so. */
+  | { readonly kind: 'oldest' }
+  /** The shard is closed, and all its records are done. */
+  | { readonly kind: 'end' };
+
+export const OLDEST: Position = { kind: 'oldest' };
+export const END: Position = { kind: 'end' };
+
+/** The stream that a trigger reads. Those of its shards that have no checkpoint are read from their first record. */
+export interface Start {
+  readonly streamArn: string;
+}
+
+/** A trigger's progress. */
+export interface Progress {
+  /** Undefined before the first start. */
+  start: Start | undefined;
+  /** By the ids of the shards. */
+  readonly shards: Map<string, Position>;
+}
+
+/** Keeps the progress of a trigger, and lets only one process at a time make any. */
+export interface Checkpoints {
+  /** Resolves with the progress if this process may deliver now, and with undefined while another one does. */
+  acquire(): Promise<Progress | undefined>;
+  /** Must be called every second or two. Rejects if another process has taken over. */
+  renew(): Promise<void>;
+  /** Throws if another process may have taken over. */
+  assertHeld(): void;
+  release(): Promise<void>;
+  saveStart(start: Start): Promise<void>;
+  /** Without a position, the checkpoint is deleted. */
+  save(shard: string, position: Position | undefined): Promise<void>;
+}
+
+/** The checkpoints of a trigger without a name. They outlast errors, but not the process. */
+export function checkpointsInMemory(): Checkpoints {
+  const saved: Progress = { start: undefined, shards: new Map() };
+  return {
+    acquire: async () => ({ start: saved.start, shards: new Map(saved.shards) }),
+    renew: async () => {},
+    assertHeld: () => {},
+    release: async () => {},
+    async saveStart(start) {
+      saved.start = start;
+    },
+    async save(shard, position) {
+      if (position) saved.shards.set(shard, position);
+      else saved.shards.delete(shard);
+    },
+  };
+}

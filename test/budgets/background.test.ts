@@ -1,0 +1,116 @@
+import { expect, test } from 'vitest';
+import { BackgroundBudget, type Priority } from '../../src/budgets/index.ts';
+import { nodeHost } from '../../src/platform/index.ts';
+import { wait } from '../../src/ports/index.ts';
+import { VirtualTime } from '../../src/sim/index.ts';
+
+const MIB = 1024 * 1024;
+const PIECE = MIB / 4;
+
+/** A machine that can do 128 MiB of background work a second. Requests take longer the more of that is used. */
+function machine() {
+  const time = new VirtualTime(nodeHost());
+  const { clock } = time.process('node');
+  const budget = new BackgroundBudget(clock);
+  const pieces: number[] = [];
+  const work = (priority: Priority) =>
+    void (async () => {
+      for (;;) {
+        await wait(clock, 2);
+        pieces.push(time.now);
+        await budget.spend(priority, PIECE);
+      }
+    })();
+  const use = () => pieces.filter((at) => at > time.now - 100).length / 50;
+  const latencies: number[] = [];
+  const client = (usualMs: () => number, bytes = 100, thinkMs = 1) =>
+    void (async () => {
+      for (;;) {
+        const ms = usualMs() / Math.max(0.01, 1 - use());
+        budget.proposed(bytes, true);
+        const done = budget.clients.timed('write', () => latencies.push(ms));
+        await wait(clock, ms);
+        done(undefined);
+        await wait(clock, thinkMs);
+      }
+    })();
+  /** MiB a second over ten seconds, after five that do not count. */
+  const measure = async () => {
+    await time.run(time.now + 5_000);
+    const before = { ...budget.spent };
+    latencies.length = 0;
+    await time.run(time.now + 10_000);
+    const rate = (priority: Priority) => (budget.spent[priority] - before[priority]) / MIB / 10;
+    const meanMs = latencies.reduce((sum, ms) => sum + ms, 0) / latencies.length;
+    return { recovery: rate('recovery'), bulk: rate('bulk'), index: rate('index'), meanMs };
+  };
+  return { time, budget, work, client, measure };
+}
+
+test('[Q2] without clients, work takes all that the machine has', async () => {
+  const { work, measure } = machine();
+  work('bulk');
+  expect((await measure()).bulk).toBeGreaterThan(115);
+});
+
+test.each([
+  ['bulk', 1.5 * 4 + 2],
+  ['recovery', 2 * 4 + 10],
+] as const)(
+  '[Q2] %s work takes what clients leave, and delays them within its tolerance',
+  async (priority, ms) => {
+    const { time, work, client, measure } = machine();
+    client(() => 4);
+    await time.run(time.now + 2_000);
+    work(priority);
+    const measured = await measure();
+    expect(measured[priority]).toBeGreaterThan(35);
+    expect(measured.meanMs).toBeLessThan(ms);
+  },
+);
+
+test('[Q2] clients that become slow for other reasons stop the work only for a while', async () => {
+  const { time, work, client, measure } = machine();
+  let usualMs = 1;
+  client(() => usualMs);
+  work('bulk');
+  await time.run(time.now + 5_000);
+  usualMs = 30;
+  await time.run(time.now + 5_000);
+  expect((await measure()).bulk).toBeGreaterThan(15);
+});
+
+test('[Q2] however slow clients get, a recovery gains on their writes', async () => {
+  const { time, budget, work, client, measure } = machine();
+  client(() => 20 + time.now / 100, MIB);
+  work('recovery');
+  await measure();
+  expect(budget.rateOf('recovery')).toBeGreaterThan(4 * MIB + 2 * 3 * MIB);
+});
+
+test('[Q2] recovery comes first, index delivery never waits, and the limit holds for the rest together', async () => {
+  const { budget, work, measure } = machine();
+  budget.limit = 20 * MIB;
+  for (const priority of ['recovery', 'recovery', 'bulk', 'bulk', 'index'] as const) work(priority);
+  const { recovery, bulk, index } = await measure();
+  expect(bulk).toBeCloseTo(2, 0);
+  expect(recovery).toBeCloseTo(18, 0);
+  expect(index).toBeGreaterThan(115);
+});
+
+test('[Q2] [R4] work that becomes urgent goes on', async () => {
+  const { time, budget } = machine();
+  budget.limit = 1;
+  let isUrgent = false;
+  let isDone = false;
+  void budget
+    .spend('recovery', MIB, () => isUrgent)
+    .then(() => {
+      isDone = true;
+    });
+  await time.run(time.now + 1_000);
+  expect(isDone).toBe(false);
+  isUrgent = true;
+  await time.run(time.now + 101);
+  expect(isDone).toBe(true);
+});

@@ -1,0 +1,136 @@
+import { expect, test } from 'vitest';
+import { type Table, withGroupBytes } from '../../src/controller/index.ts';
+import type { Replica } from '../../src/group/index.ts';
+import { isEven as areShardsEven } from '../../src/sim/check/placement.ts';
+import type { World, WorldOptions } from '../../src/sim/index.ts';
+import {
+  administrationOf,
+  ask,
+  expectNothingLost,
+  holds,
+  isEven,
+  isSettled,
+  mapOf,
+} from '../support/nodes.ts';
+import { Workload } from '../support/workload.ts';
+import { createTable, makeWorld, put, routerOf, statusOf } from '../support/world.ts';
+
+const MIB = 1024 * 1024;
+const VALUE = 'x'.repeat(20_000);
+
+async function loadedWorld(items: number, options: Partial<WorldOptions>, maxLevel?: number) {
+  const world = makeWorld(1, { nodes: 4, firstNodes: 3, ...options });
+  for (const machine of world.machines) machine.maxLevel = maxLevel;
+  await world.start();
+  await world.until(() => world.isReady, 10_000);
+  const table = await createTable(world, 't');
+  await load(world, table, items);
+  return { world, table };
+}
+
+async function load(world: World, table: Table, items: number): Promise<void> {
+  for (let i = 0; i < items; i++) {
+    const outcome = await world.settle(put(routerOf(world, 'n1'), table, `large ${i}`, VALUE));
+    expect(outcome.kind).toBe('written');
+  }
+}
+
+function groupBytes(world: World): number[] {
+  return [...(world.machine('n1').node?.replicas.allData() ?? [])].map(
+    ({ machine }) => machine.summed.sums.bytes,
+  );
+}
+
+const received = (world: World) =>
+  world.machines.reduce((sum, { node }) => sum + (node?.replicas.snapshots.receivedBytes ?? 0), 0);
+
+test('[C13] [V4] a cluster with one large group for each node divides its data after the upgrade, while it serves', async () => {
+  const { world, table } = await loadedWorld(300, { nodes: 3, resharding: withGroupBytes(MIB) }, 3);
+  await world.run(30_000);
+  expect(groupBytes(world)).toHaveLength(3);
+  for (const machine of world.machines) {
+    world.kill(machine.name);
+    machine.maxLevel = undefined;
+    await world.start(machine.name);
+    await world.until(() => world.isReady);
+  }
+  const workload = new Workload(world, table, { seed: 1, thinkMs: [100, 300], keys: 20 });
+  const isDivided = () => groupBytes(world).every((bytes) => bytes > 0 && bytes <= MIB);
+  await world.until(() => isDivided() && areShardsEven(world), 120_000);
+  expect(groupBytes(world)).toHaveLength(8);
+  await expectNothingLost(world, workload);
+});
+
+test('[C13] [Q2] a join and a drain move no shard, copy the data once, keep the limit, and show what is left', async () => {
+  const { world, table } = await loadedWorld(400, { groups: 8 });
+  const bytes = 400 * VALUE.length;
+  const epochs = () =>
+    mapOf(world).tables.flatMap(({ shards }) => shards.map(({ epoch }) => epoch));
+  const limit = { kind: 'limit-background', bytesPerSecond: MIB } as const;
+  expect(await world.settle(administrationOf(world, 'n2').request(limit))).toEqual({
+    kind: 'done',
+  });
+  const workload = new Workload(world, table, { seed: 1, thinkMs: [100, 300], keys: 20 });
+  await world.join('n4');
+  await world.until(() => holds(world, 'n4'));
+  const began = world.time.now;
+  await ask(world, { kind: 'drain-node', node: 'n3' });
+  await world.until(() => received(world) > bytes / 2);
+
+  const { nodes, backgroundLimit } = await statusOf(world, 'n1');
+  const { drain } = nodes.find(({ name }) => name === 'n3') ?? {};
+  const { receiving } = nodes.find(({ name }) => name === 'n4') ?? {};
+  expect(backgroundLimit).toBe(MIB);
+  for (const progress of [drain, receiving]) {
+    expect((progress?.bytesLeft ?? 0) / bytes).toBeCloseTo(0.5, 0.5);
+    expect((progress?.bytesPerSecond ?? 0) / MIB).toBeCloseTo(1, 0.3);
+    expect(progress?.secondsLeft).toBeLessThan(8);
+  }
+
+  await world.until(() => !holds(world, 'n3') && isEven(world));
+  expect(world.time.now - began).toBeGreaterThan((1000 * bytes) / MIB);
+  expect(received(world)).toBeLessThan(1.3 * bytes);
+  expect(mapOf(world).groups).toHaveLength(9);
+  expect(new Set(epochs())).toEqual(new Set([1]));
+  expect((await statusOf(world, 'n1')).nodes[2]?.drain).toMatchObject({ groups: 0, bytesLeft: 0 });
+  await expectNothingLost(world, workload);
+
+  world.powerOff('n1', 'n2', 'n4');
+  await world.start('n1', 'n2', 'n4');
+  await world.until(() => world.isReady);
+  expect(world.machine('n4').node?.background.limit).toBe(MIB);
+  await ask(world, { ...limit, bytesPerSecond: null });
+  await world.until(() => world.machine('n3').node?.background.limit === Number.POSITIVE_INFINITY);
+});
+
+test('[R8] a node that replaces another leads no group until all its replicas have caught up', async () => {
+  const { world } = await loadedWorld(400, { groups: 8 });
+  await ask(world, { kind: 'limit-background', bytesPerSecond: MIB });
+  await world.join('n4');
+  await world.until(() => holds(world, 'n4'));
+  await ask(world, { kind: 'drain-node', node: 'n3' });
+  const replicas = () => [...(world.machine('n4').node?.replicas.all() ?? [])];
+  const votes = ({ id, raft }: Replica) => raft.config.incoming.some((voter) => voter.id === id);
+  let wasMixed = false;
+  await world.until(() => {
+    const isLearning = !replicas().every(votes);
+    wasMixed ||= isLearning && replicas().some(votes);
+    expect(isLearning && replicas().some(({ isLeader }) => isLeader)).toBe(false);
+    return !holds(world, 'n3');
+  });
+  expect(wasMixed).toBe(true);
+  await world.until(() => replicas().some(({ isLeader }) => isLeader));
+});
+
+test('[C5] [V3] below level 4 a drained node takes its group with it, and there is no limit to set', async () => {
+  const { world } = await loadedWorld(10, {}, 3);
+  await world.join('n4');
+  await world.until(() => mapOf(world).nodes.length === 4 && isEven(world));
+  await ask(world, { kind: 'drain-node', node: 'n1' });
+  await world.until(() => !holds(world, 'n1') && isSettled(world));
+  expect(mapOf(world).groups.map(({ id }) => id)).toEqual([0, 2, 3, 4]);
+  const limit = { kind: 'limit-background', bytesPerSecond: MIB } as const;
+  expect(await world.settle(administrationOf(world, 'n2').request(limit))).toMatchObject({
+    kind: 'refused',
+  });
+});

@@ -1,0 +1,61 @@
+import type { Mutant } from './mutant.ts';
+
+/** These are looked for in worlds that have backups. The first six each leave out one rule of stamps and cuts. */
+export const BACKUP_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'backups: a router forgets the stamps that it has seen',
+    rule: 'P5',
+    file: 'router/seen-stamps.ts',
+    from: 'this.#newest = Math.max(this.#newest, stamp);',
+    to: 'void stamp;',
+  },
+  {
+    name: 'backups: each item of a transaction gets a stamp of its own',
+    rule: 'P3',
+    file: 'store/item-change.ts',
+    from: 'mark?.stamp || journal.nextStamp();',
+    to: '(mark && 0) || journal.nextStamp();',
+  },
+  {
+    name: "backups: a commit does not raise its group's stamp",
+    rule: 'P5',
+    file: 'store/item-change.ts',
+    from: '    journal.raiseStamp(stamp);\n',
+    to: '',
+  },
+  {
+    name: 'backups: a seal passes the locks',
+    rule: 'P3',
+    file: 'store/queries/archive-state.ts',
+    from: 'resolved: belowLocks.get(shard) ?? stamp',
+    to: 'resolved: stamp',
+  },
+  {
+    name: 'backups: a cut is taken although a shard has changed',
+    rule: 'P2',
+    file: 'store/commands/cut-shards.ts',
+    from: "state !== 'open' && state !== 'taken'",
+    to: 'state === undefined',
+  },
+  {
+    name: 'backups: the copy does not wait for locks',
+    rule: 'P3',
+    file: 'store/queries/copied-items.ts',
+    from: 'if (isOlder && lock.effect &&',
+    to: 'if (isOlder && !lock.key && lock.effect &&',
+  },
+  {
+    name: 'backups: a transaction from before the cut saves images',
+    rule: 'P3',
+    file: 'store/backups/cuts.ts',
+    from: '(item.mark && !item.mark.cuts.includes(cut.id))',
+    to: 'false',
+  },
+  {
+    name: 'backups: every change after the cut saves an image',
+    rule: 'P2',
+    file: 'store/backups/cuts.ts',
+    from: 'if (state.get(key)) continue;',
+    to: 'state.get(key);',
+  },
+];

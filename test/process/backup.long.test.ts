@@ -1,0 +1,283 @@
+import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
+import { mkdir, mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { ClusterStatus } from '../../src/node/index.ts';
+import { openStore } from '../../src/object-store/index.ts';
+import type { BackupStore } from '../../src/ports/index.ts';
+import { SimRandom } from '../../src/sim/index.ts';
+import { expectContract } from '../object-store/contract.ts';
+import { blockWith } from '../support/manual.ts';
+import { tableWithKey } from '../support/streams.ts';
+import { type ClusterNode, call, freePorts, PROGRAM, ProcessCluster, until } from './processes.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'flotilla-backup-'));
+afterAll(() => rm(root, { recursive: true, force: true }));
+
+/** Runs commands as a user pastes them. */
+function shell(
+  script: string,
+  env: object,
+): Promise<{ readonly code: unknown; readonly text: string }> {
+  const prelude = `set -e; flotilla() { "${process.execPath}" "${PROGRAM}" "$@"; }\n`;
+  return new Promise((resolve) => {
+    execFile(
+      'bash',
+      ['-c', prelude + script],
+      { env: { PATH: process.env['PATH'], ...env } },
+      (error, stdout, stderr) => resolve({ code: error?.code ?? 0, text: stdout + stderr }),
+    );
+  });
+}
+
+async function succeeds(script: string, env: object): Promise<string> {
+  const { code, text } = await shell(script, env);
+  expect(code, text).toBe(0);
+  return text;
+}
+
+async function started(
+  count: number,
+  flags: readonly string[],
+): Promise<[ProcessCluster, ClusterNode, string]> {
+  const cluster = await ProcessCluster.start(count, flags);
+  onTestFinished(() => cluster.stop());
+  const [node] = cluster.nodes as [ClusterNode];
+  return [cluster, node, `http://127.0.0.1:${node.httpPort}`];
+}
+
+it('[P4] backs a cluster up to a directory, restores it beside itself, and finds a truncated file', async () => {
+  const store = join(root, 'directory');
+  const [cluster, node, endpoint] = await started(1, ['--backup-store', store]);
+  const env = { FLOTILLA_ENDPOINT: endpoint, FLOTILLA_BACKUP_STORE: store };
+  await cluster.createTable('orders');
+  await call(node.httpPort, 'PutItem', { TableName: 'orders', Item: { pk: { S: 'one' } } });
+  expect(await succeeds(blockWith('backup.md', '--name before-release'), env)).toContain(
+    '1 table restored',
+  );
+  expect([...(await cluster.scan(node, 'orders-old')).keys()]).toEqual(['one']);
+  const file =
+    (await readdir(store, { recursive: true })).find((name) => name.includes('/items.')) ?? '';
+  await truncate(join(store, file), 20);
+  for (const command of [
+    'flotilla backup verify',
+    'flotilla restore before-release --suffix=-again',
+  ])
+    expect(await shell(command, env)).toEqual({
+      code: 1,
+      text: expect.stringContaining(`${file} is truncated`),
+    });
+});
+
+describe.skipIf(spawnSync('minio', ['--version']).status !== 0 && !process.env['CI'])(
+  'with MinIO',
+  () => {
+    const credentialsFile = join(root, 'credentials');
+    let minio: ChildProcess;
+    let endpoint = '';
+
+    beforeAll(async () => {
+      const [port] = await freePorts(1);
+      endpoint = `http://127.0.0.1:${port}`;
+      const quiet = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', MINIO_CALLHOME_ENABLE: 'off' };
+      const env = {
+        PATH: process.env['PATH'],
+        HOME: root,
+        MINIO_ROOT_USER: 'flotilla',
+        MINIO_ROOT_PASSWORD: 'flotilla-secret',
+        ...quiet,
+      };
+      await mkdir(join(root, 's3/backups'), { recursive: true });
+      await writeFile(
+        credentialsFile,
+        'aws_access_key_id = flotilla\naws_secret_access_key = flotilla-secret\n',
+      );
+      minio = spawn('minio', ['server', '--address', `127.0.0.1:${port}`, join(root, 's3')], {
+        env,
+        stdio: 'ignore',
+      });
+      await until(
+        'MinIO is ready',
+        () =>
+          fetch(`${endpoint}/minio/health/cluster`).then(
+            ({ ok }) => ok,
+            () => false,
+          ),
+        50_000,
+      );
+    });
+    afterAll(() => void minio.kill('SIGKILL'));
+
+    it('keeps, lists and deletes files, also more than one page of them', async () => {
+      await expectContract(
+        (await openStore({
+          location: 's3://backups/contract',
+          endpoint,
+          credentialsFile,
+        })) as BackupStore,
+        1_010,
+      );
+      const missing = (await openStore({
+        location: 's3://no-such-bucket',
+        endpoint,
+        credentialsFile,
+      })) as BackupStore;
+      await expect(missing.get('file', 9)).rejects.toThrow('NoSuchBucket');
+    });
+
+    it('[P3, P5] the disaster drill of the manual brings a bank back into a cluster of another size', {
+      timeout: 240_000,
+    }, async () => {
+      const masterKey = join(root, 'master.key');
+      await succeeds(`flotilla keys master ${masterKey}`, {});
+      const location = 's3://backups/production';
+      const flags = [
+        '--backup-store',
+        location,
+        '--s3-endpoint',
+        endpoint,
+        '--s3-credentials',
+        credentialsFile,
+        '--master-key',
+        masterKey,
+      ];
+      const envOf = (url: string) => ({
+        FLOTILLA_ENDPOINT: url,
+        FLOTILLA_MASTER_KEY: masterKey,
+        FLOTILLA_BACKUP_STORE: location,
+        FLOTILLA_S3_ENDPOINT: endpoint,
+        FLOTILLA_S3_CREDENTIALS: credentialsFile,
+      });
+      const [old, first, url] = await started(3, flags);
+      await call(first.httpPort, 'CreateTable', {
+        ...tableWithKey('accounts'),
+        AttributeDefinitions: [
+          { AttributeName: 'pk', AttributeType: 'S' },
+          { AttributeName: 'n', AttributeType: 'N' },
+        ],
+        GlobalSecondaryIndexes: [
+          {
+            IndexName: 'by-balance',
+            KeySchema: [{ AttributeName: 'n', KeyType: 'HASH' }],
+            Projection: { ProjectionType: 'ALL' },
+          },
+        ],
+      });
+      await old.createTable('transfers');
+      await succeeds('flotilla keys create app --policy read-write', envOf(url));
+      const latestOf = async (TableName: string) => {
+        const { body } = await call(first.httpPort, 'UpdateContinuousBackups', {
+          TableName,
+          PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+        });
+        return (
+          1000 * Number(/"LatestRestorableDateTime":([\d.]+)/.exec(JSON.stringify(body))?.[1] ?? 0)
+        );
+      };
+      for (const name of ['accounts', 'transfers'])
+        await until(`${name} can be restored`, async () => (await latestOf(name)) > 0, 60_000);
+
+      const random = new SimRandom(44, 'drill');
+      const transfers: {
+        readonly from: number;
+        readonly to: number;
+        readonly n: number;
+        readonly sentAt: number;
+        ackedAt: number;
+      }[] = [];
+      let isOpen = true;
+      const teller = async ({ httpPort }: ClusterNode) => {
+        while (isOpen) {
+          const from = random.below(20);
+          const transfer = {
+            from,
+            to: (from + 1 + random.below(19)) % 20,
+            n: 1 + random.below(99),
+            sentAt: Date.now(),
+            ackedAt: Number.POSITIVE_INFINITY,
+          };
+          const add = (account: number, n: number) => ({
+            Update: {
+              TableName: 'accounts',
+              Key: { pk: { S: `${account}` } },
+              UpdateExpression: 'ADD n :n',
+              ExpressionAttributeValues: { ':n': { N: `${n}` } },
+            },
+          });
+          const Put = {
+            TableName: 'transfers',
+            Item: { pk: { S: `${transfers.push(transfer) - 1}` } },
+          };
+          const answer = await call(httpPort, 'TransactWriteItems', {
+            TransactItems: [add(from, -transfer.n), add(transfer.to, transfer.n), { Put }],
+          }).catch(() => undefined);
+          if (answer?.status === 200) transfer.ackedAt = Date.now();
+          await new Promise((resolve) => setTimeout(resolve, 20));
+        }
+      };
+      const began = Date.now();
+      const tellers = old.nodes.map(teller);
+      for (const [i, victim] of old.nodes.slice(1).entries()) {
+        const { tables } = (await (await fetch(`${url}/_flotilla/status`)).json()) as ClusterStatus;
+        const { id, group = 0 } = tables.find(({ name }) => name === 'accounts')?.shards[i] ?? {};
+        await succeeds(`flotilla shards move ${id} --to ${(group % 3) + 1}`, envOf(url));
+        await old.process(victim).end('SIGKILL');
+        old.startNode(victim);
+        await old.ready([victim], 60_000);
+      }
+      const faultsEnded = Math.max(Date.now(), began + 3_000);
+      await until(
+        'the archive has passed the faults',
+        async () => (await latestOf('accounts')) > faultsEnded,
+        60_000,
+      );
+      const lostAt = Date.now();
+      await old.stop();
+      isOpen = false;
+      await Promise.all(tellers);
+
+      const [cluster, node, newUrl] = await started(1, flags);
+      const env = envOf(newUrl);
+      const output = await succeeds(blockWith('backup.md', 'restore --time latest'), env);
+      const latest = Date.parse(/restoring 2 tables as of (\S+)/.exec(output)?.[1] ?? '');
+      expect(lostAt - latest).toBeLessThan(30_000);
+      expect(await succeeds('flotilla keys list', env)).toContain('app');
+
+      // The cluster's time is read over the network, and may differ from this clock by a round trip.
+      const SLACK_MS = 250;
+      const expectModel = async (time: number, suffix: string) => {
+        const made = new Set(
+          [...(await cluster.scan(node, `transfers${suffix}`)).keys()].map(Number),
+        );
+        expect(
+          transfers.filter(({ ackedAt }, i) => ackedAt < time - SLACK_MS && !made.has(i)),
+        ).toEqual([]);
+        expect(
+          transfers.filter(({ sentAt }, i) => sentAt > time + SLACK_MS && made.has(i)),
+        ).toEqual([]);
+        const balances = new Map<string, number>();
+        for (const { from, to, n } of transfers.filter((_, i) => made.has(i))) {
+          balances
+            .set(`${from}`, (balances.get(`${from}`) ?? 0) - n)
+            .set(`${to}`, (balances.get(`${to}`) ?? 0) + n);
+        }
+        const accounts = [...(await cluster.scan(node, `accounts${suffix}`))];
+        expect(
+          new Map(accounts.map(([pk, item]) => [pk, Number((item['n'] as { N: string }).N)])),
+        ).toEqual(balances);
+        return made.size;
+      };
+      expect(await expectModel(latest, '')).toBeGreaterThan(0);
+      const archive = /from the archive (\S+)/.exec(output)?.[1];
+      for (let i = 0; i < 10; i++) {
+        const time = 1000 * Math.floor(random.between(began + 1_000, latest) / 1000);
+        await succeeds(
+          `flotilla restore --archive ${archive} --time ${new Date(time).toISOString()} --suffix=-${i}`,
+          env,
+        );
+        await expectModel(time, `-${i}`);
+      }
+    });
+  },
+);

@@ -1,0 +1,40 @@
+import { afterEach, expect, test } from 'vitest';
+import { FaultyCluster, goesOn } from './faulty-cluster.ts';
+import { call, until } from './processes.ts';
+
+interface Said {
+  readonly groups: readonly { readonly stopped: Readonly<Record<string, string>> }[];
+}
+
+let faulty: FaultyCluster;
+afterEach(() => faulty.cluster.stop());
+
+test('[V7] a replica that meets a broken invariant stops alone, is reported, and begins anew', async () => {
+  faulty = await FaultyCluster.start();
+  const { cluster, victim } = faulty;
+  const stoppedBy = async (): Promise<string[]> => {
+    const answer = await fetch(`http://127.0.0.1:${victim.httpPort}/_flotilla/status`);
+    const { groups } = (await answer.json()) as Said;
+    return groups.flatMap(({ stopped }) => Object.values(stopped));
+  };
+  const writers = await faulty.load('before');
+  faulty.inject({ kind: 'break-replica', at: 'the entry' });
+  const Item = { pk: { S: 'the entry' }, v: { S: 'x' } };
+  const put = () => call(victim.httpPort, 'PutItem', { TableName: 'loads', Item });
+  // A replica that lags may get the item in a snapshot and never apply the entry, so the write is repeated.
+  await until('the others have the item, and it says that it has stopped', async () => {
+    const { status } = await put();
+    return status === 200 && (await stoppedBy()).join().includes('below zero');
+  });
+  await goesOn(writers);
+  faulty.inject({ kind: 'allow-replacement' });
+  await until(
+    'another replica is in its place',
+    async () => (await stoppedBy()).length === 0,
+    60_000,
+  );
+  await goesOn(writers);
+  const { acknowledged } = await writers.stop();
+  expect(cluster.process(victim).isRunning).toBe(true);
+  await faulty.expectAll(acknowledged);
+});

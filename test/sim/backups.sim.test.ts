@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { nodeHost } from '../../src/platform/index.ts';
+import { runWorld } from '../../src/sim/index.ts';
+
+it.runIf(process.env['TESTS'] === 'all').each([
+  [12, ['slow', 'flaky', 'full', 'away']],
+  [14, ['flaky', 'garbling', 'forgetful']],
+] as const)(
+  '[P2, P3, P5, P8] backups and points in time are consistent in world %i, whose store is %j',
+  async (seed, storeMoods) => {
+    const drawn = {
+      storeMoods,
+      hasLargeItems: false,
+      beginsOld: false,
+      clients: 2,
+      operationsPerSecond: 10,
+    };
+    const { wrong, occurred } = await runWorld({
+      seed,
+      nodes: 3,
+      minutes: 0.3,
+      host: nodeHost(),
+      drawn,
+    });
+    expect(wrong).toEqual([]);
+    expect(occurred.get('backups: a backup was checked')).toBeGreaterThan(0);
+  },
+);
