@@ -100,6 +100,10 @@ export function host(text: string): string {
   throw new InvalidArgumentError('It must be a name or an IP address, without a port.');
 }
 
+export function hosts(text: string): string[] {
+  return text.split(',').map(host);
+}
+
 /** Parses an argument that can be given several times. */
 export function assignments(
   text: string,

@@ -9,6 +9,7 @@ import {
   entries,
   hash,
   host,
+  hosts,
   lazily,
   memorySize,
   minutes,
@@ -49,6 +50,12 @@ const CORS_ORIGINS = [
   '--cors-origins <list>',
   'web sites whose pages may call the API from a browser: http://HOST:PORT,…',
   webSites,
+] as const;
+
+const CONSOLE_HOSTS = [
+  '--console-hosts <list>',
+  'further host names under which browsers may open the console, such as that of a proxy: NAME,…',
+  hosts,
 ] as const;
 
 const ENFORCE_THROUGHPUT = [
@@ -110,6 +117,7 @@ const start = program
       .hideHelp(),
   )
   .option(...CORS_ORIGINS)
+  .option(...CONSOLE_HOSTS)
   .option(...ENFORCE_THROUGHPUT)
   .option(
     '--wait-for-indexes',

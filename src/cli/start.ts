@@ -3,6 +3,7 @@ import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import { withGroupBytes } from '../controller/index.ts';
 import type { EntryName } from '../group/index.ts';
+import { CONSOLE_PATH } from '../http/index.ts';
 import { spaceOutCollections } from '../platform/index.ts';
 import { type Server, StartError, startServer } from '../server/index.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
@@ -20,6 +21,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags {
   readonly http: string;
   readonly httpAlso?: string;
   readonly corsOrigins?: readonly string[];
+  readonly consoleHosts?: readonly string[];
   readonly enforceThroughput?: boolean;
   readonly waitForIndexes?: boolean;
   readonly auth?: boolean;
@@ -93,6 +95,7 @@ export async function start(options: StartOptions): Promise<void> {
       http: options.http,
       httpAlso: options.httpAlso,
       corsOrigins: options.corsOrigins,
+      consoleHosts: options.consoleHosts,
       enforceThroughput: options.enforceThroughput,
       waitForIndexes: options.waitForIndexes,
       auth: options.auth,
@@ -153,8 +156,12 @@ export async function start(options: StartOptions): Promise<void> {
       else void server.reloadTls();
     });
   }
-  // Whoever waits for this line may send a signal at once.
-  log.info(`the DynamoDB API is on ${tls ? 'https' : 'http'}://${server.http}`);
+  const scheme = tls ? 'https' : 'http';
+  // A program that waits for this line may send a signal at once.
+  log.info(`the DynamoDB API is on ${scheme}://${server.http}`);
+  // `flotilla dev` prints one URL for all its nodes.
+  if (!process.send)
+    log.info(`the console is on ${scheme}://${options.admin ?? server.http}${CONSOLE_PATH}`);
   if (!process.send) return;
   // When that process is gone, however it ended, the node stops, too.
   process.off('disconnect', endOrphan);

@@ -1,6 +1,7 @@
 import { InvariantError } from '../invariant/index.ts';
 import type { Random } from '../ports/index.ts';
 import { performance } from '../timers/index.ts';
+import { CONSOLE_API_PATH, CONSOLE_FILES, CONSOLE_PATH } from './console/paths.ts';
 import { type Answer, type Authentication, guarded } from './guard.ts';
 import { malformed } from './handlers/commands.ts';
 import { root } from './handlers/health.ts';
@@ -9,13 +10,15 @@ import { errorReply, textReply } from './replies.ts';
 import type { HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 import { requestIds } from './request-ids.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from './routes.ts';
-import type { Administration, Service } from './service.ts';
+import type { Administration, ConsoleSite, Service } from './service.ts';
 import { isForSts, stsAnswer } from './sts.ts';
 import { targetOf } from './target.ts';
 
 export interface DispatcherOptions extends Service {
   /** Undefined if the listener does not serve administration. */
   readonly administration?: Administration | undefined;
+  /** Undefined if the listener does not serve the console. */
+  readonly site?: ConsoleSite | undefined;
   /** Undefined if the node has no master key. */
   readonly authentication?: Authentication | undefined;
   readonly origins: Origins;
@@ -29,7 +32,7 @@ export type HttpLog = (event: string, fields: Readonly<Record<string, unknown>>)
 
 /** A route of this listener. */
 interface Endpoint {
-  readonly pages: boolean;
+  readonly pages: Route['pages'];
   readonly answer: Answer;
 }
 
@@ -43,8 +46,10 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
   const anyPath = paths.get(ANY_PATH)?.get('POST');
   // A client may send this very text as its path.
   paths.delete(ANY_PATH);
-  const sts = {
-    pages: true,
+  const endpointsOf = (path: string) =>
+    paths.get(path) ?? (path.startsWith(CONSOLE_PATH) ? paths.get(CONSOLE_FILES) : undefined);
+  const sts: Endpoint = {
+    pages: 'named',
     answer: stsAnswer(options.authentication, requestIds(options.random)),
   };
 
@@ -52,16 +57,21 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
     const { method, path } = request;
     const mayBeSts = (method === 'POST' || method === 'GET') && (path === '/' || !paths.has(path));
     if (mayBeSts && isForSts(request) && !path.startsWith(ADMIN_PREFIX)) return sts;
-    const found = paths.get(path)?.get(method);
+    const found = endpointsOf(path)?.get(method);
     if (found !== undefined || method !== 'POST' || path.startsWith(ADMIN_PREFIX)) return found;
     return targetOf(request) === undefined ? undefined : anyPath;
   };
 
   const answer = (request: HttpRequest, endpoint: Endpoint | undefined) => {
-    if (endpoint === undefined) return withoutRoute(request, paths.get(request.path), options);
+    if (endpoint === undefined) return withoutRoute(request, endpointsOf(request.path), options);
+    if (endpoint.pages !== 'named') {
+      const reason = origins.refusal(request, endpoint.pages === 'linked');
+      return reason === undefined
+        ? endpoint.answer(request)
+        : notForPage(request, endpoint, reason);
+    }
     const origin = request.header('origin');
     if (origin === undefined) return endpoint.answer(request);
-    if (!endpoint.pages) return NOT_FOR_PAGES;
     return origins.admit(origin, request.header('host')) ? endpoint.answer(request) : FOREIGN_PAGE;
   };
 
@@ -70,7 +80,9 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
     let to = responder;
     try {
       const endpoint = find(request);
-      const isForPages = endpoint?.pages ?? !request.path.startsWith(ADMIN_PREFIX);
+      const isForPages = endpoint
+        ? endpoint.pages === 'named'
+        : !request.path.startsWith(ADMIN_PREFIX);
       if (origins.areNamed && isForPages) to = withHeaders(to, origins.headersFor(request));
       const reply = answer(request, endpoint);
       if (reply instanceof Promise) {
@@ -110,7 +122,10 @@ function pathsOf(options: DispatcherOptions): Map<string, Endpoints> {
 /** Undefined for a route that this listener does not have. */
 function handlerOf(route: Route, options: DispatcherOptions): Answer | undefined {
   if (route.caller === 'client') return (request) => route.handler(request, options);
-  const { administration } = options;
+  const { administration, site } = options;
+  if (route.caller === 'console') {
+    return site && ((request) => route.handler(request, { ...options, site }));
+  }
   if (administration === undefined) return undefined;
   const service = { ...options, administration };
   return (request) => route.handler(request, service);
@@ -160,7 +175,12 @@ const FOREIGN_PAGE = errorReply(
   403,
 );
 
-const NOT_FOR_PAGES = malformed('not from a page in a browser', 403);
+/** The refusal has the form in which the caller of the path expects errors. */
+function notForPage({ path }: HttpRequest, { pages }: Endpoint, reason: string): HttpReply {
+  if (path === CONSOLE_API_PATH) return errorReply('AccessDeniedException', reason, 403);
+  if (pages === 'own') return malformed(reason, 403);
+  return { ...textReply(403, `${reason}\n`), headers: ['X-Content-Type-Options', 'nosniff'] };
+}
 
 /** Adds headers to all responses. */
 function withHeaders(to: Responder, added: readonly string[]): Responder {

@@ -22,6 +22,8 @@
  */
 
 export { type Audit, type AuditScope, auditMetrics } from './audited.ts';
+export { withInFlightMax } from './console/api.ts';
+export { CONSOLE_PATH } from './console/paths.ts';
 export type { HttpLog } from './dispatcher.ts';
 export type { Authentication } from './guard.ts';
 export type { CommandAnswer } from './handlers/commands.ts';

@@ -1,6 +1,8 @@
+import { isIP } from 'node:net';
 import type { HttpRequest } from './request.ts';
 
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
+const WILDCARDS = ['0.0.0.0', '[::]'];
 
 /**
  * The headers that the AWS SDKs for browsers send, and those that they read. A browser hides all
@@ -19,15 +21,17 @@ const PREFLIGHT_SECONDS = '86400';
  */
 export class Origins {
   readonly #named: ReadonlySet<string>;
-  readonly #ownHost: string;
+  readonly #ownHosts: ReadonlySet<string>;
+  readonly #isOnAllAddresses: boolean;
 
   /**
    * `named` has sites as browsers write them, such as `http://localhost:5173`. `address` is the
-   * `host:port` of the listener.
+   * `host:port` of the listener, and `hosts` are further names under which browsers reach it.
    */
-  constructor(named: readonly string[], address: string) {
+  constructor(named: readonly string[], address: string, hosts: readonly string[] = []) {
     this.#named = new Set(named);
-    this.#ownHost = hostOf(address);
+    this.#ownHosts = new Set([address, ...hosts].map(hostOf));
+    this.#isOnAllAddresses = WILDCARDS.includes(hostOf(address));
   }
 
   /** Whether pages of any other site may call the API at all (W2). */
@@ -41,11 +45,32 @@ export class Origins {
    * any name can make it resolve to this node (DNS rebinding).
    */
   admit(origin: string, host: string | undefined): boolean {
-    if (this.#named.has(origin)) return true;
-    const site = /^https?:\/\/(.+)$/.exec(origin)?.[1];
-    if (site === undefined || site !== host?.toLowerCase()) return false;
-    const name = hostOf(site);
-    return LOOPBACK.test(name) || name === this.#ownHost;
+    return this.#named.has(origin) || (isSameSite(origin, host) && this.#isOwn(host));
+  }
+
+  /**
+   * Why a request is refused on a path that is only for the node's own pages and for programs (W1), or undefined if it is not. A page
+   * sends no Origin with a GET to its own site, so the Host of every browser is checked, while programs may use any. `isLinked` lets
+   * pages of other sites lead to the path.
+   */
+  refusal(request: HttpRequest, isLinked: boolean): string | undefined {
+    const origin = request.header('origin');
+    if (origin === undefined && !isOfBrowser(request)) return undefined;
+    const host = request.header('host');
+    if (origin !== undefined && !isSameSite(origin, host)) return FOREIGN;
+    if (!this.#isOwn(host)) {
+      const name = /^[\w.:[\]-]+$/.test(host ?? '') ? hostOf(host ?? '') : 'NAME';
+      return `This node does not serve browsers under the host name ${name}. If the name is yours, start the node with --console-hosts ${name}`;
+    }
+    const site = request.headerValues('sec-fetch-site') ?? 'none';
+    return isLinked || site === 'none' || site === 'same-origin' ? undefined : FOREIGN;
+  }
+
+  /** An IP address cannot be rebound, so each one that leads to a listener on all addresses is the node's own. */
+  #isOwn(host: string | undefined): boolean {
+    const name = hostOf(host ?? '');
+    if (LOOPBACK.test(name) || this.#ownHosts.has(name)) return true;
+    return this.#isOnAllAddresses && isIP(name.replace(/^\[|\]$/g, '')) !== 0;
   }
 
   /**
@@ -69,6 +94,26 @@ export class Origins {
       PREFLIGHT_SECONDS,
     ];
   }
+}
+
+const FOREIGN =
+  'Pages of other origins may not call this path. A proxy in front of the console must pass on the header Host';
+
+function isSameSite(origin: string, host: string | undefined): boolean {
+  const site = /^https?:\/\/(.+)$/.exec(origin)?.[1];
+  return site !== undefined && site === host?.toLowerCase();
+}
+
+/**
+ * Tells browsers from programs by headers that a page can neither add nor remove. Browsers send all Sec-Fetch headers over HTTPS and to
+ * loopback addresses, and none elsewhere; `fetch` of Node.js sends Sec-Fetch-Mode alone. Browsers always send Accept-Language. So does
+ * Deno, but without Connection. A page may change the User-Agent, and a proxy may drop Connection, so that either one counts.
+ */
+function isOfBrowser(request: HttpRequest): boolean {
+  const has = (name: string) => request.headerValues(name) !== undefined;
+  if (has('sec-fetch-site')) return true;
+  if (has('sec-fetch-mode') || !has('accept-language')) return false;
+  return has('connection') || (request.headerValues('user-agent') ?? '').startsWith('Mozilla/');
 }
 
 /** The host of an address that may have a port. */

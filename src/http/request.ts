@@ -53,6 +53,8 @@ export interface HttpReply {
   /** The default is `application/x-amz-json-1.0`. */
   readonly contentType?: string;
   readonly body: Uint8Array;
+  /** The body is sent as it is, and never compressed. */
+  readonly isEncoded?: boolean;
   /** Further headers: name, value, name, value. */
   readonly headers?: readonly string[];
   /**

@@ -1,4 +1,8 @@
 import type { AdminAction, BackupAction } from '../policy/index.ts';
+import { callApiForConsole } from './console/api.ts';
+import { consoleFile, toConsole } from './console/files.ts';
+import { CONSOLE_API_PATH, CONSOLE_FILES, CONSOLE_PATH } from './console/paths.ts';
+import { consoleSettings } from './console/settings.ts';
 import type { Access } from './guard.ts';
 import { callApi } from './handlers/api.ts';
 import { changeBackups, listBackups } from './handlers/backups.ts';
@@ -8,7 +12,7 @@ import { compareIndex, listIndexes } from './handlers/indexes.ts';
 import { changeKeys, listKeys } from './handlers/keys.ts';
 import { metrics } from './handlers/metrics.ts';
 import { status } from './handlers/status.ts';
-import type { AdminService, Handler, Service } from './service.ts';
+import type { AdminService, ConsoleService, Handler, Service } from './service.ts';
 
 /** One path of the port, for one method. */
 export type Route = {
@@ -16,15 +20,17 @@ export type Route = {
   /** A route for GET answers HEAD, too. */
   readonly method: 'GET' | 'POST';
   /**
-   * Whether web pages may call it: the node's own, and those of the sites in `--cors-origins`.
-   * Where they may not, every request with an Origin is refused (W1, W2).
+   * Which web pages may call it (W1, W2): the node's `own`, or also those of the sites `named` in `--cors-origins`. `linked` is like
+   * `own`, but any page may have a link to it.
    */
-  readonly pages: boolean;
+  readonly pages: 'named' | 'own' | 'linked';
   readonly access: Access;
 } & (
   | { readonly caller: 'client'; readonly handler: Handler<Service> }
   /** These routes are only on the listener for administration, if there is one of its own. */
   | { readonly caller: 'admin'; readonly handler: Handler<AdminService> }
+  /** The console is on the same listener. */
+  | { readonly caller: 'console'; readonly handler: Handler<ConsoleService> }
 );
 
 /**
@@ -35,7 +41,9 @@ export type Route = {
 export const ANY_PATH = '*';
 export const ADMIN_PREFIX = '/_flotilla/';
 
-const CLIENT = { caller: 'client', pages: true } as const;
+const CLIENT = { caller: 'client', pages: 'named' } as const;
+const CONSOLE = { caller: 'console', pages: 'own' } as const;
+const PAGE = { caller: 'console', pages: 'linked', method: 'GET', access: 'anybody' } as const;
 
 /** The columns of a route for administrators whose policies allow the action. */
 function admin(
@@ -44,7 +52,7 @@ function admin(
 ) {
   return {
     caller: 'admin',
-    pages: false,
+    pages: 'own',
     access: { action: `flotilla:${name}`, ...more },
   } as const;
 }
@@ -83,4 +91,14 @@ export const ROUTES: readonly Route[] = [
     ...admin('ChangeKeys', { always: true }),
     handler: changeKeys,
   },
+  { path: CONSOLE_PATH.slice(0, -1), ...PAGE, handler: toConsole },
+  { path: CONSOLE_FILES, ...PAGE, handler: consoleFile },
+  {
+    path: `${CONSOLE_PATH}settings`,
+    method: 'GET',
+    ...CONSOLE,
+    access: 'anybody',
+    handler: consoleSettings,
+  },
+  { path: CONSOLE_API_PATH, method: 'POST', ...CONSOLE, access: 'key', handler: callApiForConsole },
 ];

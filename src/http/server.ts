@@ -35,6 +35,8 @@ export interface HttpServerOptions
    * none by default (W2).
    */
   readonly corsOrigins?: readonly string[] | undefined;
+  /** Further host names under which browsers reach the listener (W1). */
+  readonly consoleHosts?: readonly string[] | undefined;
   readonly limits?: Partial<HttpLimits>;
   /** Undefined serves plain HTTP. */
   readonly tls?: ListenerTls | undefined;
@@ -54,6 +56,8 @@ export interface HttpServerOptions
 export interface HttpServer {
   /** `host:port`, with the port that was taken. */
   readonly address: string;
+  /** The API within the rates of the keys, so that another listener can share them. */
+  readonly api: Api;
   /**
    * Takes connections on a further `host:port`, within the same bounds. Rejects with the reason if
    * it cannot listen there.
@@ -75,7 +79,7 @@ export function startHttpServer(options: HttpServerOptions): Promise<HttpServer>
     ...options,
     counters,
     handler: (address, handle) => {
-      const origins = new Origins(options.corsOrigins ?? [], address);
+      const origins = new Origins(options.corsOrigins ?? [], address, options.consoleHosts);
       const handler = dispatcher({ ...options, handle, counters, health, origins, address });
       return options.audit ? audited(handler, options.audit, options.random, counters) : handler;
     },
@@ -148,8 +152,13 @@ export class HttpListener {
     const address = await listen(this.#server, this.#options.address);
     this.#server.on('error', (error) => log('listener failed', { error }));
     const budget = new ByteBudget(this.#limits.inFlightBytes);
+    let api = this.#options.handle;
+    const serveApi = (withinRates: Api) => {
+      api = withinRates;
+      return within(budget, handler(address, api));
+    };
     const admission = requestPipeline<HttpRequest>({
-      front: { ...HTTP_CLASSIFIER, serve: (api) => within(budget, handler(address, api)) },
+      front: { ...HTTP_CLASSIFIER, serve: serveApi },
       api: this.#options.handle,
       loop: EVENT_LOOP,
       counters: this.#options.counters,
@@ -175,6 +184,7 @@ export class HttpListener {
     this.#countConnections();
     return {
       address,
+      api,
       listenAlso: (other) => this.#listenAlso(other),
       leave: () => this.#leave(),
       close: () => this.#close(),

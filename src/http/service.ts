@@ -4,6 +4,7 @@ import type { ControllerOutcome } from '../controller/index.ts';
 import type { ApiRequest, ApiResponse } from '../dynamodb/index.ts';
 import type { StatusPage } from '../node/index.ts';
 import type { IndexCheck } from '../service/index.ts';
+import type { Authentication } from './guard.ts';
 import type { OperatorCommand } from './handlers/operator-command.ts';
 import type { Health } from './health.ts';
 import type { HttpCounters } from './metrics/counters.ts';
@@ -24,6 +25,23 @@ export interface Service {
 /** The same for administrators. */
 export interface AdminService extends Service {
   readonly administration: Administration;
+}
+
+/** The same for the console. */
+export interface ConsoleService extends Service {
+  readonly site: ConsoleSite;
+  readonly authentication?: Authentication | undefined;
+}
+
+export interface ConsoleSite {
+  /** The name of the node. */
+  readonly node: string;
+  /** The URL of the DynamoDB API. */
+  readonly endpoint: string;
+  /** Answers the console's requests of the DynamoDB API, on a listener that does not have that API itself. */
+  readonly api?: Service['handle'];
+  /** The directory with the files. The default is the one in the package. */
+  readonly directory?: string;
 }
 
 /** The part of the node that administration uses. */

@@ -16,6 +16,7 @@ import {
   HttpCounters,
   type HttpServer,
   startHttpServer,
+  withInFlightMax,
 } from '../http/index.ts';
 import { codeOf, nodeRandom } from '../platform/index.ts';
 import type { Service } from '../service/index.ts';
@@ -24,6 +25,8 @@ import { reasonOf } from './system-errors.ts';
 import type { ServerTls } from './tls.ts';
 
 const ADMINISTRATORS_MAX = 64;
+/** The console's requests of the DynamoDB API leave most connections of that listener to the status and to commands. */
+const CONSOLE_REQUESTS_MAX = 16;
 
 interface ListenerParts {
   readonly administration: Administration;
@@ -69,14 +72,16 @@ export async function startListeners(
     health,
     authentication,
     audit,
+    consoleHosts: options.consoleHosts,
   };
+  const site = { node: options.name, endpoint: `${tls ? 'https' : 'http'}://${options.http}` };
   const api = await startHttpServer({
     ...common,
     address: options.http,
     tls: tls?.api,
     corsOrigins: options.corsOrigins,
     handle: (request) => handle(request, context),
-    administration: options.admin === undefined ? administration : undefined,
+    ...(options.admin === undefined && { administration, site }),
   });
   if (options.httpAlso !== undefined) await listenAlso(api, options.httpAlso, options.notice);
   if (options.admin === undefined) return [api];
@@ -91,6 +96,7 @@ export async function startListeners(
       tls: tls?.admin,
       handle: () => Promise.resolve(errorResponse(notHere)),
       administration,
+      site: { ...site, api: withInFlightMax(api.api, CONSOLE_REQUESTS_MAX) },
       limits: { connections: ADMINISTRATORS_MAX },
     });
     return [api, alone];

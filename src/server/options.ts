@@ -21,6 +21,7 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly httpAlso?: string | undefined;
   /** See `HttpServerOptions`. */
   readonly corsOrigins?: readonly string[] | undefined;
+  readonly consoleHosts?: readonly string[] | undefined;
   /**
    * How long a stopping node serves on if load balancers ask for its health, in milliseconds. The
    * default is 0.

@@ -3,6 +3,7 @@ import tls from 'node:tls';
 import { handle } from '../../src/dynamodb/index.ts';
 import { type DispatcherOptions, dispatcher } from '../../src/http/dispatcher.ts';
 import {
+  type HeaderName,
   Health,
   HttpCounters,
   type HttpReply,
@@ -73,7 +74,7 @@ export function dispatched(
   const request = {
     ...plain,
     sentBody: plain.body,
-    headerValues: () => undefined,
+    headerValues: (name: string) => plain.header(name as HeaderName),
     keepBody: () => {},
     source: { address: '127.0.0.1', isSecure: false },
     caller: undefined,

@@ -18,7 +18,8 @@ const administration: Administration = {
   },
 };
 const ANSWERED = { status: 200, body: utf8('{}'), error: undefined };
-const NODE = { administration, handle: () => Promise.resolve(ANSWERED) };
+const site = { node: 'n1', endpoint: 'http://node:8000', directory: 'test/fixtures/console' };
+const NODE = { administration, site, handle: () => Promise.resolve(ANSWERED) };
 const SITE = 'https://app.example';
 /** A node whose operator has named a site for `--cors-origins`. */
 const OPEN_NODE = { ...NODE, origins: new Origins([SITE], 'node:8000') };
@@ -41,14 +42,14 @@ function request(
 }
 
 function requestOf({ method, path }: Route, headers = {}): PlainRequest {
-  return request(method, path === ANY_PATH ? '/dynamodb' : path, headers);
+  return request(method, path === ANY_PATH ? '/dynamodb' : path.replace('*', ''), headers);
 }
 
 describe.each(ROUTES.map((route) => [`${route.method} ${route.path}`, route] as const))(
   '%s',
   (_, route) => {
     test('is answered, unless it needs a master key', async () => {
-      const status = route.path === '/_flotilla/keys' ? 403 : 200;
+      const status = { '/_flotilla/keys': 403, '/_flotilla/console': 302 }[route.path] ?? 200;
       expect((await dispatched(requestOf(route), NODE)).status).toBe(status);
     });
 
@@ -69,10 +70,11 @@ describe.each(ROUTES.map((route) => [`${route.method} ${route.path}`, route] as 
       }
     });
 
-    test('[W2] takes pages of a named site only if it is for pages', async () => {
+    test('[W2] takes pages of a named site only if it is for them', async () => {
+      const isForThem = route.pages === 'named';
       const reply = await dispatched(requestOf(route, { origin: SITE }), OPEN_NODE);
-      expect(reply.status).toBe(route.pages ? 200 : 403);
-      expect(reply.headers?.includes('Access-Control-Allow-Origin') ?? false).toBe(route.pages);
+      expect(reply.status).toBe(isForThem ? 200 : 403);
+      expect(reply.headers?.includes('Access-Control-Allow-Origin') ?? false).toBe(isForThem);
     });
   },
 );

@@ -9,7 +9,7 @@ const compress = promisify(gzip);
 
 /** Whether the reply is large enough to be compressed, if the client accepts that. */
 export function wantsCompression(reply: HttpReply): boolean {
-  return reply.body.length > COMPRESSED_ABOVE_BYTES;
+  return reply.body.length > COMPRESSED_ABOVE_BYTES && !reply.isEncoded;
 }
 
 /** Whether the client accepts gzip. `accepted` is the Accept-Encoding of its request. */
