@@ -85,6 +85,8 @@ export interface ReplicaOptions {
    * its first snapshot. If the state has a configuration, this one is ignored.
    */
   readonly initialConfig: Config;
+  /** See `RaftOptions`. */
+  readonly contacts?: readonly ReplicaId[];
   /** Whether this replica campaigns at once while the group is new, so that a new cluster does not wait for election timeouts. */
   readonly isPreferredLeader: boolean;
   /**

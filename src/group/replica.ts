@@ -126,6 +126,7 @@ export class Replica {
       randomBelow: (n) => host.random.uint32() % n,
       canVote: config.incoming.length > 0,
       quarantine: options.quarantine,
+      contacts: options.contacts,
     });
     this.#reads = new Reads(1 + host.random.uint32());
     this.#isPreferredLeader = options.isPreferredLeader;

@@ -16,6 +16,7 @@ export const BUGGIFY_SITES = [
   'node: refuse a command',
   'node: a map is late',
   'node: a map is late on the disk',
+  'node: replicas open late',
   'jobs: a small step',
   'jobs: a small part',
   'jobs: a late part',

@@ -64,6 +64,11 @@ export interface RaftOptions {
    * start with a state and without a log.
    */
   readonly quarantine: number;
+  /**
+   * The members as far as the host knows them. A replica that has lost its configuration with its state reports to these, since
+   * its group may sleep. By default there are none.
+   */
+  readonly contacts?: readonly ReplicaId[] | undefined;
 }
 
 interface Rule {

@@ -86,7 +86,8 @@ export function knock(core: Core): void {
   core.becomeFollower(core.term, 0);
   core.resetElectionTimer();
   if (core.options.quiesceTicks === 0) return;
-  for (const { id } of members(core.config)) {
+  const known = members(core.config).map(({ id }) => id);
+  for (const id of known.length > 0 ? known : (core.options.contacts ?? [])) {
     if (id !== core.id) answerHeartbeat(core, id, 0);
   }
 }

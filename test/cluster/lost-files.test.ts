@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { quarantineAll } from '../../src/node/index.ts';
 import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { MemoryDisk, World } from '../../src/sim/index.ts';
 import { ask, isSettled } from '../support/nodes.ts';
@@ -140,6 +141,23 @@ describe('a data directory that lacks a file', { timeout: 30_000 }, () => {
     await world.start('n3');
     expect(world.machine('n3').notices.join()).toContain('begins anew: the engine ends at entry 0');
     await world.until(() => quarantined(world) === 0 && isSettled(world), 20_000);
+    await check();
+  });
+
+  test('[G19] [L2] [F4] wakes its sleeping groups when it has lost even their members, and opens its replicas late', async () => {
+    const { world, check } = await filledWorld(9);
+    const n3 = world.machine('n3');
+    // A replica that a group was created with knows these members. The one that replaces it in the first round does not.
+    for (let round = 0; round < 2; round++) {
+      await world.settle(quarantineAll(n3.disk.process(), 'n3', 'its engine is damaged'));
+      world.powerOff('n3');
+      n3.loseEngine();
+      n3.forced.set('node: replicas open late', () => {});
+      await world.start('n3');
+      expect(quarantined(world)).toBeGreaterThan(0);
+      await world.until(() => quarantined(world) === 0 && isSettled(world), 20_000);
+      await world.until(() => areCaughtUp(world));
+    }
     await check();
   });
 

@@ -66,11 +66,11 @@ async function stopCleanly(node: ClusterNode): Promise<void> {
 async function isWhole(asked: ClusterNode): Promise<boolean> {
   const answer = await fetch(`http://127.0.0.1:${asked.httpPort}/_flotilla/status`);
   const { groups } = (await answer.json()) as {
-    groups: { quarantined: Record<string, string>; voters: string[]; learners: string[] }[];
+    groups: { quarantined: Record<string, string>; voters: string[]; changing: boolean }[];
   };
   return groups.every(
-    ({ quarantined, voters, learners }) =>
-      Object.keys(quarantined).length === 0 && voters.length === 3 && learners.length === 0,
+    ({ quarantined, voters, changing }) =>
+      Object.keys(quarantined).length === 0 && voters.length === 3 && !changing,
   );
 }
 

@@ -37,6 +37,8 @@ import {
 const NO_ROOM_MS = 2_000;
 /** The delay of a map when a simulation makes it late, in milliseconds. */
 const LATE_MS = 700;
+/** The same for the opening of replicas. The groups that the node's return has woken are asleep again by then. */
+const LATE_OPENING_MS = 3_000;
 
 /** The replica of a data group on this node. */
 export interface DataReplica {
@@ -228,6 +230,8 @@ export class Replicas {
 
   /** Opens the replicas that this node had before. */
   async open(): Promise<void> {
+    const { clock, buggify } = this.#options.host;
+    if (buggify('node: replicas open late')) await wait(clock, LATE_OPENING_MS);
     if (this.#closed) return;
     await this.#clearOthers();
     // The members of all groups are known before the first replica runs. The controller's replica comes last, because it brings maps, which
@@ -416,6 +420,7 @@ export class Replicas {
       incarnation,
       limits,
       initialConfig: birthConfig(group, mine.replica),
+      contacts: group.replicas.map(({ replica }) => replica),
       quiesces: true,
       isPreferredLeader: group.replicas[0] === mine,
       machine,

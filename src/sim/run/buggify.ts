@@ -19,6 +19,7 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'node: refuse a command': 50,
   'node: a map is late': 4,
   'node: a map is late on the disk': 2,
+  'node: replicas open late': 3,
   'jobs: a small step': 2,
   'jobs: a small part': 2,
   'jobs: a late part': 4,
