@@ -1,9 +1,15 @@
 // `npm run build`: the source to dist/, and there the command line, with all that a command needs, to a file or two a command. To load
 // three hundred modules takes half of the time in which a node starts, and of one processor. The library is bundled for the same reason.
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { build, transformSync } from 'esbuild';
+
+const consoleBuilt = once(
+  spawn(process.execPath, ['scripts/build-console.mjs'], { stdio: 'inherit' }),
+  'exit',
+);
 
 rmSync('dist/cli', { recursive: true, force: true });
 const { status } = spawnSync('tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inherit' });
@@ -66,6 +72,13 @@ writeFileSync(
   'dist/index.d.cts',
   declarations.join('').replace(/^.* from '\.\/public-types.*\n/gm, ''),
 );
+
+const [consoleStatus] = await consoleBuilt;
+if (consoleStatus !== 0) {
+  // The tests take this file as the sign of a finished build.
+  rmSync('dist/index.js');
+  process.exit(consoleStatus ?? 1);
+}
 
 async function bundle(options) {
   const { outputFiles } = await build({

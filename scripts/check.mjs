@@ -7,10 +7,12 @@ const failed = runSteps([
   [
     'promises and deprecated APIs',
     'oxlint',
-    ['--type-aware', '--config', '.oxlintrc.json', 'src', 'test'],
+    ['--type-aware', '--config', '.oxlintrc.json', 'src', 'test', 'console/src'],
   ],
   ['types', 'tsc', ['-p', 'tsconfig.json']],
   ['types of the pure rooms', 'tsc', ['-p', 'tsconfig.pure.json']],
+  ['types of the console', 'tsc', ['-p', 'console']],
+  ["types of the console's tests", 'tsc', ['-p', 'test/console']],
   [
     'unit tests',
     'vitest',

@@ -26,7 +26,7 @@ test('links between the pages lead to a file and a heading that are there', () =
 });
 
 test('files and folders of the repository that the pages name are there', () => {
-  const tops = ['bench', 'deploy', 'examples', 'scripts', 'src', 'test'];
+  const tops = ['bench', 'console', 'deploy', 'examples', 'scripts', 'src', 'test'];
   const paths = tops.flatMap((top) => [
     top,
     ...readdirSync(top, { recursive: true, encoding: 'utf8' }).map((path) => join(top, path)),

@@ -1,0 +1,50 @@
+// The state of a screen is in the fragment of the URL, as in `#/tables/orders/items?index=by-date`.
+import { Store, useStore } from './store.ts';
+
+export interface Route {
+  /** The decoded segments, as in `['tables', 'orders', 'items']`. */
+  readonly path: readonly string[];
+  readonly query: URLSearchParams;
+}
+
+/** Parameters that are empty or undefined are left out. */
+export type Query = Readonly<Record<string, string | undefined>>;
+
+const route = new Store(routeOf(location.hash));
+addEventListener('hashchange', () => route.set(routeOf(location.hash)));
+
+export function useRoute(): Route {
+  return useStore(route);
+}
+
+export function href(path: readonly string[], query: Query = {}): string {
+  const given = Object.entries(query).filter((pair): pair is [string, string] => Boolean(pair[1]));
+  const search = new URLSearchParams(given).toString();
+  return `#/${path.map(encodeURIComponent).join('/')}${search === '' ? '' : `?${search}`}`;
+}
+
+/** Goes to the result of {@link href}. With `replace`, the back button skips the present URL. */
+export function navigate(to: string, { replace = false } = {}): void {
+  if (replace || to === location.hash) history.replaceState(null, '', to);
+  else history.pushState(null, '', to);
+  route.set(routeOf(to));
+}
+
+/** Changes some parameters of the present URL. */
+export function setQuery(changes: Query, options: { replace?: boolean } = {}): void {
+  const { path, query } = route.value;
+  navigate(href(path, { ...Object.fromEntries(query), ...changes }), options);
+}
+
+function routeOf(hash: string): Route {
+  const [, path = '', search = ''] = /^#?([^?]*)\??(.*)$/s.exec(hash) ?? [];
+  return { path: path.split('/').filter(Boolean).map(decoded), query: new URLSearchParams(search) };
+}
+
+function decoded(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
+}

@@ -1,0 +1,94 @@
+import type { ComponentChildren } from 'preact';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Button } from './button.tsx';
+import { TextField } from './field.tsx';
+import { useAction } from './hooks.ts';
+import { ErrorNotice } from './states.tsx';
+
+/** A modal dialog that is open for as long as it is rendered. The focus then returns to where it was. */
+export function Dialog(props: {
+  title: string;
+  wide?: boolean;
+  footer?: ComponentChildren;
+  onSubmit?: () => void;
+  onClose(): void;
+  children: ComponentChildren;
+}) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const element = dialog.current;
+    element?.showModal();
+    element?.querySelector<HTMLElement>('.dialog-body :is(input, select, textarea)')?.focus();
+    return () => element?.close();
+  }, []);
+  return (
+    <dialog
+      ref={dialog}
+      class={props.wide ? 'dialog wide' : 'dialog'}
+      aria-labelledby={id}
+      onCancel={(event) => {
+        // A file input has an event of the same name.
+        if (event.target !== dialog.current) return;
+        event.preventDefault();
+        props.onClose();
+      }}
+    >
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          event.stopPropagation();
+          props.onSubmit?.();
+        }}
+      >
+        <div class="dialog-head">
+          <h2 id={id}>{props.title}</h2>
+          <Button variant="quiet" small icon="close" label="Close" onClick={props.onClose} />
+        </div>
+        <div class="dialog-body">{props.children}</div>
+        {props.footer && <div class="dialog-foot">{props.footer}</div>}
+      </form>
+    </dialog>
+  );
+}
+
+/** Says what will happen, or asks for details, and then does it. It closes after success, and shows the error otherwise. */
+export function ConfirmDialog(props: {
+  title: string;
+  /** The text of the button, such as "Delete table". */
+  action: string;
+  danger?: boolean;
+  disabled?: boolean;
+  /** The user must type this text first. */
+  typeToConfirm?: string;
+  onConfirm(): Promise<unknown>;
+  onClose(): void;
+  children: ComponentChildren;
+}) {
+  const { typeToConfirm, onClose } = props;
+  const [typed, setTyped] = useState('');
+  const confirm = useAction(() => props.onConfirm().then(onClose));
+  const isBlocked = props.disabled === true || typed !== (typeToConfirm ?? '');
+  const footer = (
+    <>
+      <Button onClick={onClose}>Cancel</Button>
+      <Button
+        type="submit"
+        variant={props.danger ? 'danger' : 'primary'}
+        disabled={isBlocked}
+        busy={confirm.isBusy}
+      >
+        {props.action}
+      </Button>
+    </>
+  );
+  return (
+    <Dialog title={props.title} footer={footer} onSubmit={confirm.run} onClose={onClose}>
+      {props.children}
+      {typeToConfirm !== undefined && (
+        <TextField label={`Type ${typeToConfirm} to confirm`} value={typed} onChange={setTyped} />
+      )}
+      <ErrorNotice error={confirm.error} />
+    </Dialog>
+  );
+}
