@@ -68,11 +68,16 @@ export async function layOut(
       name,
       http: `${host}:${apiPort}`,
       httpAlso: host === LOOPBACK ? `[::1]:${apiPort}` : undefined,
-      endpoint: `http://${OF_WILDCARDS.get(host) ?? host}:${apiPort}`,
+      endpoint: `http://${reachedAt(host)}:${apiPort}`,
       peer,
       directory: directory === undefined ? undefined : join(directory, name),
     };
   });
+}
+
+/** The host under which this machine reaches a listener on `host`. */
+export function reachedAt(host: string): string {
+  return OF_WILDCARDS.get(host) ?? host;
 }
 
 /** The archives of a cluster on one machine follow the writes closely, since tests restore what they have just written. Milliseconds. */

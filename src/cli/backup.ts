@@ -1,8 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
 import type { BackupAnswers, BackupListing, BackupRequest } from '../backup/index.ts';
 import type { BackupProgress } from '../controller/index.ts';
+import { isoTime } from '../doctor/index.ts';
 import type { CommandAnswer } from '../http/index.ts';
-import { isoTime, percent, progressLines } from './backup-status.ts';
+import { percent, progressLines } from './backup-status.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { sizeText } from './progress.ts';

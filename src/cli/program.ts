@@ -28,7 +28,7 @@ import {
 import { addAuditCommand, addAuditFlags } from './audit.ts';
 import { addBackupCommands } from './backup-commands.ts';
 import { addCertsCommand } from './certs/command.ts';
-import { addDoctor } from './doctor/doctor.ts';
+import { addDoctor } from './doctor.ts';
 import { joinGroup, leaveGroups, listGroups } from './groups.ts';
 import { addKeysCommands } from './keys-commands.ts';
 import { drainNode, forgetNodes, limitNodes, listNodes, removeNode, undrainNode } from './nodes.ts';
@@ -93,8 +93,14 @@ program
   .option(...CORS_ORIGINS)
   .option(...ENFORCE_THROUGHPUT)
   .option('--no-wait-for-indexes', 'let reads of global indexes miss recent writes, as in DynamoDB')
-  .option('--console-port <port>', 'accepted and not used: there is no web console yet', port, 8080)
-  .action(lazily(async () => (await import('./dev.ts')).dev));
+  .option(
+    '--console-port <port>',
+    'port of the web console; a free one if it is taken, or 0',
+    wholeNumber(0, 65_535),
+    8080,
+  )
+  .option(...CONSOLE_HOSTS)
+  .action(lazily(async () => (await import('./dev/dev.ts')).dev));
 
 const start = program
   .command('start')

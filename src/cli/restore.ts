@@ -1,5 +1,6 @@
+import { isoTime } from '../doctor/index.ts';
 import { askBackups, awaitProgress, counted, progressPrinter } from './backup.ts';
-import { isoTime, percent } from './backup-status.ts';
+import { percent } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 

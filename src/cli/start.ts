@@ -7,7 +7,7 @@ import { CONSOLE_PATH } from '../http/index.ts';
 import { spaceOutCollections } from '../platform/index.ts';
 import { type Server, StartError, startServer } from '../server/index.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
-import { tablesOfParent } from './dev-child.ts';
+import { tablesOfParent } from './dev/child.ts';
 import { fail } from './fail.ts';
 import type { StoreFlags } from './store-flags.ts';
 import { storeOf } from './store-flags.ts';

@@ -1,6 +1,8 @@
 import { InvariantError } from '../invariant/index.ts';
 import type { Random } from '../ports/index.ts';
 import { performance } from '../timers/index.ts';
+import type { DevControls } from './console/dev-controls.ts';
+import { toConsole } from './console/files.ts';
 import { CONSOLE_API_PATH, CONSOLE_FILES, CONSOLE_PATH } from './console/paths.ts';
 import { type Answer, type Authentication, guarded } from './guard.ts';
 import { malformed } from './handlers/commands.ts';
@@ -19,6 +21,10 @@ export interface DispatcherOptions extends Service {
   readonly administration?: Administration | undefined;
   /** Undefined if the listener does not serve the console. */
   readonly site?: ConsoleSite | undefined;
+  /** Only `flotilla dev` has these, on the port of its console. */
+  readonly dev?: DevControls | undefined;
+  /** On that port, it gives the requests that need a node to one of the nodes. */
+  readonly forward?: Answer | undefined;
   /** Undefined if the node has no master key. */
   readonly authentication?: Authentication | undefined;
   readonly origins: Origins;
@@ -121,8 +127,11 @@ function pathsOf(options: DispatcherOptions): Map<string, Endpoints> {
 
 /** Undefined for a route that this listener does not have. */
 function handlerOf(route: Route, options: DispatcherOptions): Answer | undefined {
+  const { administration, site, dev, forward } = options;
+  if (forward && (route.caller === 'admin' || route.path === CONSOLE_API_PATH)) return forward;
+  if (forward && route.handler === root) return toConsole;
   if (route.caller === 'client') return (request) => route.handler(request, options);
-  const { administration, site } = options;
+  if (route.caller === 'dev') return dev && ((request) => route.handler(request, dev));
   if (route.caller === 'console') {
     return site && ((request) => route.handler(request, { ...options, site }));
   }

@@ -23,6 +23,14 @@
 
 export { type Audit, type AuditScope, auditMetrics } from './audited.ts';
 export { withInFlightMax } from './console/api.ts';
+export type {
+  DevCommand,
+  DevControls,
+  DevNodeState,
+  DevState,
+  LoadState,
+  NodeAction,
+} from './console/dev-controls.ts';
 export { CONSOLE_PATH } from './console/paths.ts';
 export type { HttpLog } from './dispatcher.ts';
 export type { Authentication } from './guard.ts';
@@ -33,6 +41,7 @@ export { type CertificateInfo, certificateMetrics } from './metrics/certificate-
 export { HttpCounters } from './metrics/counters.ts';
 export type { Metric } from './metrics/metric.ts';
 export { nodeMetrics } from './metrics/node-metrics.ts';
+export { errorReply } from './replies.ts';
 export type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 export { type HttpServer, type HttpServerOptions, startHttpServer } from './server.ts';
 export type { Administration } from './service.ts';

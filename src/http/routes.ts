@@ -1,5 +1,6 @@
 import type { AdminAction, BackupAction } from '../policy/index.ts';
 import { callApiForConsole } from './console/api.ts';
+import type { DevControls } from './console/dev-controls.ts';
 import { consoleFile, toConsole } from './console/files.ts';
 import { CONSOLE_API_PATH, CONSOLE_FILES, CONSOLE_PATH } from './console/paths.ts';
 import { consoleSettings } from './console/settings.ts';
@@ -7,7 +8,10 @@ import type { Access } from './guard.ts';
 import { callApi } from './handlers/api.ts';
 import { changeBackups, listBackups } from './handlers/backups.ts';
 import { command } from './handlers/commands.ts';
+import { devCommand, devState } from './handlers/dev.ts';
+import { findings } from './handlers/findings.ts';
 import { alive, ready, root } from './handlers/health.ts';
+import { history } from './handlers/history.ts';
 import { compareIndex, listIndexes } from './handlers/indexes.ts';
 import { changeKeys, listKeys } from './handlers/keys.ts';
 import { metrics } from './handlers/metrics.ts';
@@ -31,6 +35,8 @@ export type Route = {
   | { readonly caller: 'admin'; readonly handler: Handler<AdminService> }
   /** The console is on the same listener. */
   | { readonly caller: 'console'; readonly handler: Handler<ConsoleService> }
+  /** These are only on the console's port of `flotilla dev`. */
+  | { readonly caller: 'dev'; readonly handler: Handler<DevControls> }
 );
 
 /**
@@ -57,6 +63,8 @@ function admin(
   } as const;
 }
 
+const DEV = { ...admin('ChangeCluster'), caller: 'dev' } as const;
+
 /**
  * Everything that a node answers over HTTP. A new path needs a row here, and a file in handlers/ if
  * it takes more than a few lines. Requests for STS have no path of their own: see sts.ts.
@@ -74,6 +82,8 @@ export const ROUTES: readonly Route[] = [
     handler: metrics,
   },
   { path: '/_flotilla/status', method: 'GET', ...admin('GetStatus'), handler: status },
+  { path: '/_flotilla/history', method: 'GET', ...admin('GetStatus'), handler: history },
+  { path: '/_flotilla/findings', method: 'GET', ...admin('GetStatus'), handler: findings },
   { path: '/_flotilla/commands', method: 'POST', ...admin('ChangeCluster'), handler: command },
   { path: '/_flotilla/indexes', method: 'GET', ...admin('CheckIndexes'), handler: listIndexes },
   { path: '/_flotilla/indexes', method: 'POST', ...admin('CheckIndexes'), handler: compareIndex },
@@ -91,6 +101,8 @@ export const ROUTES: readonly Route[] = [
     ...admin('ChangeKeys', { always: true }),
     handler: changeKeys,
   },
+  { path: '/_flotilla/dev', method: 'GET', ...DEV, handler: devState },
+  { path: '/_flotilla/dev', method: 'POST', ...DEV, handler: devCommand },
   { path: CONSOLE_PATH.slice(0, -1), ...PAGE, handler: toConsole },
   { path: CONSOLE_FILES, ...PAGE, handler: consoleFile },
   {

@@ -4,6 +4,7 @@ import type { ControllerOutcome } from '../controller/index.ts';
 import type { ApiRequest, ApiResponse } from '../dynamodb/index.ts';
 import type { StatusPage } from '../node/index.ts';
 import type { IndexCheck } from '../service/index.ts';
+import type { DevControls } from './console/dev-controls.ts';
 import type { Authentication } from './guard.ts';
 import type { OperatorCommand } from './handlers/operator-command.ts';
 import type { Health } from './health.ts';
@@ -30,6 +31,7 @@ export interface AdminService extends Service {
 /** The same for the console. */
 export interface ConsoleService extends Service {
   readonly site: ConsoleSite;
+  readonly dev?: DevControls | undefined;
   readonly authentication?: Authentication | undefined;
 }
 
@@ -52,6 +54,8 @@ export interface Administration {
   readonly indexes?: Pick<IndexCheck, 'list' | 'compare'>;
   /** A document to be sent as JSON. */
   status(page: StatusPage): Promise<unknown>;
+  /** The samples of the last `ms`, as a document to be sent as JSON. */
+  history?(ms: number): Promise<unknown>;
   /** The metrics of the node itself, without those of HTTP and of the process. */
   metrics(): readonly Metric[];
   /**

@@ -61,6 +61,7 @@ export const FEATURES = {
   ],
   'tagged-settings': [4, 'shards know more settings of their tables than indexes'],
   streams: [4, 'tables that have a StreamSpecification record their changes in a stream'],
+  history: [4, "the console's charts include the other nodes"],
   'background-limit': [4, '`nodes limit`'],
   backups: [4, 'backups, point-in-time recovery and restores'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;

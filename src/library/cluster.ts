@@ -19,8 +19,11 @@ const STARTS_MAX = 5;
 const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
   Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
+/** `flotilla dev --memory` has more options than the library. */
+type LocalOptions = ClusterOptions & { readonly consoleHosts?: readonly string[] };
+
 /** See `startCluster`. The API listens on `host`, which is the loopback address by default. */
-export async function startLocalCluster(options: ClusterOptions, host?: string): Promise<Cluster> {
+export async function startLocalCluster(options: LocalOptions, host?: string): Promise<Cluster> {
   const { nodes: count = 3, port, directory, notice = () => {} } = options;
   if (!Number.isInteger(count) || count < 1 || count > 9) {
     throw new RangeError(`nodes must be 1 to 9, not ${count}`);
@@ -53,15 +56,17 @@ class LocalCluster {
     tables: readonly DeclaredTable[],
     {
       corsOrigins,
+      consoleHosts,
       enforceThroughput,
       waitForIndexes = true,
       directory,
       notice = () => {},
-    }: ClusterOptions,
+    }: LocalOptions,
   ) {
     const shared = {
       initialCluster: layout.map(({ name, peer }) => ({ name, address: peer })),
       corsOrigins,
+      consoleHosts,
       enforceThroughput,
       waitForIndexes,
       notice,

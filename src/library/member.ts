@@ -12,6 +12,7 @@ export type SharedOptions = Pick<
   ServerOptions,
   | 'initialCluster'
   | 'corsOrigins'
+  | 'consoleHosts'
   | 'enforceThroughput'
   | 'waitForIndexes'
   | 'notice'

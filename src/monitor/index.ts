@@ -1,13 +1,14 @@
 /**
  * The measurements of a node, as plain numbers. The metrics, the status and `flotilla doctor` read them.
  *
- * In: the durations of requests and of writes to the log, and the hashes of the keys that requests use. Out: histograms and `Vitals`.
+ * In: the durations of requests and of writes to the log, and the hashes of the keys that requests use. Out: histograms, `Vitals` and samples.
  * Promised: memory is bounded, and no value of a key or an item is kept. Nothing here sets a timer or draws from the port for randomness.
  */
 
 export type { ArchiveReport } from './backups.ts';
 export { type ExpiryReport, expiryByTable } from './expiry.ts';
 export { BUCKETS_MS, Histogram } from './histogram.ts';
+export { HISTORY_MS, type RequestKind, SAMPLE_MS, type Sample, type Totals } from './history.ts';
 export { HotKeys, type KeyRate } from './hot-keys.ts';
 export {
   type HostVitals,

@@ -2,6 +2,7 @@ import type { Clock } from '../ports/index.ts';
 import type { ArchiveReport, StoreReport } from './backups.ts';
 import { BackupMonitor } from './backups.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
+import { History } from './history.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';
 import { type SlowRequest, SlowRequests } from './slow-requests.ts';
 import { WriteTimes } from './write-times.ts';
@@ -70,6 +71,7 @@ export class Monitor {
   readonly jobs: JobReport[] = [];
   readonly expiry = new ExpiryMonitor();
   readonly backups = new BackupMonitor();
+  readonly history: History;
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;
   readonly logWrites: WriteTimes;
@@ -77,6 +79,7 @@ export class Monitor {
   readonly #clock: Clock;
 
   constructor(clock: Clock, host: () => HostVitals = () => ({})) {
+    this.history = new History(clock);
     this.hotKeys = new HotKeys(clock);
     this.slowRequests = new SlowRequests(clock);
     this.logWrites = new WriteTimes(clock);

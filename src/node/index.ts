@@ -22,6 +22,7 @@ export { quarantineAll } from './records/lost-engine.ts';
 export { StartError } from './records/start-error.ts';
 export { type Consent, forgetNodes } from './repair/forget.ts';
 export type { CopyProgress } from './status/copies.ts';
+export type { ClusterHistory } from './status/history.ts';
 export type { Hole } from './status/holes.ts';
 export type { StatusPage } from './status/reports.ts';
 export type { ClusterStatus } from './status/status.ts';

@@ -48,6 +48,7 @@ import { rescueHere } from './repair/rescue.ts';
 import { replicaHost } from './replica-host.ts';
 import { ControllerService } from './rpc/controller-service.ts';
 import { Services } from './rpc/services.ts';
+import { collectHistory } from './status/history.ts';
 import { collectStatus, collectWeights, type StatusPage } from './status/reports.ts';
 import type { ClusterStatus } from './status/status.ts';
 
@@ -459,9 +460,9 @@ export class Node {
     return collectStatus(this.#map, this.#services, page, this.#options.clock);
   }
 
-  weights(thresholds: Thresholds) {
-    return collectWeights(this.#map, this.#services, thresholds);
-  }
+  history = (ms: number) => collectHistory(this, this.#services, ms);
+
+  weights = (thresholds: Thresholds) => collectWeights(this.#map, this.#services, thresholds);
 
   /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
   rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {

@@ -13,7 +13,7 @@ import {
   type Authentication,
   DEFAULT_LIMITS,
   type Health,
-  HttpCounters,
+  type HttpCounters,
   type HttpServer,
   startHttpServer,
   withInFlightMax,
@@ -31,6 +31,7 @@ const CONSOLE_REQUESTS_MAX = 16;
 interface ListenerParts {
   readonly administration: Administration;
   readonly health: Health;
+  readonly counters: HttpCounters;
   /** The number of connections that clients may have. */
   readonly connections: number;
   readonly tls: ServerTls | undefined;
@@ -44,8 +45,8 @@ interface ListenerParts {
  */
 export async function startListeners(
   options: ServerOptions,
-  { node, router, backups }: Service,
-  { administration, health, connections, tls, authentication, audit }: ListenerParts,
+  { router, backups }: Service,
+  { administration, health, counters, connections, tls, authentication, audit }: ListenerParts,
 ): Promise<readonly HttpServer[]> {
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);
@@ -68,7 +69,7 @@ export async function startListeners(
       closeIdleMs: options.closeIdleMs ?? DEFAULT_LIMITS.closeIdleMs,
     },
     budgets,
-    counters: new HttpCounters(node.monitor.slowRequests),
+    counters,
     health,
     authentication,
     audit,

@@ -6,6 +6,7 @@ import {
   auditMetrics,
   certificateMetrics,
   Health,
+  HttpCounters,
   nodeMetrics,
 } from '../http/index.ts';
 import type { Node } from '../node/index.ts';
@@ -15,6 +16,7 @@ import { wait } from '../ports/index.ts';
 import { IndexCheck, openService, type Service } from '../service/index.ts';
 import { backupStoreOf } from './backup-store.ts';
 import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
+import { sampleHistory } from './history-sampler.ts';
 import { HostWatch } from './host-watch.ts';
 import { startListeners } from './listeners.ts';
 import type { ServerOptions } from './options.ts';
@@ -73,7 +75,9 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const trouble = () => options.notReady?.() ?? authentication?.trouble();
     const health = new Health(() => node.isReady, trouble);
     const administration = { ...administrationOf(service, tls, audit), keys: authentication?.keys };
-    const parts = { administration, health, connections, tls, authentication, audit };
+    const counters = new HttpCounters(node.monitor.slowRequests);
+    opened.push(sampleHistory(node.monitor, counters));
+    const parts = { administration, health, counters, connections, tls, authentication, audit };
     const listeners = await startListeners(options, service, parts);
     opened.push(async () => {
       await Promise.all(listeners.map((listener) => listener.close()));
@@ -139,6 +143,7 @@ function administrationOf(
 ): Administration {
   return {
     status: (page) => administration.status(page),
+    history: (ms) => node.history(ms),
     metrics: () => [
       ...nodeMetrics(node),
       ...(audit ? auditMetrics(audit.log) : []),

@@ -7,8 +7,8 @@ import {
   verifyArchive,
   verifyBackup,
 } from '../../src/backup/index.ts';
-import { checkBackups } from '../../src/cli/doctor/backup-checks.ts';
 import type { ArchivePointer, FileRef } from '../../src/controller/index.ts';
+import { checkBackups } from '../../src/doctor/backup-checks.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import { BackupWorld, ON } from '../support/backups.ts';
 import { ask, forget, mapOf } from '../support/nodes.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/bytes/index.ts';
-import { checkDisks } from '../../src/cli/doctor/machine-checks.ts';
+import { checkDisks } from '../../src/doctor/machine-checks.ts';
 import { handle } from '../../src/dynamodb/index.ts';
 import { areCaughtUp } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';

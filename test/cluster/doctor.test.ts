@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { checkGroups, checkLevels, checkNodes } from '../../src/cli/doctor/cluster-checks.ts';
+import { checkGroups, checkLevels, checkNodes } from '../../src/doctor/cluster-checks.ts';
 import {
   checkAccess,
   checkCertificates,
   checkClocks,
   checkDisks,
   checkFiles,
-} from '../../src/cli/doctor/machine-checks.ts';
+} from '../../src/doctor/machine-checks.ts';
 import type { ClusterStatus, NodeVitals } from '../../src/node/index.ts';
 import {
   createTable,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/bytes/index.ts';
-import { checkExpiry } from '../../src/cli/doctor/expiry-checks.ts';
+import { checkExpiry } from '../../src/doctor/expiry-checks.ts';
 import { expiryMetrics } from '../../src/http/metrics/expiry-metrics.ts';
 import { mislisted, unsettledExpiry } from '../../src/sim/check/expiry.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { fromHex, utf8 } from '../../src/bytes/index.ts';
-import { checkIndex } from '../../src/cli/doctor/index-checks.ts';
 import { globalIndexesOf, localIndexId, type Table } from '../../src/controller/index.ts';
+import { checkIndex } from '../../src/doctor/index-checks.ts';
 import {
   encodeStoredItem,
   globalEntryKey,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { checkShards } from '../../src/cli/doctor/cluster-checks.ts';
 import { findShard, lookupOf, type ShardRecord, type Table } from '../../src/controller/index.ts';
+import { checkShards } from '../../src/doctor/cluster-checks.ts';
 import { hashToHex } from '../../src/item/index.ts';
 import { areAtHome, areCaughtUp, differences, miscounted } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/bytes/index.ts';
-import type { Administration, HeaderName } from '../../src/http/index.ts';
+import type { Administration, DevControls, HeaderName } from '../../src/http/index.ts';
 import { Origins } from '../../src/http/origins.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from '../../src/http/routes.ts';
 import { dispatched, type PlainRequest } from './helpers.ts';
@@ -8,6 +8,7 @@ import { dispatched, type PlainRequest } from './helpers.ts';
 const PROGRESS = { backups: [], restores: [], failures: [] };
 const administration: Administration = {
   status: () => Promise.resolve({ cluster: 'aa' }),
+  history: () => Promise.resolve({}),
   metrics: () => [],
   command: () => Promise.resolve({ kind: 'done' }),
   backups: {
@@ -19,7 +20,11 @@ const administration: Administration = {
 };
 const ANSWERED = { status: 200, body: utf8('{}'), error: undefined };
 const site = { node: 'n1', endpoint: 'http://node:8000', directory: 'test/fixtures/console' };
-const NODE = { administration, site, handle: () => Promise.resolve(ANSWERED) };
+const dev: DevControls = {
+  state: () => ({ isInMemory: false, nodes: [], events: [], load: null }),
+  run: () => Promise.resolve(undefined),
+};
+const NODE = { administration, site, dev, handle: () => Promise.resolve(ANSWERED) };
 const SITE = 'https://app.example';
 /** A node whose operator has named a site for `--cors-origins`. */
 const OPEN_NODE = { ...NODE, origins: new Origins([SITE], 'node:8000') };
@@ -36,7 +41,9 @@ function request(
       ? '{"table":"t","index":"i","side":"items"}'
       : path === '/_flotilla/backups'
         ? '{"kind":"create","name":"nightly"}'
-        : '{"kind":"leave","groups":[1]}',
+        : path === '/_flotilla/dev'
+          ? '{"kind":"stop-load"}'
+          : '{"kind":"leave","groups":[1]}',
   );
   return { method, path, query: '', header: (name: HeaderName) => all[name], body };
 }

@@ -25,7 +25,7 @@ export function consoleSettings(request: HttpRequest, service: ConsoleService): 
     node,
     version: ownPackage().version,
     requiresKeys: service.authentication?.isRequired ?? false,
-    isDev: false,
+    isDev: service.dev !== undefined,
     endpoint: endpoint.replace(WILDCARD, host),
   };
   return { ...jsonReply(200, settings), headers: ['Cache-Control', 'no-store'] };

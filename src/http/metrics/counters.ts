@@ -1,6 +1,21 @@
-import { Histogram, type SlowRequests } from '../../monitor/index.ts';
+import {
+  Histogram,
+  type RequestKind,
+  type SlowRequests,
+  type Totals,
+} from '../../monitor/index.ts';
 import type { HttpReply } from '../request.ts';
 import { counter, gauge, histogram, type Metric } from './metric.ts';
+
+/** Statements of PartiQL may read or write, and count as other requests. */
+const KINDS = new Map<string, RequestKind>([
+  ...['GetItem', 'BatchGetItem', 'Query', 'Scan', 'TransactGetItems', 'GetRecords'].map(
+    (name) => [name, 'reads'] as const,
+  ),
+  ...['PutItem', 'UpdateItem', 'DeleteItem', 'BatchWriteItem', 'TransactWriteItems'].map(
+    (name) => [name, 'writes'] as const,
+  ),
+]);
 
 interface Outcomes {
   readonly durations: Histogram;
@@ -21,6 +36,7 @@ export class HttpCounters {
   /** Requests that were refused before their operation was looked at. */
   overloadRefusals = 0;
   readonly #operations = new Map<string, Outcomes>();
+  #throttledBefore = { throttling: 0, refused: 0, limits: 0 };
   readonly #slow: SlowRequests | undefined;
 
   constructor(slow?: SlowRequests) {
@@ -42,6 +58,35 @@ export class HttpCounters {
     this.#slow?.answered(operation, error ?? 'success', ms);
     if (error === undefined) outcomes.succeeded++;
     else outcomes.failed.set(error, (outcomes.failed.get(error) ?? 0) + 1);
+  }
+
+  /** The counts for the node's history. `refusals` are those of its router, by their reasons. */
+  totals(refusals: ReadonlyMap<string, number>): Totals {
+    const responses: Record<RequestKind, number[]> = { reads: [], writes: [], others: [] };
+    for (const [operation, { durations }] of this.#operations) {
+      const sums = responses[KINDS.get(operation) ?? 'others'];
+      for (const [bucket, count] of durations.counts.entries())
+        sums[bucket] = (sums[bucket] ?? 0) + count;
+    }
+    const failedWith = (error: string) =>
+      [...this.#operations.values()].reduce((sum, { failed }) => sum + (failed.get(error) ?? 0), 0);
+    const refused = [...refusals.values()].reduce((sum, count) => sum + count, 0);
+    const throttling = failedWith('ThrottlingException');
+    // The router's refusals end as ThrottlingExceptions, too, except those within a batch. The rest are limits that an operator has set.
+    const before = this.#throttledBefore;
+    const limits =
+      before.limits + Math.max(0, throttling - before.throttling - (refused - before.refused));
+    this.#throttledBefore = { throttling, refused, limits };
+    return {
+      responses,
+      failures: failedWith('InternalServerError') + this.failures,
+      throttled: {
+        ...Object.fromEntries(refusals),
+        'node-overload': this.overloadRefusals,
+        provisioned: failedWith('ProvisionedThroughputExceededException'),
+        limits,
+      },
+    };
   }
 
   metrics(): readonly Metric[] {

@@ -19,7 +19,7 @@ import {
 } from '../../controller/index.ts';
 import type { PieceReply, PieceRequest } from '../../group/index.ts';
 import { type FeatureLevel, supports } from '../../levels/index.ts';
-import type { Monitor } from '../../monitor/index.ts';
+import type { Monitor, Sample } from '../../monitor/index.ts';
 import type { Buggify, Clock } from '../../ports/index.ts';
 import {
   type GroupReply,
@@ -62,6 +62,8 @@ const PREPARE_LEVEL = 12;
 const INVENTORY = 13;
 /** Sent only in clusters of level 4 or higher. */
 const WALL_TIME = 14;
+/** Sent only to peers of level 4 or higher. */
+const HISTORY = 15;
 
 const SNAPSHOT_TIMEOUT_MS = 5_000;
 const STATUS_TIMEOUT_MS = 1_000;
@@ -212,6 +214,13 @@ export class Services {
     const write =
       tables && supports(this.#options.map().level, 'status-by-table') ? json(tables) : undefined;
     return this.#askFor<NodeStatus>(node, STATUS, STATUS_TIMEOUT_MS, write);
+  }
+
+  /** The samples that a node has taken in the last `ms`. Undefined if it does not answer. */
+  askForHistory(node: NodeName, ms: number): Promise<readonly Sample[] | undefined> {
+    const { self, monitor } = this.#options;
+    if (node === self) return Promise.resolve(monitor.history.last(ms));
+    return this.#askFor<Sample[]>(node, HISTORY, STATUS_TIMEOUT_MS, (writer) => writer.varint(ms));
   }
 
   askForDigests(node: NodeName, group: GroupId): Promise<readonly StateDigest[] | undefined> {
@@ -394,6 +403,9 @@ export class Services {
         respond(json(nodeStatus(served, this.#options, tables)));
         break;
       }
+      case HISTORY:
+        respond(json(this.#options.monitor.history.last(payload.varint())));
+        break;
       case DIGESTS:
         respond(json(served.comparison.digestsOf(payload.varint())));
         break;

@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../../node/index.ts';
+import type { ClusterStatus } from '../node/index.ts';
 import { type Finding, problem } from './finding.ts';
 
 const ADVICE =

@@ -1,4 +1,4 @@
-import type { Differences, ListedIndex, SliceOutcome, SliceRequest } from '../../service/index.ts';
+import type { Differences, ListedIndex, SliceOutcome, SliceRequest } from '../service/index.ts';
 import { type Finding, ok, problem, skipped, warning } from './finding.ts';
 
 /** Has a node compare one slice. `after` is in hex. */

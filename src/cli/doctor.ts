@@ -1,21 +1,23 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { ClusterStatus } from '../../node/index.ts';
-import type { ListedIndex, SliceOutcome } from '../../service/index.ts';
-import { asking } from '../arguments.ts';
-import { ask, fetchStatus } from '../endpoint.ts';
-import { styled } from '../style.ts';
-import { checkBackups } from './backup-checks.ts';
-import { checkGroups, checkLevels, checkNodes, checkShards } from './cluster-checks.ts';
-import { checkExpiry } from './expiry-checks.ts';
-import { CHECKS, type CheckName, type Finding, ok, problem, skipped, warning } from './finding.ts';
-import { type CompareSlice, checkIndex } from './index-checks.ts';
 import {
-  checkAccess,
-  checkCertificates,
-  checkClocks,
-  checkDisks,
-  checkFiles,
-} from './machine-checks.ts';
+  CHECKS,
+  type CheckFinding,
+  type CheckName,
+  type CompareSlice,
+  checkIndex,
+  checkStatus,
+  type Finding,
+  NO_MAP,
+  ok,
+  problem,
+  skipped,
+  warning,
+} from '../doctor/index.ts';
+import type { ClusterStatus } from '../node/index.ts';
+import type { ListedIndex, SliceOutcome } from '../service/index.ts';
+import { asking } from './arguments.ts';
+import { ask, fetchStatus } from './endpoint.ts';
+import { styled } from './style.ts';
 
 interface DoctorOptions {
   readonly endpoint: string;
@@ -25,25 +27,9 @@ interface DoctorOptions {
   readonly allItems?: boolean;
 }
 
-type Result = Finding & { readonly check: CheckName };
-
 const INDEXES_PATH = '/_flotilla/indexes';
 /** So many items and entries of each index take a few seconds. */
 const ITEMS_COMPARED = 2_000;
-
-const OF_STATUS = {
-  nodes: checkNodes,
-  groups: checkGroups,
-  shards: checkShards,
-  levels: checkLevels,
-  clocks: checkClocks,
-  disks: checkDisks,
-  files: checkFiles,
-  certificates: checkCertificates,
-  access: checkAccess,
-  ttl: checkExpiry,
-  backups: checkBackups,
-};
 
 const COLOURS = { ok: 'green', skipped: 'dim', warning: 'yellow', problem: 'red' } as const;
 const STATE_WIDTH = 9;
@@ -60,7 +46,7 @@ export function addDoctor(program: Command): void {
 }
 
 async function doctor(options: DoctorOptions): Promise<void> {
-  const findings: Result[] = [];
+  const findings: CheckFinding[] = [];
   for await (const result of examine(options)) {
     findings.push(result);
     if (!options.json) console.log(render(result));
@@ -70,22 +56,14 @@ async function doctor(options: DoctorOptions): Promise<void> {
   if (!healthy) process.exitCode = 1;
 }
 
-async function* examine(options: DoctorOptions): AsyncIterable<Result> {
+async function* examine(options: DoctorOptions): AsyncIterable<CheckFinding> {
   const checks = options.checks ?? CHECKS;
   const holes = checks.includes('shards') || undefined;
   const status = await fetchStatus(options.endpoint, { limit: 0, holes });
-  if (status.configNumber === 0) {
-    const advice = 'Start the other nodes. Its log says which ones it waits for.';
-    yield {
-      check: 'nodes',
-      ...problem('the node that was asked has no map of a cluster yet', advice),
-    };
-    return;
-  }
-  for (const check of checks) {
-    const findings = check === 'indexes' ? checkIndexes(status, options) : OF_STATUS[check](status);
-    for await (const finding of findings) yield { check, ...finding };
-  }
+  if (status.configNumber === 0) return yield NO_MAP;
+  yield* checkStatus(status, checks);
+  if (!checks.includes('indexes')) return;
+  for await (const finding of checkIndexes(status, options)) yield { check: 'indexes', ...finding };
 }
 
 async function* checkIndexes(
@@ -126,7 +104,7 @@ async function listIndexes(endpoint: string): Promise<readonly ListedIndex[] | F
   return problem(`${endpoint} answers ${status}: ${text}`, 'Try again, or ask another node.');
 }
 
-function render({ check, state, message, advice }: Result): string {
+function render({ check, state, message, advice }: CheckFinding): string {
   const line =
     styled(COLOURS[state], state.padEnd(STATE_WIDTH)) + check.padEnd(CHECK_WIDTH) + message;
   return advice ? `${line}\n${' '.repeat(STATE_WIDTH + CHECK_WIDTH)}${advice}` : line;

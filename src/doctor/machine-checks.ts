@@ -1,4 +1,4 @@
-import type { ClusterStatus, NodeVitals } from '../../node/index.ts';
+import type { ClusterStatus, NodeVitals } from '../node/index.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
 import { missingMasterKeys } from './master-keys.ts';
 

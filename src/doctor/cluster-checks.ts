@@ -1,5 +1,5 @@
-import { rangeText } from '../../controller/index.ts';
-import type { ClusterStatus, Hole } from '../../node/index.ts';
+import { rangeText } from '../controller/index.ts';
+import type { ClusterStatus, Hole } from '../node/index.ts';
 import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
 
 type Group = ClusterStatus['groups'][number];

@@ -1,5 +1,5 @@
-import type { ClusterStatus } from '../../node/index.ts';
-import { archiveTroubles, FAILURE_SHOWN_MS, failureText, isoTime } from '../backup-status.ts';
+import type { ClusterStatus } from '../node/index.ts';
+import { archiveTroubles, FAILURE_SHOWN_MS, failureText, isoTime } from './backup-troubles.ts';
 import type { Finding } from './finding.ts';
 import { orOk, problem, skipped, warning } from './finding.ts';
 

@@ -1,5 +1,5 @@
-import { type ExpiryReport, expiryByTable } from '../../monitor/index.ts';
-import type { ClusterStatus } from '../../node/index.ts';
+import { type ExpiryReport, expiryByTable } from '../monitor/index.ts';
+import type { ClusterStatus } from '../node/index.ts';
 import { type Finding, orOk, warning } from './finding.ts';
 
 const DELAY_MS_MAX = 60_000;

@@ -1,0 +1,96 @@
+import { connect, reasonOf, type Send } from '../../client/index.ts';
+import { startLocalCluster } from '../../library/index.ts';
+import { layOut } from '../../local-layout.ts';
+import { createTables, declareTables, localClient } from '../../tables/index.ts';
+import { fail } from '../fail.ts';
+import { styled } from '../style.ts';
+import { type ConsoleOptions, serveConsole } from './console-server.ts';
+import { Family, type FamilyOptions } from './family.ts';
+import { nodesInMemory } from './nodes.ts';
+import { say } from './say.ts';
+
+export interface DevOptions extends FamilyOptions, ConsoleOptions {
+  readonly nodes: number;
+  readonly port: number;
+  readonly tables?: string;
+  readonly parameters?: Readonly<Record<string, string>>;
+  readonly memory?: boolean;
+}
+
+const READY_MS_MAX = 30_000;
+const POLL_MS = 50;
+
+/** `flotilla dev`: runs each node in a process of its own, so that one can be killed to see what the cluster does. */
+export async function dev(options: DevOptions): Promise<void> {
+  if (options.parameters && options.tables === undefined) fail('--parameters needs --tables');
+  if (options.memory) return devInMemory(options);
+  const tables = await declareTables(options, say).catch(giveUp);
+  const nodes = await layOut(options.nodes, options.port, options.data, options.host).catch(giveUp);
+  say(`starting ${nodes.length} node${nodes.length > 1 ? 's' : ''}, data in ${options.data}`);
+  const family = new Family(nodes, options);
+  family.start();
+  const stop = () => void family.stop().then(() => process.exit(family.failed ? 1 : 0));
+  process.once('SIGINT', stop);
+  process.once('SIGTERM', stop);
+  const endpoints = nodes.map(({ endpoint }) => endpoint);
+  try {
+    const senders = endpoints.map((endpoint) => connect({ endpoint }).send);
+    await Promise.all(senders.map(whenReady));
+    await createTables(senders.map(localClient), tables, say);
+    await family.release();
+    welcome(endpoints, await serveConsole(family, options));
+  } catch (error) {
+    if (family.isStopping) return;
+    console.error(`flotilla: ${(error as Error).message}`);
+    family.failed = true;
+    stop();
+  }
+}
+
+async function devInMemory(options: DevOptions): Promise<void> {
+  say(
+    `starting ${options.nodes} ${options.nodes === 1 ? 'node' : 'nodes'} in memory: nothing is kept`,
+  );
+  const cluster = await startLocalCluster({ ...options, notice: say }, options.host).catch(giveUp);
+  const stop = () => void cluster.stop().then(() => process.exit(0));
+  process.once('SIGINT', stop);
+  process.once('SIGTERM', stop);
+  const nodes = nodesInMemory(cluster, (error) => say(reasonOf(error)));
+  welcome(cluster.endpoints, await serveConsole(nodes, options).catch(giveUp));
+}
+
+async function whenReady(send: Send): Promise<void> {
+  const until = performance.now() + READY_MS_MAX;
+  while (performance.now() < until) {
+    // This rejects while the node does not listen yet.
+    const response = await send('DynamoDB_20120810.ListTables', '{}').catch(() => undefined);
+    if (response?.status === 200) return;
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+  throw new Error(`the cluster was not ready within ${READY_MS_MAX / 1000} seconds`);
+}
+
+function welcome(urls: readonly string[], consoleUrl: string): void {
+  const [first] = urls;
+  const endpoints = urls.map((url) => `  ${url}`).join('\n');
+  console.log(`
+${styled(['bold', 'green'], 'ready')}: the DynamoDB API, on any of
+${endpoints}
+
+Try it (any credentials do):
+
+  AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any AWS_DEFAULT_REGION=local \\
+  aws dynamodb list-tables --endpoint-url ${first}
+
+or, without the AWS CLI:
+
+  npx flotilla status --endpoint ${first}
+
+${styled('bold', 'Open the console:')} ${styled(['bold', 'cyan'], consoleUrl)}
+
+Ctrl-C stops the cluster.`);
+}
+
+function giveUp(error: unknown): never {
+  fail(error instanceof Error ? error.message : String(error));
+}

@@ -1,0 +1,15 @@
+/**
+ * The checks of `flotilla doctor`, which the console shows, too.
+ *
+ * In: the status of a cluster, and for indexes a function that compares one slice. Out: findings, each with a remedy if it needs one.
+ * Promised: a check changes nothing, and takes the status of every released build.
+ */
+export {
+  archiveTroubles,
+  FAILURE_SHOWN_MS,
+  failureText,
+  isoTime,
+} from './backup-troubles.ts';
+export { type CheckFinding, checkStatus, NO_MAP } from './check-status.ts';
+export { CHECKS, type CheckName, type Finding, ok, problem, skipped, warning } from './finding.ts';
+export { type CompareSlice, checkIndex } from './index-checks.ts';

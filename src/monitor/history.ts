@@ -1,0 +1,76 @@
+import type { Clock } from '../ports/index.ts';
+
+/** The time between two samples, in milliseconds. */
+export const SAMPLE_MS = 5_000;
+export const HISTORY_MS = 3_600_000;
+const SAMPLES_MAX = HISTORY_MS / SAMPLE_MS;
+
+const KINDS = ['reads', 'writes', 'others'] as const;
+export type RequestKind = (typeof KINDS)[number];
+
+/** The counts of a node since its start. */
+export interface Totals {
+  /** The responses of the API in the buckets of a `Histogram`. */
+  readonly responses: Readonly<Record<RequestKind, readonly number[]>>;
+  /** The responses with an InternalServerError. */
+  readonly failures: number;
+  /** The refusals for lack of a resource, by their reasons. */
+  readonly throttled: Readonly<Record<string, number>>;
+}
+
+/** The counts of one period. Members and trailing buckets that would be 0 are left out, so that an idle node has small samples. */
+export interface Sample extends Partial<Record<RequestKind, readonly number[]>> {
+  /** The end of the period, in milliseconds since 1970. */
+  readonly time: number;
+  /** Its length. */
+  readonly ms: number;
+  readonly failures?: number;
+  readonly throttled?: Totals['throttled'];
+  readonly disk?: { readonly freeBytes: number; readonly sizeBytes: number };
+}
+
+/** The samples of the last hour. */
+export class History {
+  readonly #clock: Pick<Clock, 'monotonic' | 'wall'>;
+  readonly #kept: { readonly at: number; readonly sample: Sample }[] = [];
+  #totals: Totals | undefined;
+  #at: number;
+
+  constructor(clock: Pick<Clock, 'monotonic' | 'wall'>) {
+    this.#clock = clock;
+    this.#at = clock.monotonic();
+  }
+
+  /** To be called every {@link SAMPLE_MS}. */
+  record(totals: Totals, disk: Sample['disk']): void {
+    const at = this.#clock.monotonic();
+    const before = this.#totals;
+    const responses = KINDS.flatMap((kind) => {
+      const counts = totals.responses[kind].map((n, i) => n - (before?.responses[kind][i] ?? 0));
+      const length = counts.findLastIndex((count) => count > 0) + 1;
+      return length > 0 ? [[kind, counts.slice(0, length)] as const] : [];
+    });
+    const throttled = Object.entries(totals.throttled)
+      .map(([reason, count]) => [reason, count - (before?.throttled[reason] ?? 0)] as const)
+      .filter(([, count]) => count > 0);
+    const failures = totals.failures - (before?.failures ?? 0);
+    const sample: Sample = {
+      time: Math.round(this.#clock.wall()),
+      ms: Math.max(1, Math.round(at - this.#at)),
+      ...Object.fromEntries(responses),
+      ...(failures > 0 && { failures }),
+      ...(throttled.length > 0 && { throttled: Object.fromEntries(throttled) }),
+      ...(disk && { disk }),
+    };
+    if (this.#kept.push({ at, sample }) > SAMPLES_MAX) this.#kept.shift();
+    this.#totals = totals;
+    this.#at = at;
+  }
+
+  /** The samples of the last `ms`, the oldest first. Their age does not depend on the time of day, on which nodes may disagree. */
+  last(ms: number): readonly Sample[] {
+    const from = this.#clock.monotonic() - Math.min(ms, HISTORY_MS);
+    const older = this.#kept.findLastIndex(({ at }) => at < from);
+    return this.#kept.slice(older + 1).map(({ sample }) => sample);
+  }
+}
