@@ -42,7 +42,7 @@ const DIRECTLY = {
   library: ['local-layout', 'tables', 'public-types'],
   tables: ['client', 'formats'],
   formats: ['platform', 'item'],
-  server: ['http', 'object-store'],
+  server: ['http', 'object-store', 'formats'],
   'object-store': ['auth', 'platform'],
   // The files beside the rooms.
   'local-layout': ['server'],

@@ -48,6 +48,11 @@ export interface ClusterOptions {
    * default is true. With false, it may miss them, as in DynamoDB.
    */
   readonly waitForIndexes?: boolean | undefined;
+  /**
+   * The directory that each `S3Bucket` of an export or an import stands for. By default, every
+   * bucket exists, and is kept with the backups of the cluster.
+   */
+  readonly buckets?: Readonly<Record<string, string>> | undefined;
   /** Called with each message for the operator, which has one line. */
   readonly notice?: (message: string) => void;
 }

@@ -1,5 +1,5 @@
 import type { BackupProgress, BackupSchedule, TableId } from '../controller/index.ts';
-import { backupProgressOf, backupsOf, lookupOf } from '../controller/index.ts';
+import { backupProgressOf, backupsOf, lookupOf, transfersOf } from '../controller/index.ts';
 import type { Backups } from './backups.ts';
 import { BackupRefusal, isBeingRestored } from './backups.ts';
 import { deleteArchive } from './catalogue.ts';
@@ -30,7 +30,7 @@ export type BackupRequest =
 
 export interface BackupAnswers {
   readonly create: { readonly id: string; readonly time: number };
-  readonly delete: { readonly deleted: 'backup' | 'archive' };
+  readonly delete: { readonly deleted: 'backup' | 'archive' | 'export' };
   readonly schedule: object;
   readonly plan: RestorePlan;
   readonly 'restore-keys': { readonly notes: readonly string[] };
@@ -160,7 +160,7 @@ export class BackupAdministration {
     return { id, time };
   }
 
-  async #delete(id: string): Promise<'backup' | 'archive'> {
+  async #delete(id: string): Promise<BackupAnswers['delete']['deleted']> {
     const backups = this.#backups;
     const map = await backups.map();
     const job = backupsOf(map).jobs.find((one) => one.id === id);
@@ -173,6 +173,13 @@ export class BackupAdministration {
         time: backups.now(),
       });
       return 'backup';
+    }
+    if (transfersOf(map).jobs.some((one) => one.id === id && one.kind === 'export' && !one.end)) {
+      const time = backups.now();
+      const failure = { code: 'Cancelled', message: 'An operator has cancelled the export' };
+      const end = { time, status: 'FAILED', failure } as const;
+      await backups.command({ kind: 'advance-transfer', id, from: 'any', end, time });
+      return 'export';
     }
     const { catalogue } = backups;
     if (!(await catalogue.archives()).includes(id)) {

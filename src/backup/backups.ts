@@ -13,6 +13,7 @@ import {
   lookupOf,
   shardsOfNewTable,
   THRESHOLDS,
+  transfersOf,
 } from '../controller/index.ts';
 import type { BackupStore } from '../ports/index.ts';
 import { StoreError, wait } from '../ports/index.ts';
@@ -34,6 +35,7 @@ import {
 } from './format.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { isRestorableTo, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
+import type { TransferPorts } from './transfers/ports.ts';
 
 /** The reason why a request about backups was not carried out. */
 export class BackupRefusal extends Error {
@@ -88,6 +90,8 @@ const SHARDS_MAX = 1_024;
  */
 export class Backups {
   readonly client: ClusterClient;
+  /** Every node that has a store has these. */
+  readonly transferPorts: TransferPorts | undefined;
   readonly #controller: ControllerClient;
   readonly #catalogue: Catalogue | undefined;
   readonly #splitBytes: number;
@@ -96,7 +100,9 @@ export class Backups {
     client: ClusterClient,
     store: BackupStore | undefined,
     splitBytes = THRESHOLDS.splitBytes,
+    transferPorts?: TransferPorts,
   ) {
+    this.transferPorts = transferPorts;
     this.client = client;
     this.#controller = new ControllerClient(client);
     this.#catalogue = store && new Catalogue({ store, clock: client.clock, random: client.random });
@@ -330,11 +336,12 @@ export class Backups {
   }
 }
 
-/** Whether a table of the cluster is being loaded from this folder. */
-export function isBeingRestored({ tables }: ClusterMap, folder: string): boolean {
-  return lookupOf(tables)
+/** Whether a table of the cluster is being loaded or exported from this folder. */
+export function isBeingRestored(map: ClusterMap, folder: string): boolean {
+  const restores = lookupOf(map.tables)
     .changing()
-    .some(({ restore }) => restore?.source.folder === folder);
+    .map(({ restore }) => restore);
+  return [...restores, ...transfersOf(map).jobs].some((one) => one?.source?.folder === folder);
 }
 
 /** Returns the settings that a restored table inherits, by DynamoDB's rules: keys, indexes, capacity and encryption. */

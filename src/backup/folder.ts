@@ -57,7 +57,7 @@ export class Folder {
     const { store, random } = this.#access;
     const name = `${owner}.${randomHex(random, 8)}`;
     const sha256 = await store.codec.sha256(bytes);
-    await this.#repeated(() => store.put(this.#pathOf(name), bytes));
+    await this.putNamed(name, bytes);
     return { name, bytes: bytes.length, sha256 };
   }
 
@@ -96,6 +96,11 @@ export class Folder {
     return document;
   }
 
+  /** Writes the bytes as they are, under a name that the caller has chosen. */
+  putNamed(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#repeated(() => this.#access.store.put(this.#pathOf(name), bytes));
+  }
+
   /** A root is named by no other file. Its first line has the version of the format and the checksum of the rest. */
   async putRoot(name: string, document: object): Promise<void> {
     const { store } = this.#access;
@@ -106,7 +111,7 @@ export class Folder {
       sha256: await store.codec.sha256(body),
     };
     const bytes = concatBytes([utf8(`${JSON.stringify(first)}\n`), body]);
-    await this.#repeated(() => store.put(this.#pathOf(name), bytes));
+    await this.putNamed(name, bytes);
   }
 
   getRoot<Document>(name: string): Promise<Document> {
@@ -179,17 +184,22 @@ export class Folder {
     return path;
   }
 
-  async #repeated<T>(call: () => Promise<T>): Promise<T> {
-    for (const pauseMs of PAUSES_MS) {
-      try {
-        return await call();
-      } catch (error) {
-        if (!(error instanceof StoreError || error instanceof DamagedError)) throw error;
-        await wait(this.#access.clock, pauseMs);
-      }
-    }
-    return call();
+  #repeated<T>(call: () => Promise<T>): Promise<T> {
+    return repeated(this.#access.clock, call);
   }
+}
+
+/** Makes a call to a store up to three times. */
+export async function repeated<T>(clock: StoreAccess['clock'], call: () => Promise<T>): Promise<T> {
+  for (const pauseMs of PAUSES_MS) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof StoreError || error instanceof DamagedError)) throw error;
+      await wait(clock, pauseMs);
+    }
+  }
+  return call();
 }
 
 function parsed<Document>(bytes: Uint8Array): Document | undefined {

@@ -7,7 +7,8 @@
  * Promised: nothing that is read from the store is used before its checksum is verified (P4). A failure of the store is a `StoreError`, and
  * a file that stays missing or wrong is a `DamagedError`. Neither stops a node (P8).
  *
- * Begin with `format.ts`. `folder.ts` reads and writes files, `runs.ts` sorted records, and `backups.ts` is what the API calls.
+ * Begin with `format.ts`. `folder.ts` reads and writes files, `runs.ts` sorted records, and `backups.ts` is what the API calls. `transfers/` has the
+ * same for exports and imports, whose jobs are in `jobs/transfers/`.
  */
 
 export type { BackupAnswers, BackupListing, BackupRequest } from './administration.ts';
@@ -49,11 +50,20 @@ export {
   isId,
   RECOVERY_DAYS_MAX,
   settingsOf,
+  timeOfId,
 } from './format.ts';
 export { MemoryStore } from './memory-store.ts';
 export { ALL_HASHES, itemsFrom, merged, ownerOfCopy, putBase } from './merge.ts';
 export type { KeyVersion } from './runs.ts';
-export { compareVersions, hashOf, RunWriter, readRun, withoutTable, withTable } from './runs.ts';
+export {
+  compareVersions,
+  filesOf,
+  hashOf,
+  RunWriter,
+  readRun,
+  withoutTable,
+  withTable,
+} from './runs.ts';
 export type { TableSnapshot } from './snapshots.ts';
 export {
   isRestorableTo,
@@ -62,5 +72,11 @@ export {
   tablesAt,
   windowInMs,
 } from './snapshots.ts';
+export { NamedBucket, TransferError } from './transfers/buckets.ts';
+export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './transfers/documents.ts';
+export { exportFolderOf, TransferFolders } from './transfers/documents.ts';
+export type { ExportedFile, FileRow, ItemFormats, TransferPorts } from './transfers/ports.ts';
+export type { TransferDraft } from './transfers/transfers.ts';
+export { Transfers } from './transfers/transfers.ts';
 export type { Verification } from './verify.ts';
 export { verifyArchive, verifyBackup } from './verify.ts';

@@ -9,7 +9,7 @@ import type {
 import { FIRST_HASH, firstNotBelow } from '../controller/index.ts';
 import type { StoreAccess } from './folder.ts';
 import { Folder } from './folder.ts';
-import type { ArchiveBase, ArchiveIndex, Base } from './format.ts';
+import type { ArchiveBase, ArchiveIndex, Base, Run } from './format.ts';
 import type { KeyVersion } from './runs.ts';
 import { compareVersions, filesOf, readRun } from './runs.ts';
 
@@ -92,7 +92,7 @@ export async function* itemsFrom(
 ): AsyncGenerator<readonly KeyVersion[], void> {
   const folder = new Folder(access, source.folder);
   const { parts: file, runs, after, stamp } = await planOf(folder, source);
-  const parts = (await partsOf(folder, file)).filter(
+  const parts = (file ? await partsOf(folder, file) : []).filter(
     ({ hashStart, hashEnd }) =>
       (hashEnd === '' || hashEnd > range.hashStart) &&
       (range.hashEnd === '' || hashStart < range.hashEnd),
@@ -119,6 +119,10 @@ export async function* itemsFrom(
 
 async function planOf(folder: Folder, source: RestoreSource) {
   if ('base' in source) return { parts: source.base, runs: [], after: 0, stamp: 0 };
+  if ('runs' in source) {
+    const runs = await folder.getDocument<Run[]>(source.runs);
+    return { parts: undefined, runs, after: 0, stamp: Number.MAX_SAFE_INTEGER };
+  }
   const { stamp } = source;
   const index = await folder.getDocument<ArchiveIndex>(source.index);
   const base = baseFor(index, stamp);

@@ -26,7 +26,7 @@ export function addBackupCommands(program: Command): void {
     .action(lazily(async () => (await backup()).listBackups));
   asking(command.command('delete'))
     .description(
-      'delete a backup, cancel one in progress, or delete an archive that is no longer written',
+      'delete a backup, cancel a backup or an export in progress, or delete an archive that is no longer written',
     )
     .argument('<id>', 'id of the backup or the archive')
     .action(lazily(async () => (await backup()).deleteBackup));

@@ -8,7 +8,8 @@ export function percent(share: number): string {
 }
 
 /** The schedule, the work in progress and the recent failures, in one line each. */
-export function progressLines({ schedule, backups, restores, failures }: BackupProgress): string[] {
+export function progressLines(progress: BackupProgress): string[] {
+  const { schedule, backups, restores, failures } = progress;
   return [
     ...(schedule
       ? [
@@ -25,6 +26,30 @@ export function progressLines({ schedule, backups, restores, failures }: BackupP
     ...failures
       .filter(({ time }) => Date.now() - time < FAILURE_SHOWN_MS)
       .map((failure) => styled('yellow', failureText(failure))),
+    ...transferLines(progress),
+  ];
+}
+
+function transferLines({ transfers, transferFailures }: BackupProgress): string[] {
+  return [
+    ...transfers.map(({ kind, id, table, phase, done, counts: { errors } }) => {
+      const doing = {
+        waiting: 'waits for the archive to reach its time',
+        writing: `is being written: ${percent(done)}`,
+        reading: `reads its files: ${percent(done)}`,
+        loading: `loads its items: ${percent(done)}`,
+        indexing: 'fills its indexes',
+      }[phase];
+      return `the ${kind} ${id} of table ${table} ${doing}${errors > 0 ? `; bad rows: ${errors}` : ''}`;
+    }),
+    ...transferFailures
+      .filter(({ time }) => Date.now() - time < FAILURE_SHOWN_MS)
+      .map(({ kind, id, table, time, reason }) =>
+        styled(
+          'yellow',
+          `the ${kind} ${id} of table ${table} failed at ${isoTime(time)}: ${reason}`,
+        ),
+      ),
   ];
 }
 

@@ -133,7 +133,7 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
 
 export async function deleteBackup(id: string, { endpoint }: Asking): Promise<void> {
   const { deleted } = await askBackups(endpoint, { kind: 'delete', id });
-  console.log(`${deleted} ${id} is deleted`);
+  console.log(`${deleted} ${id} is ${deleted === 'export' ? 'cancelled' : 'deleted'}`);
 }
 
 export async function scheduleBackups({

@@ -35,7 +35,7 @@ import { drainNode, forgetNodes, limitNodes, listNodes, removeNode, undrainNode 
 import { ConfigurableCommand } from './settings.ts';
 import { listShards, mergeShards, moveShard, reopenShard, splitShard } from './shards.ts';
 import { status } from './status.ts';
-import { addStoreFlags } from './store-flags.ts';
+import { addStoreFlags, bucketsOption } from './store-flags.ts';
 import { addStreamsCommands } from './streams-commands.ts';
 import { addTlsFlags } from './tls-flags.ts';
 import { addTransferCommands } from './transfer/commands.ts';
@@ -223,14 +223,16 @@ const start = program
   .action(lazily(async () => (await import('./start.ts')).start));
 addTlsFlags(start);
 addAuditFlags(start);
-addStoreFlags(start).addOption(
-  new Option(
-    '--archive-interval <duration>',
-    'how often the changes of tables with point-in-time recovery are written to the store; the same on each node',
-  )
-    .argParser(duration)
-    .default(duration('10s'), '10s'),
-);
+addStoreFlags(start)
+  .addOption(bucketsOption())
+  .addOption(
+    new Option(
+      '--archive-interval <duration>',
+      'how often the changes of tables with point-in-time recovery are written to the store; the same on each node',
+    )
+      .argParser(duration)
+      .default(duration('10s'), '10s'),
+  );
 
 asking(program.command('status'))
   .description('show the nodes, groups, tables and shards of a cluster')

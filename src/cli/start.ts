@@ -10,7 +10,7 @@ import { type AuditFlags, auditOf } from './audit.ts';
 import { tablesOfParent } from './dev/child.ts';
 import { fail } from './fail.ts';
 import type { StoreFlags } from './store-flags.ts';
-import { storeOf } from './store-flags.ts';
+import { bucketsOf, storeOf } from './store-flags.ts';
 import { type TlsFlags, tlsOf } from './tls-flags.ts';
 
 export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags {
@@ -112,6 +112,7 @@ export async function start(options: StartOptions): Promise<void> {
         archiveMs: options.archiveInterval,
       },
       backupStore: storeOf(options),
+      buckets: bucketsOf(options),
       stopDelayMs: options.stopDelay,
       initialGroups: options.initialGroups,
       admin: options.admin,

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { StoreOptions } from '../object-store/index.ts';
 
 export interface StoreFlags {
@@ -6,6 +6,7 @@ export interface StoreFlags {
   readonly s3Endpoint?: string;
   readonly s3Region?: string;
   readonly s3Credentials?: string;
+  readonly buckets?: ReadonlyMap<string, string>;
 }
 
 /** The names of these flags. Commands take them from the environment, too. */
@@ -32,4 +33,41 @@ export function storeOf({
   s3Credentials: credentialsFile,
 }: StoreFlags): StoreOptions | undefined {
   return location === undefined ? undefined : { location, endpoint, region, credentialsFile };
+}
+
+/** Only nodes have this flag. */
+export function bucketsOption(): Option {
+  return new Option(
+    '--buckets <list>',
+    'what S3Bucket means in exports and imports: NAME=DIRECTORY or NAME=s3://BUCKET/PREFIX (default: the folder buckets/NAME of the backup store)',
+  ).argParser((text) => {
+    const places = new Map<string, string>();
+    for (const entry of text.split(',')) {
+      const [, name, place] = /^([a-z\d][\w.-]*[a-z\d])=(.+)$/i.exec(entry.trim()) ?? [];
+      if (name === undefined || place === undefined || places.has(name))
+        throw new InvalidArgumentError(
+          'Each entry must be NAME=PLACE, with a name of its own that a bucket can have.',
+        );
+      places.set(name, place);
+    }
+    return places;
+  });
+}
+
+/** Buckets in S3 are reached like a backup store there. */
+export function bucketsOf({
+  buckets,
+  s3Endpoint: endpoint,
+  s3Region: region,
+  s3Credentials: credentialsFile,
+}: StoreFlags): ReadonlyMap<string, StoreOptions> | undefined {
+  return (
+    buckets &&
+    new Map(
+      Array.from(buckets, ([name, location]) => [
+        name,
+        { location, endpoint, region, credentialsFile },
+      ]),
+    )
+  );
 }

@@ -1,6 +1,8 @@
-import type { BackupState, HashRange } from './backup-types.ts';
+import type { BackupState, HashRange, TransferFailure, TransferJob } from './backup-types.ts';
 import { backupsOf, copiesOfCut } from './backups.ts';
+import { recordWith } from './records.ts';
 import { lookupOf } from './table-lookup.ts';
+import { transfersOf } from './transfers.ts';
 import type { ClusterMap, TableId } from './types.ts';
 
 /** The work in progress, as the map shows it. `done` is the share of the hashes, from 0 to 1. */
@@ -16,6 +18,14 @@ export interface BackupProgress extends Pick<BackupState, 'schedule' | 'failures
     readonly table: string;
     readonly done: number;
   }[];
+  readonly transfers: readonly TransferProgress[];
+  readonly transferFailures: readonly TransferFailure[];
+}
+
+/** An export waits for the archive, and then writes. An import reads its files, loads the items, and fills the indexes. */
+export interface TransferProgress extends Pick<TransferJob, 'kind' | 'id' | 'counts' | 'done'> {
+  readonly table: string;
+  readonly phase: 'waiting' | 'writing' | 'reading' | 'loading' | 'indexing';
 }
 
 export function backupProgressOf(map: ClusterMap): BackupProgress {
@@ -32,13 +42,25 @@ export function backupProgressOf(map: ClusterMap): BackupProgress {
   });
   const restores = lookupOf(map.tables)
     .changing()
-    .flatMap(({ id, spec, restore }) =>
-      restore ? { id, table: spec.name, done: shareOf(restore.loaded) } : [],
+    .flatMap(({ id, spec, restore, origin }) =>
+      restore && origin ? { id, table: spec.name, done: shareOf(restore.loaded) } : [],
     );
-  return { schedule, failures, backups, restores };
+  const { jobs: all, failures: transferFailures } = transfersOf(map);
+  const transfers = all.flatMap((job) => (job.end ? [] : progressOf(job, map)));
+  return { schedule, failures, backups, restores, transfers, transferFailures };
 }
 
-function shareOf(ranges: readonly HashRange[]): number {
+function progressOf(job: TransferJob, { tables }: ClusterMap): TransferProgress {
+  const { kind, id, tableName: table, counts, done, source } = job;
+  const known = { kind, id, table, counts, done };
+  if (kind === 'export') return { ...known, phase: source ? 'writing' : 'waiting' };
+  const restore = recordWith(tables, job.table)?.restore;
+  if (!restore?.source) return { ...known, phase: 'reading' };
+  const loaded = shareOf(restore.loaded);
+  return { ...known, done: loaded, phase: loaded < 1 ? 'loading' : 'indexing' };
+}
+
+export function shareOf(ranges: readonly HashRange[]): number {
   const placeOf = (hash: string) =>
     hash === '' ? 1 : Number.parseInt(hash.slice(0, 8), 16) / 2 ** 32;
   return ranges.reduce(

@@ -60,6 +60,8 @@ export interface TableArchive {
 /** The items of a table at one instant, in the store. */
 export type RestoreSource = { readonly folder: string } & (
   | { readonly base: FileRef }
+  /** A list of the sorted runs that an import has made of its rows. */
+  | { readonly runs: FileRef }
   /** `stamp` is in microseconds since the Unix epoch. */
   | { readonly index: FileRef; readonly stamp: number }
 );
@@ -116,8 +118,70 @@ export interface BackupState {
   /** The archives of deleted tables whose last records are not in the store yet. */
   readonly deleted: readonly (Pick<TableArchive, 'id' | 'groups'> & { readonly time: number })[];
   readonly archive?: ArchivePointer | undefined;
+  /** Undefined until an export or an import is first asked for. */
+  readonly transfers?: TransferState | undefined;
   /** `newestAt` is the instant of the newest scheduled backup that is complete, or the time at which the schedule was set. */
   readonly schedule?:
     | (BackupSchedule & { readonly dueAt: number; readonly newestAt: number })
     | undefined;
+}
+
+// The records of exports and imports in the map. Their requests and their progress are documents in the backup store.
+
+export type TransferKind = 'export' | 'import';
+
+export interface TransferCounts {
+  /** The items that were exported, or the rows that were read. */
+  readonly items: number;
+  /** The size of the valid items, by DynamoDB's rules. */
+  readonly bytes: number;
+  /** The rows that are no valid items. */
+  readonly errors: number;
+}
+
+/** Times are in milliseconds since the Unix epoch. */
+export interface TransferEnd {
+  readonly time: number;
+  readonly status: 'COMPLETED' | 'FAILED' | 'CANCELLED';
+  /** Clients see it, so that it never says where a bucket is. */
+  readonly failure?: { readonly code: string; readonly message: string } | undefined;
+}
+
+/** An export or an import, from its request until its record is in the store. */
+export interface TransferJob {
+  readonly kind: TransferKind;
+  /** Like the id of a backup. Requests with the same client token get ids with the same last eight digits. */
+  readonly id: string;
+  readonly tableName: string;
+  readonly uuid: string;
+  readonly beganAt: number;
+  readonly request: FileRef;
+  /** The table that an import fills. */
+  readonly table?: number | undefined;
+  /** The items of an export. It is set when the archive has reached the time of the export. */
+  readonly source?: RestoreSource | undefined;
+  /** The last checkpoint, from which any leader continues. */
+  readonly checkpoint?: FileRef | undefined;
+  readonly counts: TransferCounts;
+  /** The share of the items or files that are read, from 0 to 1. */
+  readonly done: number;
+  /** Names the first bad rows of an import. */
+  readonly problems?: string | undefined;
+  readonly end?: TransferEnd | undefined;
+}
+
+export interface TransferFailure {
+  readonly kind: TransferKind;
+  readonly id: string;
+  readonly table: string;
+  readonly time: number;
+  readonly reason: string;
+}
+
+export interface TransferState {
+  readonly jobs: readonly TransferJob[];
+  /** The ids of the last jobs that have left the map, so that a request notices one that came and went while it looked into the store. */
+  readonly recorded: readonly string[];
+  /** The newest ones, oldest first. */
+  readonly failures: readonly TransferFailure[];
 }

@@ -7,7 +7,10 @@ import type {
   BackupSchedule,
   CopiedPart,
   HashRange,
+  RestoreSource,
   TableOrigin,
+  TransferEnd,
+  TransferJob,
 } from './backup-types.ts';
 import type {
   ConfigNumber,
@@ -65,7 +68,7 @@ type UntimedCommand =
       readonly shards?: number;
       /** The table is filled from the backup store before it becomes ACTIVE. Only in clusters of level 4 or higher. */
       readonly restore?: Pick<TableRestore, 'source' | 'finally'> & {
-        readonly origin: TableOrigin;
+        readonly origin?: TableOrigin;
       };
     }
   /**
@@ -340,6 +343,27 @@ type BackupCommand =
       readonly drained: readonly number[];
     }
   | ({ readonly kind: 'range-loaded'; readonly table: TableId; readonly time: number } & HashRange)
+  /** Begins an export, or an import into a new table of this `spec`. `known` has the ids with the same ending that the sender has examined. */
+  | {
+      readonly kind: 'begin-transfer';
+      readonly request: RequestToken;
+      readonly job: Omit<TransferJob, 'table'>;
+      readonly known: readonly string[];
+      readonly spec?: TableSpec | undefined;
+      readonly time: number;
+    }
+  /** It is refused unless `from` names the job's checkpoint or is `any`. The `source` of an import goes to its table, and an `end` deletes that. */
+  | {
+      readonly kind: 'advance-transfer';
+      readonly id: string;
+      readonly from: string | undefined;
+      readonly set?: Pick<TransferJob, 'checkpoint' | 'counts' | 'done' | 'problems'>;
+      readonly source?: RestoreSource | undefined;
+      readonly end?: TransferEnd | undefined;
+      readonly time: number;
+    }
+  /** The store has the record of a job that has ended. */
+  | { readonly kind: 'transfer-recorded'; readonly id: string }
   /** The table is deleted, since its source is damaged. */
   | {
       readonly kind: 'restore-failed';

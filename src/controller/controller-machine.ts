@@ -45,6 +45,7 @@ import { rangeLoaded, restoreFailed, withRestores } from './restores.ts';
 import { addGroup, place, stateAfter } from './steps.ts';
 import { expireSegments, segmentsSettled, withStreams } from './streams.ts';
 import { lookupOf } from './table-lookup.ts';
+import { advanceTransfer, beginTransfer, transferRecorded, withImports } from './transfers.ts';
 import type {
   AccessKey,
   ClusterMap,
@@ -171,7 +172,8 @@ export class ControllerMachine {
   #decide(command: ControllerCommand): Change {
     if (isRecoveryCommand(command)) return this.#recovery.decide(this.#state, command);
     if (this.#recovery.isInProgress) return refused(RECOVERING);
-    const change = withArchives(this.#state, decide(this.#state, command), command.time);
+    const decided = withImports(this.#state, decide(this.#state, command), command.time);
+    const change = withArchives(this.#state, decided, command.time);
     return withStreams(this.#state, change, command.time);
   }
 
@@ -264,6 +266,12 @@ function decide(state: ControllerState, command: ControllerCommand): Change {
       return rangeLoaded(state, command);
     case 'restore-failed':
       return restoreFailed(state, command);
+    case 'begin-transfer':
+      return beginTransfer(state, command);
+    case 'advance-transfer':
+      return advanceTransfer(state, command);
+    case 'transfer-recorded':
+      return transferRecorded(state, command);
     case 'shard-serving':
       return withRestores(state, shardServing(state, command));
     case 'reopen-shard':

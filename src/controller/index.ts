@@ -25,7 +25,7 @@
 export { mastersInUse } from './access-keys.ts';
 export { archivingGroups } from './archives.ts';
 export type { BackupProgress } from './backup-progress.ts';
-export { backupProgressOf } from './backup-progress.ts';
+export { backupProgressOf, shareOf } from './backup-progress.ts';
 export type {
   ArchivePointer,
   BackupFailure,
@@ -41,6 +41,11 @@ export type {
   TableArchive,
   TableCopy,
   TableOrigin,
+  TransferCounts,
+  TransferEnd,
+  TransferFailure,
+  TransferJob,
+  TransferKind,
 } from './backup-types.ts';
 export { backupsOf, copiesOfCut, isCopied, obstacleToBackup } from './backups.ts';
 export { balance, type ShardMove, type WeighedShard } from './balance.ts';
@@ -99,6 +104,7 @@ export { awaitsCopy, changesIndexes, isShardAtRest } from './rest.ts';
 export { arrivingOf, nextSteps, type Step, type Troubles } from './spread.ts';
 export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './streams.ts';
 export { lookupOf } from './table-lookup.ts';
+export { TOO_MANY_TRANSFERS, transfersOf } from './transfers.ts';
 export type { AccessKey, KeySettings, SealedSecret, TableRestore } from './types.ts';
 export {
   type ClusterMap,

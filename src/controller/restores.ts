@@ -6,6 +6,7 @@ import type { Command } from './command.ts';
 import { changed, deleted, united, withIndexes } from './indexes.ts';
 import { recordWith } from './records.ts';
 import { changesIndexes } from './rest.ts';
+import { importInto, withFailedImports } from './transfers.ts';
 import type { Table } from './types.ts';
 
 // A restored table is CREATING while its items are loaded, and then while its global indexes are filled (P7).
@@ -31,15 +32,18 @@ export function restoreFailed(
 ): Change {
   const table = recordWith(map.tables, id);
   if (!table?.restore || isCopied(table.restore.loaded)) return DONE;
-  const failures = withFailure(backupsOf(map), {
-    kind: 'restore',
-    name: table.spec.name,
-    time,
-    reason,
-  });
+  const failure = { kind: 'restore', name: table.spec.name, time, reason } as const;
+  const failed = importInto(map, id)
+    ? withFailedImports(
+        map,
+        (one) => one === id,
+        { code: 'BackupStoreDamaged', message: reason },
+        time,
+      )
+    : { failures: withFailure(backupsOf(map), failure) };
   return {
     ...DONE,
-    head: headWith(map, { failures }),
+    head: headWith(map, failed),
     tables: changed([deleted(table, '', true)]),
   };
 }

@@ -314,7 +314,7 @@ export interface Table {
   /** This member and the next three: only in clusters of level 4 or higher. */
   readonly copies?: readonly TableCopy[] | undefined;
   readonly archive?: TableArchive | undefined;
-  /** Set while the table is being restored. It is CREATING until then. */
+  /** Set while the table is being restored or imported. It is CREATING until then. */
   readonly restore?: TableRestore | undefined;
   readonly origin?: TableOrigin | undefined;
   /** In the order of their hash ranges. If the table is being deleted, these are the shards whose data still exists. */
@@ -322,7 +322,8 @@ export interface Table {
 }
 
 export interface TableRestore {
-  readonly source: RestoreSource;
+  /** Undefined while an import reads its files. */
+  readonly source?: RestoreSource | undefined;
   /** The ranges of hashes whose items are in the table, in order. They do not touch each other. */
   readonly loaded: readonly HashRange[];
   /** They are added when all items are loaded, and are filled like any new index. */

@@ -25,9 +25,11 @@ import { describeStream } from './operations/describe-stream.ts';
 import { describeTable } from './operations/describe-table.ts';
 import { executeStatement } from './operations/execute-statement.ts';
 import { executeTransaction } from './operations/execute-transaction.ts';
+import { describeExport, exportTableToPointInTime, listExports } from './operations/exports.ts';
 import { getItem } from './operations/get-item.ts';
 import { getRecords } from './operations/get-records.ts';
 import { getShardIterator } from './operations/get-shard-iterator.ts';
+import { describeImport, importTable, listImports } from './operations/imports.ts';
 import { listStreams } from './operations/list-streams.ts';
 import { listTables } from './operations/list-tables.ts';
 import { listTagsOfResource } from './operations/list-tags-of-resource.ts';
@@ -103,6 +105,7 @@ const STATEMENTS: Kind = {
 const LEGACY = 'Legacy parameters are translated into expressions.';
 const OF_STREAMS = 'See [Streams](streams.md).';
 const OF_BACKUPS = 'See [Backup and restore](backup.md).';
+const OF_BUCKETS = 'See [Exports and imports in buckets](buckets.md).';
 const PARTIQL = 'PartiQL, as described below.';
 
 function entry(
@@ -149,17 +152,23 @@ export const OPERATIONS: readonly OperationEntry[] = [
   built(describeBackup, DESCRIBE, OF_BACKUPS),
   built(describeContinuousBackups, DESCRIBE, OF_BACKUPS),
   built(describeEndpoints, ACCOUNT, 'Names the node that was asked.'),
+  built(describeExport, DESCRIBE, OF_BUCKETS),
+  built(describeImport, DESCRIBE, OF_BUCKETS),
   built(describeLimits, ACCOUNT, "AWS's default quotas; none is enforced."),
   built(describeStream, STREAMS, OF_STREAMS),
   built(describeTable, DESCRIBE),
   built(describeTimeToLive, DESCRIBE),
   built(executeStatement, STATEMENTS, PARTIQL),
   transaction(executeTransaction, STATEMENTS, PARTIQL),
+  built(exportTableToPointInTime, MANAGE, `Full exports without a filter. ${OF_BUCKETS}`),
   built(getItem, READ, LEGACY),
   built(getRecords, { ...STREAMS, admission: 'single', hasLongResponse: true }, OF_STREAMS),
   built(getResourcePolicy, DESCRIBE),
   built(getShardIterator, STREAMS, OF_STREAMS),
+  built(importTable, MANAGE, OF_BUCKETS),
   built(listBackups, ACCOUNT, OF_BACKUPS),
+  built(listExports, ACCOUNT, OF_BUCKETS),
+  built(listImports, ACCOUNT, OF_BUCKETS),
   built(listStreams, { ...STREAMS, scope: 'account' }, OF_STREAMS),
   built(listTables, ACCOUNT),
   built(listTagsOfResource, DESCRIBE),
@@ -193,9 +202,6 @@ export const OPERATIONS: readonly OperationEntry[] = [
     'CreateGlobalTable',
     'DisableKinesisStreamingDestination',
     'EnableKinesisStreamingDestination',
-    'ExportTableToPointInTime',
-    'ImportTable',
-
     'UpdateContributorInsights',
     'UpdateGlobalTable',
     'UpdateGlobalTableSettings',

@@ -16,6 +16,8 @@ export interface ReadOptions {
   readonly keys: readonly KeyAttribute[];
   /** Only UTF-8 is read, and nothing is guessed. In CSV, every attribute that is no key is a string. */
   readonly isStrict?: boolean | undefined;
+  /** The most characters of a row. A row is parsed in one step, so that a server takes fewer than the default of 16 MiB. */
+  readonly rowLengthMax?: number | undefined;
   /** A label of the Encoding Standard. By default, UTF-8, UTF-16 and UTF-32 are recognized. */
   readonly encoding?: string | undefined;
   /** One character. By default it is found in the header, or is a comma if `isStrict`. */

@@ -31,8 +31,10 @@ export class TextWindow {
   /** Whether `text` reaches the end of the file. */
   isComplete = false;
   readonly #source: AsyncGenerator<string>;
+  readonly #lengthMax: number;
 
-  constructor(bytes: Bytes, options: Pick<ReadOptions, 'encoding' | 'isStrict'>) {
+  constructor(bytes: Bytes, options: Pick<ReadOptions, 'encoding' | 'isStrict' | 'rowLengthMax'>) {
+    this.#lengthMax = options.rowLengthMax ?? ROW_LENGTH_MAX;
     this.#source = decode(bytes, options);
   }
 
@@ -45,11 +47,11 @@ export class TextWindow {
         if (error !== INCOMPLETE || this.isComplete) throw error;
       }
       const length = this.text.length - this.at;
-      if (length > ROW_LENGTH_MAX) {
-        const reason = 'a row is longer than 16 MiB, or a quote or bracket is not closed';
+      if (length > this.#lengthMax) {
+        const reason = `a row is longer than ${this.#lengthMax / 2 ** 20} MiB, or a quote or bracket is not closed`;
         throw new FormatError(`${reason}; an item has at most 400 KB`, this.line);
       }
-      await this.fill(Math.min(2 * length, ROW_LENGTH_MAX) + 1);
+      await this.fill(Math.min(2 * length, this.#lengthMax) + 1);
     }
   }
 

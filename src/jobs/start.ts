@@ -24,6 +24,7 @@ import { ShardReconciler } from './shard-reconciler.ts';
 import { ShardSplitter } from './shard-splitter.ts';
 import { StreamReconciler } from './stream-reconciler.ts';
 import { TransactionReconciler } from './transaction-reconciler.ts';
+import { TransferReconciler } from './transfers/transfer-reconciler.ts';
 
 interface Job {
   /**
@@ -55,6 +56,7 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   cuts: CutSweeper,
   archive: Archiver,
   restores: TableLoader,
+  transfers: TransferReconciler,
   'backup-store': StoreProbe,
   members: MemberReconciler,
   addresses: AddressReconciler,

@@ -60,6 +60,7 @@ class LocalCluster {
       enforceThroughput,
       waitForIndexes = true,
       directory,
+      buckets,
       notice = () => {},
     }: LocalOptions,
   ) {
@@ -72,6 +73,8 @@ class LocalCluster {
       notice,
       backupStore:
         directory === undefined ? storeInMemory() : { location: localStoreIn(directory) },
+      buckets:
+        buckets && new Map(Object.entries(buckets).map(([name, location]) => [name, { location }])),
       resharding: { archiveMs: LOCAL_ARCHIVE_MS },
       notReady: () => (this.#hasTables ? undefined : TABLES_PENDING),
     };

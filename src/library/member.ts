@@ -18,6 +18,7 @@ export type SharedOptions = Pick<
   | 'notice'
   | 'notReady'
   | 'backupStore'
+  | 'buckets'
   | 'resharding'
 >;
 

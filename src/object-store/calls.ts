@@ -1,12 +1,14 @@
 import { codeOf, isError } from '../platform/index.ts';
-import { isStoreName, StoreError } from '../ports/index.ts';
+import { isObjectKey, StoreError } from '../ports/index.ts';
 
 /** A call that takes longer fails, in milliseconds. */
 export const CALL_MS_MAX = 60_000;
 
+const DENIALS = ['EACCES', 'EPERM', 'EROFS', 'ELOOP', 'ENOTDIR', 'EISDIR', 'ENAMETOOLONG'];
+
 export function checkName(name: string): void {
-  if (!isStoreName(name))
-    throw new StoreError(`${JSON.stringify(name)} is not a name of the store`);
+  if (!isObjectKey(name))
+    throw new StoreError(`${JSON.stringify(name)} is not a name of the store`, 'denied');
 }
 
 /** Runs a call within its time, and turns whatever it throws into a `StoreError`. The call may go on after the signal. */
@@ -26,8 +28,10 @@ export async function bounded<T>(
   try {
     return await Promise.race([call(abort.signal), late]);
   } catch (error) {
+    const denied = DENIALS.includes(codeOf(error)) ? 'denied' : undefined;
     throw new StoreError(
       `${what}: ${(isError(error) && error.message) || codeOf(error) || String(error)}`,
+      error instanceof StoreError ? error.refusal : denied,
     );
   } finally {
     clearTimeout(timer);

@@ -1,12 +1,25 @@
 import { randomUUID } from 'node:crypto';
-import { constants } from 'node:fs';
-import { lstat, mkdir, open, readdir, rename, rmdir, unlink } from 'node:fs/promises';
+import { constants, type Stats } from 'node:fs';
+import {
+  type FileHandle,
+  lstat,
+  mkdir,
+  open,
+  readdir,
+  rename,
+  rmdir,
+  unlink,
+} from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { Turns } from '../budgets/index.ts';
 import { codeOf } from '../platform/index.ts';
-import type { BackupStore } from '../ports/index.ts';
+import type { BackupStore, BucketObject } from '../ports/index.ts';
+import { StoreError } from '../ports/index.ts';
 import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
 import { NODE_CODEC } from './codec.ts';
+
+/** The ending of a file that is being written, or whose writer was killed. */
+const TEMPORARY = /\.[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\.tmp$/;
 
 /** A directory, usually on a network file system. It is created when the first file is written. Only its owner may read it. */
 export class DirectoryStore implements BackupStore {
@@ -14,9 +27,10 @@ export class DirectoryStore implements BackupStore {
   readonly codec = NODE_CODEC;
   readonly #limitMs: number;
   /** A mount that hangs keeps its thread for ever. The next call therefore waits until the last one has really ended. */
-  readonly #turns = new Turns(1);
+  readonly #turns: Turns;
 
-  constructor(location: string, limitMs = CALL_MS_MAX) {
+  constructor(location: string, limitMs = CALL_MS_MAX, turns = new Turns(1)) {
+    this.#turns = turns;
     this.location = location;
     this.#limitMs = limitMs;
   }
@@ -44,24 +58,41 @@ export class DirectoryStore implements BackupStore {
   }
 
   get(name: string, bytesMax: number): Promise<Uint8Array | undefined> {
-    return this.#call('reading', name, async (path) => {
-      if (!(await this.#enter(dirname(name), false))) return undefined;
-      // Without O_NONBLOCK, a pipe in the place of the file would never open.
-      const file = await open(
-        path,
-        constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
-      ).catch(unlessMissing);
-      if (!file) return undefined;
-      try {
-        const bytes = new Uint8Array(Math.min((await file.stat()).size, bytesMax));
-        let length = 0;
-        for (let more = bytes.length; more > 0 && length < bytes.length; length += more)
-          more = (await file.read(bytes, length, bytes.length - length, length)).bytesRead;
-        return bytes.subarray(0, length);
-      } finally {
-        await file.close();
-      }
+    return this.#reading(name, async (file) =>
+      bytesOf(file, 0, Math.min((await file.stat()).size, bytesMax)),
+    );
+  }
+
+  async read({ key, version }: BucketObject, offset: number, length: number): Promise<Uint8Array> {
+    const found = await this.#reading(key, async (file) => {
+      const bytes = await bytesOf(file, offset, length);
+      return versionOf(await file.stat()) === version ? bytes : undefined;
     });
+    if (found?.length === length) return found;
+    throw new StoreError(`${join(this.location, key)} has changed`, 'changed');
+  }
+
+  /** A symbolic link is listed like a file, so that it is not passed over in silence. Reading it is refused. */
+  async *objects(prefix: string): AsyncIterable<BucketObject> {
+    const start = prefix.slice(prefix.lastIndexOf('/') + 1);
+    const folder = prefix.slice(0, prefix.length - start.length);
+    const inFolder = <T>(call: (path: string) => Promise<T>) =>
+      folder === ''
+        ? this.#bounded('listing', this.location, call)
+        : this.#call('listing', folder.slice(0, -1), call);
+    const names = await inFolder(async (path) =>
+      folder === '' || (await this.#enter(folder.slice(0, -1), false))
+        ? readdir(path).catch(unlessMissing)
+        : undefined,
+    );
+    for (const name of names ?? []) {
+      if (!name.startsWith(start) || TEMPORARY.test(name)) continue;
+      const found = await inFolder((path) => lstat(join(path, name)).catch(unlessMissing));
+      // Node.js cannot name a file whose name is not UTF-8.
+      if (!found) throw new StoreError(`${join(this.location, folder, name)} is gone`, 'changed');
+      if (found.isDirectory()) yield* this.objects(`${folder}${name}/`);
+      else yield { key: folder + name, bytes: found.size, version: versionOf(found) };
+    }
   }
 
   delete(name: string): Promise<void> {
@@ -90,7 +121,27 @@ export class DirectoryStore implements BackupStore {
 
   async #call<T>(verb: string, name: string, call: (path: string) => Promise<T>): Promise<T> {
     checkName(name);
-    const path = join(this.location, name);
+    return this.#bounded(verb, join(this.location, name), call);
+  }
+
+  /** Resolves with undefined if there is no such file. */
+  #reading<T>(name: string, read: (file: FileHandle) => Promise<T>): Promise<T | undefined> {
+    return this.#call('reading', name, async (path) => {
+      if (!(await this.#enter(dirname(name), false))) return undefined;
+      // Without O_NONBLOCK, a pipe in the place of the file would never open.
+      const file = await open(
+        path,
+        constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
+      ).catch(unlessMissing);
+      try {
+        return file && (await read(file));
+      } finally {
+        await file?.close();
+      }
+    });
+  }
+
+  #bounded<T>(verb: string, path: string, call: (path: string) => Promise<T>): Promise<T> {
     return bounded(`${verb} ${path}`, this.#limitMs, (signal) =>
       this.#turns.run(() => {
         signal.throwIfAborted();
@@ -105,7 +156,8 @@ export class DirectoryStore implements BackupStore {
     for (const segment of folder === '.' ? [] : folder.split('/')) {
       path = join(path, segment);
       const found = await lstat(path).catch(unlessMissing);
-      if (found && !found.isDirectory()) throw new Error(`${path} is not a directory`);
+      if (found && !found.isDirectory())
+        throw new StoreError(`${path} is not a directory`, 'denied');
       if (found) continue;
       if (!creates) return false;
       await mkdir(path, { recursive: true, mode: 0o700 });
@@ -113,6 +165,19 @@ export class DirectoryStore implements BackupStore {
     }
     return true;
   }
+}
+
+/** There are fewer bytes only at the end of the file. */
+async function bytesOf(file: FileHandle, offset: number, count: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(count);
+  let length = 0;
+  for (let more = count; more > 0 && length < count; length += more)
+    more = (await file.read(bytes, length, count - length, offset + length)).bytesRead;
+  return bytes.subarray(0, length);
+}
+
+function versionOf({ size, mtimeMs }: Stats): string {
+  return `${size} ${mtimeMs}`;
 }
 
 function unlessMissing(error: unknown): undefined {

@@ -1,5 +1,5 @@
 /**
- * The backup store on Node.js: a directory, or a bucket of an S3-compatible service.
+ * The backup store, and the buckets of exports and imports, on Node.js: a directory, or a bucket of an S3-compatible service.
  *
  * In: the location, which only the configuration of a server or a command names. Out: a `BackupStore`.
  * Promised: no name leads outside the location, and no redirect is followed (P1). Every call ends within a minute, and rejects with nothing

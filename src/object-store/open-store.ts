@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { Credentials } from '../auth/index.ts';
+import type { Turns } from '../budgets/index.ts';
 import { codeOf, readTextFile } from '../platform/index.ts';
 import type { BackupStore } from '../ports/index.ts';
 import { isStoreName } from '../ports/index.ts';
@@ -13,6 +14,8 @@ export interface StoreOptions {
   readonly region?: string | undefined;
   /** A file in the form of `~/.aws/credentials`. Without it, the credentials come from FLOTILLA_S3_ACCESS_KEY_ID and so on. */
   readonly credentialsFile?: string | undefined;
+  /** Directories that share these take only one thread together. */
+  readonly turns?: Turns | undefined;
   /** For tests: the time after which a call fails, in milliseconds. */
   readonly limitMs?: number | undefined;
 }
@@ -25,17 +28,18 @@ export async function openStore({
   endpoint,
   region = 'us-east-1',
   credentialsFile,
+  turns,
   limitMs,
 }: StoreOptions): Promise<BackupStore | string> {
   if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(location))
     return location === ''
-      ? 'the backup store is an empty name'
-      : new DirectoryStore(resolve(location), limitMs);
+      ? 'a store has an empty name'
+      : new DirectoryStore(resolve(location), limitMs, turns);
   const [, name, rest = ''] =
     /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*))?$/.exec(location) ?? [];
   const prefix = rest.replace(/\/$/, '');
   if (name === undefined || (prefix !== '' && !isStoreName(prefix)))
-    return 'the backup store must be a directory or s3://BUCKET/PREFIX, with only letters, digits, "_", "." and "-" between the slashes';
+    return 'a store must be a directory or s3://BUCKET/PREFIX, with only letters, digits, "_", "." and "-" between the slashes';
   if (!/^[a-z0-9_-]+$/i.test(region)) return `${region} is not the name of a region`;
   const bucket = bucketUrl(name, endpoint, region);
   if (!bucket)
@@ -74,7 +78,7 @@ async function fromEnvironment(): Promise<Credentials> {
   const found = credentialsFrom((name) => process.env[`FLOTILLA_S3_${name.toUpperCase()}`]);
   if (found) return found;
   throw new Error(
-    'a backup store in S3 needs --s3-credentials, or FLOTILLA_S3_ACCESS_KEY_ID and FLOTILLA_S3_SECRET_ACCESS_KEY',
+    'a store in S3 needs --s3-credentials, or FLOTILLA_S3_ACCESS_KEY_ID and FLOTILLA_S3_SECRET_ACCESS_KEY',
   );
 }
 

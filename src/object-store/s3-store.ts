@@ -2,7 +2,7 @@ import http from 'node:http';
 import https from 'node:https';
 import type { Credentials } from '../auth/index.ts';
 import { SigningKey, timeText } from '../auth/index.ts';
-import type { BackupStore } from '../ports/index.ts';
+import type { BackupStore, BucketObject, Refusal } from '../ports/index.ts';
 import { StoreError } from '../ports/index.ts';
 import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
 import { NODE_CODEC, plain } from './codec.ts';
@@ -25,11 +25,22 @@ interface S3Request {
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
   readonly bytesMax?: number;
+  /** Asks for `bytesMax` bytes of the object with this ETag. */
+  readonly part?: { readonly offset: number; readonly version: string };
 }
 
 /** The most that is read of a page of a listing or of an error. */
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 const CONNECTIONS_MAX = 16;
+
+const REFUSALS = new Map<string | undefined, Refusal>([
+  ['AccessDenied', 'denied'],
+  ['InvalidAccessKeyId', 'denied'],
+  ['InvalidObjectState', 'denied'],
+  ['KeyTooLongError', 'denied'],
+  ['NoSuchBucket', 'no-bucket'],
+  ['PreconditionFailed', 'changed'],
+]);
 
 /** A bucket. Each file is small enough for one request, and nothing relies on conditional writes, which not every service has. */
 export class S3Store implements BackupStore {
@@ -68,16 +79,43 @@ export class S3Store implements BackupStore {
 
   async *list(folder: string): AsyncIterable<string> {
     const prefix = `${this.#options.prefix}${folder}/`;
+    for await (const page of this.#pages(folder, { prefix, delimiter: '/' })) {
+      for (const key of [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')]) {
+        if (key.startsWith(prefix) && key !== prefix)
+          yield key.slice(prefix.length).replace(/\/$/, '');
+      }
+    }
+  }
+
+  async *objects(start: string): AsyncIterable<BucketObject> {
+    const { prefix } = this.#options;
+    for await (const page of this.#pages(`${start}*`, { prefix: prefix + start })) {
+      for (const entry of page.split('<Contents>').slice(1)) {
+        const [key, size, version] = ['Key', 'Size', 'ETag'].map((name) => textsOf(entry, name)[0]);
+        if (!key?.startsWith(prefix + start) || !/^\d{1,15}$/.test(size ?? ''))
+          throw new StoreError(`listing ${this.location}/${start}*: the answer has a wrong entry`);
+        yield { key: key.slice(prefix.length), bytes: Number(size), version: version ?? '*' };
+      }
+    }
+  }
+
+  async read({ key, version }: BucketObject, offset: number, length: number): Promise<Uint8Array> {
+    const bytes = await this.#call('reading', key, {
+      method: 'GET',
+      key: this.#options.prefix + key,
+      bytesMax: length,
+      part: { offset, version },
+    });
+    if (bytes?.length === length) return bytes;
+    throw new StoreError(`${this.location}/${key} has changed`, 'changed');
+  }
+
+  async *#pages(name: string, wanted: Readonly<Record<string, string>>): AsyncIterable<string> {
     let token: string | undefined;
     do {
-      const query = {
-        'list-type': '2',
-        prefix,
-        delimiter: '/',
-        ...(token && { 'continuation-token': token }),
-      };
+      const query = { 'list-type': '2', ...wanted, ...(token && { 'continuation-token': token }) };
       const page = new TextDecoder().decode(
-        await this.#call('listing', folder, { method: 'GET', key: '', query }),
+        await this.#call('listing', name, { method: 'GET', key: '', query }),
       );
       const last = token;
       [token] = textsOf(page, 'NextContinuationToken');
@@ -86,12 +124,9 @@ export class S3Store implements BackupStore {
         (token ? token !== last : textsOf(page, 'IsTruncated')[0] !== 'true');
       if (!isWhole)
         throw new StoreError(
-          `listing ${this.location}/${folder}: the answer is not a complete list of S3`,
+          `listing ${this.location}/${name}: the answer is not a complete list of S3`,
         );
-      for (const key of [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')]) {
-        if (key.startsWith(prefix) && key !== prefix)
-          yield key.slice(prefix.length).replace(/\/$/, '');
-      }
+      yield page;
     } while (token);
   }
 
@@ -104,7 +139,8 @@ export class S3Store implements BackupStore {
       async (signal) => {
         const response = await this.#send(request, signal);
         const { statusCode: status = 0 } = response;
-        const isDone = status === 200 || status === 204;
+        // A service that ignores the range answers 200, with the beginning of the object.
+        const isDone = request.part?.offset ? status === 206 : [200, 204, 206].includes(status);
         const body = await bodyOf(response, (isDone && request.bytesMax) || ANSWER_BYTES_MAX);
         if (isDone) return body;
         const text = new TextDecoder().decode(body);
@@ -115,13 +151,16 @@ export class S3Store implements BackupStore {
           .join(': ')
           .replace(/[^ -~]/g, ' ')
           .slice(0, 300);
-        throw new Error(`the service answers ${status}${said && ` ${said}`}`);
+        throw new StoreError(
+          `the service answers ${status}${said && ` ${said}`}`,
+          REFUSALS.get(code),
+        );
       },
     );
   }
 
   async #send(
-    { method, key, query = {}, body = new Uint8Array(0) }: S3Request,
+    { method, key, query = {}, body = new Uint8Array(0), bytesMax = 0, part }: S3Request,
     signal: AbortSignal,
   ): Promise<http.IncomingMessage> {
     const { bucket, region, credentials } = this.#options;
@@ -157,6 +196,10 @@ export class S3Store implements BackupStore {
       ...signed,
       authorization,
       ...(method === 'PUT' && { 'content-length': body.length }),
+      ...(part && {
+        range: `bytes=${part.offset}-${part.offset + bytesMax - 1}`,
+        'if-match': part.version,
+      }),
     };
     const options = {
       method,
@@ -202,7 +245,9 @@ const ENTITIES: Readonly<Record<string, string>> = {
 /** The contents of the elements of this name that have no children. */
 function textsOf(xml: string, name: string): string[] {
   const unescaped = (text = '') =>
-    text.replace(/&(\w+);/g, (all, entity: string) => ENTITIES[entity] ?? all);
+    text.replace(/&(?:(\w+)|#(\d{1,6}|x[\da-fA-F]{1,5}));/g, (all, entity = '', number?: string) =>
+      number === undefined ? (ENTITIES[entity] ?? all) : String.fromCodePoint(Number(`0${number}`)),
+    );
   return Array.from(xml.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, 'g')), ([, text]) =>
     unescaped(text),
   );

@@ -124,6 +124,11 @@ export const BACKUP_ACTIONS = [
 
 export type BackupAction = (typeof BACKUP_ACTIONS)[number];
 
+/** The only actions of another service that have an effect: exports and imports need them. */
+export const BUCKET_ACTIONS = ['s3:GetObject', 's3:PutObject'] as const;
+
+export type BucketAction = (typeof BUCKET_ACTIONS)[number];
+
 const ACTIONS = [
   ...DYNAMODB_ACTIONS.map((action) => `dynamodb:${action.toLowerCase()}`),
   ...ADMIN_ACTIONS.map((action) => `flotilla:${action.toLowerCase()}`),
@@ -134,7 +139,7 @@ const WIDER = [
 ];
 
 /**
- * The pattern for an `Action`, in lower case. Undefined if it is one of another service. Any other action that can match nothing is refused,
+ * The pattern for an `Action`, in lower case. Undefined if it is one of another service that has no effect. Any other action that can match nothing is refused,
  * because a Deny with it would protect nothing.
  */
 export function actionPattern(text: string, needs: Needs): Pattern | undefined {
@@ -143,10 +148,15 @@ export function actionPattern(text: string, needs: Needs): Pattern | undefined {
   if (ACTIONS.some((action) => matches(pattern, action))) return pattern;
   needs.widerFor(`the action ${text}`);
   if (WIDER.some((action) => matches(pattern, action))) return pattern;
-  if (isOfOtherService(lower)) return undefined;
+  if (isOfOtherService(lower)) return isOfBuckets(lower) ? pattern : undefined;
   throw new PolicyError(`The action ${text} is unknown`);
 }
 
 export function isOfOtherService(action: string): boolean {
   return isOtherService(/^([^:]+):[\w*?-]+$/.exec(action.toLowerCase())?.[1] ?? '');
+}
+
+export function isOfBuckets(action: string): boolean {
+  const pattern = patternOf(action.toLowerCase());
+  return BUCKET_ACTIONS.some((one) => matches(pattern, one.toLowerCase()));
 }

@@ -1,12 +1,19 @@
 import { byteLengthUtf8 } from '../bytes/index.ts';
-import { actionPattern, isOfOtherService } from './actions.ts';
+import { actionPattern, isOfBuckets, isOfOtherService } from './actions.ts';
 import { type Condition, conditionsOf, returnValuesNamedIn } from './conditions.ts';
 import type { EvaluationBudget } from './evaluation-budget.ts';
 import { Needs } from './grammar.ts';
 import { listOf, membersOf, PolicyError, parseJson, textsOf } from './json.ts';
-import { matches, type Pattern, type Variables, variablesOf } from './pattern.ts';
+import {
+  matches,
+  matchesAllFrom,
+  matchesAnyFrom,
+  type Pattern,
+  type Variables,
+  variablesOf,
+} from './pattern.ts';
 import { coverageOf } from './principals.ts';
-import { resourcePattern } from './resources.ts';
+import { BUCKET_ARN, resourcePattern } from './resources.ts';
 
 /** A policy belongs to a key or a session, or else to a table. Only the latter names principals. */
 export type PolicyKind = 'identity' | 'resource';
@@ -118,7 +125,10 @@ function withoutSpace(text: string): string {
   return text.replace(STRING_OR_SPACE, '$1');
 }
 
-/** Undefined if the statement is only about other services. Its resources and conditions are then those of these services, too. */
+/**
+ * Undefined if the statement is only about other services. Its resources and conditions are then those of these services, too. If such a
+ * statement is about buckets and has something unknown, an Allow is ignored, and a Deny holds for all buckets.
+ */
 function statementOf(
   members: ReadonlyMap<string, unknown>,
   name: string,
@@ -132,13 +142,47 @@ function statementOf(
   const actions = selectionOf(members, 'Action');
   const hasAction = testOf(actions, (text) => actionPattern(text, needs));
   const resources = selectionOf(members, 'Resource');
-  if (!actions.isNegated && actions.texts.every(isOfOtherService)) return undefined;
-  const hasResource = testOf(resources, (text) => resourcePattern(text, variables, needs));
-  const statement = { isDeny: effect === 'Deny', hasAction, hasResource };
-  if (!members.has('Condition')) return { ...statement, conditions: [] };
-  const condition = members.get('Condition');
-  const conditions = conditionsOf(condition, name, variables, needs);
-  return { ...statement, conditions, returnValues: returnValuesNamedIn(condition) };
+  const isDeny = effect === 'Deny';
+  const whole = (): Statement => {
+    const statement = {
+      isDeny,
+      hasAction,
+      hasResource: resourceTestOf(resources, isDeny, variables, needs),
+    };
+    if (!members.has('Condition')) return { ...statement, conditions: [] };
+    const condition = members.get('Condition');
+    const conditions = conditionsOf(condition, name, variables, needs);
+    return { ...statement, conditions, returnValues: returnValuesNamedIn(condition) };
+  };
+  if (actions.isNegated || !actions.texts.every(isOfOtherService)) return whole();
+  if (!actions.texts.some(isOfBuckets)) return undefined;
+  try {
+    return whole();
+  } catch (error) {
+    if (!(error instanceof PolicyError)) throw error;
+    return isDeny ? { ...DENY_ALL, hasAction } : undefined;
+  }
+}
+
+/** An Allow must hold for all objects that a request may touch, and a Deny for any of them is enough. */
+function resourceTestOf(
+  { texts, isNegated }: Selection,
+  isDeny: boolean,
+  variables: Variables | undefined,
+  needs: Needs,
+): Statement['hasResource'] {
+  const all = texts.flatMap((text) => {
+    const pattern = resourcePattern(text, variables, needs);
+    return pattern ? { pattern, isOfTables: text.includes(':dynamodb:') } : [];
+  });
+  const matchesFrom = isDeny === isNegated ? matchesAllFrom : matchesAnyFrom;
+  return (arn, budget) => {
+    const isOfBucket = arn.startsWith(BUCKET_ARN);
+    const isNamed = all.some(({ pattern, isOfTables }) =>
+      isOfBucket ? !isOfTables && matchesFrom(pattern, arn, budget) : matches(pattern, arn, budget),
+    );
+    return isNamed !== isNegated;
+  };
 }
 
 interface Selection {

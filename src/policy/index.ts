@@ -5,11 +5,12 @@
  * A Deny goes before an Allow, and without an Allow the action is refused (Z1). A policy with anything unknown in it, apart from other services,
  * is refused when it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has been authenticated.
  */
-export type { AdminAction, BackupAction, DynamoDbAction } from './actions.ts';
+export type { AdminAction, BackupAction, BucketAction, DynamoDbAction } from './actions.ts';
 export { ACCOUNT, type Caller, principalArn, REGION, ROOT, type Source } from './caller.ts';
 export { EVERY, type Facts, type Values } from './condition-keys.ts';
 export { checkPolicy, policyMistake, storedPolicy } from './document.ts';
 export { EvaluationBudget } from './evaluation-budget.ts';
+export { BUCKET_ARN } from './resources.ts';
 export {
   denialMessage,
   KEPT,

@@ -81,6 +81,23 @@ export function matches(pattern: Pattern, text: string, budget?: EvaluationBudge
   return position === pattern.length;
 }
 
+/** Whether the pattern matches every text with this beginning. */
+export function matchesAllFrom(pattern: Pattern, start: string, budget: EvaluationBudget): boolean {
+  return pattern.at(-1) === ANY_TEXT && matches(pattern, start, budget);
+}
+
+/** Whether the pattern matches some text with this beginning. */
+export function matchesAnyFrom(pattern: Pattern, start: string, budget: EvaluationBudget): boolean {
+  let position = 0;
+  for (const character of start) {
+    budget.spend(1);
+    const wanted = pattern[position++];
+    if (wanted === ANY_TEXT) return true;
+    if (wanted !== ANY_CHARACTER && wanted !== character.codePointAt(0)) return false;
+  }
+  return true;
+}
+
 function nextCharacter(text: string, at: number): number {
   return at + ((text.codePointAt(at) as number) > 0xffff ? 2 : 1);
 }

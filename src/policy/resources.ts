@@ -8,6 +8,9 @@ const ARN_FIELDS = ['arn', 'aws', 'dynamodb', REGION, ACCOUNT, 'table'];
 const PLACES = [1, 3, 4];
 const [SERVICE, RESOURCE] = [2, 5];
 
+/** The beginning of the ARNs of buckets. A request asks for all objects whose ARNs begin with its own. */
+export const BUCKET_ARN = 'arn:aws:s3:::';
+
 /** A colon that is not within a variable. */
 const SEPARATOR = /(?<!\$\{[\w.-]{0,64}):/;
 
@@ -24,6 +27,8 @@ export function resourcePattern(
   const fields = text.split(SEPARATOR);
   if (fields[0] === 'arn') {
     needs.widerFor(`the resource ${text}`);
+    if (fields[SERVICE] === 's3' && isOnlyInAws(fields))
+      return patternOf(BUCKET_ARN + (fields.slice(RESOURCE).join(':') || '*'), variables);
     if (isOnlyInAws(fields)) return undefined;
     const local = fields.map((field, i) => localField(field, i, i === fields.length - 1)).join(':');
     if (canMatch(local)) return patternOf(local, variables);

@@ -1,6 +1,37 @@
 /** The store cannot be reached, is full, or refuses. The same call may succeed later. The node is never the cause. */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
+  /** Set if the call will fail again unless an operator or the owner of the files changes something. */
+  readonly refusal: Refusal | undefined;
+
+  constructor(message: string, refusal?: Refusal) {
+    super(message);
+    this.refusal = refusal;
+  }
+}
+
+export type Refusal = 'denied' | 'no-bucket' | 'changed';
+
+export interface BucketObject {
+  readonly key: string;
+  readonly bytes: number;
+  /** It changes when the object does. */
+  readonly version: string;
+}
+
+/**
+ * A place with the files of users, which exports write and imports read. It takes only keys for which {@link isObjectKey} holds. Each call
+ * ends within a bounded time, and rejects with nothing but {@link StoreError}.
+ */
+export interface Bucket {
+  /** For people. It has no secret. */
+  readonly location: string;
+  /** The file is durable when this resolves. It is never seen in part. */
+  put(key: string, bytes: Uint8Array): Promise<void>;
+  /** All objects whose keys begin with the prefix, at any depth and in any order. */
+  objects(prefix: string): AsyncIterable<BucketObject>;
+  /** Exactly so many bytes, which must lie within the object. It is refused if the object has changed since it was listed. */
+  read(object: BucketObject, offset: number, length: number): Promise<Uint8Array>;
 }
 
 /** The work on whole files, which a server does outside its event loop. */
@@ -16,12 +47,8 @@ export interface FileCodec {
  * The place outside the cluster where backups are kept, which all nodes share. A name consists of segments of letters, digits, `.`, `_` and
  * `-` with slashes between them. Each call ends within a bounded time, and rejects with nothing but {@link StoreError}.
  */
-export interface BackupStore {
-  /** For people. It has no secret. */
-  readonly location: string;
+export interface BackupStore extends Bucket {
   readonly codec: FileCodec;
-  /** The file is durable when this resolves. It is never seen in part. */
-  put(name: string, bytes: Uint8Array): Promise<void>;
   /** Resolves with undefined if there is no such file. Of a file that has more than `bytesMax` bytes, the rest may be left out. */
   get(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
   /** It is no error if there is no such file. */
@@ -30,10 +57,25 @@ export interface BackupStore {
   list(folder: string): AsyncIterable<string>;
 }
 
-/** Whether a name has the form that stores take. No such name leads outside a store. */
+/** Whether a name has the form of those in backups and archives. */
 export function isStoreName(name: string): boolean {
   return (
     name.length <= 1024 &&
     name.split('/').every((segment) => /^[A-Za-z0-9_][A-Za-z0-9_.-]*$/.test(segment))
   );
+}
+
+/** Whether a key leads to a place within any directory or bucket: it has no empty segment, `.`, `..`, backslash or control character. */
+export function isObjectKey(key: string): boolean {
+  return (
+    key.length <= 2048 &&
+    !/[\\\p{Cc}\p{Cs}]/u.test(key) &&
+    // Windows drops dots and blanks at the end of a name.
+    key.split('/').every((segment) => !/^[. ]*$/.test(segment))
+  );
+}
+
+/** Whether there are such keys that begin with this text. */
+export function isKeyPrefix(prefix: string): boolean {
+  return isObjectKey(`${prefix}x`);
 }

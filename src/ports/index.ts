@@ -5,8 +5,8 @@
  * code used the environment in any other way, a run could not be repeated, so the linter refuses this.
  */
 
-export type { BackupStore, FileCodec } from './backup-store.ts';
-export { isStoreName, StoreError } from './backup-store.ts';
+export type { BackupStore, Bucket, BucketObject, FileCodec, Refusal } from './backup-store.ts';
+export { isKeyPrefix, isObjectKey, isStoreName, StoreError } from './backup-store.ts';
 export { BUGGIFY_SITES, type Buggify, type BuggifySite, NEVER } from './buggify.ts';
 export { type Clock, type Timer, wait } from './clock.ts';
 export {

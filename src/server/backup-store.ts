@@ -1,12 +1,75 @@
-import { relative, resolve } from 'node:path';
+import { realpath } from 'node:fs/promises';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { MemoryStore } from '../backup/index.ts';
+import { Turns } from '../budgets/index.ts';
 import { StartError } from '../node/index.ts';
 import { NODE_CODEC, openStore } from '../object-store/index.ts';
-import type { BackupStore } from '../ports/index.ts';
+import { nodeClock } from '../platform/index.ts';
+import type { BackupStore, Bucket } from '../ports/index.ts';
+import type { ServicePorts } from '../service/index.ts';
+import { ITEM_FORMATS } from './item-formats.ts';
 import type { ServerOptions } from './options.ts';
 
-/** The store that the options name. Rejects with `StartError` if they cannot be used. */
-export async function backupStoreOf({
+export type Stores = Pick<ServicePorts, 'store' | 'transfers'>;
+
+/** A mount that hangs does not keep the node from starting. Milliseconds. */
+const RESOLVE_MS_MAX = 2_000;
+
+/** The backup store and the buckets that the options name. Rejects with `StartError` if they cannot be used. */
+export async function storesOf(options: ServerOptions): Promise<Stores> {
+  const store = await backupStoreOf(options);
+  if (!store && options.buckets)
+    throw new StartError(
+      '--buckets needs --backup-store, where exports and imports keep their progress',
+    );
+  return store
+    ? { store, transfers: { formats: ITEM_FORMATS, buckets: await bucketsOf(options, store) } }
+    : {};
+}
+
+async function bucketsOf(
+  { buckets: given, directory }: ServerOptions,
+  store: BackupStore,
+): Promise<ReadonlyMap<string, Bucket> | undefined> {
+  if (!given) return undefined;
+  const guarded = [
+    ['the backup store', store instanceof MemoryStore ? undefined : await placeOf(store.location)],
+    ['the data directory', directory && (await placeOf(resolve(directory)))],
+  ] as const;
+  const buckets = new Map<string, Bucket>();
+  const turns = new Turns(1);
+  for (const [name, options] of given) {
+    const bucket = await openStore({ ...options, turns });
+    if (typeof bucket === 'string') throw new StartError(`the bucket ${name}: ${bucket}`);
+    const place = await placeOf(bucket.location);
+    for (const [what, other] of guarded) {
+      if (other && (place.startsWith(other) || other.startsWith(place)))
+        throw new StartError(
+          `the bucket ${name} overlaps ${what}, whose files a request could then read or overwrite`,
+        );
+    }
+    buckets.set(name, bucket);
+  }
+  return buckets;
+}
+
+/** The location without symbolic links, and with a separator at its end. */
+async function placeOf(location: string): Promise<string> {
+  if (location.startsWith('s3://')) return `${location}/`;
+  const real = (path: string): Promise<string> =>
+    realpath(path).catch(async () =>
+      dirname(path) === path ? path : join(await real(dirname(path)), basename(path)),
+    );
+  const path = await new Promise<string>((done) => {
+    const timer = nodeClock.after(RESOLVE_MS_MAX, () => done(location));
+    void real(location)
+      .then(done)
+      .finally(() => timer.cancel());
+  });
+  return join(path, sep);
+}
+
+async function backupStoreOf({
   backupStore: given,
   directory,
 }: ServerOptions): Promise<BackupStore | undefined> {

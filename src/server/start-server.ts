@@ -11,10 +11,9 @@ import {
 } from '../http/index.ts';
 import type { Node } from '../node/index.ts';
 import { nodeClock, nodeNetwork, nodeRandom } from '../platform/index.ts';
-import type { BackupStore } from '../ports/index.ts';
 import { wait } from '../ports/index.ts';
 import { IndexCheck, openService, type Service } from '../service/index.ts';
-import { backupStoreOf } from './backup-store.ts';
+import { type Stores, storesOf } from './backup-store.ts';
 import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
 import { sampleHistory } from './history-sampler.ts';
 import { HostWatch } from './host-watch.ts';
@@ -52,7 +51,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   await checkAddresses(options);
   const protection = await loadProtection(options);
   const { masterKey, tls } = protection;
-  const store = await backupStoreOf(options);
+  const stores = await storesOf(options);
   const storage = await openStorage(options);
   // In the order in which they were opened. They are closed in the opposite order, also if the rest
   // of the start fails.
@@ -65,7 +64,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       options.audit && (await (await import('./audit.ts')).openAudit(options.audit, options));
     if (audit) opened.push(audit.close);
     if (tls) opened.push(tls.watch());
-    const service = await openOn(storage, options, opened, protection, store);
+    const service = await openOn(storage, options, opened, protection, stores);
     opened.push(() => service.node.stop());
     const { node } = service;
     if (masterKey) opened.push(masterKey.watch());
@@ -113,7 +112,7 @@ async function openOn(
   options: ServerOptions,
   opened: Close[],
   { tls, vitals }: Protection,
-  store: BackupStore | undefined,
+  stores: Stores,
 ): Promise<Service> {
   const host = new HostWatch(options.directory);
   opened.push(async () => host.stop());
@@ -124,7 +123,7 @@ async function openOn(
     random: nodeRandom,
     network: options.wrapNetwork?.(network) ?? network,
     disk: storage.disk,
-    store,
+    ...stores,
     host: () => ({ ...host.vitals, ...vitals() }),
     openEngine: async () => {
       const engine = await storage.openEngine();

@@ -1,4 +1,4 @@
-import { Backups } from '../backup/index.ts';
+import { Backups, type TransferPorts } from '../backup/index.ts';
 import { BackgroundBudget, budgetsOf } from '../budgets/index.ts';
 import type { Engine } from '../engine/index.ts';
 import { type JobOptions, startJobs } from '../jobs/index.ts';
@@ -15,6 +15,7 @@ export interface ServicePorts
   readonly host?: () => HostVitals;
   /** Undefined if the node has none. */
   readonly store?: BackupStore | undefined;
+  readonly transfers?: TransferPorts | undefined;
 }
 
 export interface ServiceOptions
@@ -42,7 +43,7 @@ export interface Service {
  * directory do not fit. In that case the engine may already be open.
  */
 export async function openService(
-  { openEngine, host, store, ...ports }: ServicePorts,
+  { openEngine, host, store, transfers, ...ports }: ServicePorts,
   { name, waitForIndexes, ...options }: ServiceOptions,
 ): Promise<Service> {
   const { clock, random, disk, buggify } = ports;
@@ -56,7 +57,7 @@ export async function openService(
     refusals: monitor.refusals,
   });
   const controller = new ControllerClient(client);
-  const backups = new Backups(client, store, options.resharding?.splitBytes);
+  const backups = new Backups(client, store, options.resharding?.splitBytes, transfers);
   startJobs(node, client, backups, options);
   return {
     node,

@@ -235,6 +235,7 @@ export class Machine {
           network: network.on(this.#place, process),
           disk: this.disk.process(),
           store: this.#options.store?.on(clock),
+          transfers: this.#options.store && { formats: this.#options.store.formats },
           openEngine: () => Promise.resolve(this.#engine),
           buggify: (site) => this.#isForced(site) || buggify(site),
         },

@@ -75,6 +75,8 @@ test('[SEC-O1] the smallest scope has every change of a table and every refusal'
     'DeleteBackup',
     'DeleteResourcePolicy',
     'DeleteTable',
+    'ExportTableToPointInTime',
+    'ImportTable',
     'PutResourcePolicy',
     'RestoreTableFromBackup',
     'RestoreTableToPointInTime',

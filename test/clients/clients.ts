@@ -8,6 +8,8 @@ export interface Client {
   readonly version: (application: string) => Promise<Version>;
   /** The command of its session, relative to the application. */
   readonly session: readonly [string, ...string[]];
+  /** It takes so long that it runs only if it is named. */
+  readonly isOnRequest?: true;
 }
 
 type Version = { readonly version: string } | { readonly missing: string };
@@ -18,18 +20,29 @@ const PYTHON = '/usr/bin/python3';
 export const CLIENTS: readonly Client[] = [
   {
     name: 'AWS CLI',
-    version: tool('awscli', 'aws', ['--version'], /^aws-cli\/(\S+)/),
+    version: tool('apt-get install awscli', 'aws', ['--version'], /^aws-cli\/(\S+)/),
     session: ['bash', 'sessions/aws-cli.sh'],
   },
   {
     name: 'boto3',
     version: tool(
-      'python3-boto3',
+      'apt-get install python3-boto3',
       PYTHON,
       ['-c', 'import boto3; print(boto3.__version__)'],
       /(.+)/,
     ),
     session: [PYTHON, 'sessions/boto3-session.py'],
+  },
+  {
+    name: 'OpenTofu',
+    version: tool(
+      'install opentofu and terraform-provider-aws from conda-forge',
+      'env',
+      ['CHECKPOINT_DISABLE=1', 'tofu', 'version'],
+      /^OpenTofu v(\S+)/,
+    ),
+    session: ['bash', 'sessions/opentofu.sh'],
+    isOnRequest: true,
   },
   library('AWS SDK v3', '@aws-sdk/lib-dynamodb', 'aws-sdk-v3'),
   library('AWS SDK v3, streams', '@aws-sdk/client-dynamodb-streams', 'aws-sdk-streams'),
@@ -47,7 +60,7 @@ export const CLIENTS: readonly Client[] = [
 ];
 
 function tool(
-  debianPackage: string,
+  installation: string,
   command: string,
   args: readonly string[],
   pattern: RegExp,
@@ -55,9 +68,7 @@ function tool(
   return async () => {
     const { code, text } = await output(command, args);
     const version = code === 0 ? pattern.exec(text)?.[1] : undefined;
-    return version === undefined
-      ? { missing: `not found; apt-get install ${debianPackage}` }
-      : { version };
+    return version === undefined ? { missing: `not found; ${installation}` } : { version };
   };
 }
 

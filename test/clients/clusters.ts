@@ -30,7 +30,8 @@ export async function withDevCluster(directory: string, use: Use): Promise<void>
 export async function withProtectedCluster(directory: string, use: Use): Promise<void> {
   const { masterFlags, tlsFlags, caFile, createKey } = await makeSecrets(directory);
   const cluster = await ProcessCluster.create();
-  cluster.nodeArguments = ['--wait-for-indexes', '--auth', ...masterFlags, ...tlsFlags];
+  const store = ['--backup-store', join(directory, 'store')];
+  cluster.nodeArguments = ['--wait-for-indexes', '--auth', ...masterFlags, ...tlsFlags, ...store];
   try {
     for (const node of cluster.nodes) cluster.startNode(node);
     const endpoint = `https://127.0.0.1:${cluster.nodes[0]?.httpPort}`;

@@ -23,8 +23,8 @@ const APPLICATION = join(SOURCE, '../../node_modules/.cache/clients');
 
 const wanted = process.argv.slice(2);
 const clients = CLIENTS.filter(
-  ({ name }) =>
-    wanted.length === 0 || wanted.some((part) => name.toLowerCase().includes(part.toLowerCase())),
+  ({ name, isOnRequest }) =>
+    wanted.length === 0 ? !isOnRequest : wanted.some((part) => name.toLowerCase().includes(part.toLowerCase())),
 );
 if (clients.length === 0) {
   console.error(`no client is called so; there are ${CLIENTS.map(({ name }) => name).join(', ')}`);
@@ -95,6 +95,7 @@ async function play(
       ...variables,
       FLOTILLA_LIBRARY: new URL('../../dist/index.mjs', import.meta.url).href,
       FLOTILLA_PROGRAM: PROGRAM,
+      FLOTILLA_DOCS: join(SOURCE, '../../docs'),
       FLOTILLA_GLOBAL_INDEXES: HAS_GLOBAL_INDEXES ? 'yes' : 'no',
     },
   });

@@ -24,6 +24,7 @@ import { streams } from './streams.ts';
 import { tags } from './tags.ts';
 import { timeToLive } from './time-to-live.ts';
 import { transactions } from './transactions.ts';
+import { transfers } from './transfers.ts';
 import { updates } from './updates.ts';
 import { deleteItem, putItem, updateItemParameters } from './write-items.ts';
 
@@ -57,6 +58,7 @@ export const CASES: readonly Case[] = [
   ...tags,
   ...timeToLive,
   ...backups,
+  ...transfers,
   ...resourcePolicies,
   ...account,
   ...refusals,

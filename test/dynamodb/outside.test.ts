@@ -4,8 +4,6 @@ import { TestApi } from './helpers.ts';
 // An operation that is built later needs tests of its own for these rules.
 test.each([
   'EnableKinesisStreamingDestination',
-  'ExportTableToPointInTime',
-  'ImportTable',
   'StartBulkPutItems',
 ])(
   '[SEC-I1] [SEC-I2] %s, which could name a file or another server, is refused unread',

@@ -5,7 +5,7 @@ import { Origins } from '../../src/http/origins.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from '../../src/http/routes.ts';
 import { dispatched, type PlainRequest } from './helpers.ts';
 
-const PROGRESS = { backups: [], restores: [], failures: [] };
+const PROGRESS = { backups: [], restores: [], failures: [], transfers: [], transferFailures: [] };
 const administration: Administration = {
   status: () => Promise.resolve({ cluster: 'aa' }),
   history: () => Promise.resolve({}),

@@ -2,13 +2,19 @@ import { archivingGroups, newArchive, withoutArchive } from '../archives.ts';
 import { withoutCopies } from '../backups.ts';
 import type { ControllerState } from '../change.ts';
 import { recordWith } from '../records.ts';
+import { withFailedImports } from '../transfers.ts';
 import type { Table } from '../types.ts';
 import type { StreamsSurvey } from './renew-streams.ts';
+
+const NODES_LOST = {
+  code: 'NodesLost',
+  message: 'The cluster has lost nodes for good, and the table may be incomplete',
+};
 
 /**
  * After a recovery, tables may have lost writes that their archives have, and archives may lack records. The archives then begin anew in
  * another folder, and nothing touches the old one again, since it may be the best copy of what was lost (P9). Backups in progress are given
- * up.
+ * up. Exports go on, since they read only the store, and imports fare like restores.
  */
 export function withRenewedBackups(
   state: ControllerState,
@@ -46,8 +52,9 @@ export function withRenewedBackups(
     if (!isAffected(table)) return { ...table, status: 'CREATING' };
     if (table.status === 'CREATING') return { ...table, restore: { ...table.restore, loaded: [] } };
     // A newer map may have completed the restore, and clients may have written since.
+    const [done, todo] = table.origin ? ['restored', 'restore'] : ['imported', 'import'];
     findings.push(
-      `table ${table.spec.name} was being restored, and may be incomplete: delete it, and restore it again`,
+      `table ${table.spec.name} was being ${done}, and may be incomplete: delete it, and ${todo} it again`,
     );
     const { restore: _, origin: __, ...bare } = table;
     return bare;
@@ -55,6 +62,7 @@ export function withRenewedBackups(
   const backups = {
     ...map.backups,
     jobs: [],
+    ...withFailedImports(map, (id) => !recordWith(tables, id)?.restore, NODES_LOST, now),
     ...(isRenewed && { archive: undefined, deleted: [] }),
     ...(schedule &&
       jobs.some(({ isScheduled }) => isScheduled) && { schedule: { ...schedule, dueAt: now } }),

@@ -1,5 +1,7 @@
 import type { TableSpec } from '../../controller/index.ts';
 import {
+  BUCKET_ARN,
+  type BucketAction,
   type Caller,
   type DynamoDbAction,
   denialMessage,
@@ -90,6 +92,23 @@ export function authorizeAccount(call: Call): void {
   const rights = rightsOf(caller, `dynamodb:${operation}`, '*');
   const verdict = typeof rights === 'string' ? rights : rights({ source });
   if (verdict !== 'allowed') throw denial(call, caller, operation, '*', verdict);
+}
+
+/** Decides about all objects of a bucket whose keys begin with the prefix. */
+export function authorizeBucket(
+  call: Call,
+  action: BucketAction,
+  bucket: string,
+  prefix: string,
+): void {
+  const { caller, source, budget, trail } = call;
+  if (caller === undefined) return;
+  const arn = `${BUCKET_ARN}${bucket}/${prefix}`;
+  const rights = rightsOf(caller, action, arn, undefined, budget);
+  const verdict = typeof rights === 'string' ? rights : rights({ source }, budget);
+  if (verdict === 'allowed') return;
+  if (trail) trail.denials++;
+  throw new ApiError('AccessDeniedException', denialMessage(caller, action, `${arn}*`, verdict));
 }
 
 /** Asks without refusing the request, and without the facts of any item. */

@@ -82,15 +82,23 @@ interface StringConstraints {
   /** Lengths are in UTF-16 units, as Java counts them. */
   readonly min?: number;
   readonly max?: number;
+  /** The pattern as DynamoDB names it, and one that accepts the same texts in linear time. */
+  readonly pattern?: readonly [shown: string, tested: RegExp];
 }
 
 export function string(constraints: StringConstraints = {}): Shape<string> {
-  const { min = 0, max = Number.POSITIVE_INFINITY } = constraints;
+  const { min = 0, max = Number.POSITIVE_INFINITY, pattern } = constraints;
   const shape: Shape<string> = {
     decode: decodeString,
     check(value, path, violations) {
       if (value.length < min) violations.add(value, path, lengthAtLeast(min));
       if (value.length > max) violations.add(printed(shape, value), path, lengthAtMost(max));
+      if (pattern && !pattern[1].test(value))
+        violations.add(
+          printed(shape, value),
+          path,
+          `Member must satisfy regular expression pattern: ${pattern[0]}`,
+        );
     },
     print: printText,
   };

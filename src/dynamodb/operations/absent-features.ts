@@ -65,21 +65,13 @@ export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
     'ContributorInsightsSummaries',
     'TableName NextToken MaxResults',
   ),
-  emptyList('ListExports', 'ExportSummaries', 'TableArn MaxResults NextToken'),
   emptyList('ListGlobalTables', 'GlobalTables', 'ExclusiveStartGlobalTableName Limit RegionName'),
-  emptyList('ListImports', 'ImportSummaryList', 'TableArn PageSize NextToken'),
 
   nothingBy(
     'DescribeBulkOperation',
     'BulkOperationArn',
     'ResourceNotFoundException',
     (arn) => `Requested resource not found: Bulk operation: ${arn} not found`,
-  ),
-  nothingBy(
-    'DescribeExport',
-    'ExportArn',
-    'ExportNotFoundException',
-    (arn) => `Export not found: ${arn}`,
   ),
   nothingBy(
     'DescribeGlobalTable',
@@ -92,12 +84,6 @@ export const ABSENT_FROM_ACCOUNT: readonly Operation[] = [
     'GlobalTableName',
     'GlobalTableNotFoundException',
     globalTableNotFound,
-  ),
-  nothingBy(
-    'DescribeImport',
-    'ImportArn',
-    'ImportNotFoundException',
-    (arn) => `Import not found: ${arn}`,
   ),
 ];
 

@@ -46,16 +46,7 @@ const INVALID = 'One or more parameter values were invalid: ';
 
 export const createTable = operation('CreateTable', input, async (parameters, call) => {
   const { TableName: name, ResourcePolicy: policy } = parameters;
-  const billing = planBilling(parameters);
-  const spec: TableSpec = {
-    name,
-    ...billing,
-    ...planKey(parameters, billing.billingMode),
-    deletionProtection: parameters.DeletionProtectionEnabled ?? false,
-    ...planSettings(parameters, billing.billingMode),
-    stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
-    tags: planTags(parameters.Tags ?? []),
-  };
+  const spec = planTable(parameters);
   if (spec.tags.length > TAGS_MAX) {
     throw validationError(
       `${INVALID}A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`,
@@ -86,8 +77,30 @@ export const createTable = operation('CreateTable', input, async (parameters, ca
   }
 });
 
+/** ImportTable has only some of the parameters. */
+type Definition = Pick<Parameters, 'TableName' | 'AttributeDefinitions' | 'KeySchema'> &
+  Partial<Parameters>;
+
+/** The table that the parameters describe, without its policy. */
+export function planTable(parameters: Definition): TableSpec {
+  const { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput } = parameters;
+  const billing = planBilling(parameters);
+  return {
+    name: parameters.TableName,
+    ...billing,
+    ...planKey(parameters, billing.billingMode),
+    deletionProtection: parameters.DeletionProtectionEnabled ?? false,
+    ...planSettings(
+      { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput },
+      billing.billingMode,
+    ),
+    stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
+    tags: planTags(parameters.Tags ?? []),
+  };
+}
+
 function planBilling(
-  parameters: Parameters,
+  parameters: Definition,
 ): Pick<TableSpec, 'billingMode' | 'readCapacity' | 'writeCapacity'> {
   const { BillingMode: billingMode = 'PROVISIONED', ProvisionedThroughput: units } = parameters;
   if (billingMode === 'PAY_PER_REQUEST') {
@@ -109,7 +122,7 @@ function planBilling(
 }
 
 function planKey(
-  parameters: Parameters,
+  parameters: Definition,
   billingMode: TableSpec['billingMode'],
 ): Pick<TableSpec, 'partitionKey' | 'sortKey' | 'localIndexes' | 'globalIndexes'> {
   const { KeySchema: schema, AttributeDefinitions: definitions } = parameters;

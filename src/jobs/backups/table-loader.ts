@@ -23,7 +23,7 @@ const PAUSE_MS = 100;
 type Batch = LoadItemsCommand['items'];
 
 /**
- * Fills the shards that this node leads of the tables that are being restored (P7). The controller keeps the ranges of hashes that are done,
+ * Fills the shards that this node leads of the tables that are being restored or imported (P7). The controller keeps the ranges of hashes that are done,
  * and any leader of any shard continues with the rest. An item that is loaded twice does no harm.
  */
 export class TableLoader {
@@ -40,7 +40,7 @@ export class TableLoader {
     const { backups, tables } = this.#node.map;
     if (!backups) return;
     for (const { id, restore } of changed ?? lookupOf(tables).changing()) {
-      for (const shard of restore ? shardsServedHere(this.#node, id) : []) {
+      for (const shard of restore?.source ? shardsServedHere(this.#node, id) : []) {
         if (missingIn(shard, restore?.loaded ?? []))
           this.#context.runner.begin(shard.id, () => this.#loadShard(id, shard.id));
       }
@@ -57,10 +57,10 @@ export class TableLoader {
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
       const { map, clusterClock } = this.#node;
-      const { spec, restore } = recordWith(map.tables, table) ?? {};
+      const { spec, restore, origin } = recordWith(map.tables, table) ?? {};
       if (!restore) return;
       this.#context.warn(
-        `the restore of table ${spec?.name} has failed, and the table is deleted: ${error.message}`,
+        `the ${origin ? 'restore' : 'import'} of table ${spec?.name} has failed, and the table is deleted: ${error.message}`,
       );
       await this.#context.controller.command({
         kind: 'restore-failed',
@@ -83,7 +83,7 @@ export class TableLoader {
     if (!map) return false;
     const table = recordWith(map.tables, id);
     const range = table?.restore && missingIn(shard, table.restore.loaded);
-    if (!table?.restore || !range) return undefined;
+    if (!table?.restore?.source || !range) return undefined;
     if (!isConfigured(group, table, shardId)) return false;
 
     const report = (done: HashRange) =>

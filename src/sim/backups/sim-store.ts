@@ -1,8 +1,9 @@
-import { MemoryStore } from '../../backup/index.ts';
+import { type ItemFormats, MemoryStore } from '../../backup/index.ts';
 import { mix128, state128 } from '../../bytes/index.ts';
 import type { BackupStore, Clock, FileCodec } from '../../ports/index.ts';
 import { StoreError, wait } from '../../ports/index.ts';
 import { SimRandom } from '../random.ts';
+import { simFormats } from './sim-formats.ts';
 
 /**
  * How the store behaves.
@@ -30,6 +31,7 @@ export class SimStore {
   hasLied = false;
   /** Without faults and without time. */
   readonly plain = new MemoryStore(CODEC);
+  readonly formats: ItemFormats = simFormats(CODEC);
   readonly #random: SimRandom;
 
   constructor(seed: number) {
@@ -82,6 +84,12 @@ export class SimStore {
           return bytes && lies('garbling', 4) ? damaged(bytes) : bytes;
         }),
       delete: (name) => call(false, () => plain.delete(name)),
+      // The files of users have no checksums, so that no lie about them could be noticed.
+      read: (object, offset, length) => call(false, () => plain.read(object, offset, length)),
+      async *objects(prefix) {
+        await call(false, async () => {});
+        yield* plain.objects(prefix);
+      },
       async *list(folder) {
         await call(false, async () => {});
         for await (const name of plain.list(folder)) if (!lies('garbling', 10)) yield name;

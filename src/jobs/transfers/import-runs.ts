@@ -1,0 +1,69 @@
+import type { KeyVersion, Run } from '../../backup/index.ts';
+import {
+  ALL_HASHES,
+  compareVersions,
+  filesOf,
+  merged,
+  RunWriter,
+  readRun,
+} from '../../backup/index.ts';
+import type { TransferTask } from './transfer-task.ts';
+
+// The external sort of an import. Each run that is read has one file in memory, so that their number is bounded.
+
+/** `level` counts the merges that its records have been through. */
+export interface ImportRun extends Run {
+  readonly level: number;
+}
+
+const FAN_IN = 16;
+/** So many records are sorted in one step. */
+const SLICE_RECORDS = 2_000;
+
+/** Writes records that are in any order. */
+export async function sortedRun(
+  task: TransferTask,
+  records: readonly KeyVersion[],
+): Promise<ImportRun> {
+  const slices: AsyncIterator<readonly KeyVersion[], void>[] = [];
+  for (let at = 0; at < records.length; at += SLICE_RECORDS) {
+    const slice = records.slice(at, at + SLICE_RECORDS).sort(compareVersions);
+    slices.push(only(slice));
+    await task.pause();
+  }
+  return { ...(await written(task, slices)), level: 0 };
+}
+
+/** The runs that are to be merged now, at the end of the list. With `isLast`, no more follow, and the loader must be able to read the rest. */
+export function dueRuns(runs: readonly ImportRun[], isLast: boolean): readonly ImportRun[] {
+  if (isLast)
+    return runs.length > FAN_IN ? runs.slice(-Math.min(FAN_IN, runs.length - FAN_IN + 1)) : [];
+  const last = runs.slice(-FAN_IN);
+  return last.length === FAN_IN && last.every(({ level }) => level === last[0]?.level) ? last : [];
+}
+
+export async function mergedRun(
+  task: TransferTask,
+  runs: readonly ImportRun[],
+): Promise<ImportRun> {
+  const sources = runs.map(({ files }) => readRun(task.folder, [files], ALL_HASHES));
+  return { ...(await written(task, sources)), level: (runs[0]?.level ?? 0) + 1 };
+}
+
+export async function deleteRuns({ folder }: TransferTask, runs: readonly Run[]): Promise<void> {
+  for (const { files } of runs)
+    for (const { name } of await filesOf(folder, files)) await folder.delete(name);
+}
+
+async function written(task: TransferTask, sources: Parameters<typeof merged>[0]): Promise<Run> {
+  const writer = new RunWriter(task.folder, 'run', task.context.thresholds.backupFileBytes);
+  for await (const records of merged(sources)) {
+    await writer.add(records);
+    await task.pace(records.reduce((sum, { key, json }) => sum + key.length + json.length, 0));
+  }
+  return writer.run();
+}
+
+async function* only<T>(value: T): AsyncGenerator<T, void> {
+  yield value;
+}

@@ -1,0 +1,51 @@
+import type { FileRow, ItemFormats } from '../../backup/index.ts';
+import { concatBytes, utf8, utf8Text } from '../../bytes/index.ts';
+import { attributeMapText, parseAttributeMap } from '../../item/index.ts';
+import type { FileCodec } from '../../ports/index.ts';
+
+/** The real formats need Node.js and its threads. In the simulator, every file has lines of DynamoDB's JSON, and is not compressed. */
+export function simFormats(codec: FileCodec): ItemFormats {
+  return {
+    async *rows(bytes, { keys }, pace) {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of bytes) {
+        await pace(chunk.length);
+        chunks.push(chunk);
+      }
+      for (const [i, text] of utf8Text(concatBytes(chunks)).split('\n').entries()) {
+        if (text === '') continue;
+        const row = rowOf(text, i + 1);
+        const lacksKey = keys.some(({ name, type, isOfIndex }) => {
+          const value = row.item?.get(name);
+          return value ? value.type !== type : !isOfIndex;
+        });
+        yield row.item && lacksKey
+          ? { line: i + 1, problem: 'a key is missing or has another type' }
+          : row;
+      }
+    },
+
+    async dataFile(items) {
+      let text = '';
+      for await (const item of items) text += `{"Item":${attributeMapText(item)}}\n`;
+      const bytes = utf8(text);
+      const sum = await codec.sha256(bytes);
+      return { bytes, md5Checksum: sum, etag: sum };
+    },
+
+    manifests: async (files, summary) =>
+      new Map([
+        ['manifest-files.json', files.map((file) => `${JSON.stringify(file)}\n`).join('')],
+        ['manifest-summary.json', JSON.stringify(summary)],
+      ]),
+  };
+}
+
+function rowOf(text: string, line: number): FileRow {
+  try {
+    const parsed = parseAttributeMap((JSON.parse(text) as { Item: Record<string, unknown> }).Item);
+    return parsed.ok ? { line, item: parsed.value } : { line, problem: parsed.problem.message };
+  } catch {
+    return { line, problem: 'it is no item in JSON' };
+  }
+}

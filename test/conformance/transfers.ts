@@ -1,0 +1,105 @@
+import { type Case, cases, equals, invalid, type Json, type Row, refuses } from './case.ts';
+import { ARN, MADE } from './own-table.ts';
+
+/** The answers that do not depend on a backup store. test/cluster/transfers.test.ts has exports and imports that succeed. */
+
+const CONSTRAINT = invalid(/failed to satisfy constraint/);
+const NOT_BUILT = invalid(/is not supported yet/);
+const MISSING_ARN = 'arn:aws:dynamodb:local:000000000000:table/missing';
+const ID = '01489602797149-73d8d5bc';
+const BAD_BUCKETS = ['', 'a', '..', '../backups', 'a/b', 'http://127.0.0.1', 'x'.repeat(256)];
+const BAD_PREFIXES = ['/etc', '../x', 'a/../../b/', 'a//b', './a', 'a\\..\\b', 'a\u0000'];
+
+const EXPORT = { TableArn: MISSING_ARN, S3Bucket: 'exchange' };
+const TABLE = {
+  TableName: 'imported',
+  BillingMode: 'PAY_PER_REQUEST',
+  KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+  AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
+};
+const IMPORT = { S3BucketSource: { S3Bucket: 'exchange' }, InputFormat: 'CSV', TableCreationParameters: TABLE };
+const csv = (Csv: Json) => ({ ...IMPORT, InputFormatOptions: { Csv } });
+const table = (more: Json) => ({ ...IMPORT, TableCreationParameters: { ...TABLE, ...more } });
+
+function badPlaces(request: (bucket: string, prefix?: string) => Json): Row[] {
+  return [
+    ...BAD_BUCKETS.map((name): Row => [`[P10] the bucket "${name.slice(0, 16)}"`, request(name), CONSTRAINT]),
+    ...BAD_PREFIXES.map(
+      (prefix): Row => [`[P10] the prefix ${JSON.stringify(prefix)}`, request('exchange', prefix), invalid(/Prefix must not/)],
+    ),
+    ['a prefix of 1025 characters', request('exchange', 'x'.repeat(1025)), CONSTRAINT],
+  ];
+}
+
+function described(noun: 'Export' | 'Import'): readonly Case[] {
+  const kind = noun.toLowerCase();
+  const none = refuses(`${noun}NotFoundException`, new RegExp(`^${noun} not found: `));
+  const arns = {
+    'a missing table': `${MISSING_ARN}/${kind}/${ID}`,
+    'another region and account': `arn:aws:dynamodb:eu-west-1:123456789012:table/missing/${kind}/${ID}`,
+    'an id of another form': `${MISSING_ARN}/${kind}/nightly`,
+    'no id': `${MISSING_ARN}/${kind}/`,
+    'a path as the id': `${MISSING_ARN}/${kind}/../${ID}`,
+    'a table': MISSING_ARN,
+    'a backup': `${MISSING_ARN}/backup/${ID}`,
+  };
+  return cases(`Describe${noun}`, 'derived', [
+    ...Object.entries(arns).map(([title, arn]): Row => [`the ARN of ${title}`, { [`${noun}Arn`]: arn }, none]),
+    ['a table that has none', { [`${noun}Arn`]: `${ARN}/${kind}/${ID}` }, none, MADE],
+    ['no ARN', {}, CONSTRAINT],
+    ['an ARN of 1025 characters', { [`${noun}Arn`]: 'x'.repeat(1025) }, CONSTRAINT],
+  ]);
+}
+
+function listed(operation: string, member: string, limit: string): readonly Case[] {
+  const none = equals({ [member]: [] });
+  return cases(operation, 'derived', [
+    ['of a table', { TableArn: ARN }, none, MADE],
+    ['of a missing table', { TableArn: MISSING_ARN }, none],
+    ['of a table by its name', { TableArn: 'missing' }, none],
+    ['of something else', { TableArn: 'arn:aws:s3:::exchange' }, invalid(/Table ARN is invalid/)],
+    ['a page of 25', { [limit]: 25 }, none],
+    ['a page of 26', { [limit]: 26 }, CONSTRAINT],
+    ['a page of 0', { [limit]: 0 }, CONSTRAINT],
+    ['a token that no page had', { NextToken: 'f'.repeat(112) }, invalid('Invalid NextToken')],
+  ]);
+}
+
+export const transfers: readonly Case[] = [
+  ...cases('ExportTableToPointInTime', 'derived', [
+    ...badPlaces((S3Bucket, S3Prefix) => ({ ...EXPORT, S3Bucket, S3Prefix })),
+    ['a missing table', EXPORT, refuses('TableNotFoundException', 'Table not found: missing')],
+    [
+      'a table without recovery',
+      { ...EXPORT, TableArn: ARN },
+      refuses('PointInTimeRecoveryUnavailableException', /is not enabled/),
+      MADE,
+    ],
+    ['no table', { S3Bucket: 'exchange' }, CONSTRAINT],
+    ['no bucket', { TableArn: MISSING_ARN }, CONSTRAINT],
+    ['CSV', { ...EXPORT, ExportFormat: 'CSV' }, CONSTRAINT],
+    ['a token with a dollar sign', { ...EXPORT, ClientToken: 'a$' }, CONSTRAINT],
+    ['an owner that is no account', { ...EXPORT, S3BucketOwner: '12' }, CONSTRAINT],
+    ['an incremental export', { ...EXPORT, ExportType: 'INCREMENTAL_EXPORT' }, NOT_BUILT],
+    ['a filter', { ...EXPORT, FilterSpecification: {} }, NOT_BUILT, { isRaw: true }],
+  ]),
+  ...cases('ImportTable', 'derived', [
+    ...badPlaces((S3Bucket, S3KeyPrefix) => ({ ...IMPORT, S3BucketSource: { S3Bucket, S3KeyPrefix } })),
+    ['nothing', {}, CONSTRAINT],
+    ['an unknown format', { ...IMPORT, InputFormat: 'XML' }, CONSTRAINT],
+    ['an unknown compression', { ...IMPORT, InputCompressionType: 'ZIP' }, CONSTRAINT],
+    ['an unknown delimiter', csv({ Delimiter: '#' }), CONSTRAINT],
+    ['an empty header', csv({ HeaderList: [] }), CONSTRAINT],
+    ['a header with a comma', csv({ HeaderList: ['pk', 'a,b'] }), CONSTRAINT],
+    ['a header without the key', csv({ HeaderList: ['a'] }), invalid(/lacks the key pk/)],
+    ['a header with a name twice', csv({ HeaderList: ['pk', 'pk'] }), invalid(/twice/)],
+    ['options of CSV for Ion', { ...csv({}), InputFormat: 'ION' }, invalid(/Unsupported InputFormatOptions/)],
+    ['a short name', table({ TableName: 'ab' }), CONSTRAINT],
+    ['no capacity', table({ BillingMode: 'PROVISIONED' }), invalid(/must both be specified/)],
+    ['a key that is not defined', table({ KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }] }), invalid(/not defined/)],
+  ]),
+  ...described('Export'),
+  ...described('Import'),
+  ...listed('ListExports', 'ExportSummaries', 'MaxResults'),
+  ...listed('ListImports', 'ImportSummaryList', 'PageSize'),
+];
