@@ -22,9 +22,10 @@ const SOURCE = import.meta.dirname;
 const APPLICATION = join(SOURCE, '../../node_modules/.cache/clients');
 
 const wanted = process.argv.slice(2);
-const clients = CLIENTS.filter(
-  ({ name, isOnRequest }) =>
-    wanted.length === 0 ? !isOnRequest : wanted.some((part) => name.toLowerCase().includes(part.toLowerCase())),
+const clients = CLIENTS.filter(({ name, isOnRequest }) =>
+  wanted.length === 0
+    ? !isOnRequest
+    : wanted.some((part) => name.toLowerCase().includes(part.toLowerCase())),
 );
 if (clients.length === 0) {
   console.error(`no client is called so; there are ${CLIENTS.map(({ name }) => name).join(', ')}`);

@@ -18,7 +18,11 @@ const EXPORT = { TableArn: tableArn('orders'), S3Bucket: 'exchange' };
 const INDEXED = {
   AttributeDefinitions: ['pk', 'v'].map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
   GlobalSecondaryIndexes: [
-    { IndexName: 'by-v', KeySchema: [{ AttributeName: 'v', KeyType: 'HASH' }], Projection: { ProjectionType: 'ALL' } },
+    {
+      IndexName: 'by-v',
+      KeySchema: [{ AttributeName: 'v', KeyType: 'HASH' }],
+      Projection: { ProjectionType: 'ALL' },
+    },
   ],
 };
 const importOf = (S3KeyPrefix: string, name = 'copy', more: object = {}) => ({
@@ -26,21 +30,28 @@ const importOf = (S3KeyPrefix: string, name = 'copy', more: object = {}) => ({
   InputFormat: 'DYNAMODB_JSON',
   TableCreationParameters: { ...tableWithKey(name), ...more },
 });
-const line = (pk: string, v: string) => `${JSON.stringify({ Item: { pk: { S: pk }, v: { S: v } } })}\n`;
-const lines = (count: number, v: string) => Array.from({ length: count }, (_, i) => line(`k${i}`, v)).join('');
+const line = (pk: string, v: string) =>
+  `${JSON.stringify({ Item: { pk: { S: pk }, v: { S: v } } })}\n`;
+const lines = (count: number, v: string) =>
+  Array.from({ length: count }, (_, i) => line(`k${i}`, v)).join('');
 const comparable = (text: string) =>
   text
     .split('\n')
     .flatMap((one) => (one ? JSON.stringify(Object.entries(JSON.parse(one).Item).sort()) : []))
     .sort();
 
-async function started(seed: number, options: Parameters<typeof BackupWorld.start>[1] = { nodes: 1 }) {
+async function started(
+  seed: number,
+  options: Parameters<typeof BackupWorld.start>[1] = { nodes: 1 },
+) {
   const one = await BackupWorld.start(seed, options);
   const { world, store } = one;
   const jobs = () => transfersOf(mapOf(world)).jobs;
   const descriptionIn = (body: object) => Object.values(body)[0] as Description;
   const begin = async (noun: Noun, parameters: object) =>
-    descriptionIn(await one.ok(noun === 'Export' ? 'ExportTableToPointInTime' : 'ImportTable', parameters))[`${noun}Arn`] as string;
+    descriptionIn(
+      await one.ok(noun === 'Export' ? 'ExportTableToPointInTime' : 'ImportTable', parameters),
+    )[`${noun}Arn`] as string;
   const ended = async (arn: string) => {
     await world.settle(one.backups.map());
     await world.until(() => jobs().length === 0, 4_000_000);
@@ -48,7 +59,9 @@ async function started(seed: number, options: Parameters<typeof BackupWorld.star
     return descriptionIn(await one.ok(`Describe${noun}`, { [`${noun}Arn`]: arn }));
   };
   const textUnder = (prefix: string) =>
-    [...store.plain.files].flatMap(([name, bytes]) => (name.startsWith(prefix) ? utf8Text(bytes) : [])).join('');
+    [...store.plain.files]
+      .flatMap(([name, bytes]) => (name.startsWith(prefix) ? utf8Text(bytes) : []))
+      .join('');
   const dataOf = (arn: string) => `AWSDynamoDB/${arn.slice(-23)}/data/`;
   return {
     one,
@@ -69,17 +82,29 @@ async function started(seed: number, options: Parameters<typeof BackupWorld.star
     },
     killLeader: async () => {
       await world.until(() => world.machines.some(({ node }) => node?.leadsController));
-      const leader = world.machines.find(({ node }) => node?.leadsController);
-      leader?.kill();
+      const { name = '' } = world.machines.find(({ node }) => node?.leadsController) ?? {};
+      world.kill(name);
       await world.run(300);
-      await world.settle(Promise.resolve(leader?.start()));
+      await world.start(name);
     },
   };
 }
 
 describe('exports', () => {
   it('[P11] has exactly the items of its time although leaders are killed and the table is deleted, and an import brings them back', async () => {
-    const { one, world, store, jobs, begin, ended, exported, dataOf, archived, killLeader, textUnder } = await started(1, {});
+    const {
+      one,
+      world,
+      store,
+      jobs,
+      begin,
+      ended,
+      exported,
+      dataOf,
+      archived,
+      killLeader,
+      textUnder,
+    } = await started(1, {});
     await archived(60, 'x'.repeat(2_000));
     await one.fill('orders', 5, 'just before');
     const before = await one.scan('orders');
@@ -94,11 +119,16 @@ describe('exports', () => {
     store.mood = 'well';
     expect(await ended(arn)).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 60 });
     expect(exported(arn)).toEqual(before);
-    const listed = textUnder(`buckets/exchange/AWSDynamoDB/${arn.slice(-23)}/manifest-files.json`).match(/AWSDynamoDB[^"]+/g);
+    const listed = textUnder(
+      `buckets/exchange/AWSDynamoDB/${arn.slice(-23)}/manifest-files.json`,
+    ).match(/AWSDynamoDB[^"]+/g);
     expect(listed?.map((key) => `buckets/exchange/${key}`)).toEqual(
       [...store.plain.files.keys()].filter((name) => name.includes(dataOf(arn))).sort(),
     );
-    expect(await ended(await begin('Import', importOf(dataOf(arn))))).toMatchObject({ ImportStatus: 'COMPLETED', ImportedItemCount: 60 });
+    expect(await ended(await begin('Import', importOf(dataOf(arn))))).toMatchObject({
+      ImportStatus: 'COMPLETED',
+      ImportedItemCount: 60,
+    });
     expect(await one.scan('copy')).toEqual(before);
     expect(world.failures).toEqual([]);
   });
@@ -111,31 +141,49 @@ describe('exports', () => {
     await one.fill('orders', 4, 'later');
     await world.run(2_000);
     const request = { ...EXPORT, ExportTime, ClientToken: 'once' };
-    const twins = await world.settle(Promise.all([1, 2, 3].map(() => one.ask('ExportTableToPointInTime', request))));
+    const twins = await world.settle(
+      Promise.all([1, 2, 3].map(() => one.ask('ExportTableToPointInTime', request))),
+    );
     const arn = await begin('Export', request);
     expect(twins).toMatchObject([1, 2, 3].map(() => ({ ExportDescription: { ExportArn: arn } })));
-    expect(await ended(arn)).toMatchObject({ ExportTime, ClientToken: 'once', ExportFormat: 'DYNAMODB_JSON' });
+    expect(await ended(arn)).toMatchObject({
+      ExportTime,
+      ClientToken: 'once',
+      ExportFormat: 'DYNAMODB_JSON',
+    });
     expect(exported(arn)).toEqual(before);
     expect(await begin('Export', request)).toBe(arn);
-    expect(await one.call('ExportTableToPointInTime', { ...request, S3Prefix: 'other' })).toBe('ExportConflictException');
+    expect(await one.call('ExportTableToPointInTime', { ...request, S3Prefix: 'other' })).toBe(
+      'ExportConflictException',
+    );
     for (const time of [early, ExportTime + 3_600])
-      expect(await one.call('ExportTableToPointInTime', { ...EXPORT, ExportTime: time })).toBe('InvalidExportTimeException');
+      expect(await one.call('ExportTableToPointInTime', { ...EXPORT, ExportTime: time })).toBe(
+        'InvalidExportTimeException',
+      );
 
     const newer = await begin('Export', EXPORT);
-    const page = (await one.ok('ListExports', { MaxResults: 1, TableArn: EXPORT.TableArn })) as { NextToken?: string };
+    const page = (await one.ok('ListExports', { MaxResults: 1, TableArn: EXPORT.TableArn })) as {
+      NextToken?: string;
+    };
     expect(page).toMatchObject({ ExportSummaries: [{ ExportArn: newer }] });
     expect(await one.ok('ListExports', { NextToken: page.NextToken })).toEqual({
       ExportSummaries: [{ ExportArn: arn, ExportStatus: 'COMPLETED', ExportType: 'FULL_EXPORT' }],
     });
-    expect(await one.ok('ListExports', { TableArn: tableArn('other') })).toEqual({ ExportSummaries: [] });
+    expect(await one.ok('ListExports', { TableArn: tableArn('other') })).toEqual({
+      ExportSummaries: [],
+    });
     await ended(newer);
     world.machine('n1').wallErrorMs = 9 * 3_600_000;
-    await world.run(5_000);
+    // The cluster follows a jump of its clocks after a minute.
+    await world.run(70_000);
     expect(await begin('Export', { ...request, S3Prefix: 'other' })).not.toBe(arn);
   });
 
   it('[P8] waits while the store is full, can be cancelled, and only 50 are in progress', async () => {
-    const { one, world, store, begin, ended, archived, status } = await started(3, { nodes: 1, resharding: { archiveMs: 20_000 } });
+    const { one, world, store, begin, ended, archived, status } = await started(3, {
+      nodes: 1,
+      resharding: { archiveMs: 20_000 },
+    });
     await archived(3);
     await world.run(1_000);
     const arns: string[] = [];
@@ -144,7 +192,9 @@ describe('exports', () => {
     expect(await one.call('ExportTableToPointInTime', EXPORT)).toBe('LimitExceededException');
     store.mood = 'full';
     await world.run(25_000);
-    expect(await status()).toContain(`the export ${first.slice(-23)} of table orders waits for the archive`);
+    expect(await status()).toContain(
+      `the export ${first.slice(-23)} of table orders waits for the archive`,
+    );
     await one.fill('orders', 1, 'meanwhile');
     await world.settle(one.administration.run({ kind: 'delete', id: last.slice(-23) }));
     store.mood = 'well';
@@ -153,11 +203,17 @@ describe('exports', () => {
   });
 
   it('fails if recovery is switched off before the archive has reached its time', async () => {
-    const { one, world, begin, ended, archived } = await started(4, { nodes: 1, resharding: { archiveMs: 20_000 } });
+    const { one, world, begin, ended, archived } = await started(4, {
+      nodes: 1,
+      resharding: { archiveMs: 20_000 },
+    });
     await archived(1);
     await world.run(1_000);
     const arn = await begin('Export', EXPORT);
-    await one.ok('UpdateContinuousBackups', { TableName: 'orders', PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: false } });
+    await one.ok('UpdateContinuousBackups', {
+      TableName: 'orders',
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: false },
+    });
     expect(await ended(arn)).toMatchObject({ FailureCode: 'PointInTimeRecoveryUnavailable' });
   });
 });
@@ -182,12 +238,16 @@ describe('imports', () => {
     expect(await ended(arn)).toMatchObject({
       ImportStatus: 'FAILED',
       FailureCode: 'ItemValidationError',
-      FailureMessage: expect.stringMatching(/^2 of 502 rows .*"in\/a", line 301: .*"in\/b\/c", line 1: /),
+      FailureMessage: expect.stringMatching(
+        /^2 of 502 rows .*"in\/a", line 301: .*"in\/b\/c", line 1: /,
+      ),
       ProcessedItemCount: 502,
       ImportedItemCount: 500,
       ErrorCount: 2,
     });
-    const expected = comparable(lines(200, 'new') + lines(300, 'old').slice(lines(200, 'old').length));
+    const expected = comparable(
+      lines(200, 'new') + lines(300, 'old').slice(lines(200, 'old').length),
+    );
     expect(await one.scan('copy')).toEqual(expected);
     expect(await one.scan('copy', 'by-v')).toEqual(expected);
     const folder = `transfers/${mapOf(world).clusterId}`;
@@ -203,26 +263,40 @@ describe('imports', () => {
     const arn = await begin('Import', request);
     store.mood = 'full';
     expect(await begin('Import', request)).toBe(arn);
-    expect(await one.call('ImportTable', { ...importOf('other'), ClientToken: 'once' })).toBe('ImportConflictException');
+    expect(await one.call('ImportTable', { ...importOf('other'), ClientToken: 'once' })).toBe(
+      'ImportConflictException',
+    );
     expect(await status()).toContain('of table copy reads its files');
-    expect((await one.ok('DescribeTable', { TableName: 'copy' })).Table.TableStatus).toBe('CREATING');
+    expect((await one.ok('DescribeTable', { TableName: 'copy' })).Table.TableStatus).toBe(
+      'CREATING',
+    );
     await one.ok('DeleteTable', { TableName: 'copy' });
     store.mood = 'well';
     expect(await ended(arn)).toMatchObject({ ImportStatus: 'CANCELLED', ImportedItemCount: 0 });
 
-    expect(await ended(await begin('Import', importOf('nothing', 'none')))).toMatchObject({ FailureCode: 'S3NoSuchKey' });
+    expect(await ended(await begin('Import', importOf('nothing', 'none')))).toMatchObject({
+      FailureCode: 'S3NoSuchKey',
+    });
     await put('two/a', lines(400, 'v'));
     await put('two/b', lines(1, 'v'));
     const changing = await begin('Import', importOf('two/', 'changing'));
     await world.until(() => jobs()[0]?.checkpoint !== undefined);
     await put('two/b', lines(2, 'v'));
-    expect(await ended(changing)).toMatchObject({ ImportStatus: 'FAILED', FailureCode: 'S3ObjectChanged' });
-    expect(transfersOf(mapOf(world)).failures.map(({ table }) => table)).toEqual(['none', 'changing']);
+    expect(await ended(changing)).toMatchObject({
+      ImportStatus: 'FAILED',
+      FailureCode: 'S3ObjectChanged',
+    });
+    expect(transfersOf(mapOf(world)).failures.map(({ table }) => table)).toEqual([
+      'none',
+      'changing',
+    ]);
     await world.until(() => mapOf(world).tables.length === 0);
     await one.create('taken');
     expect(await one.call('ImportTable', importOf('rows', 'taken'))).toBe('ResourceInUseException');
     expect(await one.ok('ListImports', { TableArn: tableArn('copy') })).toMatchObject({
-      ImportSummaryList: [{ ImportArn: arn, ImportStatus: 'CANCELLED', InputFormat: 'DYNAMODB_JSON' }],
+      ImportSummaryList: [
+        { ImportArn: arn, ImportStatus: 'CANCELLED', InputFormat: 'DYNAMODB_JSON' },
+      ],
     });
   });
 
@@ -241,7 +315,9 @@ describe('imports', () => {
     await put('rows', lines(400, 'v'));
     const arn = await begin('Import', importOf('rows'));
     await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0);
-    store.plain.files.delete([...store.plain.files.keys()].find((name) => name.includes('/run.')) ?? '');
+    store.plain.files.delete(
+      [...store.plain.files.keys()].find((name) => name.includes('/run.')) ?? '',
+    );
     expect(await ended(arn)).toMatchObject({ FailureCode: 'BackupStoreDamaged' });
     await world.until(() => mapOf(world).tables.length === 0);
   });
@@ -257,24 +333,36 @@ it('[P9] after the loss of a majority an export goes on, and an import is comple
   const importing = await begin('Import', importOf('rows'));
   store.mood = 'away';
   await world.run(1_000);
-  for (const name of ['n2', 'n3']) world.machine(name).kill();
-  await forget(world, ['n2', 'n3']);
+  for (const name of ['n2', 'n3']) world.takeAway(name);
+  await world.run(12_000);
+  await forget(world, 'n1', ['n2', 'n3'], true);
   store.mood = 'well';
   expect(await ended(exporting)).toMatchObject({ ExportStatus: 'COMPLETED' });
   expect(exported(exporting)).toEqual(before);
   const { ImportStatus, FailureCode } = await ended(importing);
-  if (ImportStatus === 'COMPLETED') expect(await one.scan('copy')).toEqual(comparable(lines(400, 'v')));
+  if (ImportStatus === 'COMPLETED')
+    expect(await one.scan('copy')).toEqual(comparable(lines(400, 'v')));
   else expect(FailureCode).toBe('NodesLost');
 });
 
 it('[P10] needs the rights to the table and to all keys of the prefix', async () => {
   const { one, archived, begin } = await started(10);
   await archived(1);
-  const statement = (Effect: string, Action: string, Resource: string, Condition?: object) => ({ Effect, Action, Resource, Condition });
+  const statement = (Effect: string, Action: string, Resource: string, Condition?: object) => ({
+    Effect,
+    Action,
+    Resource,
+    Condition,
+  });
   const tables = statement('Allow', 'dynamodb:*', '*');
-  const bucket = (Effect: string, keys: string, Condition?: object) => statement(Effect, 's3:*Object', `arn:aws:s3:::${keys}`, Condition);
-  const as = (...statements: object[]): Partial<ApiRequest> => ({ caller: callerWith('app', ...statements) });
-  const limited = statement('Allow', 'dynamodb:*', '*', { 'ForAllValues:StringEquals': { 'dynamodb:LeadingKeys': ['k0'] } });
+  const bucket = (Effect: string, keys: string, Condition?: object) =>
+    statement(Effect, 's3:*Object', `arn:aws:s3:::${keys}`, Condition);
+  const as = (...statements: object[]): Partial<ApiRequest> => ({
+    caller: callerWith('app', ...statements),
+  });
+  const limited = statement('Allow', 'dynamodb:*', '*', {
+    'ForAllValues:StringEquals': { 'dynamodb:LeadingKeys': ['k0'] },
+  });
   const unknown = { StringEquals: { 's3:x-amz-acl': 'private' } };
   const requests = [
     ['ExportTableToPointInTime', { ...EXPORT, S3Prefix: 'team' }],
@@ -301,7 +389,12 @@ it('[P10] needs the rights to the table and to all keys of the prefix', async ()
     expect(await one.call(operation, request, allowed)).toBeTypeOf('object');
   }
   const ExportArn = await begin('Export', EXPORT);
-  const describing = (resource: string) => one.call('DescribeExport', { ExportArn }, as(statement('Allow', 'dynamodb:*', tableArn(resource))));
+  const describing = (resource: string) =>
+    one.call(
+      'DescribeExport',
+      { ExportArn },
+      as(statement('Allow', 'dynamodb:*', tableArn(resource))),
+    );
   expect(await describing('orders')).toBe('AccessDeniedException');
   expect(await describing('orders/export/*')).toBeTypeOf('object');
 });

@@ -17,15 +17,25 @@ const TABLE = {
   KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
   AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
 };
-const IMPORT = { S3BucketSource: { S3Bucket: 'exchange' }, InputFormat: 'CSV', TableCreationParameters: TABLE };
+const IMPORT = {
+  S3BucketSource: { S3Bucket: 'exchange' },
+  InputFormat: 'CSV',
+  TableCreationParameters: TABLE,
+};
 const csv = (Csv: Json) => ({ ...IMPORT, InputFormatOptions: { Csv } });
 const table = (more: Json) => ({ ...IMPORT, TableCreationParameters: { ...TABLE, ...more } });
 
 function badPlaces(request: (bucket: string, prefix?: string) => Json): Row[] {
   return [
-    ...BAD_BUCKETS.map((name): Row => [`[P10] the bucket "${name.slice(0, 16)}"`, request(name), CONSTRAINT]),
+    ...BAD_BUCKETS.map(
+      (name): Row => [`[P10] the bucket "${name.slice(0, 16)}"`, request(name), CONSTRAINT],
+    ),
     ...BAD_PREFIXES.map(
-      (prefix): Row => [`[P10] the prefix ${JSON.stringify(prefix)}`, request('exchange', prefix), invalid(/Prefix must not/)],
+      (prefix): Row => [
+        `[P10] the prefix ${JSON.stringify(prefix)}`,
+        request('exchange', prefix),
+        invalid(/Prefix must not/),
+      ],
     ),
     ['a prefix of 1025 characters', request('exchange', 'x'.repeat(1025)), CONSTRAINT],
   ];
@@ -44,7 +54,9 @@ function described(noun: 'Export' | 'Import'): readonly Case[] {
     'a backup': `${MISSING_ARN}/backup/${ID}`,
   };
   return cases(`Describe${noun}`, 'derived', [
-    ...Object.entries(arns).map(([title, arn]): Row => [`the ARN of ${title}`, { [`${noun}Arn`]: arn }, none]),
+    ...Object.entries(arns).map(
+      ([title, arn]): Row => [`the ARN of ${title}`, { [`${noun}Arn`]: arn }, none],
+    ),
     ['a table that has none', { [`${noun}Arn`]: `${ARN}/${kind}/${ID}` }, none, MADE],
     ['no ARN', {}, CONSTRAINT],
     ['an ARN of 1025 characters', { [`${noun}Arn`]: 'x'.repeat(1025) }, CONSTRAINT],
@@ -84,7 +96,10 @@ export const transfers: readonly Case[] = [
     ['a filter', { ...EXPORT, FilterSpecification: {} }, NOT_BUILT, { isRaw: true }],
   ]),
   ...cases('ImportTable', 'derived', [
-    ...badPlaces((S3Bucket, S3KeyPrefix) => ({ ...IMPORT, S3BucketSource: { S3Bucket, S3KeyPrefix } })),
+    ...badPlaces((S3Bucket, S3KeyPrefix) => ({
+      ...IMPORT,
+      S3BucketSource: { S3Bucket, S3KeyPrefix },
+    })),
     ['nothing', {}, CONSTRAINT],
     ['an unknown format', { ...IMPORT, InputFormat: 'XML' }, CONSTRAINT],
     ['an unknown compression', { ...IMPORT, InputCompressionType: 'ZIP' }, CONSTRAINT],
@@ -93,10 +108,19 @@ export const transfers: readonly Case[] = [
     ['a header with a comma', csv({ HeaderList: ['pk', 'a,b'] }), CONSTRAINT],
     ['a header without the key', csv({ HeaderList: ['a'] }), invalid(/lacks the key pk/)],
     ['a header with a name twice', csv({ HeaderList: ['pk', 'pk'] }), invalid(/twice/)],
-    ['options of CSV for Ion', { ...csv({}), InputFormat: 'ION' }, invalid(/Unsupported InputFormatOptions/)],
+    [
+      'options of CSV for Ion',
+      { ...csv({}), InputFormat: 'ION' },
+      invalid(/Unsupported InputFormatOptions/),
+    ],
+    ['a vector index', table({ VectorIndexes: [{}] }), NOT_BUILT, { isRaw: true }],
     ['a short name', table({ TableName: 'ab' }), CONSTRAINT],
     ['no capacity', table({ BillingMode: 'PROVISIONED' }), invalid(/must both be specified/)],
-    ['a key that is not defined', table({ KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }] }), invalid(/not defined/)],
+    [
+      'a key that is not defined',
+      table({ KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }] }),
+      invalid(/not defined/),
+    ],
   ]),
   ...described('Export'),
   ...described('Import'),

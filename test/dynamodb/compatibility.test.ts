@@ -106,6 +106,8 @@ test.each(MODELLED.filter(([name]) => !name.startsWith('List') && !name.startsWi
     for (const request of wrongTypes(inputOf(name), (value) => value)) {
       const [parameter = ''] = Object.keys(request as object);
       if (states.get(parameter) === 'later') continue;
+      // ImportTable has this parameter that is to come within another one.
+      if (JSON.stringify(request).includes('"VectorIndexes":[')) continue;
       expect(await api.error(name, request)).toMatch(/^SerializationException: /);
     }
   },
@@ -125,7 +127,9 @@ describe('a parameter that is to come says so, too', () => {
   /** A value of its type; the other types are texts. */
   const VALUES: Readonly<Record<string, unknown>> = {
     DisassociationProtectionEnabled: true,
+    FilterSpecification: {},
     GlobalTableWitnessUpdates: [{}],
+    IncrementalExportSpecification: {},
     ReplicaUpdates: [{}],
     StreamSpecification: { StreamEnabled: true },
     VectorIndexes: [{}],
@@ -141,8 +145,11 @@ describe('a parameter that is to come says so, too', () => {
   test.each(later)('%s: %s', async (operation, parameter) => {
     const api = new TestApi();
     const ofRestore = { TargetTableName: 'copy', BackupArn: 'x'.repeat(37) };
+    const ofExport = { TableArn: 'tab', S3Bucket: 'exchange' };
     const request =
-      operation === 'CreateTable' ? tableOf('tab', 'pk:S') : { TableName: 'tab', ...ofRestore };
+      operation === 'CreateTable'
+        ? tableOf('tab', 'pk:S')
+        : { TableName: 'tab', ...ofRestore, ...ofExport };
     const value = VALUES[parameter] ?? 'x';
     expect(await api.invalid(operation, { ...request, [parameter]: value })).toBe(
       `The parameter ${parameter} is not supported yet: see ${DOCUMENT}`,

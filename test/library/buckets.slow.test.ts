@@ -48,7 +48,8 @@ async function put(key: string, content: string | Uint8Array): Promise<void> {
 
 async function itemsOf(TableName: string): Promise<Item[]> {
   const items: Item[] = [];
-  for await (const page of paginateScan({ client }, { TableName, ConsistentRead: true })) items.push(...(page.Items ?? []));
+  for await (const page of paginateScan({ client }, { TableName, ConsistentRead: true }))
+    items.push(...(page.Items ?? []));
   return items;
 }
 
@@ -59,8 +60,13 @@ async function imported(name: string, S3KeyPrefix: string, more: Partial<ImportT
     TableCreationParameters: definitionOf(name),
     ...more,
   });
-  const described = async () => (await client.describeImport({ ImportArn: begun?.ImportArn })).ImportTableDescription;
-  await until('the import ends', async () => (await described())?.ImportStatus !== 'IN_PROGRESS', 100_000);
+  const described = async () =>
+    (await client.describeImport({ ImportArn: begun?.ImportArn })).ImportTableDescription;
+  await until(
+    'the import ends',
+    async () => (await described())?.ImportStatus !== 'IN_PROGRESS',
+    100_000,
+  );
   return described();
 }
 
@@ -76,9 +82,18 @@ async function exported(api: DynamoDB, name: string, more: Partial<ExportTableTo
     },
     100_000,
   );
-  const { ExportDescription: begun } = await api.exportTableToPointInTime({ TableArn: name, S3Bucket: 'exchange', ...more });
-  const described = async () => (await api.describeExport({ ExportArn: begun?.ExportArn })).ExportDescription;
-  await until('the export ends', async () => (await described())?.ExportStatus !== 'IN_PROGRESS', 100_000);
+  const { ExportDescription: begun } = await api.exportTableToPointInTime({
+    TableArn: name,
+    S3Bucket: 'exchange',
+    ...more,
+  });
+  const described = async () =>
+    (await api.describeExport({ ExportArn: begun?.ExportArn })).ExportDescription;
+  await until(
+    'the export ends',
+    async () => (await described())?.ExportStatus !== 'IN_PROGRESS',
+    100_000,
+  );
   return described();
 }
 
@@ -89,48 +104,67 @@ function zstdOf(text: string): Buffer {
   return Buffer.concat([head, Buffer.from(text)]);
 }
 
-it.each(['DYNAMODB_JSON', 'ION'] as const)('[P11] every type and items of 400 KB come back from an export in %s, whose manifests are right', async (format) => {
-  const name = `source-${format}`;
-  await client.createTable(definitionOf(name));
-  await until('the table is active', async () => (await client.describeTable({ TableName: name })).Table?.TableStatus === 'ACTIVE');
-  const items: Item[] = [
-    {
-      id: { S: 'a "b"\\\n é 😀' },
-      n: { N: '1234567890123456789012345678901234567.8' },
-      b: { B: Uint8Array.of(0, 255) },
-      sets: { L: [{ SS: ['x'] }, { NS: ['-1'] }, { BS: [Uint8Array.of(1)] }] },
-      'a map': { M: { none: { NULL: true }, no: { BOOL: false } } },
-    },
-    { id: { S: 'large' }, n: { N: '1' }, text: { S: '\u0001'.repeat(409_000) } },
-  ];
-  for (const Item of items) await client.putItem({ TableName: name, Item });
-  const done = await exported(client, name, { ExportFormat: format, S3Prefix: 'my exports/day=1/' });
-  expect(done).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 2 });
-  const folder = dirname(done?.ExportManifest ?? '');
-  expect(folder).toBe(`my exports/day=1/AWSDynamoDB/${done?.ExportArn?.slice(-23)}`);
-  const read = (key: string) => readFile(join(bucket, key));
-  const md5 = async (key: string) => createHash('md5').update(await read(key)).digest('base64');
-  expect(await readdir(join(bucket, folder))).toHaveLength(6);
-  for (const manifest of ['files', 'summary'])
-    expect(String(await read(`${folder}/manifest-${manifest}.md5`))).toBe(await md5(`${folder}/manifest-${manifest}.json`));
-  const summary = JSON.parse(String(await read(`${folder}/manifest-summary.json`)));
-  expect(summary).toMatchObject({
-    version: '2020-06-30',
-    exportArn: done?.ExportArn,
-    exportTime: done?.ExportTime?.toISOString(),
-    tableId: done?.TableId,
-    s3Bucket: 'exchange',
-    itemCount: 2,
-    outputFormat: format,
-  });
-  const file = JSON.parse(String(await read(summary.manifestFilesS3Key)));
-  expect(file).toMatchObject({ itemCount: 2, md5Checksum: await md5(file.dataFileS3Key) });
-  expect(await imported(`copy-${format}`, `${folder}/data`, { InputFormat: format, InputCompressionType: 'GZIP' })).toMatchObject({
-    ImportStatus: 'COMPLETED',
-    ImportedItemCount: 2,
-  });
-  expect(await itemsOf(`copy-${format}`)).toEqual(await itemsOf(name));
-});
+it.each(['DYNAMODB_JSON', 'ION'] as const)(
+  '[P11] every type and items of 400 KB come back from an export in %s, whose manifests are right',
+  async (format) => {
+    const name = `source-${format}`;
+    await client.createTable(definitionOf(name));
+    await until(
+      'the table is active',
+      async () => (await client.describeTable({ TableName: name })).Table?.TableStatus === 'ACTIVE',
+    );
+    const items: Item[] = [
+      {
+        id: { S: 'a "b"\\\n é 😀' },
+        n: { N: '1234567890123456789012345678901234567.8' },
+        b: { B: Uint8Array.of(0, 255) },
+        sets: { L: [{ SS: ['x'] }, { NS: ['-1'] }, { BS: [Uint8Array.of(1)] }] },
+        'a map': { M: { none: { NULL: true }, no: { BOOL: false } } },
+      },
+      { id: { S: 'large' }, n: { N: '1' }, text: { S: '\u0001'.repeat(409_000) } },
+    ];
+    for (const Item of items) await client.putItem({ TableName: name, Item });
+    const done = await exported(client, name, {
+      ExportFormat: format,
+      S3Prefix: 'my exports/day=1/',
+    });
+    expect(done).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 2 });
+    const folder = dirname(done?.ExportManifest ?? '');
+    expect(folder).toBe(`my exports/day=1/AWSDynamoDB/${done?.ExportArn?.slice(-23)}`);
+    const read = (key: string) => readFile(join(bucket, key));
+    const md5 = async (key: string) =>
+      createHash('md5')
+        .update(await read(key))
+        .digest('base64');
+    expect(await readdir(join(bucket, folder))).toHaveLength(6);
+    for (const manifest of ['files', 'summary'])
+      expect(String(await read(`${folder}/manifest-${manifest}.md5`))).toBe(
+        await md5(`${folder}/manifest-${manifest}.json`),
+      );
+    const summary = JSON.parse(String(await read(`${folder}/manifest-summary.json`)));
+    expect(summary).toMatchObject({
+      version: '2020-06-30',
+      exportArn: done?.ExportArn,
+      exportTime: done?.ExportTime?.toISOString(),
+      tableId: done?.TableId,
+      s3Bucket: 'exchange',
+      itemCount: 2,
+      outputFormat: format,
+    });
+    const file = JSON.parse(String(await read(summary.manifestFilesS3Key)));
+    expect(file).toMatchObject({ itemCount: 2, md5Checksum: await md5(file.dataFileS3Key) });
+    expect(
+      await imported(`copy-${format}`, `${folder}/data`, {
+        InputFormat: format,
+        InputCompressionType: 'GZIP',
+      }),
+    ).toMatchObject({
+      ImportStatus: 'COMPLETED',
+      ImportedItemCount: 2,
+    });
+    expect(await itemsOf(`copy-${format}`)).toEqual(await itemsOf(name));
+  },
+);
 
 it('reads CSV in zstd with the given header and delimiter, in which only keys have types', async () => {
   await put('zstd/one', zstdOf('a;1;007\n"b;c";2;\n'));
@@ -152,7 +186,11 @@ it('[P11] names bad rows, oversized rows, bombs and damaged objects, and keeps t
   await put('bad/2', gzipSync(`id,n\ne,1\n${'\n'.repeat(20_000_000)}`));
   await put('bad/3', 'id,n\nf,1\n');
   const done = await imported('bad', 'bad/', { InputCompressionType: 'GZIP' });
-  expect(done).toMatchObject({ FailureCode: 'ItemValidationError', ErrorCount: 4, ImportedItemCount: 3 });
+  expect(done).toMatchObject({
+    FailureCode: 'ItemValidationError',
+    ErrorCount: 4,
+    ImportedItemCount: 3,
+  });
   for (const part of [
     /"bad\/1", line 3: "n"/,
     /"bad\/1", line 4: the item has 500\d+ bytes/,
@@ -178,7 +216,10 @@ it('[P10] [SEC-I1] follows no symbolic link, knows no other bucket, and tells no
     await exported(client, 'good', { S3Prefix: 'folder' }),
     await imported('by-bucket', '', { S3BucketSource: { S3Bucket: 'outside' } }),
   ];
-  expect(ends.map((end) => end?.FailureCode)).toEqual([...Array(4).fill('S3AccessDenied'), 'S3NoSuchBucket']);
+  expect(ends.map((end) => end?.FailureCode)).toEqual([
+    ...Array(4).fill('S3AccessDenied'),
+    'S3NoSuchBucket',
+  ]);
   expect(JSON.stringify(ends)).not.toContain(root);
   expect(await readdir(outside)).toEqual(['rows']);
 });
@@ -188,7 +229,9 @@ it('[P10] has its buckets beside its backups by default, and refuses one that ov
   await mkdir(directory);
   await symlink(directory, join(root, 'alias'));
   for (const exchange of [directory, join(root, 'alias/backups/catalogue')])
-    await expect(startCluster({ nodes: 1, directory, buckets: { exchange } })).rejects.toThrow('overlaps the backup store');
+    await expect(startCluster({ nodes: 1, directory, buckets: { exchange } })).rejects.toThrow(
+      'overlaps the backup store',
+    );
   const other = await startCluster({ nodes: 1, directory, tables: [definitionOf('empty')] });
   const api = new DynamoDB(other.clientConfig);
   onTestFinished(async () => {
@@ -197,5 +240,7 @@ it('[P10] has its buckets beside its backups by default, and refuses one that ov
   });
   const done = await exported(api, 'empty', { S3Bucket: 'archives' });
   expect(done).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 0 });
-  expect(String(await readFile(join(directory, 'backups/buckets/archives', done?.ExportManifest ?? '')))).toContain('"itemCount":0');
+  expect(
+    String(await readFile(join(directory, 'backups/buckets/archives', done?.ExportManifest ?? ''))),
+  ).toContain('"itemCount":0');
 });

@@ -2,6 +2,7 @@ import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_proces
 import { mkdir, mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { ClusterStatus } from '../../src/node/index.ts';
 import { openStore } from '../../src/object-store/index.ts';
@@ -89,6 +90,7 @@ describe.skipIf(spawnSync('minio', ['--version']).status !== 0 && !process.env['
         ...quiet,
       };
       await mkdir(join(root, 's3/backups'), { recursive: true });
+      await mkdir(join(root, 's3/lake'));
       await writeFile(
         credentialsFile,
         'aws_access_key_id = flotilla\naws_secret_access_key = flotilla-secret\n',
@@ -124,6 +126,109 @@ describe.skipIf(spawnSync('minio', ['--version']).status !== 0 && !process.env['
         credentialsFile,
       })) as BackupStore;
       await expect(missing.get('file', 9)).rejects.toThrow('NoSuchBucket');
+    });
+
+    it('[P10, P11] exports to a bucket as in the manual, and imports from it across a kill', {
+      timeout: 240_000,
+    }, async () => {
+      const s3 = [
+        '--s3-endpoint',
+        endpoint,
+        '--s3-credentials',
+        credentialsFile,
+        '--archive-interval',
+        '1s',
+      ];
+      const places = [
+        '--backup-store',
+        's3://backups/transfers',
+        '--buckets',
+        'exchange=s3://lake/flotilla,gone=s3://no-such-bucket',
+      ];
+      const [cluster, node, url] = await started(1, [...s3, ...places]);
+      const client = new DynamoDB({
+        endpoint: url,
+        region: 'local',
+        credentials: { accessKeyId: 'any', secretAccessKey: 'any' },
+      });
+      onTestFinished(() => client.destroy());
+      const lake = (await openStore({
+        location: 's3://lake/flotilla',
+        endpoint,
+        credentialsFile,
+      })) as BackupStore;
+      const begin = async (name: string, S3Bucket: string, S3KeyPrefix: string) => {
+        const TableCreationParameters = tableWithKey(name) as never;
+        const S3BucketSource = { S3Bucket, S3KeyPrefix };
+        const begun = await client.importTable({
+          S3BucketSource,
+          InputFormat: 'CSV',
+          TableCreationParameters,
+        });
+        return begun.ImportTableDescription?.ImportArn;
+      };
+      const ended = async (ImportArn: string | undefined) => {
+        const described = async () =>
+          (await client.describeImport({ ImportArn })).ImportTableDescription;
+        await until(
+          'the import ends',
+          async () => (await described())?.ImportStatus !== 'IN_PROGRESS',
+          100_000,
+        );
+        return described();
+      };
+
+      // The object is read in several ranges.
+      const rows = Array.from({ length: 60 }, (_, i) => `order ${i},${'x'.repeat(100_000)}\n`);
+      await lake.put("day=1/a & b's é+.csv", Buffer.from(`pk,text\n${rows.join('')}`));
+      const arn = await begin('orders', 'exchange', 'day=1/');
+      await cluster.process(node).end('SIGKILL');
+      cluster.startNode(node);
+      await cluster.ready([node], 60_000);
+      expect(await ended(arn)).toMatchObject({ ImportStatus: 'COMPLETED', ImportedItemCount: 60 });
+      expect(await ended(await begin('none', 'gone', ''))).toMatchObject({
+        FailureCode: 'S3NoSuchBucket',
+      });
+      const orders = await cluster.scan(node, 'orders');
+      expect(orders.size).toBe(60);
+
+      // The manual's first command waits only a few seconds for the first copy of the table.
+      const recovery = {
+        TableName: 'orders',
+        PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+      };
+      await until(
+        'the table can be restored',
+        async () =>
+          JSON.stringify(await client.updateContinuousBackups(recovery)).includes(
+            'LatestRestorable',
+          ),
+        100_000,
+      );
+      const aws = `aws() { command aws "$@" --endpoint-url ${url}; }\n`;
+      const env = {
+        HOME: root,
+        FLOTILLA_ENDPOINT: url,
+        AWS_DEFAULT_REGION: 'local',
+        AWS_ACCESS_KEY_ID: 'any',
+        AWS_SECRET_ACCESS_KEY: 'any',
+        AWS_EC2_METADATA_DISABLED: 'true',
+        AWS_PAGER: '',
+      };
+      const output = await succeeds(aws + blockWith('buckets.md', 'import-table'), env);
+      expect(await ended(/"ImportArn": "([^"]+)"/.exec(output)?.[1])).toMatchObject({
+        ImportStatus: 'COMPLETED',
+      });
+      expect(await cluster.scan(node, 'orders-copy')).toEqual(orders);
+
+      const fetched = (await openStore({ location: root })) as BackupStore;
+      for await (const { key, bytes } of lake.objects('nightly/'))
+        await fetched.put(
+          ['fetched', ...key.split('/').slice(3)].join('/'),
+          (await lake.get(key, bytes)) as Uint8Array,
+        );
+      await succeeds(`cd ${root}; flotilla import fetched --table by-command --create pk`, env);
+      expect(await cluster.scan(node, 'by-command')).toEqual(orders);
     });
 
     it('[P3, P5] the disaster drill of the manual brings a bank back into a cluster of another size', {

@@ -10,6 +10,7 @@ it.runIf(process.env['TESTS'] === 'all').each([
   async (seed, storeMoods) => {
     const drawn = {
       storeMoods,
+      hasTransfers: false,
       hasLargeItems: false,
       beginsOld: false,
       clients: 2,
@@ -24,5 +25,29 @@ it.runIf(process.env['TESTS'] === 'all').each([
     });
     expect(wrong).toEqual([]);
     expect(occurred.get('backups: a backup was checked')).toBeGreaterThan(0);
+  },
+);
+
+it.runIf(process.env['TESTS'] === 'all')(
+  '[P11, P12] exports equal the archive and imports their files in a world with faults',
+  async () => {
+    const drawn = {
+      storeMoods: ['slow', 'flaky', 'full', 'away'],
+      hasTransfers: true,
+      hasLargeItems: false,
+      beginsOld: false,
+      clients: 2,
+      operationsPerSecond: 10,
+    } as const;
+    const { wrong, occurred } = await runWorld({
+      seed: 12,
+      nodes: 3,
+      minutes: 0.3,
+      host: nodeHost(),
+      drawn,
+    });
+    expect(wrong).toEqual([]);
+    for (const kind of ['export', 'import'])
+      expect(occurred.get(`backups: an ${kind} was compared`)).toBeGreaterThan(0);
   },
 );

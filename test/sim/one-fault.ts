@@ -29,7 +29,7 @@ export function describeFaults(
           minutes,
           host: nodeHost(),
           faults,
-          drawn: { ...drawn, faults },
+          drawn: { hasTransfers: false, ...drawn, faults },
         });
         expect(wrong).toEqual([]);
         expect(outcome).toBe('clean');

@@ -26,8 +26,9 @@ import type { Requests } from '../run/requests.ts';
 import { isAnswered, parsed, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 import type { LedgerItem } from './ledger.ts';
-import { LEDGER_TABLES, Ledger } from './ledger.ts';
+import { definitionFor, itemsText, LEDGER_TABLES, Ledger } from './ledger.ts';
 import type { SimStore, StoreMood } from './sim-store.ts';
+import { TransferClient } from './transfer-client.ts';
 
 interface Taken {
   readonly id: string;
@@ -35,7 +36,6 @@ interface Taken {
   readonly to: number;
 }
 
-const INDEX = 'by-n';
 const RESTORES_MAX = 2;
 const STAMPS_CHECKED = 40;
 const REST_MS_MAX = 200_000;
@@ -51,17 +51,27 @@ export class BackupClient {
   readonly #store: SimStore;
   readonly #requests: Requests;
   readonly #moods: readonly StoreMood[];
+  readonly #transfers: TransferClient | undefined;
   readonly #taken: Taken[] = [];
   readonly #wrong: string[] = [];
   #isReady = false;
   #isChecked = false;
   #restores = 0;
 
-  constructor(world: World, store: SimStore, requests: Requests, moods: readonly StoreMood[]) {
+  constructor(
+    world: World,
+    store: SimStore,
+    requests: Requests,
+    moods: readonly StoreMood[],
+    hasTransfers: boolean,
+  ) {
     this.#world = world;
     this.#store = store;
     this.#requests = requests;
     this.#moods = moods;
+    this.#transfers = hasTransfers
+      ? new TransferClient(world, store, this.#ask.bind(this))
+      : undefined;
     this.ledger = new Ledger(requests, () => world.time.now);
   }
 
@@ -78,6 +88,7 @@ export class BackupClient {
         this.#count(`the store was ${this.#store.mood}`);
       },
     };
+    const files = this.#transfers;
     return [
       ['backups', { operate: (random) => this.#manage(random) }, 2],
       ['store', weather, 0.4],
@@ -86,6 +97,9 @@ export class BackupClient {
       ['chains 1', chains, 15],
       ['chains 2', chains, 15],
       ['chains 3', chains, 15],
+      ...(files
+        ? [['exports and imports', whenReady((random) => files.operate(random)), 1.5] as const]
+        : []),
     ];
   }
 
@@ -152,6 +166,18 @@ export class BackupClient {
     const head = await headOf();
     if (head) await this.#checkArchive(access, head, random);
     await this.#checkRestored(access, manifests, head, random);
+    await this.#transfers?.checkAtRest(
+      async (name, stamp) => {
+        const table = head?.tables.find((one) => one.name === name && isRestorableTo(one, stamp));
+        return (
+          head &&
+          table &&
+          this.#read(access, [{ folder: archiveFolder(head.archive), index: table.index, stamp }])
+        );
+      },
+      this.#check.bind(this),
+      random,
+    );
     // The rest of the run may take many simulated minutes, in which the rounds of the archives would be most of the work.
     for (const TableName of LEDGER_TABLES)
       await this.#ask(
@@ -166,6 +192,7 @@ export class BackupClient {
     const { map, machines } = this.#world;
     if (map?.backups?.jobs.length) return 'a backup is in progress';
     if (map?.tables.some(({ restore }) => restore)) return 'a table is being restored';
+    if (this.#transfers?.isIdle === false) return 'an export or an import is in progress';
     for (const { name, node } of machines) {
       for (const { machine, replica } of node?.replicas.allData() ?? []) {
         if ([...machine.shards()].some(({ cuts }) => cuts.length > 0)) return `${name} has a cut`;
@@ -256,12 +283,7 @@ export class BackupClient {
           random,
         ));
       if (!expected || !scanned) continue;
-      const [one, other] = [expected, scanned.Items].map((items) =>
-        items
-          .map(({ pk, n }) => `${pk.S}=${n.N}`)
-          .sort()
-          .join(),
-      );
+      const [one, other] = [expected, scanned.Items].map(itemsText);
       this.#check(
         `the table ${spec.name}`,
         'a restored table was compared',
@@ -378,23 +400,4 @@ export class BackupClient {
     );
     return isAnswered(ending) && !ending.error ? parsed<Body>(ending) : undefined;
   }
-}
-
-function definitionFor(TableName: string): object {
-  const index = {
-    IndexName: INDEX,
-    KeySchema: [{ AttributeName: 'n', KeyType: 'HASH' }],
-    Projection: { ProjectionType: 'ALL' },
-  };
-  const hasIndex = TableName === LEDGER_TABLES[0];
-  return {
-    TableName,
-    BillingMode: 'PAY_PER_REQUEST',
-    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
-    AttributeDefinitions: [
-      { AttributeName: 'pk', AttributeType: 'S' },
-      ...(hasIndex ? [{ AttributeName: 'n', AttributeType: 'N' }] : []),
-    ],
-    ...(hasIndex && { GlobalSecondaryIndexes: [index] }),
-  };
 }

@@ -130,3 +130,30 @@ function linkOf(chain: number, number: number) {
     n: deletes ? undefined : number,
   };
 }
+
+export function definitionFor(TableName: string): object {
+  const index = {
+    IndexName: 'by-n',
+    KeySchema: [{ AttributeName: 'n', KeyType: 'HASH' }],
+    Projection: { ProjectionType: 'ALL' },
+  };
+  const hasIndex = TableName === LEDGER_TABLES[0];
+  return {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+    AttributeDefinitions: [
+      { AttributeName: 'pk', AttributeType: 'S' },
+      ...(hasIndex ? [{ AttributeName: 'n', AttributeType: 'N' }] : []),
+    ],
+    ...(hasIndex && { GlobalSecondaryIndexes: [index] }),
+  };
+}
+
+/** The items in a form that can be compared and shown. */
+export function itemsText(items: readonly LedgerItem[]): string {
+  return items
+    .map(({ pk, n }) => `${pk.S}=${n.N}`)
+    .sort()
+    .join();
+}

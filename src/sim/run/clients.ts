@@ -40,6 +40,7 @@ export interface ClientsOptions {
   readonly expiringPerSecond?: number;
   readonly streams?: Drawn['streams'];
   readonly storeMoods?: Drawn['storeMoods'];
+  readonly hasTransfers?: Drawn['hasTransfers'];
   readonly large?: LargeClient | undefined;
 }
 
@@ -111,7 +112,13 @@ export class Clients {
       run('streams', this.streams, STREAM_ROUNDS_PER_SECOND);
     }
     if (world.store && options.storeMoods) {
-      this.backups = new BackupClient(world, world.store, requests, options.storeMoods);
+      this.backups = new BackupClient(
+        world,
+        world.store,
+        requests,
+        options.storeMoods,
+        options.hasTransfers ?? false,
+      );
       for (const client of this.backups.clients) run(...client);
     }
     const { transactionsPerSecond, large } = options;

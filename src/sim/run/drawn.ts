@@ -29,6 +29,8 @@ export interface Drawn {
   readonly journalBlockBytes: number;
   /** If it is set, other clients take backups and restore them, and the store has these faults now and then. */
   readonly storeMoods?: readonly StoreMood[] | undefined;
+  /** Whether these clients also export and import. */
+  readonly hasTransfers?: boolean | undefined;
   readonly keys: number;
   /** See `Layout`. */
   readonly partitionItems: number;
@@ -108,11 +110,14 @@ export function drawStreams(random: SimRandom): StreamOptions {
   };
 }
 
-/** One world in three has backups. `random` is a stream of its own, too. */
-export function drawBackups(random: SimRandom): Pick<Drawn, 'storeMoods'> {
+/** One world in three has backups, and half of these have exports and imports. `random` is a stream of its own, too. */
+export function drawBackups(random: SimRandom): Pick<Drawn, 'storeMoods' | 'hasTransfers'> {
   const honest = (['slow', 'flaky', 'full', 'away'] as const).filter(() => random.once(2));
   const lying = (['garbling', 'forgetful'] as const).filter(() => random.once(4));
-  return { storeMoods: random.once(3) ? [...honest, ...lying] : undefined };
+  return {
+    storeMoods: random.once(3) ? [...honest, ...lying] : undefined,
+    hasTransfers: random.once(2),
+  };
 }
 
 /** Draws the options of a world. Those in `given` are not drawn. */
