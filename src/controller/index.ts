@@ -104,7 +104,7 @@ export { awaitsCopy, changesIndexes, isShardAtRest } from './rest.ts';
 export { arrivingOf, nextSteps, type Step, type Troubles } from './spread.ts';
 export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './streams.ts';
 export { lookupOf } from './table-lookup.ts';
-export { TOO_MANY_TRANSFERS, transfersOf } from './transfers.ts';
+export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf } from './transfers.ts';
 export type { AccessKey, KeySettings, SealedSecret, TableRestore } from './types.ts';
 export {
   type ClusterMap,

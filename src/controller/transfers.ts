@@ -14,6 +14,8 @@ import type { ClusterMap, Table, TableId } from './types.ts';
 /** Every change of the map carries all of them. */
 export const TRANSFERS_MAX = 50;
 export const TOO_MANY_TRANSFERS = `There are ${TRANSFERS_MAX} exports and imports in progress`;
+/** The code of the one failure after which an import keeps its table. */
+export const BAD_ROWS = 'ItemValidationError';
 const RECORDED_KEPT = 16;
 const FAILURES_KEPT = 5;
 const REASON_LENGTH_MAX = 300;
@@ -137,7 +139,7 @@ function endOf(
   if (table?.status !== 'ACTIVE') return { status: 'CANCELLED' };
   if (errors === 0) return { status: 'COMPLETED' };
   const message = `${errors} of ${items} rows failed validation and were not imported: ${problems}`;
-  return { status: 'FAILED', failure: { code: 'ItemValidationError', message } };
+  return { status: 'FAILED', failure: { code: BAD_ROWS, message } };
 }
 
 function withJob(transfers: TransferState, next: TransferJob): TransferState {

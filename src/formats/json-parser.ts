@@ -1,3 +1,4 @@
+import { MAX_ITEM_BYTES } from '../item/index.ts';
 import { nameOfCharacter } from '../platform/index.ts';
 import type { Members } from './members.ts';
 import { shown } from './rows.ts';
@@ -40,6 +41,8 @@ export class JsonParser {
   protected readonly window: ParsedText;
   /** Whether a comma may follow the last element. */
   readonly takesLastComma: boolean = false;
+  /** An item with the members and elements since the last restart has at least this size, whether it is typed or plain. */
+  #bytesMin = 0;
 
   constructor(window: ParsedText) {
     this.window = window;
@@ -49,6 +52,7 @@ export class JsonParser {
   restart(): this {
     this.at = this.window.at;
     this.problem = undefined;
+    this.#bytesMin = 0;
     return this;
   }
 
@@ -108,8 +112,11 @@ export class JsonParser {
     const members: Record<string, unknown> = {};
     this.at++;
     if (this.take('}')) return members;
+    let count = 0;
     do {
       const name = this.name();
+      // The first name may be that of a type.
+      if (count++ > 0) this.#weigh(name.length || 1);
       const value = this.value(depth + 1);
       if (Object.hasOwn(members, name)) this.problem ??= `the name ${shown(name)} occurs twice`;
       else if (name !== '__proto__') members[name] = value;
@@ -122,9 +129,18 @@ export class JsonParser {
     const elements: unknown[] = [];
     this.at++;
     if (this.take(']')) return elements;
-    do elements.push(this.value(depth + 1));
-    while (this.goesOn(']'));
+    do {
+      if (elements.length > 0 || this.next() === '[') this.#weigh(1);
+      elements.push(this.value(depth + 1));
+    } while (this.goesOn(']'));
     return elements;
+  }
+
+  /** A row of millions of tiny values would take seconds and gigabytes before its size is known. */
+  #weigh(bytes: number): void {
+    this.#bytesMin += bytes;
+    if (this.#bytesMin > MAX_ITEM_BYTES)
+      throw new SyntaxFault('the row has more values than fit into an item of 400 KB', this.at);
   }
 
   protected scalar(first: string): unknown {

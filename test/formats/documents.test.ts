@@ -156,3 +156,13 @@ test('[M3] a number is not taken for an empty map', async () => {
     expect.stringMatching(/^1: "m": /),
   ]);
 });
+
+test.each(['json', 'ion'] as const)(
+  'a row of %s with more values than any item is a bad row, and the densest item is none',
+  async (format) => {
+    const row = (count: number) => `{"id":"a","l":[${Array(count).fill('""').join()}]}\n`;
+    const [dense, ...others] = await rowsOf(row(409_000) + row(410_000), { format });
+    expect(dense).toHaveProperty('l.L.length', 409_000);
+    expect(others).toEqual(['2: the row has more values than fit into an item of 400 KB']);
+  },
+);

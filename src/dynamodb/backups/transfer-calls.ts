@@ -23,7 +23,18 @@ const PAGE_TOKEN = /^((?:3\d){14}2d(?:3\d|6[1-6]){8})0{66}$/;
 /** Every list and every repeated request reads the parameters again. */
 const PARAMETERS_LENGTH_MAX = 256 * 1024;
 
-const NOUNS = { export: 'Export', import: 'Import' } as const;
+const WORDS = {
+  export: {
+    noun: 'Export',
+    conflict: 'ExportConflictException',
+    missing: 'ExportNotFoundException',
+  },
+  import: {
+    noun: 'Import',
+    conflict: 'ImportConflictException',
+    missing: 'ImportNotFoundException',
+  },
+} as const;
 
 export const transferParameters = {
   arn: required(string({ max: 1024 })),
@@ -92,8 +103,8 @@ export async function beginTransfer(
   if (outcome.kind === 'exists')
     throw new ApiError('ResourceInUseException', `Table already exists: ${outcome.tableName}`);
   throw new ApiError(
-    `${NOUNS[kind]}ConflictException`,
-    `${NOUNS[kind]} conflict: Duplicate request detected with conflicting parameters`,
+    WORDS[kind].conflict,
+    `${WORDS[kind].noun} conflict: Duplicate request detected with conflicting parameters`,
   );
 }
 
@@ -103,10 +114,7 @@ export async function describedTransfer(
   kind: TransferKind,
   arn: string,
 ): Promise<Transfer> {
-  const notFound = new ApiError(
-    `${NOUNS[kind]}NotFoundException`,
-    `${NOUNS[kind]} not found: ${arn}`,
-  );
+  const notFound = new ApiError(WORDS[kind].missing, `${WORDS[kind].noun} not found: ${arn}`);
   const [, name, named, id] = ARN.exec(arn) ?? [];
   if (name === undefined || id === undefined || named !== kind) throw notFound;
   const present = call.caller && (await presentTable(call, name));

@@ -1,5 +1,6 @@
 import type { ImportPlan, Transfer } from '../../backup/index.ts';
 import type { KeyAttribute, TableSpec } from '../../controller/index.ts';
+import { BAD_ROWS } from '../../controller/index.ts';
 import { MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES } from '../../item/index.ts';
 import { newUuid } from '../../router/index.ts';
 import { authorizeBucket, authorizeItems } from '../access/authorize.ts';
@@ -173,8 +174,7 @@ function summarize({ job, request }: Transfer): object {
 function describe(transfer: Transfer): object {
   const { job, request } = transfer;
   const { items, bytes, errors } = job.counts;
-  const hasTable =
-    job.end?.status === 'COMPLETED' || job.end?.failure?.code === 'ItemValidationError';
+  const hasTable = job.end?.status === 'COMPLETED' || job.end?.failure?.code === BAD_ROWS;
   return {
     ...request?.parameters,
     ...summarize(transfer),
