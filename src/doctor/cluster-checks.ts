@@ -1,6 +1,7 @@
 import { rangeText } from '../controller/index.ts';
 import type { ClusterStatus, Hole } from '../node/index.ts';
 import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
+import { hasMajority, missingVoters } from './voters.ts';
 
 type Group = ClusterStatus['groups'][number];
 
@@ -43,7 +44,7 @@ export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[
 
 /** The worst trouble of a group. The first released build reports neither `changing` nor `behindSeconds`. */
 function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undefined {
-  const { voters, learners, lag, stopped, quarantined, behindSeconds = {} } = group;
+  const { voters, learners, lag, stopped, behindSeconds = {} } = group;
   const [broken] = Object.entries(stopped);
   if (broken) {
     return problem(
@@ -51,12 +52,10 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
       'See "A replica has stopped" in docs/operating.md.',
     );
   }
-  const missing = voters.filter(
-    (node) => typeof lag[node] !== 'number' || Object.hasOwn(quarantined, node),
-  );
-  if (2 * missing.length >= voters.length) {
+  const missing = missingVoters(group);
+  if (!hasMajority(group)) {
     return problem(
-      `no majority without ${missing.toSorted().join(', ')}`,
+      `no majority without ${missing.join(', ')}`,
       'Bring these nodes back. If their data is lost for good, see `flotilla nodes forget`.',
     );
   }
@@ -66,8 +65,7 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
       'An election takes seconds. If it lasts, check the disks and the network between the nodes.',
     );
   }
-  if (missing.length > 0)
-    return problem(`no working replica on ${missing.toSorted().join(', ')}`, WAIT);
+  if (missing.length > 0) return problem(`no working replica on ${missing.join(', ')}`, WAIT);
   for (const { name, unreached } of nodes) {
     const other = unreached?.find((node) => voters.includes(node));
     if (other === undefined || !voters.includes(name)) continue;

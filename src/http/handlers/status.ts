@@ -18,6 +18,7 @@ export async function status(
     200,
     await administration.status({
       ...page,
+      ...(parameters.get('changing') === 'true' && { changing: true }),
       ...(parameters.get('holes') === 'true' && { holes: true }),
     }),
   );

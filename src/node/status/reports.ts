@@ -23,6 +23,8 @@ export interface StatusPage {
   readonly limit?: number | undefined;
   /** Those after this name, in the order of their names. */
   readonly after?: string | undefined;
+  /** Only tables that are being created or deleted, or whose indexes or shards change. `after` does not apply. */
+  readonly changing?: true | undefined;
   /** Also lists the holes of all tables. Each leader then compares all of its shards with the map. */
   readonly holes?: true | undefined;
 }
@@ -71,9 +73,10 @@ async function missingIn(
 /** The tables of the page and the one after them; undefined: all tables. */
 function tablesFrom(
   { tables }: ClusterMap,
-  { table, limit, after }: StatusPage,
+  { table, limit, after, changing }: StatusPage,
 ): readonly Table[] | undefined {
   if (table !== undefined) return [lookupOf(tables).named(table) ?? []].flat();
+  if (changing) return lookupOf(tables).changing().slice(0, limit);
   if (limit === undefined && after === undefined) return undefined;
   return lookupOf(tables).after(after ?? '', (limit ?? tables.length) + 1);
 }

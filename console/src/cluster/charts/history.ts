@@ -1,0 +1,39 @@
+import type { Sample } from '../../../../src/monitor/index.ts';
+import type { ClusterHistory } from '../../../../src/node/index.ts';
+import { admin } from '../../api/index.ts';
+
+const HOUR_MS = 3_600_000;
+/** A request overlaps the last one by so much, so that its own duration leaves no gap. */
+const OVERLAP_SECONDS = 15;
+
+/** It outlives the screen, so that a return to it fetches only the new samples. */
+let known: { readonly history: ClusterHistory; readonly askedAt: number } | undefined;
+
+/** Fetches the samples since the last call, and returns those of the last hour. A node that is down keeps the samples that it had. */
+export async function loadHistory(signal: AbortSignal): Promise<ClusterHistory> {
+  const get = (query: string) =>
+    admin<ClusterHistory>('GET', `/_flotilla/history${query}`, undefined, { signal });
+  // Unlike `performance.now`, this clock goes on while the computer sleeps.
+  const askedAt = Date.now();
+  const before = known?.history;
+  const seconds = known && Math.ceil(Math.abs(askedAt - known.askedAt) / 1000) + OVERLAP_SECONDS;
+  let fresh = await get(seconds === undefined ? '' : `?seconds=${seconds}`);
+  const nodeBefore = (name: string) => before?.nodes.find((node) => node.name === name);
+  const isBack = fresh.nodes.some(
+    ({ name, state }) => state === 'up' && nodeBefore(name)?.state !== 'up',
+  );
+  // A node that was cut off has samples from that time.
+  if (before && isBack) fresh = await get('');
+  const nodes = fresh.nodes.map((node) => ({
+    ...node,
+    samples: merged(nodeBefore(node.name)?.samples ?? [], node.samples),
+  }));
+  known = { history: { ...fresh, nodes }, askedAt };
+  return known.history;
+}
+
+function merged(old: readonly Sample[], fresh: readonly Sample[]): readonly Sample[] {
+  const [first, last] = [fresh[0], fresh.at(-1)];
+  if (!first || !last) return old;
+  return [...old.filter(({ time }) => time < first.time && time > last.time - HOUR_MS), ...fresh];
+}

@@ -1,0 +1,154 @@
+// Turns the samples of nodes into the lines of charts.
+import type { RequestKind, Sample } from '../../../../src/monitor/index.ts';
+import type { ClusterHistory } from '../../../../src/node/index.ts';
+
+export interface Series {
+  readonly label: string;
+  /** The name of a color in styles/tokens.css. */
+  readonly color: string;
+  readonly isDashed?: boolean;
+  /** Null where nothing was measured. */
+  readonly values: readonly (number | null)[];
+}
+
+/** The samples of all chosen nodes for one time. */
+export type Slot = readonly (Sample & { readonly node: string })[];
+
+export interface Timeline {
+  /** In seconds since 1970. */
+  readonly times: readonly number[];
+  readonly slots: readonly Slot[];
+  readonly seconds: number;
+  readonly bucketsMs: readonly number[];
+}
+
+const COLORS = 6;
+
+const REASONS = new Map([
+  ['node-overload', 'Node overloaded'],
+  ['provisioned', 'Provisioned throughput'],
+  ['limits', 'Limit of a key or table'],
+  ['table-writes', 'Too many writes to a table'],
+  ['stored-responses', 'Too many stored responses'],
+  ['transactions', 'Too many large transactions'],
+  ['lock-queue', 'Waiting for locked items'],
+  ['resharding', 'Shard is moving or splitting'],
+  ['replication', 'Replicas are behind'],
+  ['disk-reads', 'Waiting for the disk'],
+  ['network', 'Network congested'],
+  ['index-behind', 'Index is behind'],
+  ['disk-full', 'Disk full'],
+  ['no-leader', 'No leader'],
+]);
+
+/** The last `spanMs` up to the newest sample. Undefined if there is none yet. */
+export function timelineOf(
+  history: ClusterHistory,
+  node: string,
+  spanMs: number,
+): Timeline | undefined {
+  const { sampleMs, bucketsMs, nodes } = history;
+  const placeOf = ({ time }: Sample) => Math.round(time / sampleMs);
+  const ends = nodes.flatMap(({ state, samples }) =>
+    state === 'up' ? samples.slice(-1).map(placeOf) : [],
+  );
+  if (ends.length === 0) return undefined;
+  // Some nodes may be just about to take the newest sample, and a sum without them would look like a drop.
+  const newest = Math.max(...ends);
+  const last = ends.includes(newest - 1) ? newest - 1 : newest;
+  const first = last - spanMs / sampleMs;
+  const slots = Array.from({ length: last - first + 1 }, (): Slot[number][] => []);
+  for (const { name, samples } of nodes) {
+    if (node !== '' && name !== node) continue;
+    for (const sample of samples) slots[placeOf(sample) - first]?.push({ ...sample, node: name });
+  }
+  const seconds = sampleMs / 1000;
+  return { times: slots.map((_, at) => (first + at) * seconds), slots, seconds, bucketsMs };
+}
+
+export function throughputOf(timeline: Timeline): readonly Series[] {
+  const count = (kind: RequestKind) => ratesOf(timeline, (sample) => sum(sample[kind] ?? []));
+  return [
+    { label: 'Reads', color: 'chart-1', values: count('reads') },
+    { label: 'Writes', color: 'chart-2', values: count('writes') },
+    { label: 'PartiQL and others', color: 'chart-6', values: count('others') },
+    {
+      label: 'Failed',
+      color: 'chart-5',
+      values: ratesOf(timeline, ({ failures = 0 }) => failures),
+    },
+  ];
+}
+
+export function latencyOf({ slots, bucketsMs }: Timeline): readonly Series[] {
+  const kinds = [
+    ['reads', 'Reads', 'chart-1'],
+    ['writes', 'Writes', 'chart-2'],
+  ] as const;
+  return kinds.flatMap(([kind, label, color]) => {
+    const histograms = slots.map((slot) =>
+      Array.from({ length: bucketsMs.length + 1 }, (_, at) =>
+        sum(slot.map((one) => one[kind]?.[at] ?? 0)),
+      ),
+    );
+    return [50, 99].map((percent) => ({
+      label: `${label} p${percent}`,
+      color,
+      isDashed: percent === 99,
+      values: histograms.map((counts) => quantileOf(counts, bucketsMs, percent / 100)),
+    }));
+  });
+}
+
+/** Only the reasons that have occurred. */
+export function throttlingOf(timeline: Timeline): readonly Series[] {
+  const reasons = new Set(
+    timeline.slots.flat().flatMap(({ throttled = {} }) => Object.keys(throttled)),
+  );
+  return [...reasons].map((reason, at) => ({
+    label: REASONS.get(reason) ?? reason,
+    color: colorAt(at + 2),
+    values: ratesOf(timeline, ({ throttled }) => throttled?.[reason] ?? 0),
+  }));
+}
+
+/** The used part of each node's file system, in percent. */
+export function disksOf({ slots }: Timeline): readonly Series[] {
+  const names = new Set(slots.flat().flatMap(({ node, disk }) => (disk ? node : [])));
+  return [...names].sort().map((name, at) => ({
+    label: name,
+    color: colorAt(at),
+    values: slots.map((slot) => {
+      const disk = slot.find(({ node }) => node === name)?.disk;
+      return disk ? 100 * (1 - disk.freeBytes / disk.sizeBytes) : null;
+    }),
+  }));
+}
+
+function ratesOf({ slots, seconds }: Timeline, countOf: (sample: Sample) => number) {
+  return slots.map((slot) => (slot.length > 0 ? sum(slot.map(countOf)) / seconds : null));
+}
+
+/** Assumes that the durations of a bucket are spread evenly, as Prometheus does. */
+function quantileOf(
+  counts: readonly number[],
+  boundsMs: readonly number[],
+  share: number,
+): number | null {
+  let rank = share * sum(counts);
+  if (rank === 0) return null;
+  for (const [at, count] of counts.entries()) {
+    const low = boundsMs[at - 1] ?? 0;
+    if (rank <= count) return low + (((boundsMs[at] ?? low) - low) * rank) / count;
+    rank -= count;
+  }
+  return null;
+}
+
+function colorAt(index: number): string {
+  return `chart-${(index % COLORS) + 1}`;
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((all, one) => all + one, 0);
+}

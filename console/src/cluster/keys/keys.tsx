@@ -1,0 +1,159 @@
+import { useState } from 'preact/hooks';
+import { hasCode, settings } from '../../api/index.ts';
+import { formatTime } from '../../format.ts';
+import { href } from '../../router.ts';
+import { Badge, Button, Card, EmptyState, Notice, Table, useLoad } from '../../ui/index.ts';
+import { Awaited, RefreshError } from '../parts.tsx';
+import { formatRate, listed } from '../words.ts';
+import { type AccessKey, type Change, listKeys, nameOfPolicy } from './api.ts';
+import { EditDialog, isOwn, RevokeDialog, RotateDialog, SecretDialog } from './dialogs.tsx';
+
+type Asked =
+  | { readonly kind: 'create' }
+  | { readonly kind: 'edit' | 'rotate' | 'revoke'; readonly key: AccessKey };
+
+export function Keys() {
+  const loaded = useLoad(listKeys, []);
+  const [asked, setAsked] = useState<Asked>();
+  const [change, setChange] = useState<Change>();
+  const { error } = loaded;
+  if (hasCode(error, 'AccessDeniedException') && error.message.includes('--master-key')) {
+    return (
+      <Card flush>
+        <EmptyState icon="key" title="This cluster runs without access keys">
+          It takes requests with any credentials. To require keys, create a master key with{' '}
+          <code>flotilla keys master</code>, and start each node with <code>--master-key</code> and{' '}
+          <code>--auth</code>.
+        </EmptyState>
+      </Card>
+    );
+  }
+  if (hasCode(error, 'MissingAuthenticationTokenException')) {
+    return (
+      <Card flush>
+        <EmptyState
+          icon="lock"
+          title="Sign in to see the access keys"
+          actions={
+            <Button variant="primary" href={href(['sign-in'])}>
+              Sign in
+            </Button>
+          }
+        >
+          This needs a key, although {settings().node} runs without <code>--auth</code>.
+        </EmptyState>
+      </Card>
+    );
+  }
+  const shared = {
+    onClose: () => setAsked(undefined),
+    onDone(done: Change) {
+      setChange(done);
+      loaded.reload();
+    },
+  };
+  const create = (
+    <Button variant="primary" icon="plus" onClick={() => setAsked({ kind: 'create' })}>
+      Create key
+    </Button>
+  );
+  const unreached = change?.unreached ?? [];
+  return (
+    <>
+      <RefreshError value={loaded} />
+      {unreached.length > 0 && (
+        <Notice tone="warning" title={`The change has not reached ${listed(unreached)}`}>
+          A node learns of it when it is back.
+        </Notice>
+      )}
+      <Awaited value={loaded} right="flotilla:ListKeys">
+        {(keys) =>
+          keys.length === 0 ? (
+            <Card flush>
+              <EmptyState icon="key" title="There are no access keys yet" actions={create}>
+                Give each program and each person a key of their own, with only the rights that they
+                need.
+              </EmptyState>
+            </Card>
+          ) : (
+            <Card
+              title="Access keys"
+              description="Programs sign their requests with these keys, and people sign in with them."
+              actions={create}
+              flush
+            >
+              <KeyTable keys={keys} onAsk={setAsked} />
+            </Card>
+          )
+        }
+      </Awaited>
+      {asked?.kind === 'create' && <EditDialog {...shared} />}
+      {asked?.kind === 'edit' && <EditDialog accessKey={asked.key} {...shared} />}
+      {asked?.kind === 'rotate' && <RotateDialog accessKey={asked.key} {...shared} />}
+      {asked?.kind === 'revoke' && <RevokeDialog accessKey={asked.key} {...shared} />}
+      {!asked && change?.credentials && (
+        <SecretDialog credentials={change.credentials} onClose={() => setChange({ unreached })} />
+      )}
+    </>
+  );
+}
+
+function KeyTable({ keys, onAsk }: { keys: readonly AccessKey[]; onAsk(asked: Asked): void }) {
+  const actions = [
+    ['edit', 'Edit'],
+    ['rotate', 'Rotate'],
+    ['revoke', 'Revoke'],
+  ] as const;
+  return (
+    <Table
+      label="Access keys"
+      rows={keys}
+      rowKey={({ name }) => name}
+      columns={[
+        {
+          header: 'Name',
+          cell: (key) => (
+            <span class="row">
+              <strong>{key.name}</strong>
+              {isOwn(key) && <Badge tone="info">You</Badge>}
+            </span>
+          ),
+        },
+        { header: 'Policy', cell: ({ policy }) => <Badge>{nameOfPolicy(policy)}</Badge> },
+        {
+          header: 'Access key ID',
+          cell: ({ ids }) =>
+            ids.map(({ accessKeyId, expiresAt }) => (
+              <div key={accessKeyId}>
+                <span class="mono">{accessKeyId}</span>
+                {expiresAt && (
+                  <div class="field-hint">until {formatTime(Date.parse(expiresAt))}</div>
+                )}
+              </div>
+            )),
+        },
+        { header: 'Rate', cell: ({ rate }) => (rate === 0 ? 'Any' : formatRate(rate)) },
+        { header: 'Secret created', cell: ({ rotatedAt }) => formatTime(Date.parse(rotatedAt)) },
+        {
+          header: 'Actions',
+          hideHeader: true,
+          align: 'end',
+          cell: (key) => (
+            <span class="row">
+              {actions.map(([kind, text]) => (
+                <Button
+                  key={kind}
+                  small
+                  label={`${text} ${key.name}`}
+                  onClick={() => onAsk({ kind, key })}
+                >
+                  {text}
+                </Button>
+              ))}
+            </span>
+          ),
+        },
+      ]}
+    />
+  );
+}

@@ -1,0 +1,77 @@
+import { counted } from '../../format.ts';
+import { ConfirmDialog, Notice, toast } from '../../ui/index.ts';
+import { groupsOn, type Status, sendCommand } from '../status.ts';
+import { listed } from '../words.ts';
+
+export interface NodeCommand {
+  readonly kind: 'drain-node' | 'undrain-node' | 'remove-node';
+  readonly node: string;
+}
+
+const REPLICAS_WANTED = 3;
+
+export function NodeDialog(props: {
+  command: NodeCommand;
+  status: Status;
+  onDone(): void;
+  onClose(): void;
+}) {
+  const { command, status, onDone, onClose } = props;
+  const { kind, node } = command;
+  const shared = (verb: string, outcome: string) => ({
+    title: `${verb} ${node}?`,
+    action: `${verb} node`,
+    onClose,
+    async onConfirm() {
+      await sendCommand(command);
+      toast(`${node} ${outcome}`);
+      onDone();
+    },
+  });
+  if (kind === 'undrain-node') {
+    return (
+      <ConfirmDialog {...shared('Undrain', 'gets replicas again')}>
+        <p>
+          {node} keeps the replicas that it still has, and gets its share of the others again. They
+          are copied in the background while the cluster serves requests.
+        </p>
+      </ConfirmDialog>
+    );
+  }
+  if (kind === 'remove-node') {
+    return (
+      <ConfirmDialog {...shared('Remove', 'is removed')} danger typeToConfirm={node}>
+        <p>
+          {node} leaves the cluster for good. Its process exits and refuses to start with its old
+          data directory, so stop its supervisor, too. It holds no replicas, and no data is lost.
+        </p>
+      </ConfirmDialog>
+    );
+  }
+  const others = status.nodes.filter(({ name, drain }) => name !== node && !drain);
+  const isFragile = others.length < REPLICAS_WANTED;
+  return (
+    <ConfirmDialog
+      {...shared('Drain', 'is being drained')}
+      danger={isFragile}
+      disabled={others.length === 0}
+    >
+      <p>
+        {node} gives up its {counted(groupsOn(status, node).length, 'replica')}
+        {others.length > 0 && `, and the data stays on ${listed(others.map(({ name }) => name))}`}.
+        Copies are made in the background while the cluster serves requests. Afterwards you can
+        remove the node, or undrain it.
+      </p>
+      {others.length === 0 && <Notice tone="bad" title="No other node could take its data" />}
+      {isFragile && others.length > 0 && (
+        <Notice
+          tone="warning"
+          title={`Only ${counted(others.length, 'copy', 'copies')} of each item will be left`}
+        >
+          The failure of one more node would then stop the cluster. Add a node first to keep three
+          copies.
+        </Notice>
+      )}
+    </ConfirmDialog>
+  );
+}

@@ -1,0 +1,58 @@
+import { useEffect } from 'preact/hooks';
+import type { ClusterStatus } from '../../../src/node/index.ts';
+import { admin } from '../api/index.ts';
+import type { Loaded } from '../ui/index.ts';
+import { usePoll } from './poll.ts';
+
+export type Status = ClusterStatus;
+export type NodeStatus = Status['nodes'][number];
+export type Group = Status['groups'][number];
+export type TableStatus = Status['tables'][number];
+export type Shard = TableStatus['shards'][number];
+
+/** A status has at most so many tables, so that thousands of them cost no more than a few. */
+export const PAGE_TABLES = 50;
+
+export interface Snapshot {
+  /** The query that has chosen the tables. */
+  readonly query: string;
+  readonly status: Status;
+  /** The tables whose shards or indexes change, whether or not the query has chosen them. */
+  readonly changing: readonly TableStatus[];
+}
+
+/** Follows the status. When the query changes, the last snapshot stays until the next one is there. */
+export function useStatus(query: string, refreshMs: number): Loaded<Snapshot> {
+  const loaded = usePoll((signal) => snapshotOf(query, signal), refreshMs);
+  const isOutdated = loaded.data !== undefined && loaded.data.query !== query;
+  useEffect(() => {
+    if (isOutdated) loaded.reload();
+  }, [isOutdated, query]);
+  return loaded;
+}
+
+async function snapshotOf(query: string, signal: AbortSignal): Promise<Snapshot> {
+  const get = (search: string) =>
+    admin<Status>('GET', `/_flotilla/status?${search}`, undefined, { signal });
+  const status = await get(query);
+  const { tables, totals } = status;
+  const mayLackSome = totals.changing > 0 && tables.length < totals.tables;
+  const all = mayLackSome ? (await get(`changing=true&limit=${PAGE_TABLES}`)).tables : tables;
+  return { query, status, changing: all.filter(isChanging) };
+}
+
+function isChanging({ status, shards }: TableStatus): boolean {
+  return status !== 'ACTIVE' || shards.some(isBusy);
+}
+
+export function isBusy({ movingTo, becomes, state }: Shard): boolean {
+  return movingTo !== 0 || becomes !== '' || state !== 'serving';
+}
+
+export function sendCommand(command: object): Promise<unknown> {
+  return admin('POST', '/_flotilla/commands', command);
+}
+
+export function groupsOn({ groups }: Status, node: string): readonly Group[] {
+  return groups.filter(({ lag, learners }) => Object.hasOwn(lag, node) || learners.includes(node));
+}
