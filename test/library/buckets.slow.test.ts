@@ -12,6 +12,7 @@ import {
 } from '@aws-sdk/client-dynamodb';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { startCluster } from '../../src/index.ts';
+import { ITEM_FORMATS } from '../../src/server/item-formats.ts';
 import { until } from '../process/processes.ts';
 
 // Exports and imports with the real SDK, the real formats and directories as buckets.
@@ -243,4 +244,20 @@ it('[P10] has its buckets beside its backups by default, and refuses one that ov
   expect(
     String(await readFile(join(directory, 'backups/buckets/archives', done?.ExportManifest ?? ''))),
   ).toContain('"itemCount":0');
+});
+
+it('[P11] a source that fails in the middle of a compressed file is never taken for its end', async () => {
+  const error = new Error('the store is away');
+  async function* failing<T>(first: T) {
+    yield first;
+    throw error;
+  }
+  await expect(ITEM_FORMATS.dataFile(failing(new Map()), 'ion')).rejects.toBe(error);
+  const format = { format: 'csv', compression: 'gzip', keys: [] } as const;
+  const rows = ITEM_FORMATS.rows(
+    failing(gzipSync('id\na\n').subarray(0, 12)),
+    format,
+    async () => {},
+  );
+  await expect(rows[Symbol.asyncIterator]().next()).rejects.toBe(error);
 });

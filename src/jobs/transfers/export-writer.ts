@@ -19,6 +19,8 @@ interface ExportState {
   readonly files: readonly (ExportedFile & { readonly bytes: number })[];
   /** The key of the first item that no file has, in Base64. Undefined: the files have all items. */
   readonly next: string | undefined;
+  /** When the last file was written. It is the end of the export, so that all leaders write the same manifests. */
+  readonly time: number;
 }
 
 /** A data file has as many bytes before its compression as so many files of the backup store. It is in memory until it is complete. */
@@ -96,6 +98,7 @@ export async function writeExport(
       state = {
         files: [...files, file],
         next: next.done ? undefined : encodeBase64(next.value.key),
+        time: backups.now(),
       };
       const { counts } = task.job;
       await task.checkpoint(state, {
@@ -115,7 +118,7 @@ export async function writeExport(
       `${JSON.stringify(lost.dataFileS3Key)} is missing or truncated: do all nodes have the same bucket?`,
     );
   const { id, uuid, beganAt, counts } = task.job;
-  const time = backups.now();
+  const { time } = state;
   const manifests = await task.formats.manifests(
     state.files.map(({ bytes: _, ...file }) => file),
     {

@@ -49,8 +49,8 @@ const IMPORTS_MAX = 2;
 const EXCUSES = ['InvalidExportTime', 'PointInTimeRecoveryUnavailable', 'NodesLost'];
 
 /**
- * Exports the tables of the ledger, and imports files with bad rows and repeated keys. Requests are repeated with their tokens until they
- * are answered. At rest, each export must equal the archive at its time, and each imported table its files (P11, P12).
+ * Exports the tables of the ledger, and imports files with bad rows and repeated keys. Requests that are not answered are repeated with their
+ * tokens. At rest, each export must equal the archive at its time, and each imported table its files (P11, P12).
  */
 export class TransferClient {
   readonly #world: World;
