@@ -62,11 +62,20 @@ test('[Z1] every operation has known actions, and is refused without a right whe
       UseLatestRestorableTime: true,
       PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
     };
+    const ofTransfer = {
+      TableArn: arn(table),
+      S3Bucket: 'exchange',
+      S3BucketSource: { S3Bucket: 'exchange' },
+      InputFormat: 'CSV',
+      TableCreationParameters: bodyFor(table),
+      ExportArn: `${arn(table)}/export/01767225600000-0123abcd`,
+      ImportArn: `${arn(table)}/import/01767225600000-0123abcd`,
+    };
     await expectAll(
       'denied',
       names.map((name) => [
         name,
-        onItems.get(name) ?? { ...bodyFor(table), ...ofStream, ...ofBackup },
+        onItems.get(name) ?? { ...bodyFor(table), ...ofStream, ...ofBackup, ...ofTransfer },
       ]),
     );
   }
