@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { defineConfig } from 'vite';
+import { defineConfig, normalizePath } from 'vite';
+
+const SERVER = normalizePath(join(import.meta.dirname, '../src/'));
 
 // Vite stays at version 6 for as long as `engines` in package.json admits a Node.js older than 20.19.
 export default defineConfig({
@@ -17,6 +19,8 @@ export default defineConfig({
     reportCompressedSize: false,
     // The editor is larger than the default, and is loaded on demand.
     chunkSizeWarningLimit: 600,
+    // The entry files of the server's folders name much that the console does not use.
+    rollupOptions: { treeshake: { moduleSideEffects: (id) => !id.startsWith(SERVER) } },
   },
 });
 

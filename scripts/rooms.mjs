@@ -34,7 +34,7 @@ const DIRECTLY = {
   doctor: ['service'],
   http: ['admission', 'audit', 'auth', 'doctor'],
   sim: ['http'],
-  platform: ['ports'],
+  platform: ['ports', 'bytes'],
   cli: ['sim', 'library', 'transfer'],
   transfer: ['triggers', 'tables'],
   triggers: ['client', 'platform', 'public-types'],

@@ -3,6 +3,7 @@ import './styles/base.css';
 import './styles/shell.css';
 import './styles/controls.css';
 import './styles/surfaces.css';
+import './styles/data.css';
 import { render } from 'preact';
 import { App } from './shell/app.tsx';
 

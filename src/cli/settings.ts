@@ -1,6 +1,7 @@
+import { UNDECODABLE } from '../bytes/index.ts';
 import { Command, InvalidArgumentError, type Option, type ParseOptionsResult } from 'commander';
 import { parse, TomlError } from 'smol-toml';
-import { readTextFileSync, UNDECODABLE } from '../platform/index.ts';
+import { readTextFileSync } from '../platform/index.ts';
 import { asking } from './arguments.ts';
 import { STORE_FLAGS } from './store-flags.ts';
 

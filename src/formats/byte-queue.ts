@@ -3,14 +3,14 @@ import type { Bytes } from './rows.ts';
 /** Takes bytes from a source in other portions than they come in. */
 export class ByteQueue {
   readonly #source: AsyncIterator<Uint8Array>;
-  #held: Buffer = Buffer.alloc(0);
+  #held: Uint8Array = new Uint8Array();
 
   constructor(bytes: Bytes) {
     this.#source = bytes[Symbol.asyncIterator]();
   }
 
   /** The next bytes, which stay in the queue. There are fewer only at the end. */
-  async peek(count: number): Promise<Buffer> {
+  async peek(count: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = [this.#held];
     for (let length = this.#held.length; length < count; ) {
       const next = await this.#source.next();
@@ -18,18 +18,18 @@ export class ByteQueue {
       parts.push(next.value);
       length += next.value.length;
     }
-    if (parts.length > 1) this.#held = Buffer.concat(parts);
+    if (parts.length > 1) this.#held = joined(parts);
     return this.#held.subarray(0, count);
   }
 
-  async take(count: number): Promise<Buffer> {
+  async take(count: number): Promise<Uint8Array> {
     const taken = await this.peek(count);
     this.#held = this.#held.subarray(taken.length);
     return taken;
   }
 
   /** All that is left, in chunks of at most this size. */
-  async *rest(bytesMax = 65_536): AsyncGenerator<Buffer> {
+  async *rest(bytesMax = 65_536): AsyncGenerator<Uint8Array> {
     while ((await this.peek(1)).length > 0) {
       yield await this.take(Math.min(this.#held.length, bytesMax));
     }
@@ -38,4 +38,14 @@ export class ByteQueue {
   async close(): Promise<void> {
     await this.#source.return?.();
   }
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let at = 0;
+  for (const part of parts) {
+    all.set(part, at);
+    at += part.length;
+  }
+  return all;
 }

@@ -46,9 +46,9 @@ export async function* decompress(
   }
 }
 
-function compressionOf(head: Buffer): Compression {
+function compressionOf(head: Uint8Array): Compression {
   if (head[0] === 0x1f && head[1] === 0x8b) return 'gzip';
-  return isZstd(head) ? 'zstd' : 'none';
+  return isZstd(Buffer.from(head)) ? 'zstd' : 'none';
 }
 
 async function* gunzip(bytes: Bytes, taken: () => number): AsyncGenerator<Uint8Array> {

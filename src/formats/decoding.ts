@@ -1,4 +1,4 @@
-import { encodingOf, UNDECODABLE } from '../platform/index.ts';
+import { encodingOf, UNDECODABLE, unitAt } from '../bytes/index.ts';
 import { ByteQueue } from './byte-queue.ts';
 import type { ReadOptions } from './options.ts';
 import { type Bytes, FormatError } from './rows.ts';
@@ -33,7 +33,7 @@ export async function* decode(
   const queue = new ByteQueue(bytes);
   try {
     const head = await queue.peek(8);
-    const other = OTHER_FILES.find(([magic]) => head.toString('latin1').startsWith(magic));
+    const other = OTHER_FILES.find(([magic]) => latin1Of(head).startsWith(magic));
     if (other) throw new FormatError(`it is ${other[1]}`);
     const { width, isBigEndian } = encodingOf(head);
     if (isStrict) yield* decodeAs('utf-8', queue);
@@ -41,7 +41,7 @@ export async function* decode(
     else if (width === 2) yield* decodeAs(isBigEndian ? 'utf-16be' : 'utf-16le', queue);
     else
       yield* decodeAs(
-        head.toString().startsWith('\ufeff') ? 'utf-8' : (encoding ?? 'utf-8'),
+        latin1Of(head).startsWith('\xef\xbb\xbf') ? 'utf-8' : (encoding ?? 'utf-8'),
         queue,
       );
   } finally {
@@ -51,7 +51,7 @@ export async function* decode(
 
 async function* decodeAs(label: string, queue: ByteQueue): AsyncGenerator<string> {
   const decoder = new TextDecoder(label, { fatal: true });
-  const decoded = (chunk: Buffer, stream: boolean) => {
+  const decoded = (chunk: Uint8Array, stream: boolean) => {
     try {
       return decoder.decode(chunk, { stream });
     } catch {
@@ -59,14 +59,14 @@ async function* decodeAs(label: string, queue: ByteQueue): AsyncGenerator<string
     }
   };
   for await (const chunk of queue.rest()) yield decoded(chunk, true);
-  yield decoded(Buffer.alloc(0), false);
+  yield decoded(new Uint8Array(), false);
 }
 
 /** Only its line ends count. */
-function textBeforeFault(encoding: string, chunk: Buffer): string {
+function textBeforeFault(encoding: string, chunk: Uint8Array): string {
   // The chunk may begin within a character, and may have the replacement character as such.
-  const cleaned = chunk.toString('latin1').replaceAll(/^[\x80-\xbf]+|\xef\xbf\xbd/g, '');
-  const bytes = encoding === 'utf-8' ? Buffer.from(cleaned, 'latin1') : chunk;
+  const cleaned = latin1Of(chunk).replaceAll(/^[\x80-\xbf]+|\xef\xbf\xbd/g, '');
+  const bytes = encoding === 'utf-8' ? Uint8Array.from(cleaned, (one) => one.charCodeAt(0)) : chunk;
   const text = new TextDecoder(encoding).decode(bytes, { stream: true });
   return text.slice(0, Math.max(0, text.indexOf(UNDECODABLE)));
 }
@@ -77,10 +77,14 @@ async function* decodeUtf32(queue: ByteQueue, isBigEndian: boolean): AsyncGenera
     let text = '';
     for (let at = 0; at < chunk.length; at += 4) {
       if (at + 4 > chunk.length) throw new Undecodable('utf-32', text);
-      const point = isBigEndian ? chunk.readUInt32BE(at) : chunk.readUInt32LE(at);
+      const point = unitAt(chunk, at, { width: 4, isBigEndian });
       if (point > 0x10ffff || point >> 11 === 0x1b) throw new Undecodable('utf-32', text);
       text += String.fromCodePoint(point);
     }
     yield isFirst ? text.replace(/^\ufeff/, '') : text;
   }
+}
+
+function latin1Of(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
 }

@@ -1,5 +1,5 @@
+import { nameOfCharacter } from '../bytes/index.ts';
 import { MAX_ITEM_BYTES } from '../item/index.ts';
-import { nameOfCharacter } from '../platform/index.ts';
 import type { Members } from './members.ts';
 import { shown } from './rows.ts';
 import { SyntaxFault, type TextWindow } from './text-window.ts';

@@ -1,4 +1,5 @@
 // Plain values of JavaScript become typed values in the JSON of the API. `place` is what a TypeError calls the value.
+import { encodeBase64 } from '../item/index.ts';
 import { isMembers, kindOf, type Members, mapMembers } from './members.ts';
 
 /** Whether the value of a key is typed. A plain key is never an object, whereas any other plain attribute may look like `{ S: 'a' }`. */
@@ -65,8 +66,9 @@ function isBytes(value: unknown): value is ArrayBufferView | ArrayBuffer {
 }
 
 function base64Of(bytes: ArrayBufferView | ArrayBuffer): string {
-  const buffer = ArrayBuffer.isView(bytes)
-    ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    : Buffer.from(bytes);
-  return buffer.toString('base64');
+  return encodeBase64(
+    ArrayBuffer.isView(bytes)
+      ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+      : new Uint8Array(bytes),
+  );
 }

@@ -14,15 +14,18 @@ export type Row =
 export class FormatError extends Error {
   /** The option with which the file could be read. */
   readonly remedy: 'encoding' | 'types' | 'decimal' | 'header' | 'expansion' | undefined;
+  /** The column that needs a type, if the remedy is `types`. */
+  readonly column: string | undefined;
 
-  constructor(reason: string, line?: number, remedy?: FormatError['remedy']) {
+  constructor(reason: string, line?: number, remedy?: FormatError['remedy'], column?: string) {
     super(line === undefined ? reason : `line ${line}: ${reason}`);
     this.remedy = remedy;
+    this.column = column;
   }
 
   /** The same error with the name of its file. */
   in(file: string): FormatError {
-    return new FormatError(`${file}: ${this.message}`, undefined, this.remedy);
+    return new FormatError(`${file}: ${this.message}`, undefined, this.remedy, this.column);
   }
 }
 

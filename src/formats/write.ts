@@ -8,6 +8,7 @@ import {
 import { csvLine, protectedText } from './csv/write.ts';
 
 const CHUNK_LENGTH = 65_536;
+const ENCODER = new TextEncoder();
 
 export type WriteOptions =
   /** `dynamodb-json` and `ion` are the lines of DynamoDB's export. In plain JSON, sets become lists and bytes become Base64. */
@@ -33,10 +34,10 @@ export async function* writeItems(
     text += separator + textOf(item);
     separator = between;
     if (text.length < CHUNK_LENGTH) continue;
-    yield Buffer.from(text);
+    yield ENCODER.encode(text);
     text = '';
   }
-  yield Buffer.from(text + foot);
+  yield ENCODER.encode(text + foot);
 }
 
 interface Layout {

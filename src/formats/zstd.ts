@@ -113,7 +113,7 @@ async function* blocksOf(queue: ByteQueue, header: Header): AsyncGenerator<Uint8
 async function exactly(queue: ByteQueue, count: number): Promise<Buffer> {
   const bytes = await queue.take(count);
   if (bytes.length < count) throw damaged('unexpected end of file');
-  return bytes;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 function damaged(reason: string): FormatError {

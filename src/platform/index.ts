@@ -6,7 +6,6 @@ export { type DiskSystem, fileSystemRoom, nodeDisk } from './disk.ts';
 export { codeOf, isError } from './errors.ts';
 export { spaceOutCollections } from './heap.ts';
 export { nodeHost } from './host.ts';
-export { nameOfCharacter } from './json-fault.ts';
 export { type DirectoryLock, lockDirectory } from './lock.ts';
 export { DirectoryLockedError } from './lock-within.ts';
 export { nodeNetwork, splitAddress } from './network.ts';
@@ -14,10 +13,8 @@ export { openFiles, openFilesMax } from './open-files.ts';
 export { nodeRandom } from './random.ts';
 export {
   appendLineSync,
-  encodingOf,
   readTextFile,
   readTextFileSync,
-  UNDECODABLE,
 } from './text-file.ts';
 export { TlsAcceptor } from './tls/acceptor.ts';
 export { CLUSTER_URI, certificatesIn, clustersOf, subjectOf } from './tls/certificates.ts';

@@ -1,3 +1,5 @@
+import { nameOfCharacter } from '../bytes/index.ts';
+
 // The errors of JSON.parse differ between versions of Node.js, and many of them have no position.
 
 const SPACE = /[ \t\n\r]*/y;
@@ -14,15 +16,6 @@ export function jsonFault(text: string): string | undefined {
   const column = [...(lines.at(-1) ?? '')].length + 1;
   const found = nameOfCharacter(text.codePointAt(scanner.at));
   return `line ${lines.length}, column ${column}: expected ${expected}, found ${found}`;
-}
-
-/** What a message calls the character at which a parser has stopped. */
-export function nameOfCharacter(codePoint: number | undefined): string {
-  if (codePoint === undefined) return 'the end of the file';
-  const character = String.fromCodePoint(codePoint);
-  if (character === '\n') return 'the end of the line';
-  if (!/[\p{C}\p{Z}]/u.test(character)) return JSON.stringify(character);
-  return `the character U+${codePoint.toString(16).toUpperCase().padStart(4, '0')}`;
 }
 
 /** Its methods return what was expected at the first fault, where `at` then stands, or undefined if there is no fault. */

@@ -1,28 +1,10 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { type Encoding, encodingOf, UNDECODABLE, unitAt } from '../bytes/index.ts';
 
 // The reader of all files that users bring: configuration, policies, master keys and PEM files.
 // Windows PowerShell writes UTF-16, and other programs add byte order marks and their own line ends.
 
-/** What stands in a text for bytes that are not valid in its encoding, such as a letter in Windows-1252. */
-export const UNDECODABLE = '\ufffd';
-
-interface Encoding {
-  /** The bytes of a code unit. */
-  readonly width: 1 | 2 | 4;
-  readonly isBigEndian: boolean;
-}
-
-const UTF_8: Encoding = { width: 1, isBigEndian: false };
-/** The byte order mark of little-endian UTF-32 begins with that of UTF-16, so UTF-32 is tried first. */
-const WIDE: readonly Encoding[] = [
-  { width: 4, isBigEndian: false },
-  { width: 4, isBigEndian: true },
-  { width: 2, isBigEndian: false },
-  { width: 2, isBigEndian: true },
-];
-const BYTE_ORDER_MARK = 0xfeff;
-const ASCII_MAX = 0x7f;
 const CODE_POINT_MAX = 0x10ffff;
 /** A line of a PEM file or a master key, with one byte for each character. */
 const NARROW_LINE = /[ -~]{64}/;
@@ -65,15 +47,6 @@ export function decodeText(bytes: Buffer): string {
     .replaceAll(/^\ufeff/gm, '');
 }
 
-/** Each of these files begins with a byte order mark or a character of ASCII, which tells the encoding. */
-export function encodingOf(bytes: Buffer): Encoding {
-  const fits = (encoding: Encoding) => {
-    const first = bytes.length < encoding.width ? 0 : unitAt(bytes, 0, encoding);
-    return first === BYTE_ORDER_MARK || (first > 0 && first <= ASCII_MAX);
-  };
-  return WIDE.find(fits) ?? UTF_8;
-}
-
 function decode(bytes: Buffer, encoding: Encoding): string {
   const { width } = encoding;
   if (width === 1) {
@@ -88,8 +61,4 @@ function decode(bytes: Buffer, encoding: Encoding): string {
   }
   // The way through UTF-8 replaces halves of surrogate pairs.
   return Buffer.from(text).toString() + (bytes.length % width === 0 ? '' : UNDECODABLE);
-}
-
-function unitAt(bytes: Buffer, at: number, { width, isBigEndian }: Encoding): number {
-  return isBigEndian ? bytes.readUIntBE(at, width) : bytes.readUIntLE(at, width);
 }

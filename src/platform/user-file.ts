@@ -1,5 +1,6 @@
+import { UNDECODABLE } from '../bytes/index.ts';
 import { jsonFault } from './json-fault.ts';
-import { readTextFileSync, UNDECODABLE } from './text-file.ts';
+import { readTextFileSync } from './text-file.ts';
 
 // These functions throw errors of one line that names the file.
 

@@ -1,5 +1,6 @@
 import type { CollectionTag, ScalarTag } from 'yaml';
-import { checkDecoded, checkJson, readUserFile, UNDECODABLE } from '../platform/index.ts';
+import { UNDECODABLE } from '../bytes/index.ts';
+import { checkDecoded, checkJson, readUserFile } from '../platform/index.ts';
 
 /** The functions of CloudFormation that have a short tag, such as `!Sub` for `Fn::Sub`. */
 const FUNCTIONS =

@@ -1,3 +1,4 @@
+import { UNDECODABLE } from '../../src/bytes/index.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +7,6 @@ import {
   appendLineSync,
   readTextFile,
   readTextFileSync,
-  UNDECODABLE,
 } from '../../src/platform/index.ts';
 import { ENCODINGS } from '../support/encodings.ts';
 

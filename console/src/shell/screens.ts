@@ -12,6 +12,24 @@ export interface Screen {
 /** The navigation, in its order. The code of a screen is loaded when it is first shown. */
 export const SCREENS: readonly Screen[] = [
   {
+    path: 'tables',
+    label: 'Tables',
+    icon: 'table',
+    load: async () => (await import('../data/tables/screen.tsx')).TablesScreen,
+  },
+  {
+    path: 'partiql',
+    label: 'PartiQL',
+    icon: 'terminal',
+    load: async () => (await import('../data/partiql/screen.tsx')).PartiqlScreen,
+  },
+  {
+    path: 'backups',
+    label: 'Backups',
+    icon: 'archive',
+    load: async () => (await import('../data/backups/screen.tsx')).BackupsScreen,
+  },
+  {
     path: 'cluster',
     label: 'Cluster',
     icon: 'cluster',

@@ -27,6 +27,8 @@ export function Dialog(props: {
       ref={dialog}
       class={props.wide ? 'dialog wide' : 'dialog'}
       aria-labelledby={id}
+      // A browser closes it at a second Escape without asking, but only the owner may decide that.
+      onClose={() => dialog.current?.showModal()}
       onCancel={(event) => {
         // A file input has an event of the same name.
         if (event.target !== dialog.current) return;

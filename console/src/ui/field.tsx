@@ -83,7 +83,7 @@ interface Choice<T extends string> {
   readonly value: T;
   /** The value and the text of each option. */
   readonly options: readonly (readonly [T, string])[];
-  onChange(value: T): void;
+  onChange(value: NoInfer<T>): void;
 }
 
 export function SelectField<T extends string>(props: Labeled & Choice<T>) {

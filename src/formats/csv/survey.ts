@@ -139,7 +139,7 @@ function typeOf(name: string, tally: Tally, decimal: DecimalMark | undefined): C
   if (!other) return 'N';
   if (2 * tally.numbers[mark] <= tally.cells) return 'S';
   const reason = `most cells of the column ${shown(name)} are numbers, but ${shown(other.cell)} is not`;
-  throw new FormatError(reason, other.line, 'types').in(other.file);
+  throw new FormatError(reason, other.line, 'types', name).in(other.file);
 }
 
 function unclear(name: string, { file, line, cell }: Example): FormatError {

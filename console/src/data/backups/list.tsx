@@ -1,0 +1,212 @@
+import { useState } from 'preact/hooks';
+import { dynamodb } from '../../api/index.ts';
+import { formatBytes, formatTime } from '../../format.ts';
+import { href, navigate } from '../../router.ts';
+import {
+  Await,
+  Button,
+  Card,
+  ConfirmDialog,
+  EmptyState,
+  TextField,
+  toast,
+  useLoad,
+} from '../../ui/index.ts';
+import { listTables } from '../calls.ts';
+import { StatusBadge } from '../tables/badges.tsx';
+import { NAME_RULE, nameProblem } from '../tables/definition.ts';
+import { type SizedColumn, VirtualTable } from '../virtual-table.tsx';
+
+const CREATING_REFRESH_MS = 1_000;
+
+interface Backup {
+  readonly BackupArn: string;
+  readonly BackupName: string;
+  readonly BackupStatus: string;
+  readonly BackupType: string;
+  readonly BackupSizeBytes: number;
+  readonly BackupCreationDateTime: number;
+  readonly TableName: string;
+}
+
+type Asking = { kind: 'create' } | { kind: 'restore' | 'delete'; backup: Backup };
+
+/** The backups of one table, or of all. */
+export function BackupList({ table }: { table?: string }) {
+  const backups = useLoad(
+    (signal) => listBackups(table, signal),
+    [table],
+    (all) => (all.some((one) => one.BackupStatus === 'CREATING') ? CREATING_REFRESH_MS : undefined),
+  );
+  const [asking, setAsking] = useState<Asking>();
+  const onClose = () => setAsking(undefined);
+  const actions = (
+    <>
+      <Button icon="refresh" label="Refresh" onClick={backups.reload} />
+      <Button icon="plus" onClick={() => setAsking({ kind: 'create' })}>
+        Create backup
+      </Button>
+    </>
+  );
+  const remove = async ({ BackupArn, BackupName }: Backup) => {
+    await dynamodb('DeleteBackup', { BackupArn });
+    toast(`Deleted the backup ${BackupName}`);
+    backups.reload();
+  };
+  return (
+    <>
+      <Card flush title={table === undefined ? 'All backups' : 'Backups'} actions={actions}>
+        <Await value={backups}>
+          {(rows) =>
+            rows.length === 0 ? (
+              <EmptyState icon="archive" title="There are no backups yet">
+                A backup is a copy of a table at one instant. It is kept in the backup store,
+                outside the cluster, until you delete it.
+              </EmptyState>
+            ) : (
+              <VirtualTable
+                label="Backups"
+                rows={rows}
+                rowKey={(one) => one.BackupArn}
+                columns={columnsOf(setAsking).filter(({ id }) => !table || id !== 'Table')}
+              />
+            )
+          }
+        </Await>
+      </Card>
+      {asking?.kind === 'create' && (
+        <CreateBackup table={table} onCreated={backups.reload} onClose={onClose} />
+      )}
+      {asking?.kind === 'restore' && <Restore backup={asking.backup} onClose={onClose} />}
+      {asking?.kind === 'delete' && (
+        <ConfirmDialog
+          title={`Delete the backup ${asking.backup.BackupName}?`}
+          action="Delete backup"
+          danger
+          onConfirm={() => remove(asking.backup)}
+          onClose={onClose}
+        >
+          <p>Its files are deleted from the backup store. The table stays as it is.</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
+function columnsOf(ask: (asking: Asking) => void): SizedColumn<Backup>[] {
+  const column = (id: string, width: number, cell: SizedColumn<Backup>['cell']) => ({
+    id,
+    header: id,
+    width,
+    cell,
+  });
+  const buttons = (backup: Backup) => (
+    <div class="row">
+      <Button
+        small
+        label={`Restore ${backup.BackupName}`}
+        disabled={backup.BackupStatus !== 'AVAILABLE'}
+        onClick={() => ask({ kind: 'restore', backup })}
+      >
+        Restore
+      </Button>
+      <Button
+        variant="quiet"
+        small
+        icon="trash"
+        label={`Delete ${backup.BackupName}`}
+        disabled={backup.BackupType === 'SYSTEM'}
+        onClick={() => ask({ kind: 'delete', backup })}
+      />
+    </div>
+  );
+  return [
+    column('Name', 240, ({ BackupName: name }) => <strong title={name}>{name}</strong>),
+    column('Table', 160, (one) => one.TableName),
+    column('Status', 125, (one) => <StatusBadge status={one.BackupStatus} />),
+    column('Taken', 200, (one) => formatTime(one.BackupCreationDateTime * 1000)),
+    { ...column('Size', 100, (one) => formatBytes(one.BackupSizeBytes)), align: 'end' },
+    {
+      ...column('Actions', 150, buttons),
+      header: <span class="visually-hidden">Actions</span>,
+      align: 'end',
+    },
+  ];
+}
+
+/** The newest comes first. */
+async function listBackups(TableName: string | undefined, signal: AbortSignal): Promise<Backup[]> {
+  type Output = { BackupSummaries: Backup[]; LastEvaluatedBackupArn?: string };
+  const backups: Backup[] = [];
+  let after: string | undefined;
+  do {
+    const input = { TableName, BackupType: 'ALL', ExclusiveStartBackupArn: after };
+    const page = await dynamodb<Output>('ListBackups', input, { signal });
+    backups.push(...page.BackupSummaries);
+    after = page.LastEvaluatedBackupArn;
+  } while (after !== undefined);
+  return backups.sort((a, b) => b.BackupCreationDateTime - a.BackupCreationDateTime);
+}
+
+function CreateBackup(props: { table: string | undefined; onCreated(): void; onClose(): void }) {
+  const [TableName, setTable] = useState(props.table ?? '');
+  const [BackupName, setName] = useState(`backup-${new Date().toISOString().slice(0, 10)}`);
+  const tables = useLoad(async (signal) => (props.table ? [] : listTables(signal)), []);
+  return (
+    <ConfirmDialog
+      title="Create a backup"
+      action="Create"
+      onConfirm={() => dynamodb('CreateBackup', { TableName, BackupName }).then(props.onCreated)}
+      onClose={props.onClose}
+    >
+      <p class="muted">The table is copied as it is now, while it stays in use.</p>
+      {props.table === undefined && (
+        <TextField
+          label="Table"
+          required
+          suggestions={tables.data ?? []}
+          value={TableName}
+          onChange={setTable}
+        />
+      )}
+      <TextField
+        label="Backup name"
+        required
+        hint={NAME_RULE}
+        error={nameProblem(BackupName)}
+        value={BackupName}
+        onChange={setName}
+      />
+    </ConfirmDialog>
+  );
+}
+
+function Restore({ backup, onClose }: { backup: Backup; onClose(): void }) {
+  const [TargetTableName, setTarget] = useState(`${backup.TableName}-restored`);
+  const restore = async () => {
+    await dynamodb('RestoreTableFromBackup', { BackupArn: backup.BackupArn, TargetTableName });
+    navigate(href(['tables', TargetTableName]));
+  };
+  return (
+    <ConfirmDialog
+      title={`Restore ${backup.BackupName}`}
+      action="Restore"
+      onConfirm={restore}
+      onClose={onClose}
+    >
+      <TargetField value={TargetTableName} onChange={setTarget} />
+    </ConfirmDialog>
+  );
+}
+
+export function TargetField(props: { value: string; onChange(value: string): void }) {
+  return (
+    <TextField
+      label="Name of the new table"
+      hint="It gets the items and indexes. Time to live, stream and recovery begin turned off."
+      required
+      error={nameProblem(props.value)}
+      {...props}
+    />
+  );
+}

@@ -1,0 +1,127 @@
+import { useState } from 'preact/hooks';
+import { dynamodb } from '../../api/index.ts';
+import { formatBytes, formatCount } from '../../format.ts';
+import { href } from '../../router.ts';
+import {
+  Button,
+  Card,
+  type Column,
+  ConfirmDialog,
+  EmptyState,
+  Table,
+  toast,
+} from '../../ui/index.ts';
+import { KeyNames, StatusBadge } from './badges.tsx';
+import { createIndexInput, NEW_INDEX } from './definition.ts';
+import {
+  type IndexDescription,
+  indexesOf,
+  isGlobalIndex,
+  keysOf,
+  type TableProps,
+} from './description.ts';
+import { IndexFields } from './fields.tsx';
+
+export function IndexesTab({ table, reload }: TableProps) {
+  const [isCreating, setCreating] = useState(false);
+  const [doomed, setDoomed] = useState<string>();
+  const indexes = indexesOf(table);
+  const { TableName } = table;
+  const keys = (partition: boolean) => (index: IndexDescription) => (
+    <KeyNames keys={keysOf(table, index.IndexName)} partition={partition} />
+  );
+  const columns: Column<IndexDescription>[] = [
+    {
+      header: 'Name',
+      cell: ({ IndexName: index }) => (
+        <a href={href(['tables', TableName, 'items'], { index })}>
+          <strong>{index}</strong>
+        </a>
+      ),
+    },
+    { header: 'Kind', cell: (one) => (isGlobalIndex(table, one.IndexName) ? 'Global' : 'Local') },
+    { header: 'Status', cell: (one) => <StatusBadge status={one.IndexStatus ?? 'ACTIVE'} /> },
+    { header: 'Partition key', cell: keys(true) },
+    { header: 'Sort key', cell: keys(false) },
+    { header: 'Attributes', cell: projectionText },
+    { header: 'Items', align: 'end', cell: (one) => formatCount(one.ItemCount) },
+    { header: 'Size', align: 'end', cell: (one) => formatBytes(one.IndexSizeBytes) },
+    {
+      header: 'Actions',
+      hideHeader: true,
+      align: 'end',
+      cell: ({ IndexName: name }) =>
+        isGlobalIndex(table, name) && (
+          <Button
+            variant="quiet"
+            small
+            icon="trash"
+            label={`Delete ${name}`}
+            onClick={() => setDoomed(name)}
+          />
+        ),
+    },
+  ];
+  const remove = async () => {
+    const GlobalSecondaryIndexUpdates = [{ Delete: { IndexName: doomed } }];
+    await dynamodb('UpdateTable', { TableName, GlobalSecondaryIndexUpdates });
+    toast(`Deleted the index ${doomed}`);
+    reload();
+  };
+  const create = (
+    <Button icon="plus" onClick={() => setCreating(true)}>
+      Create index
+    </Button>
+  );
+  return (
+    <>
+      <Card flush title="Indexes" actions={create}>
+        {indexes.length === 0 ? (
+          <EmptyState icon="search" title="This table has no indexes">
+            An index lets you query by other attributes than the key, without a scan.
+          </EmptyState>
+        ) : (
+          <Table label="Indexes" columns={columns} rows={indexes} rowKey={(one) => one.IndexName} />
+        )}
+      </Card>
+      {isCreating && (
+        <CreateIndex table={table} reload={reload} onClose={() => setCreating(false)} />
+      )}
+      {doomed !== undefined && (
+        <ConfirmDialog
+          title={`Delete the index ${doomed}?`}
+          action="Delete index"
+          danger
+          onConfirm={remove}
+          onClose={() => setDoomed(undefined)}
+        >
+          <p>Queries of this index will fail. The items of the table stay as they are.</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
+function CreateIndex({ table, reload, onClose }: TableProps & { onClose(): void }) {
+  const [draft, setDraft] = useState(NEW_INDEX);
+  const create = async () => {
+    await dynamodb('UpdateTable', createIndexInput(table, draft));
+    reload();
+  };
+  return (
+    <ConfirmDialog
+      title="Create a global index"
+      action="Create"
+      onConfirm={create}
+      onClose={onClose}
+    >
+      <p class="muted">The index is filled in the background, while the table stays in use.</p>
+      <IndexFields value={draft} onChange={setDraft} />
+    </ConfirmDialog>
+  );
+}
+
+function projectionText({ Projection }: IndexDescription): string {
+  if (Projection.ProjectionType === 'ALL') return 'All';
+  return ['Keys', ...(Projection.NonKeyAttributes ?? [])].join(', ');
+}

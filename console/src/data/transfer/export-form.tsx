@@ -1,0 +1,95 @@
+import { useState } from 'preact/hooks';
+import { type WriteOptions, writeItems } from '../../../../src/formats/portable.ts';
+import { counted } from '../../format.ts';
+import { Button, ErrorNotice, Notice, SelectField } from '../../ui/index.ts';
+import { patiently } from '../calls.ts';
+import type { Request } from '../code/snippets.ts';
+import { type PageOfItems, readPage } from '../items/pages.ts';
+import { keyNamesOf, type TableDescription } from '../tables/description.ts';
+import type { Item } from '../values/wire.ts';
+import { useJob } from './job.ts';
+
+type Format = WriteOptions['format'];
+
+const LOSSY = 'Sets become lists, and bytes become Base64.';
+const FORMATS: Readonly<Record<Format, { name: string; extension: string; hint: string }>> = {
+  'dynamodb-json': { name: 'DynamoDB JSON', extension: 'json', hint: 'Keeps every type.' },
+  json: { name: 'Plain JSON', extension: 'json', hint: LOSSY },
+  jsonl: { name: 'JSON lines', extension: 'jsonl', hint: LOSSY },
+  csv: {
+    name: 'CSV',
+    extension: 'csv',
+    hint: 'For spreadsheets. Maps, lists and sets become text.',
+  },
+  ion: { name: 'Ion', extension: 'ion', hint: 'Keeps every type.' },
+};
+const OPTIONS = Object.entries(FORMATS).map(([id, { name }]) => [id as Format, name] as const);
+/** The browser has begun to save the file by then. */
+const DOWNLOAD_START_MS = 60_000;
+
+/** Saves all items of a Scan or a Query as a file. */
+export function ExportForm(props: { table: TableDescription; request(): Request }) {
+  const { table } = props;
+  const [format, setFormat] = useState<Format>('dynamodb-json');
+  const job = useJob(async (signal, onCount) => {
+    const items = () => allItems(props.request(), signal, onCount);
+    const options =
+      format === 'csv'
+        ? { format, columns: await namesIn(items(), keyNamesOf(table)) }
+        : { format };
+    // The browser may keep a blob on its disk, which it cannot do with an array.
+    const parts: Blob[] = [];
+    for await (const chunk of writeItems(items(), options))
+      parts.push(new Blob([chunk as Uint8Array<ArrayBuffer>]));
+    download(new Blob(parts), `${table.TableName}.${FORMATS[format].extension}`);
+  });
+  return (
+    <>
+      <div class="export-row">
+        <SelectField
+          label="Format"
+          hint={FORMATS[format].hint}
+          options={OPTIONS}
+          value={format}
+          onChange={setFormat}
+        />
+        <div class="row">
+          <Button icon="download" busy={job.isBusy} onClick={job.run}>
+            Download
+          </Button>
+          {job.isBusy && <Button onClick={job.stop}>Stop</Button>}
+          {job.isBusy && <span class="field-hint">{counted(job.count, 'item')} read</span>}
+        </div>
+      </div>
+      <ErrorNotice error={job.error} />
+      {job.outcome === 'done' && (
+        <Notice tone="good">Exported {counted(job.count, 'item')}.</Notice>
+      )}
+    </>
+  );
+}
+
+async function* allItems(request: Request, signal: AbortSignal, onCount: (count: number) => void) {
+  let count = 0;
+  for (let next: object | undefined = {}; next; ) {
+    const from: object = next;
+    const page: PageOfItems = await patiently(() => readPage(request, from, signal), signal);
+    yield* page.items;
+    count += page.items.length;
+    onCount(count);
+    next = page.next;
+  }
+}
+
+/** The header of a CSV file needs all names, so the items are read twice. */
+async function namesIn(items: AsyncIterable<Item>, first: readonly string[]): Promise<string[]> {
+  const names = new Set(first);
+  for await (const item of items) for (const name of item.keys()) names.add(name);
+  return [...names];
+}
+
+function download(blob: Blob, name: string): void {
+  const url = URL.createObjectURL(blob);
+  Object.assign(document.createElement('a'), { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), DOWNLOAD_START_MS);
+}

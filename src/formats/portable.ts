@@ -1,0 +1,12 @@
+// The part of this folder that needs no Node.js, so that the console can use it in a browser. The contract is that of index.ts.
+export { surveyColumns } from './csv/survey.ts';
+export { detectFormat } from './detect.ts';
+export { ExactNumber, JsonParser } from './json-parser.ts';
+export { type KeyAttribute, keysOfTable, keyText, rowOf } from './keys.ts';
+export { isMembers, kindOf, type Members, mapMembers, membersOf, objectsOf } from './members.ts';
+export type { Column, ColumnType, DecimalMark, ReadOptions } from './options.ts';
+export { attributesOf, inJson, isTypedValue, typedValue } from './plain.ts';
+export { readItems } from './read.ts';
+export { type Bytes, type Format, FormatError, type Row } from './rows.ts';
+export { SyntaxFault } from './text-window.ts';
+export { type WriteOptions, writeItems } from './write.ts';
