@@ -1,6 +1,6 @@
-import { UNDECODABLE } from '../bytes/index.ts';
 import { Command, InvalidArgumentError, type Option, type ParseOptionsResult } from 'commander';
 import { parse, TomlError } from 'smol-toml';
+import { UNDECODABLE } from '../bytes/index.ts';
 import { readTextFileSync } from '../platform/index.ts';
 import { asking } from './arguments.ts';
 import { STORE_FLAGS } from './store-flags.ts';

@@ -145,7 +145,9 @@ async function makeSheets(): Promise<void> {
     for (let from = 0; from < images.length; from += count) {
       const tags = images
         .slice(from, from + count)
-        .map((image) => `<img width="100%" src="data:image/png;base64,${image.toString('base64')}">`);
+        .map(
+          (image) => `<img width="100%" src="data:image/png;base64,${image.toString('base64')}">`,
+        );
       const style = `display:grid;grid-template-columns:repeat(${columns},1fr);gap:8px;background:gray`;
       await page.setContent(`<body style="${style}">${tags.join('')}`);
       const path = join(directory, `sheet-${size}-${colorScheme}-${from / count + 1}.png`);

@@ -1,13 +1,9 @@
-import { UNDECODABLE } from '../../src/bytes/index.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import {
-  appendLineSync,
-  readTextFile,
-  readTextFileSync,
-} from '../../src/platform/index.ts';
+import { UNDECODABLE } from '../../src/bytes/index.ts';
+import { appendLineSync, readTextFile, readTextFileSync } from '../../src/platform/index.ts';
 import { ENCODINGS } from '../support/encodings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-text-'));

@@ -4,7 +4,6 @@ import { href, navigate, useRoute } from '../router.ts';
 import { useStore } from '../store.ts';
 import { chooseTheme, useTheme } from '../theme.ts';
 import {
-  Badge,
   Button,
   Card,
   EmptyState,
@@ -88,10 +87,7 @@ function Account() {
   return (
     <div class="account">
       <div class="account-text">
-        <span class="row">
-          <strong class="truncate">{node}</strong>
-          {isDev && <Badge tone="info">dev</Badge>}
-        </span>
+        <strong class="truncate">{isDev ? 'Local cluster' : `Node ${node}`}</strong>
         <span class="muted truncate" title={signer?.accessKeyId}>
           {signer?.accessKeyId ?? `Version ${version}`}
         </span>

@@ -10,7 +10,7 @@ const LANGUAGES = [
   ['python', 'Python'],
 ] as const;
 const NEEDS: Readonly<Record<Language, string>> = {
-  cli: 'For version 2 of the AWS CLI, in a POSIX shell.',
+  cli: 'For the AWS CLI in a POSIX shell. Binary values need its version 2.',
   javascript: 'Run npm install @aws-sdk/client-dynamodb, and save this as a .mjs file.',
   python: 'Run pip install boto3 first.',
 };

@@ -18,6 +18,7 @@ export interface ViewOptions {
   readonly language: 'json' | 'partiql';
   readonly value: string;
   readonly placeholder?: string;
+  readonly autofocus?: boolean;
   /** Names of tables, for completion. */
   names?(): readonly string[];
   onChange(value: string): void;
@@ -65,6 +66,19 @@ const THEME = EditorView.theme({
   '.cm-tooltip-autocomplete ul li[aria-selected]': { background: 'var(--accent-solid)' },
 });
 
+/** If a browser replaces colored text itself, it tries to keep the color in a style attribute, which violates the policy. */
+const OWN_REPLACEMENT = EditorView.domEventHandlers({
+  beforeinput({ inputType, data }, view) {
+    if (inputType !== 'insertText' || data === null || view.state.selection.main.empty)
+      return false;
+    view.dispatch(view.state.replaceSelection(data), {
+      userEvent: 'input.type',
+      scrollIntoView: true,
+    });
+    return true;
+  },
+});
+
 export function createView(host: HTMLElement, options: ViewOptions): View {
   const root = host.attachShadow({ mode: 'open' });
   let text = options.value;
@@ -79,7 +93,7 @@ export function createView(host: HTMLElement, options: ViewOptions): View {
     extensions: [
       options.language === 'json' ? json() : partiql(options),
       [THEME, syntaxHighlighting(COLORS), lineNumbers(), EditorView.lineWrapping],
-      [history(), bracketMatching(), closeBrackets(), indentOnInput()],
+      [history(), bracketMatching(), closeBrackets(), indentOnInput(), OWN_REPLACEMENT],
       options.placeholder ? placeholder(options.placeholder) : [],
       keymap.of([{ key: 'Mod-Enter', run: submit }]),
       keymap.of([...closeBracketsKeymap, ...defaultKeymap, ...historyKeymap]),
@@ -91,6 +105,7 @@ export function createView(host: HTMLElement, options: ViewOptions): View {
       }),
     ],
   });
+  if (options.autofocus) view.focus();
   return {
     show(insert) {
       if (insert !== text) view.dispatch({ changes: { from: 0, to: text.length, insert } });

@@ -11,8 +11,11 @@ import type { Pager } from './pages.ts';
 const COLUMNS_MAX = 40;
 /** The widths come from the first items, so that they stay while more are loaded. */
 const MEASURED_ITEMS = 100;
-const CHARACTER_WIDTH = 7.6;
-const CELL_PADDING = 34;
+/** A character of the fixed-width font, in which all but strings and numbers are shown. */
+const CODE_CHARACTER_WIDTH = 7.6;
+/** The padding of a cell, with some room to spare. */
+const CELL_PADDING = 40;
+const KEY_ICON_WIDTH = 12;
 const WIDTH_MIN = 80;
 const WIDTH_MAX = 300;
 
@@ -122,11 +125,21 @@ export function PagedGrid(props: GridProps & { pager: Pager; empty: ComponentChi
   );
 }
 
+const ruler = document.createElement('canvas').getContext('2d') as CanvasRenderingContext2D;
+
 function widthOf(name: string, items: readonly Item[]): number {
-  const lengths = items.slice(0, MEASURED_ITEMS).map((item) => {
+  const { fontSize, fontFamily } = getComputedStyle(document.body);
+  ruler.font = `500 ${fontSize} ${fontFamily}`;
+  // In a table, all digits have the width of the zero.
+  const measured = (text: string) => ruler.measureText(text.replace(/\d/g, '0')).width;
+  const widths = items.slice(0, MEASURED_ITEMS).map((item) => {
     const value = item.get(name);
-    return value ? previewOf(value).length : 0;
+    if (!value) return 0;
+    const text = previewOf(value);
+    return value.type === 'S' || value.type === 'N'
+      ? measured(text)
+      : CODE_CHARACTER_WIDTH * text.length;
   });
-  const width = CELL_PADDING + CHARACTER_WIDTH * Math.max(name.length + 2, ...lengths);
+  const width = CELL_PADDING + Math.max(measured(name.slice(0, 100)) + KEY_ICON_WIDTH, ...widths);
   return Math.round(Math.min(Math.max(width, WIDTH_MIN), WIDTH_MAX));
 }

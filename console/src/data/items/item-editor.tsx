@@ -162,6 +162,7 @@ export function ItemEditor(props: {
         <Editor
           label="Item"
           language="json"
+          autofocus
           value={text}
           onChange={setText}
           onSubmit={() => save.run()}

@@ -104,11 +104,11 @@ export class Pager {
     const request = this.#request();
     const first = this.results.value;
     for (let requests = 0; requests < STEP_REQUESTS_MAX; requests++) {
-      const { next, items, bytes } = this.results.value;
-      const isEnough =
-        items.length - first.items.length >= STEP_ITEMS || bytes - first.bytes >= STEP_BYTES;
-      if (!next || isEnough) return;
-      const limit = this.#isLimited ? { Limit: requests === 0 ? STEP_ITEMS : SPARSE_LIMIT } : {};
+      const { next, items, bytes, scanned } = this.results.value;
+      const found = items.length - first.items.length;
+      if (!next || found >= STEP_ITEMS || bytes - first.bytes >= STEP_BYTES) return;
+      const isSparse = requests > 0 && scanned !== (first.scanned ?? 0) + found;
+      const limit = this.#isLimited ? { Limit: isSparse ? SPARSE_LIMIT : STEP_ITEMS - found } : {};
       const page = await readPage(request, { ...next, ...limit }, this.#ended.signal);
       const held = this.results.value;
       this.#update({

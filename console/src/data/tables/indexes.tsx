@@ -115,7 +115,7 @@ function CreateIndex({ table, reload, onClose }: TableProps & { onClose(): void 
       onConfirm={create}
       onClose={onClose}
     >
-      <p class="muted">The index is filled in the background, while the table stays in use.</p>
+      <p class="muted">It is filled in the background, while the table stays in use.</p>
       <IndexFields value={draft} onChange={setDraft} />
     </ConfirmDialog>
   );

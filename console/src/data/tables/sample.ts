@@ -51,7 +51,7 @@ function voyage(i: number) {
     port: pick(PORTS, 3),
     tons: (2_000 + ((i * 7_919) % 38_000)) / 10,
     arrived: i % 11 !== 3 && i < VOYAGES - SHIPS.length,
-    cargo: new Set([pick(CARGO, 2), pick(CARGO, 5)]),
+    cargo: new Set([pick(CARGO, 2), CARGO[Math.floor(i / SHIPS.length) % CARGO.length]]),
     crew: { officers: 3 + (i % 3), sailors: 9 + ((i * 5) % 13) },
   };
 }

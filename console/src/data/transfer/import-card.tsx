@@ -145,7 +145,8 @@ function FileImport({ table, reload, file }: TableProps & { file: File }) {
       <ErrorNotice error={job.error} />
       {(job.outcome === 'stopped' || job.error !== undefined) && job.count > 0 && (
         <Notice tone="warning">
-          At least {counted(job.count, 'row')} were written. Importing again writes all of them.
+          The import ended after at least {counted(job.count, 'row')}. Importing again starts with
+          the first row.
         </Notice>
       )}
       {checked && job.isBusy && <Progress label="Import" value={job.count / checked.good} />}

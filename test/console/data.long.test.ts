@@ -1,0 +1,383 @@
+// The data screens and the sign-in, in Chromium against a real node. The first test needs the empty cluster, and the last ones protect it.
+import { readFile } from 'node:fs/promises';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '../process/processes.ts';
+import { axeViolations, INSECURE_HOST, launchBrowser, openConsole, type Tab } from './browser.ts';
+import { button, chooseFile, confirm, dialog, editorOf, field, sees, write } from './screens.ts';
+import { EVERY_TYPE, Site, type Wire } from './site.ts';
+
+const FIRST_VIEW_BYTES_MAX = 100_000;
+const MARKUP = '<img src=x onerror=alert(1)>/../?#&"</td><script>';
+
+let site: Site;
+let browser: Browser;
+let tab: Tab;
+let page: Page;
+
+beforeAll(async () => {
+  [site, browser] = await Promise.all([Site.start(), launchBrowser()]);
+}, 120_000);
+afterEach(() => tab.close());
+afterAll(() => Promise.all([browser.close(), site.cluster.stop()]));
+
+async function open(route: string, options = {}, origin = site.origin): Promise<void> {
+  tab = await openConsole(browser, origin, route, options);
+  page = tab.page;
+}
+
+async function isAccessible(): Promise<void> {
+  expect(await axeViolations(page)).toEqual([]);
+}
+
+function goTo(name: string): Promise<void> {
+  return page.getByRole('navigation', { name: 'Table' }).getByRole('link', { name }).click();
+}
+
+async function edit(pk: string): Promise<void> {
+  await button(page, pk).click();
+  await editorOf(page).waitFor();
+}
+
+const keyed = (pk: string, rest: Wire = {}) => ({ pk: { S: pk }, ...rest });
+
+test('an empty cluster offers a sample, which can be paged, queried and copied as code', async () => {
+  await open('');
+  await sees(page, 'There are no tables yet');
+  const bytes = await page.evaluate(() =>
+    performance
+      .getEntries()
+      .reduce((sum, entry) => sum + ((entry as PerformanceResourceTiming).encodedBodySize ?? 0), 0),
+  );
+  expect(bytes).toBeGreaterThan(20_000);
+  expect(bytes).toBeLessThan(FIRST_VIEW_BYTES_MAX);
+  await isAccessible();
+
+  await button(page, 'Create a sample table').click();
+  await sees(page, '100 items so far');
+  await button(page, 'Load more').click();
+  await sees(page, '200 items so far');
+  expect(await page.getByRole('row').count()).toBeLessThan(50);
+  await page.locator('.virtual').press('End');
+  await page.locator('[aria-rowcount="241"]').waitFor();
+
+  await page.getByRole('radio', { name: 'Query' }).check();
+  await button(page, 'Run').click();
+  await sees(page, 'A query needs a value for the partition key ship');
+  await field(page.getByRole('group', { name: 'ship' }), 'Value').fill('Borealis');
+  await button(page, 'Add filter').click();
+  const filter = page.getByRole('group', { name: 'Filter 1' });
+  await field(filter, 'Attribute').fill('port');
+  await field(filter, 'Value').fill('Lisbon');
+  await field(filter, 'Value').press('Enter');
+  await sees(page, '4 items · 30 read');
+  await page.reload();
+  await sees(page, '4 items · 30 read');
+  expect(await field(filter, 'Value').inputValue()).toBe('Lisbon');
+  await isAccessible();
+  await button(page, 'Copy as code').click();
+  await page.getByRole('radio', { name: 'Python' }).check();
+  await sees(page, `endpoint_url="${site.origin}"`);
+  await isAccessible();
+  await page.keyboard.press('Escape');
+
+  await page.context().setOffline(true);
+  await page.goBack();
+  await sees(page, 'The node does not respond');
+  await page.context().setOffline(false);
+  await button(page, 'Try again').click();
+  await sees(page, '100 items so far');
+});
+
+test('a table is created, indexed, configured, found and deleted, in the dark theme', async () => {
+  await open('#/tables?create=true');
+  await button(page, 'Switch to the dark theme').click();
+  await field(page, 'Table name').fill('orders');
+  await field(page, 'Partition key').fill('customer');
+  await field(page, 'Sort key').fill('number');
+  await field(page, 'Sort key type').selectOption('N');
+  await button(page, 'Add local index').click();
+  const local = page.getByRole('group', { name: 'Index 1' });
+  await field(local, 'Index name').fill('by-date');
+  await field(local, 'Sort key').fill('date');
+  await isAccessible();
+  await button(page, 'Create table').click();
+  await sees(page, 'This table is empty');
+
+  await goTo('Indexes');
+  await button(page, 'Create index').click();
+  await field(page, 'Index name').fill('by-state');
+  await field(page, 'Partition key').fill('state');
+  await confirm(page, 'Create');
+  await sees(page.getByRole('row', { name: 'by-state' }), 'Active');
+  await isAccessible();
+  await page.getByRole('link', { name: 'by-state' }).click();
+  await sees(page, 'No item matches');
+
+  await goTo('Settings');
+  await button(page, 'Turn on time to live').click();
+  await field(page, 'Attribute').fill('expires');
+  await confirm(page, 'Turn on');
+  await button(page, 'Turn off time to live').waitFor();
+  await button(page, 'Turn on point-in-time recovery').click({ trial: true });
+  await isAccessible();
+  expect(await site.call('DescribeTimeToLive', { TableName: 'orders' })).toMatchObject({
+    TimeToLiveDescription: { AttributeName: 'expires' },
+  });
+
+  await tab.go('#/tables?filter=ORD');
+  await page.reload();
+  await sees(page.getByRole('row', { name: 'orders' }), 'number Number');
+  expect(await page.locator('html').getAttribute('data-theme')).toBe('dark');
+  await isAccessible();
+  await tab.go('#/tables/orders/settings');
+  await button(page, 'Delete table').click();
+  expect(await button(dialog(page, /^Delete/), 'Delete table').isDisabled()).toBe(true);
+  await field(page, 'Type orders to confirm').fill('orders');
+  await confirm(page, 'Delete table');
+  await until('the table is gone', async () => {
+    const { TableNames } = await site.call<{ TableNames: string[] }>('ListTables', {});
+    return !TableNames.includes('orders');
+  });
+  await tab.go('#/tables/orders');
+  await sees(page, 'There is no such table');
+});
+
+test('an item of every type, with markup in it, is saved and copied unchanged', async () => {
+  const attributes = { ...EVERY_TYPE, [MARKUP]: { S: MARKUP } };
+  await site.table('types', keyed(MARKUP, attributes));
+  await open('#/tables/types');
+  await edit(MARKUP);
+  await isAccessible();
+  expect(await page.locator('main img, main script').count()).toBe(0);
+  await page.getByRole('radio', { name: 'DynamoDB JSON' }).check();
+  await sees(editorOf(page), '{"N": "12345678901234567890123456789012345678"}');
+  await page.getByRole('radio', { name: 'Plain JSON' }).check();
+  await confirm(page, 'Save');
+  expect(await site.item('types', MARKUP)).toEqual(keyed(MARKUP, attributes));
+
+  // With another key, every attribute is written from the text of the editor.
+  await edit(MARKUP);
+  await editorOf(page).press('ControlOrMeta+Home');
+  for (const key of ['ArrowDown', 'End', 'ArrowLeft', 'ArrowLeft', '2'])
+    await page.keyboard.press(key);
+  await confirm(page, 'Save as new item');
+  expect(await site.item('types', `${MARKUP}2`)).toEqual(keyed(`${MARKUP}2`, attributes));
+
+  await button(page, `${MARKUP}2`).waitFor();
+  await field(page, 'Select all loaded items').check();
+  await button(page, 'Delete 2 items').click();
+  await confirm(page, 'Delete');
+  await sees(page, 'This table is empty');
+  expect(await site.item('types', MARKUP)).toBeUndefined();
+});
+
+test('a concurrent change is shown and not overwritten, on a phone', async () => {
+  const put = (Item: Wire) => site.call('PutItem', { TableName: 'shared', Item });
+  await site.table('shared', keyed('a', { mine: { N: '1' }, theirs: { N: '1' } }));
+  await open('#/tables/shared', { viewport: { width: 360, height: 740 } });
+  await edit('a');
+  await write(page, '{"pk": "a", "mine": 2, "theirs": 1');
+  await sees(page, 'Line 1, column 35');
+  await page.keyboard.insertText('}');
+  const theirs = keyed('a', { mine: { N: '1' }, theirs: { N: '7' } });
+  await put(theirs);
+  await button(page, 'Save').click();
+  await sees(page, 'This item was changed after you opened it');
+  await page.getByRole('row', { name: 'theirs 1 7' }).waitFor();
+  expect(await site.item('shared', 'a')).toEqual(theirs);
+  await isAccessible();
+  await confirm(page, 'Save my changes over it');
+  expect(await site.item('shared', 'a')).toEqual({ ...theirs, mine: { N: '2' } });
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(360);
+
+  await button(page, 'Create item').click();
+  await write(page, '{"pk": "a"}');
+  await button(page, 'Create').click();
+  await sees(page, 'An item with this key already exists');
+  await page.keyboard.press('Escape');
+  await confirm(page, 'Discard');
+  await edit('a');
+  await button(page, 'Delete').click();
+  await confirm(page, 'Delete item');
+  expect(await site.item('shared', 'a')).toBeUndefined();
+});
+
+test('PartiQL warns of a scan, keeps a history, and runs no statement of a link', async () => {
+  await site.table('statements', keyed('a', { note: { S: 'first' } }));
+  const statement = `DELETE FROM statements WHERE pk = 'a'`;
+  await open(`#/partiql?${new URLSearchParams({ statement })}`);
+  await sees(editorOf(page), 'DELETE');
+  await write(page, `INSERT INTO statements VALUE {'pk': 'b', 'note': 'second'}`);
+  await page.keyboard.press('ControlOrMeta+Enter');
+  await sees(page, 'The statement succeeded');
+  await write(page, 'SELECT * FROM statements');
+  await sees(page, 'This statement scans the whole table');
+  await button(page, 'Run').click();
+  for (const note of ['first', 'second']) await page.getByRole('cell', { name: note }).waitFor();
+  await isAccessible();
+  await write(page, `SELECT * FROM statements WHERE pk = 'a'`);
+  await page.getByText('scans the whole table').waitFor({ state: 'detached' });
+  await page.reload();
+  await page.getByRole('button', { name: /^INSERT/ }).click();
+  await button(page, 'Run').click();
+  await sees(page.getByRole('alert'), 'Duplicate primary key');
+});
+
+test('the live view of a stream shows changes as they happen', async () => {
+  await site.table('watched');
+  await open('#/tables/watched/stream');
+  await button(page, 'Turn on stream').click();
+  await confirm(page, 'Turn on');
+  await page.getByRole('radio', { name: 'From the oldest' }).check();
+  // Writes reach the stream only once it is enabled, which may take longer than UpdateTable.
+  let count = 0;
+  await until(
+    'a change is shown',
+    async () => {
+      const Item = keyed(MARKUP, { count: { N: `${count++}` } });
+      await site.call('PutItem', { TableName: 'watched', Item });
+      return (await page.getByText('Modify').count()) > 0;
+    },
+    60_000,
+  );
+  await button(page, 'Pause').click();
+  await isAccessible();
+  await page.getByRole('row', { name: 'Modify' }).first().getByRole('button').click();
+  await sees(dialog(page, 'Change'), 'Old item');
+  await page.keyboard.press('Escape');
+  await site.call('DeleteItem', { TableName: 'watched', Key: keyed(MARKUP) });
+  await button(page, 'Resume').click();
+  await sees(page, 'Remove');
+});
+
+test('a file is previewed before it is imported, and an export keeps every type', async () => {
+  await site.table('files', keyed('all', EVERY_TYPE));
+  await open('#/tables/files/transfer');
+  await chooseFile(page, 'ships.csv', 'pk;zip;tons\na;00123;1,5\nb;90210;n/a\nc;1;3\n;1;4\n');
+  await button(page, 'Read it as numbers').click();
+  await sees(page, '2 rows cannot be imported');
+  await page.getByRole('row', { name: 'a 00123 1.5' }).waitFor();
+  await isAccessible();
+  expect(await button(page, 'Import 2 items').isDisabled()).toBe(true);
+  await field(page, 'Skip the bad rows').check();
+  await button(page, 'Import 2 items').click();
+  await sees(page, 'Imported 2 items');
+
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    button(page, 'Download').click(),
+  ]);
+  const lines = (await readFile(await download.path(), 'utf8')).trimEnd().split('\n');
+  expect(lines).toHaveLength(3);
+  const items = lines.map((line) => (JSON.parse(line) as { Item: Wire }).Item);
+  expect(items).toContainEqual(keyed('all', EVERY_TYPE));
+  expect(items).toContainEqual(keyed('a', { zip: { S: '00123' }, tons: { N: '1.5' } }));
+});
+
+test('a table is restored from a backup and to a time', async () => {
+  await site.table('kept', keyed('early'));
+  await open('#/tables/kept/backups', { timezoneId: 'Asia/Kolkata' });
+  await button(page, 'Turn on point-in-time recovery').click();
+  await confirm(page, 'Turn on');
+  await button(page, 'Create backup').click();
+  await field(page, 'Backup name').fill('nightly');
+  await confirm(page, 'Create');
+  await sees(page, 'Available');
+  await sees(page, 'Restorable from');
+  await isAccessible();
+
+  const span = async () => {
+    type Recovery = { EarliestRestorableDateTime?: number; LatestRestorableDateTime?: number };
+    type Output = { ContinuousBackupsDescription: { PointInTimeRecoveryDescription: Recovery } };
+    const output = await site.call<Output>('DescribeContinuousBackups', { TableName: 'kept' });
+    const recovery = output.ContinuousBackupsDescription.PointInTimeRecoveryDescription;
+    return [
+      recovery.EarliestRestorableDateTime ?? 0,
+      recovery.LatestRestorableDateTime ?? 0,
+    ] as const;
+  };
+  let second = 0;
+  await until(
+    'a whole second can be restored',
+    async () => {
+      const [from, to] = await span();
+      second = Math.ceil(from);
+      return from > 0 && to > second;
+    },
+    60_000,
+  );
+  await site.call('PutItem', { TableName: 'kept', Item: keyed('late') });
+  await button(page, 'Restore to a time').click();
+  await page.getByRole('radio', { name: 'Earlier time' }).check();
+  const local = new Date((second + 5.5 * 3600) * 1000).toISOString().slice(0, 19);
+  // The browser leaves out seconds that are zero.
+  await page.getByLabel(/^Time in/).fill(local.replace(/:00$/, ''));
+  await confirm(page, 'Restore');
+  await button(page, 'early').waitFor();
+  expect(await site.item('kept-restored', 'late')).toBeUndefined();
+
+  await tab.go('#/backups');
+  await button(page, 'Restore nightly').click();
+  await field(page, 'Name of the new table').fill('kept-copy');
+  await confirm(page, 'Restore');
+  await button(page, 'early').waitFor();
+  await tab.go('#/backups');
+  await button(page, 'Delete nightly').click();
+  await confirm(page, 'Delete backup');
+  await sees(page, 'There are no backups yet');
+});
+
+describe('with --auth', () => {
+  beforeAll(async () => {
+    await site.table('guarded', keyed('a'));
+    await site.protect('--console-hosts', INSECURE_HOST);
+  }, 120_000);
+
+  test('a read-only key signs in over plain HTTP, cannot write, and ends when revoked', async () => {
+    const created = await site.asRoot(
+      'keys',
+      'create',
+      'viewer',
+      '--policy',
+      'read-only',
+      '--json',
+    );
+    const key = JSON.parse(created) as { accessKeyId: string; secretAccessKey: string };
+    await open('#/tables/guarded', {}, `http://${INSECURE_HOST}:${site.port}`);
+    expect(await page.evaluate(() => isSecureContext)).toBe(false);
+    const sent: unknown[] = [];
+    page.on('request', (one) => sent.push(one.url(), one.headers(), one.postData()));
+    const signIn = async (id: string, secret: string) => {
+      await field(page, 'Access key ID').fill(id);
+      await field(page, 'Secret access key').fill(secret);
+      await page.keyboard.press('Enter');
+    };
+    await signIn('UNKNOWN', key.secretAccessKey);
+    await sees(page, 'This access key is unknown');
+    await signIn(key.accessKeyId, 'wrong');
+    await sees(page, 'The secret does not belong to this access key');
+    await isAccessible();
+    await signIn(key.accessKeyId, key.secretAccessKey);
+    await button(page, 'a').waitFor();
+    await page.reload();
+    await edit('a');
+    await write(page, '{"pk": "a", "n": 1}');
+    await button(page, 'Save').click();
+    await sees(page, 'Your access key does not allow this');
+    await sees(page, 'dynamodb:UpdateItem');
+    await button(page, 'Cancel').click();
+    await confirm(page, 'Discard');
+    const stored = await page.evaluate(() => JSON.stringify([localStorage, sessionStorage]));
+    expect(stored + page.url() + JSON.stringify(sent)).not.toContain(key.secretAccessKey);
+
+    await button(page, 'Sign out').click();
+    await sees(page, 'Sign in to Flotilla');
+    expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
+    await signIn(key.accessKeyId, key.secretAccessKey);
+    await button(page, 'a').waitFor();
+    await site.asRoot('keys', 'revoke', 'viewer');
+    await page.reload();
+    await sees(page, 'its access key was revoked');
+  });
+});
