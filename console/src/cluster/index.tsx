@@ -60,7 +60,7 @@ export function ClusterScreen() {
 
   return (
     <Page title="Cluster" badge={status && <HealthBadge status={status} error={loaded.error} />}>
-      <Tabs
+      <div class="cluster"><Tabs
         label="Cluster"
         tabs={tabs.map(([one, label]) => ({
           label,
@@ -81,6 +81,7 @@ export function ClusterScreen() {
       {tab === 'keys' && <Keys />}
       {tab === 'failover' && <Failover status={loaded.error === undefined ? status : undefined} />}
       {tab === undefined && <NoSuchTab />}
+</div>
     </Page>
   );
 }

@@ -73,8 +73,7 @@ export function Jobs(snapshot: Snapshot) {
             rows={jobs}
             rowKey={({ name }) => name}
             columns={[
-              { header: 'Job', cell: ({ name }) => <strong>{name}</strong> },
-              { header: 'Purpose', cell: (job) => <Purpose job={job} /> },
+              { header: 'Job', cell: (job) => <Job job={job} /> },
               { header: 'Running', align: 'end', cell: ({ running }) => formatCount(running) },
               { header: 'Done', align: 'end', cell: ({ done }) => formatCount(done) },
               { header: 'Failed', align: 'end', cell: ({ failures }) => formatCount(failures) },
@@ -87,10 +86,11 @@ export function Jobs(snapshot: Snapshot) {
   );
 }
 
-function Purpose({ job: { name, lastError } }: { job: JobReport }) {
+function Job({ job: { name, lastError } }: { job: JobReport }) {
   return (
     <>
-      {PURPOSES.get(name)}
+      <strong>{name}</strong>
+      <span class="job-purpose muted">{PURPOSES.get(name)}</span>
       {lastError && (
         <span class="wrap muted">
           Last error, {formatTime(lastError.time)}: {lastError.message}

@@ -49,6 +49,11 @@ export function isBusy({ movingTo, becomes, state }: Shard): boolean {
   return movingTo !== 0 || becomes !== '' || state !== 'serving';
 }
 
+/** The group's leader, or empty. Only a leader reports the sizes and loads of shards. */
+export function leaderOf({ groups }: Status, { group }: Shard): string {
+  return groups.find(({ id }) => id === group)?.leader ?? '';
+}
+
 export function sendCommand(command: object): Promise<unknown> {
   return admin('POST', '/_flotilla/commands', command);
 }

@@ -21,6 +21,7 @@ export function groupNames(ids: readonly number[]): string {
 
 /** Small rates keep a decimal, so that a trickle does not look like nothing. */
 export function formatRate(perSecond: number): string {
+  if (perSecond > 0 && perSecond < 0.05) return '<0.1/s';
   const isSmall = perSecond > 0 && perSecond < 10 && !Number.isInteger(perSecond);
   return `${isSmall ? perSecond.toFixed(1) : formatCount(perSecond)}/s`;
 }

@@ -28,7 +28,7 @@ export async function serveConsole(nodes: DevNodes, options: ConsoleOptions): Pr
     startHttpServer({
       address: `${host}:${port}`,
       consoleHosts,
-      site: { node: 'dev', endpoint: `http://${host}:${new URL(endpoint).port}` },
+      site: { node: 'local', endpoint: `http://${host}:${new URL(endpoint).port}` },
       dev: new Controls(nodes),
       forward: new Forwarder(nodes).forward,
       handle: () => Promise.resolve(errorResponse(notHere)),

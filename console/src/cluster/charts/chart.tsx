@@ -124,12 +124,13 @@ function optionsOf(
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {
       x: { time: true },
-      y: { range: (_, __, max) => [0, Math.max(props().top, 1.1 * (max ?? 0))] },
+      y: { range: (_, __, max) => [0, Math.max(props().top, roundedUp(max ?? 0))] },
     },
     axes: [
       {
         ...axis,
-        size: 26,
+        size: 28,
+        gap: 10,
         space: 80,
         incrs: TIME_STEPS,
         grid: { show: false },
@@ -139,7 +140,7 @@ function optionsOf(
       {
         ...axis,
         size: 62,
-        space: 36,
+        space: 30,
         grid: { stroke: color('border'), width: 1 },
         values: (_, ticks) => ticks.map((tick) => props().format(tick)),
       },
@@ -152,7 +153,7 @@ function optionsOf(
           width: one.isDashed ? 1.25 : 1.75,
           ...(one.isDashed
             ? { dash: [4, 4] }
-            : props().series.length < 3 && { fill: `${color(one.color)}18` }),
+            : one.isFilled && { fill: `${color(one.color)}18` }),
           points: { show: false, size: 4, fill: color(one.color), filter: lonePoints },
         }),
       ),
@@ -162,6 +163,12 @@ function optionsOf(
       draw: [(plot) => drawMarks(plot, props().marks ?? [], color('text-muted'), style.fontFamily)],
     },
   };
+}
+
+/** The next value at which a line of the grid can be. */
+function roundedUp(value: number): number {
+  const power = 10 ** Math.floor(Math.log10(Math.max(value, 1)));
+  return power * ([1, 1.5, 2, 3, 4, 5, 6, 8].find((step) => step * power >= value) ?? 10);
 }
 
 /** A value without neighbors has no line, so it gets a point. */

@@ -7,6 +7,7 @@ export interface Series {
   /** The name of a color in styles/tokens.css. */
   readonly color: string;
   readonly isDashed?: boolean;
+  readonly isFilled?: boolean;
   /** Null where nothing was measured. */
   readonly values: readonly (number | null)[];
 }
@@ -66,18 +67,19 @@ export function timelineOf(
   return { times: slots.map((_, at) => (first + at) * seconds), slots, seconds, bucketsMs };
 }
 
+/** Other and failed requests get a line only if there were any. */
 export function throughputOf(timeline: Timeline): readonly Series[] {
   const count = (kind: RequestKind) => ratesOf(timeline, (sample) => sum(sample[kind] ?? []));
   return [
-    { label: 'Reads', color: 'chart-1', values: count('reads') },
-    { label: 'Writes', color: 'chart-2', values: count('writes') },
+    { label: 'Reads', color: 'chart-1', isFilled: true, values: count('reads') },
+    { label: 'Writes', color: 'chart-2', isFilled: true, values: count('writes') },
     { label: 'PartiQL and others', color: 'chart-6', values: count('others') },
     {
       label: 'Failed',
       color: 'chart-5',
       values: ratesOf(timeline, ({ failures = 0 }) => failures),
     },
-  ];
+  ].filter(({ isFilled, values }) => isFilled || values.some(Boolean));
 }
 
 export function latencyOf({ slots, bucketsMs }: Timeline): readonly Series[] {
@@ -108,6 +110,7 @@ export function throttlingOf(timeline: Timeline): readonly Series[] {
   return [...reasons].map((reason, at) => ({
     label: REASONS.get(reason) ?? reason,
     color: colorAt(at + 2),
+    isFilled: true,
     values: ratesOf(timeline, ({ throttled }) => throttled?.[reason] ?? 0),
   }));
 }

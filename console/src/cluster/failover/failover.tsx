@@ -48,13 +48,12 @@ export function Failover({ status }: { status: Status | undefined }) {
               <NodeButtons key={node.name} node={node} status={status} send={send} />
             ))}
           </ul>
-          <Load state={state} send={send} />
-          {status && status.configNumber > 0 && (
-            <>
-              <Outage status={status} />
-              <Picture status={status} />
-            </>
-          )}
+          <div class="failover">
+<Load state={state} send={send} />
+{status && status.configNumber > 0 && (
+<div class="stack"><Picture status={status} /><Outage status={status} /></div>
+)}
+</div>
         </>
       )}
     </Awaited>

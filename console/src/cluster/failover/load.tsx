@@ -75,8 +75,8 @@ export function Load({
       <Verdict load={load} />
       <Facts
         facts={[
-          ['Acknowledged writes', formatCount(load.acknowledged)],
-          ['Repeated attempts', formatCount(load.retries)],
+          ['Acknowledged', formatCount(load.acknowledged)],
+          ['Repeated', formatCount(load.retries)],
           ['Slowest write', formatMs(load.slowestMs)],
         ]}
       />
@@ -84,11 +84,11 @@ export function Load({
         label="Sample load"
         times={times}
         series={[
-          { label: 'Acknowledged', color: 'chart-2', values: valuesOf('acknowledged') },
+          { label: 'Acknowledged', color: 'chart-2', isFilled: true, values: valuesOf('acknowledged') },
           { label: 'Repeated', color: 'chart-3', values: valuesOf('retries') },
         ]}
         format={formatRate}
-        top={80}
+        top={75}
         marks={events.map(({ time, kind, node }) => ({
           time: time / 1000 - 1,
           text: `${node} ${EVENTS[kind]}`,

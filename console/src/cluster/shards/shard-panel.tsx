@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { counted, formatBytes, formatCount } from '../../format.ts';
 import { Button, ConfirmDialog, Facts, SelectField, toast } from '../../ui/index.ts';
-import { isBusy, type Shard, type Status, sendCommand, type TableStatus } from '../status.ts';
+import { isBusy, leaderOf, type Shard, type Status, sendCommand, type TableStatus } from '../status.ts';
 import { formatRate, formatShare, listed } from '../words.ts';
 
 const HASHES = 2 ** 64;
@@ -22,7 +22,8 @@ export function shareOf({ hashStart, hashEnd }: Shard): number {
 export function ShardPanel(props: Chosen) {
   const { shard, status } = props;
   const [asked, setAsked] = useState<'move' | 'split'>();
-  const leader = status.groups.find(({ id }) => id === shard.group)?.leader;
+  const leader = leaderOf(status, shard);
+  const isFixed = isBusy(shard) || leader === '';
   const close = () => setAsked(undefined);
   return (
     <div class="shard-panel">
@@ -31,12 +32,12 @@ export function ShardPanel(props: Chosen) {
         <div class="row">
           <Button
             small
-            disabled={isBusy(shard) || targetsOf(props).length === 0}
+            disabled={isFixed || targetsOf(props).length === 0}
             onClick={() => setAsked('move')}
           >
             Move
           </Button>
-          <Button small disabled={isBusy(shard)} onClick={() => setAsked('split')}>
+          <Button small disabled={isFixed} onClick={() => setAsked('split')}>
             Split
           </Button>
         </div>
@@ -45,8 +46,8 @@ export function ShardPanel(props: Chosen) {
         facts={[
           ['State', stateOf(shard)],
           ['Group', `${shard.group}, ${leader ? `led by ${leader}` : 'without a leader'}`],
-          ['Load', formatRate(shard.perSecond)],
-          ['Size', `${formatBytes(shard.bytes)} in ${counted(shard.items, 'item')}`],
+          ['Load', leader ? formatRate(shard.perSecond) : 'Unknown'],
+          ['Size', leader ? `${formatBytes(shard.bytes)} in ${counted(shard.items, 'item')}` : 'Unknown'],
           [
             'First hash',
             <span key="hash" class="mono">

@@ -3,7 +3,7 @@ import { counted, formatBytes } from '../../format.ts';
 import { href, navigate, setQuery, useRoute } from '../../router.ts';
 import { Button, Card, EmptyState, Segmented, TextField } from '../../ui/index.ts';
 import { HeatScale, heatOf, LOAD_FLOOR, topOf } from '../heat.tsx';
-import { isBusy, PAGE_TABLES, type Shard, type Status, type TableStatus } from '../status.ts';
+import { isBusy, leaderOf, PAGE_TABLES, type Shard, type Status, type TableStatus } from '../status.ts';
 import { formatRate } from '../words.ts';
 import { ShardPanel, shareOf } from './shard-panel.tsx';
 
@@ -111,7 +111,7 @@ export function Shards({ status, onChanged }: { status: Status; onChanged(): voi
           const shard = table.shards.find(({ id }) => id === chosen);
           return (
             <li key={table.name} class="heat-row">
-              <Bar table={table} measure={measure} top={top} chosen={shard} />
+              <Bar status={status} table={table} measure={measure} top={top} chosen={shard} />
               {shard && (
                 <ShardPanel table={table} shard={shard} status={status} onChanged={onChanged} />
               )}
@@ -148,12 +148,13 @@ function Jump({ onJump }: { onJump(name: string): void }) {
 
 /** The bar is one stop of the Tab key, and the arrow keys move within it. */
 function Bar(props: {
+  status: Status;
   table: TableStatus;
   measure: Measure;
   top: number;
   chosen: Shard | undefined;
 }) {
-  const { table, measure, top, chosen } = props;
+  const { status, table, measure, top, chosen } = props;
   const { name, shards } = table;
   const sum = shards.reduce((all, shard) => all + measure.of(shard), 0);
   const step = (event: KeyboardEvent & { currentTarget: HTMLElement }) => {
@@ -176,7 +177,7 @@ function Bar(props: {
       </div>
       <div class="heat-bar" role="toolbar" aria-label={`Shards of ${name}`} onKeyDown={step}>
         {shards.map((shard) => {
-          const value = measure.format(measure.of(shard));
+          const value = leaderOf(status, shard) ? measure.format(measure.of(shard)) : 'No leader';
           const text = `Shard ${shard.id} in group ${shard.group}: ${value}`;
           const share = shareOf(shard);
           return (
