@@ -19,25 +19,37 @@ async function startDev(port: number, ...args: readonly string[]) {
   const send = async (command: DevCommand) => {
     const headers = { 'content-type': 'application/json' };
     const options = { method: 'POST', headers, body: JSON.stringify(command) };
-    return ((await (await fetch(`${origin}/_flotilla/dev`, options)).json()) as { reason: string }).reason;
+    return ((await (await fetch(`${origin}/_flotilla/dev`, options)).json()) as { reason: string })
+      .reason;
   };
   return { dev, origin, get, send };
 }
 
-function listenOn(port: number): Promise<net.Server | undefined> {
+function isRefused(port: number): Promise<boolean> {
   return new Promise((resolve) => {
-    const server = net.createServer().once('error', () => resolve(undefined));
-    server.listen(port, '127.0.0.1', () => resolve(server));
+    const socket = net.connect(port, '127.0.0.1', () => {
+      socket.destroy();
+      resolve(false);
+    });
+    socket.on('error', () => resolve(true));
   });
 }
 
 test('dev in memory takes a free port for its console if it must, and its buttons lose no write', async () => {
   const [port = 0] = await freePorts(3);
   // The second node has this port.
-  const { dev, origin, get, send } = await startDev(port, '--memory', '--console-port', String(port + 1));
+  const { dev, origin, get, send } = await startDev(
+    port,
+    '--memory',
+    '--console-port',
+    String(port + 1),
+  );
   expect(dev.stdout).toContain(`port ${port + 1} is not free`);
   expect((await fetch(`${origin}/`)).url).toBe(`${origin}/_flotilla/console/`);
-  expect(await get('console/settings')).toMatchObject({ isDev: true, endpoint: `http://127.0.0.1:${port}` });
+  expect(await get('console/settings')).toMatchObject({
+    isDev: true,
+    endpoint: `http://127.0.0.1:${port}`,
+  });
   expect((await fetch(`http://127.0.0.1:${port}/_flotilla/dev`)).status).toBe(404);
 
   const state = () => get<DevState>('dev');
@@ -56,33 +68,42 @@ test('dev in memory takes a free port for its console if it must, and its button
   expect(await send({ kind: 'restart-node', node: 'n1' })).toBe('');
   await until('n1 runs', async () => (await state()).nodes[0]?.state === 'running', WAIT_MS);
   await send({ kind: 'stop-load' });
-  await until('the check is done', async () => (await send({ kind: 'check-writes' })) === '', WAIT_MS);
+  await until(
+    'the check is done',
+    async () => (await send({ kind: 'check-writes' })) === '',
+    WAIT_MS,
+  );
   const { load } = await state();
   expect(load?.check).toMatchObject({ expected: load?.acknowledged, missing: 0 });
 });
 
-test.each(['SIGTERM', 'SIGKILL'] as const)('a paused node does not outlive a dev that gets %s', async (signal) => {
-  const directory = await mkdtemp(join(tmpdir(), 'flotilla-dev-'));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  const [port = 0, consolePort] = await freePorts(2);
-  const args = ['--nodes', '1', '--data', directory, '--console-port', String(consolePort)];
-  const { dev, origin, get, send } = await startDev(port, ...args);
-  expect(origin).toBe(`http://127.0.0.1:${consolePort}`);
-  expect(await send({ kind: 'pause-node', node: 'n1' })).toBe('');
-  expect(await get('status')).toMatchObject({ Message: 'No node of the cluster is running' });
-  // The node shares the output of dev, which therefore closes only when both have exited.
-  await dev.end(signal);
-  const free = await listenOn(port);
-  expect(free).toBeDefined();
-  free?.close();
-});
+test.each(['SIGTERM', 'SIGKILL'] as const)(
+  'a paused node does not outlive a dev that gets %s',
+  async (signal) => {
+    const directory = await mkdtemp(join(tmpdir(), 'flotilla-dev-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const [port = 0, consolePort] = await freePorts(2);
+    const args = ['--nodes', '1', '--data', directory, '--console-port', String(consolePort)];
+    const { dev, origin, get, send } = await startDev(port, ...args);
+    expect(origin).toBe(`http://127.0.0.1:${consolePort}`);
+    expect(await send({ kind: 'pause-node', node: 'n1' })).toBe('');
+    expect(await get('status')).toMatchObject({ message: 'No node of the cluster is running' });
+    // The node shares the output of dev, which therefore closes only when both have exited.
+    await dev.end(signal);
+    await until('its port is closed', () => isRefused(port), WAIT_MS);
+  },
+);
 
 test('the bundle of the library serves the console', async () => {
-  const library = createRequire(import.meta.url)('../../dist/index.cjs') as { startCluster: typeof startCluster };
+  const library = createRequire(import.meta.url)('../../dist/index.cjs') as {
+    startCluster: typeof startCluster;
+  };
   const cluster = await library.startCluster({ nodes: 1 });
   onTestFinished(cluster.stop);
   const page = await (await fetch(`${cluster.endpoints[0]}/_flotilla/console/`)).text();
-  const script = await fetch(`${cluster.endpoints[0]}${/<script[^>]* src="([^"]+)"/.exec(page)?.[1]}`);
+  const script = await fetch(
+    `${cluster.endpoints[0]}${/<script[^>]* src="([^"]+)"/.exec(page)?.[1]}`,
+  );
   expect([script.status, script.headers.get('content-encoding')]).toEqual([200, 'gzip']);
   await script.arrayBuffer();
 });

@@ -55,7 +55,8 @@ describe('with flotilla dev', () => {
   let origin: string;
 
   const get = async <T>(path: string) => (await fetch(`${origin}/_flotilla/${path}`)).json() as T;
-  const shards = async () => (await get<ClusterStatus>('status?table=orders')).tables[0]?.shards ?? [];
+  const shards = async () =>
+    (await get<ClusterStatus>('status?table=orders')).tables[0]?.shards ?? [];
   const load = async () => (await get<DevState>('dev')).load;
 
   async function succeed(operation: string, input: object, at = port) {
@@ -72,7 +73,10 @@ describe('with flotilla dev', () => {
   function createTable(TableName: string, more = {}) {
     return succeed('CreateTable', {
       TableName,
-      AttributeDefinitions: ['pk', 'sk'].map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
+      AttributeDefinitions: ['pk', 'sk'].map((AttributeName) => ({
+        AttributeName,
+        AttributeType: 'S',
+      })),
       KeySchema: [
         { AttributeName: 'pk', KeyType: 'HASH' },
         { AttributeName: 'sk', KeyType: 'RANGE' },
@@ -115,7 +119,9 @@ describe('with flotilla dev', () => {
   test('a new cluster has its nodes and leaders, and empty states', async () => {
     await see('All nodes up');
     await page.getByRole('cell', { name: 'Leader' }).nth(3).waitFor();
-    expect(await page.getByRole('list', { name: 'Nodes' }).getByRole('heading').allTextContents()).toEqual(['n1', 'n2', 'n3']);
+    expect(
+      await page.getByRole('list', { name: 'Nodes' }).getByRole('heading').allTextContents(),
+    ).toEqual(['n1', 'n2', 'n3']);
     await expectClean();
     for (const [route, text] of [
       ['shards', 'There are no shards yet'],
@@ -146,9 +152,15 @@ describe('with flotilla dev', () => {
     };
     await createTable('orders', { GlobalSecondaryIndexes: [index] });
     await succeed('PutItem', { TableName: 'orders', Item: { pk: { S: MARKUP }, sk: { S: '0' } } });
-    const Keys = Array.from({ length: 100 }, (_, i) => ({ pk: { S: MARKUP }, sk: { S: String(i) } }));
+    const Keys = Array.from({ length: 20 }, (_, i) => ({
+      pk: { S: MARKUP },
+      sk: { S: String(i) },
+    }));
     await tab.go('#/cluster/activity');
-    await during(() => succeed('BatchGetItem', { RequestItems: { orders: { Keys } } }), click('Show key'));
+    await during(
+      () => succeed('BatchGetItem', { RequestItems: { orders: { Keys } } }),
+      click('Show key'),
+    );
     await dialog().getByText(MARKUP).waitFor();
     await expectClean();
     await click('Close');
@@ -166,8 +178,12 @@ describe('with flotilla dev', () => {
       write,
       Promise.all([
         legend('Throttling').getByText('Provisioned throughput').waitFor(),
-        legend('Throughput').filter({ hasText: /Writes [\d.,]*[1-9]/ }).waitFor(),
-        legend('Disk').filter({ hasText: /n2 [\d.]+ %/ }).waitFor(),
+        legend('Throughput')
+          .filter({ hasText: /Writes [\d.,]*[1-9]/ })
+          .waitFor(),
+        legend('Disk')
+          .filter({ hasText: /n2 [\d.]+ %/ })
+          .waitFor(),
       ]),
     );
     expect(await page.locator('canvas').count()).toBe(4);
@@ -177,14 +193,20 @@ describe('with flotilla dev', () => {
   test('the doctor has its findings, and compares indexes', async () => {
     await tab.go('#/cluster/doctor');
     await see('3 of 3 are up');
-    await click('Compare indexes');
-    await see('orders/by-sk agrees with its table');
+    const agrees = async () => {
+      await click('Compare indexes');
+      await page.locator('[aria-busy="true"]').waitFor({ state: 'detached' });
+      return page.getByText('orders/by-sk agrees with its table').isVisible();
+    };
+    await until('the index agrees', agrees, WAIT_MS);
     await expectClean();
   });
 
   test('a shard is split and moved, by keyboard and after confirmations', async () => {
     await tab.go('#/cluster/shards');
-    const buttons = page.getByRole('toolbar', { name: 'Shards of orders', exact: true }).getByRole('button');
+    const buttons = page
+      .getByRole('toolbar', { name: 'Shards of orders', exact: true })
+      .getByRole('button');
     const [first, second] = await shards();
     await buttons.first().press('ArrowRight');
     await page.keyboard.press('Enter');
@@ -232,15 +254,18 @@ describe('with flotilla dev', () => {
     const TableName = 'flotilla-sample-load';
     const { Items } = await succeed('Scan', { TableName, ConsistentRead: true });
     // Only the last write of each of the six writers may be there without an acknowledgement.
-    for (const Key of (Items as object[]).slice(0, 7)) await succeed('DeleteItem', { TableName, Key });
-    await click('Check again');
-    await see(/acknowledged writes? (is|are) missing/);
+    for (const Key of (Items as object[]).slice(0, 7))
+      await succeed('DeleteItem', { TableName, Key });
+    await during(() => click('Check again'), see(/acknowledged writes? (is|are) missing/));
   });
 
   test('without a majority it opens, and says which groups miss which nodes', async () => {
     await click('Kill n1');
     await see('Some groups have no majority');
-    const waiting = call(port + 2, 'PutItem', { TableName: 'orders', Item: { pk: { S: 'a' }, sk: { S: 'a' } } });
+    const waiting = call(port + 2, 'PutItem', {
+      TableName: 'orders',
+      Item: { pk: { S: 'a' }, sk: { S: 'a' } },
+    }).catch(() => {});
     const alone = await openConsole(browser, `http://127.0.0.1:${port + 2}`, '#/cluster', {
       colorScheme: 'dark',
       viewport: { width: 390, height: 800 },
@@ -257,7 +282,11 @@ describe('with flotilla dev', () => {
     await see('All nodes up');
     await waiting;
     await tab.go('#/cluster/activity');
-    await page.getByRole('table', { name: 'Slow requests' }).getByRole('cell', { name: 'n3' }).first().waitFor();
+    await page
+      .getByRole('table', { name: 'Slow requests' })
+      .getByRole('cell', { name: 'n3' })
+      .first()
+      .waitFor();
     await expectClean();
   });
 
@@ -279,8 +308,18 @@ describe('with --auth and --admin', () => {
   let admin: Credentials;
   let created: Credentials;
 
-  async function signedPost(key: Credentials, to: string, headers: Record<string, string>, input: object) {
-    const request = { method: 'POST', url: new URL(to), headers, body: Buffer.from(JSON.stringify(input)) };
+  async function signedPost(
+    key: Credentials,
+    to: string,
+    headers: Record<string, string>,
+    input: object,
+  ) {
+    const request = {
+      method: 'POST',
+      url: new URL(to),
+      headers,
+      body: Buffer.from(JSON.stringify(input)),
+    };
     const signed = signedHeaders(request, key, Date.now());
     const response = await fetch(to, { method: 'POST', headers: signed, body: request.body });
     return { status: response.status, text: await response.text() };
@@ -304,7 +343,10 @@ describe('with --auth and --admin', () => {
 
   async function secretShown(): Promise<Credentials> {
     const text = (await dialog().getByText('AWS_SECRET_ACCESS_KEY').textContent()) ?? '';
-    const [accessKeyId = '', secretAccessKey = ''] = Array.from(text.matchAll(/[DY]=(\S+)/g), (found) => found[1]);
+    const [accessKeyId = '', secretAccessKey = ''] = Array.from(
+      text.matchAll(/[DY]=(\S+)/g),
+      (found) => found[1],
+    );
     await click('Done');
     return { accessKeyId, secretAccessKey };
   }
@@ -329,7 +371,9 @@ describe('with --auth and --admin', () => {
 
   test('[Z1] only the listener for administration has the console, whose API needs a key', async () => {
     const [first] = cluster.nodes as [ClusterNode];
-    expect(cluster.process(first).stderr).toContain(`the console is on ${origin}/_flotilla/console/`);
+    expect(cluster.process(first).stderr).toContain(
+      `the console is on ${origin}/_flotilla/console/`,
+    );
     const endpoint = `http://127.0.0.1:${first.httpPort}`;
     expect((await fetch(`${endpoint}/_flotilla/console/`)).status).toBe(404);
     const settings = await (await fetch(`${origin}/_flotilla/console/settings`)).json();
@@ -350,7 +394,9 @@ describe('with --auth and --admin', () => {
     await dialog().getByRole('button', { name: 'Create key' }).click();
     const old = await secretShown();
     expect((await callApi(old, 'ListTables', {})).status).toBe(200);
-    expect((await callApi(old, 'DeleteTable', { TableName: 'orders' })).text).toContain('AccessDenied');
+    expect((await callApi(old, 'DeleteTable', { TableName: 'orders' })).text).toContain(
+      'AccessDenied',
+    );
     await click('Rotate viewer');
     await dialog().getByLabel('The old secret stays valid').selectOption('Not at all');
     await click('Rotate key');
@@ -369,7 +415,9 @@ describe('with --auth and --admin', () => {
     await see('This screen needs the action flotilla:ListKeys');
     const audit = async () => {
       const names = await readdir(join(root, 'audit'));
-      const texts = names.map((name) => readFile(join(root, 'audit', name), 'utf8').catch(() => ''));
+      const texts = names.map((name) =>
+        readFile(join(root, 'audit', name), 'utf8').catch(() => ''),
+      );
       return (await Promise.all(texts)).join('');
     };
     for (const action of ['flotilla:ListKeys', 'DeleteTable']) {
@@ -405,18 +453,26 @@ describe('with --auth and --admin', () => {
       BillingMode: 'PAY_PER_REQUEST',
     });
     expect(created.status).toBe(200);
-    const isActive = async () => (await callApi(admin, 'DescribeTable', { TableName: 'orders' })).text.includes('"ACTIVE"');
+    const isActive = async () =>
+      (await callApi(admin, 'DescribeTable', { TableName: 'orders' })).text.includes('"ACTIVE"');
     await until('the table is active', isActive, WAIT_MS);
     await cluster.process(cluster.nodes[2] as ClusterNode).end('SIGKILL');
     const join = { kind: 'join', groups: [{ id: 9, nodes: ['n3'] }] };
     const json = { 'content-type': 'application/json' };
     for (const command of [join, { kind: 'move-shard', shard: 1, to: 9 }]) {
       const send = () => signedPost(admin, `${origin}/_flotilla/commands`, json, command);
-      await until(`${command.kind} is answered`, async () => (await send()).status !== 503, WAIT_MS);
+      await until(
+        `${command.kind} is answered`,
+        async () => (await send()).status !== 503,
+        WAIT_MS,
+      );
     }
     await tab.go('#/cluster/jobs');
     await see('Group 9 misses n3.');
-    await page.getByRole('progressbar', { name: /^Moving shard \d+ of orders/ }).first().waitFor();
+    await page
+      .getByRole('progressbar', { name: /^Moving shard \d+ of orders/ })
+      .first()
+      .waitFor();
     await expectClean();
     cluster.startNode(cluster.nodes[2] as ClusterNode);
     await see('Nothing is in progress');

@@ -84,7 +84,10 @@ describe('the files', () => {
           "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
       },
     });
-    expect(await send('/_flotilla/console')).toMatchObject({ status: 302, headers: { location: CONSOLE } });
+    expect(await send('/_flotilla/console')).toMatchObject({
+      status: 302,
+      headers: { location: CONSOLE },
+    });
     expect((await send('/')).text).toMatch(/^healthy/);
   });
 
@@ -139,21 +142,36 @@ test('the settings name an API on all addresses by the host of the console', asy
 describe('the origin', () => {
   test.each([
     ['a browser', BROWSER],
-    ['a page that sets the headers of a program', { ...BROWSER, 'user-agent': 'node', 'accept-language': '*' }],
+    [
+      'a page that sets the headers of a program',
+      { ...BROWSER, 'user-agent': 'node', 'accept-language': '*' },
+    ],
     ['a browser behind a proxy', { ...BROWSER, connection: 'close' }],
     ['a browser with HTTPS', { 'sec-fetch-site': 'same-origin', 'sec-fetch-mode': 'cors' }],
-  ])('[W1] %s under an unknown host name reads nothing, and learns of the option', async (_, headers) => {
-    await start();
-    for (const path of [CONSOLE, `${CONSOLE}settings`, STATUS, '/_flotilla/history', '/metrics']) {
-      const { status, text } = await send(path, { ...headers, host: 'Rebound.example:8000' });
-      expect([path, status]).toEqual([path, 403]);
-      expect(text).toContain('--console-hosts rebound.example');
-    }
-  });
+  ])(
+    '[W1] %s under an unknown host name reads nothing, and learns of the option',
+    async (_, headers) => {
+      await start();
+      for (const path of [
+        CONSOLE,
+        `${CONSOLE}settings`,
+        STATUS,
+        '/_flotilla/history',
+        '/metrics',
+      ]) {
+        const { status, text } = await send(path, { ...headers, host: 'Rebound.example:8000' });
+        expect([path, status]).toEqual([path, 403]);
+        expect(text).toContain('--console-hosts rebound.example');
+      }
+    },
+  );
 
   test.each([
     ['curl', { 'user-agent': 'curl/8.5.0', accept: '*/*' }],
-    ['fetch of Node.js', { 'accept-language': '*', 'sec-fetch-mode': 'cors', connection: 'keep-alive' }],
+    [
+      'fetch of Node.js',
+      { 'accept-language': '*', 'sec-fetch-mode': 'cors', connection: 'keep-alive' },
+    ],
     ['PowerShell', { 'user-agent': 'Mozilla/5.0 PowerShell/7.4', connection: 'keep-alive' }],
   ])('%s may use any host name', async (_, headers) => {
     await start();
@@ -241,7 +259,9 @@ describe('the paths of dev', () => {
     await start();
     expect((await send('/_flotilla/dev')).status).toBe(404);
     const json = { 'content-type': 'application/json' };
-    expect((await send('/_flotilla/dev', json, '{"kind":"kill-node","node":"n1"}')).status).toBe(404);
+    expect((await send('/_flotilla/dev', json, '{"kind":"kill-node","node":"n1"}')).status).toBe(
+      404,
+    );
   });
 
   test('[Z1] need the right to change the cluster', () => {

@@ -49,7 +49,12 @@ test('each throttled request counts once, under its reason', () => {
   for (let i = 0; i < 3; i++) answer('PutItem', 1, 'ThrottlingException');
   answer('PutItem', 1, 'ProvisionedThroughputExceededException');
   counters.overloadRefusals += 7;
-  expect(sample()?.throttled).toEqual({ 'disk-full': 1, limits: 2, provisioned: 1, 'node-overload': 7 });
+  expect(sample()?.throttled).toEqual({
+    'disk-full': 1,
+    limits: 2,
+    provisioned: 1,
+    'node-overload': 7,
+  });
 });
 
 test('the history keeps one hour, and finds the newest samples even if the time of day jumps back', () => {
@@ -63,7 +68,12 @@ test('the history keeps one hour, and finds the newest samples even if the time 
 });
 
 test('[V2] during an upgrade, only nodes that know the history are asked for it', async () => {
-  const levels = new Map([['self', 3], ['new', 4], ['silent', 4], ['old', 3]]);
+  const levels = new Map([
+    ['self', 3],
+    ['new', 4],
+    ['silent', 4],
+    ['old', 3],
+  ]);
   const nodes = [...levels.keys(), 'gone'].map((name) => ({ name }) as NodeRecord);
   const map = { ...EMPTY_MAP, level: 3, nodes } as typeof EMPTY_MAP;
   const asked: string[] = [];
@@ -74,5 +84,11 @@ test('[V2] during an upgrade, only nodes that know the history are asked for it'
   const cluster = { self: 'self', map, levelOf: (node: string) => levels.get(node) };
   const history = await collectHistory(cluster, { askForHistory }, HISTORY_MS);
   expect(asked).toEqual(['self', 'new', 'silent']);
-  expect(history.nodes.map(({ state, samples }) => `${state} ${samples.length}`)).toEqual(['up 1', 'up 1', 'down 0', 'older 0', 'down 0']);
+  expect(history.nodes.map(({ state, samples }) => `${state} ${samples.length}`)).toEqual([
+    'up 1',
+    'up 1',
+    'down 0',
+    'older 0',
+    'down 0',
+  ]);
 });

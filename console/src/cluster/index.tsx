@@ -60,28 +60,31 @@ export function ClusterScreen() {
 
   return (
     <Page title="Cluster" badge={status && <HealthBadge status={status} error={loaded.error} />}>
-      <div class="cluster"><Tabs
-        label="Cluster"
-        tabs={tabs.map(([one, label]) => ({
-          label,
-          href: href(one ? ['cluster', one] : ['cluster']),
-          isCurrent: one === tab,
-        }))}
-      />
-      {/* The buttons of a failover must not move when a notice comes or goes. */}
-      {tab !== 'failover' && <RefreshError value={loaded} />}
-      {tab !== 'failover' && status && loaded.error === undefined && <Outage status={status} />}
-      {tab === '' && withStatus((all) => <Overview {...all} onChanged={loaded.reload} />)}
-      {tab === 'charts' && <Charts />}
-      {tab === 'shards' &&
-        withStatus((all) => <Shards status={all.status} onChanged={loaded.reload} />)}
-      {tab === 'activity' && withStatus((all) => <Activity status={all.status} />)}
-      {tab === 'jobs' && withStatus((all) => <Jobs {...all} />)}
-      {tab === 'doctor' && <Doctor />}
-      {tab === 'keys' && <Keys />}
-      {tab === 'failover' && <Failover status={loaded.error === undefined ? status : undefined} />}
-      {tab === undefined && <NoSuchTab />}
-</div>
+      <div class="cluster">
+        <Tabs
+          label="Cluster"
+          tabs={tabs.map(([one, label]) => ({
+            label,
+            href: href(one ? ['cluster', one] : ['cluster']),
+            isCurrent: one === tab,
+          }))}
+        />
+        {/* The buttons of a failover must not move when a notice comes or goes. */}
+        {tab !== 'failover' && <RefreshError value={loaded} />}
+        {tab !== 'failover' && status && loaded.error === undefined && <Outage status={status} />}
+        {tab === '' && withStatus((all) => <Overview {...all} onChanged={loaded.reload} />)}
+        {tab === 'charts' && <Charts />}
+        {tab === 'shards' &&
+          withStatus((all) => <Shards status={all.status} onChanged={loaded.reload} />)}
+        {tab === 'activity' && withStatus((all) => <Activity status={all.status} />)}
+        {tab === 'jobs' && withStatus((all) => <Jobs {...all} />)}
+        {tab === 'doctor' && <Doctor />}
+        {tab === 'keys' && <Keys />}
+        {tab === 'failover' && (
+          <Failover status={loaded.error === undefined ? status : undefined} />
+        )}
+        {tab === undefined && <NoSuchTab />}
+      </div>
     </Page>
   );
 }

@@ -151,9 +151,7 @@ function optionsOf(
         (one): uPlot.Series => ({
           stroke: color(one.color),
           width: one.isDashed ? 1.25 : 1.75,
-          ...(one.isDashed
-            ? { dash: [4, 4] }
-            : one.isFilled && { fill: `${color(one.color)}18` }),
+          ...(one.isDashed ? { dash: [4, 4] } : one.isFilled && { fill: `${color(one.color)}18` }),
           points: { show: false, size: 4, fill: color(one.color), filter: lonePoints },
         }),
       ),

@@ -49,11 +49,14 @@ export function Failover({ status }: { status: Status | undefined }) {
             ))}
           </ul>
           <div class="failover">
-<Load state={state} send={send} />
-{status && status.configNumber > 0 && (
-<div class="stack"><Picture status={status} /><Outage status={status} /></div>
-)}
-</div>
+            <Load state={state} send={send} />
+            {status && status.configNumber > 0 && (
+              <div class="stack">
+                <Picture status={status} />
+                <Outage status={status} />
+              </div>
+            )}
+          </div>
         </>
       )}
     </Awaited>

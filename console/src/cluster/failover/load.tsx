@@ -84,7 +84,12 @@ export function Load({
         label="Sample load"
         times={times}
         series={[
-          { label: 'Acknowledged', color: 'chart-2', isFilled: true, values: valuesOf('acknowledged') },
+          {
+            label: 'Acknowledged',
+            color: 'chart-2',
+            isFilled: true,
+            values: valuesOf('acknowledged'),
+          },
           { label: 'Repeated', color: 'chart-3', values: valuesOf('retries') },
         ]}
         format={formatRate}

@@ -1,7 +1,14 @@
 import { useState } from 'preact/hooks';
 import { counted, formatBytes, formatCount } from '../../format.ts';
 import { Button, ConfirmDialog, Facts, SelectField, toast } from '../../ui/index.ts';
-import { isBusy, leaderOf, type Shard, type Status, sendCommand, type TableStatus } from '../status.ts';
+import {
+  isBusy,
+  leaderOf,
+  type Shard,
+  type Status,
+  sendCommand,
+  type TableStatus,
+} from '../status.ts';
 import { formatRate, formatShare, listed } from '../words.ts';
 
 const HASHES = 2 ** 64;
@@ -47,7 +54,10 @@ export function ShardPanel(props: Chosen) {
           ['State', stateOf(shard)],
           ['Group', `${shard.group}, ${leader ? `led by ${leader}` : 'without a leader'}`],
           ['Load', leader ? formatRate(shard.perSecond) : 'Unknown'],
-          ['Size', leader ? `${formatBytes(shard.bytes)} in ${counted(shard.items, 'item')}` : 'Unknown'],
+          [
+            'Size',
+            leader ? `${formatBytes(shard.bytes)} in ${counted(shard.items, 'item')}` : 'Unknown',
+          ],
           [
             'First hash',
             <span key="hash" class="mono">

@@ -3,7 +3,14 @@ import { counted, formatBytes } from '../../format.ts';
 import { href, navigate, setQuery, useRoute } from '../../router.ts';
 import { Button, Card, EmptyState, Segmented, TextField } from '../../ui/index.ts';
 import { HeatScale, heatOf, LOAD_FLOOR, topOf } from '../heat.tsx';
-import { isBusy, leaderOf, PAGE_TABLES, type Shard, type Status, type TableStatus } from '../status.ts';
+import {
+  isBusy,
+  leaderOf,
+  PAGE_TABLES,
+  type Shard,
+  type Status,
+  type TableStatus,
+} from '../status.ts';
 import { formatRate } from '../words.ts';
 import { ShardPanel, shareOf } from './shard-panel.tsx';
 
