@@ -1,7 +1,7 @@
 import type { JobReport } from '../../../src/monitor/index.ts';
-import { formatBytes, formatCount, formatTime } from '../format.ts';
+import { counted, formatBytes, formatCount, formatTime } from '../format.ts';
 import { Card, EmptyState, Notice, Table } from '../ui/index.ts';
-import type { Snapshot, Status } from './status.ts';
+import { PAGE_TABLES, type Snapshot, type Status } from './status.ts';
 import { WorkList, workOf } from './work.tsx';
 
 const WORK_SHOWN = 100;
@@ -51,6 +51,14 @@ export function Jobs(snapshot: Snapshot) {
       <Card
         title="In progress"
         description={limit && `Background work is limited to ${formatBytes(limit)}/s on each node.`}
+        footer={
+          (work.length > WORK_SHOWN || status.totals.changing > PAGE_TABLES) && (
+            <span class="muted">
+              Only a part is listed. In all,{' '}
+              {counted(status.totals.changing, 'table is', 'tables are')} changing.
+            </span>
+          )
+        }
         flush
       >
         {work.length > 0 ? (

@@ -69,7 +69,7 @@ function changesOf({ name, status, shards }: TableStatus): readonly Work[] {
   return shards.flatMap(({ id, group, movingTo, progress, becomes, bytes }): Work[] => {
     const shard = `shard ${id} of ${name}`;
     if (movingTo !== 0) {
-      const detail = `${formatBytes(bytes)} go from group ${group} to group ${movingTo}.`;
+      const detail = `It has ${formatBytes(bytes)}, and goes from group ${group} to group ${movingTo}.`;
       return [{ title: `Moving ${shard}`, detail, done: progress ?? 0 }];
     }
     if (becomes === '') return [];

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { hasCode, settings } from '../../api/index.ts';
 import { formatTime } from '../../format.ts';
 import { href } from '../../router.ts';
-import { Badge, Button, Card, EmptyState, Notice, Table, useLoad } from '../../ui/index.ts';
+import { Badge, Button, Card, EmptyState, Notice, useLoad } from '../../ui/index.ts';
 import { Awaited, RefreshError } from '../parts.tsx';
 import { formatRate, listed } from '../words.ts';
 import { type AccessKey, type Change, listKeys, nameOfPolicy } from './api.ts';
@@ -82,7 +82,7 @@ export function Keys() {
               actions={create}
               flush
             >
-              <KeyTable keys={keys} onAsk={setAsked} />
+              <KeyList keys={keys} onAsk={setAsked} />
             </Card>
           )
         }
@@ -98,62 +98,50 @@ export function Keys() {
   );
 }
 
-function KeyTable({ keys, onAsk }: { keys: readonly AccessKey[]; onAsk(asked: Asked): void }) {
-  const actions = [
-    ['edit', 'Edit'],
-    ['rotate', 'Rotate'],
-    ['revoke', 'Revoke'],
-  ] as const;
+const ACTIONS = [
+  ['edit', 'Edit'],
+  ['rotate', 'Rotate'],
+  ['revoke', 'Revoke'],
+] as const;
+
+function KeyList({ keys, onAsk }: { keys: readonly AccessKey[]; onAsk(asked: Asked): void }) {
   return (
-    <Table
-      label="Access keys"
-      rows={keys}
-      rowKey={({ name }) => name}
-      columns={[
-        {
-          header: 'Name',
-          cell: (key) => (
-            <span class="row">
+    <ul class="lines" aria-label="Access keys">
+      {keys.map((key) => (
+        <li key={key.name} class="access-key">
+          <div>
+            <div class="row">
               <strong>{key.name}</strong>
+              <Badge>{nameOfPolicy(key.policy)}</Badge>
+              {key.rate > 0 && <Badge>at most {formatRate(key.rate)}</Badge>}
               {isOwn(key) && <Badge tone="info">You</Badge>}
-            </span>
-          ),
-        },
-        { header: 'Policy', cell: ({ policy }) => <Badge>{nameOfPolicy(policy)}</Badge> },
-        {
-          header: 'Access key ID',
-          cell: ({ ids }) =>
-            ids.map(({ accessKeyId, expiresAt }) => (
-              <div key={accessKeyId}>
-                <span class="mono">{accessKeyId}</span>
+            </div>
+            <p class="field-hint">Secret from {formatTime(Date.parse(key.rotatedAt))}</p>
+          </div>
+          <div>
+            {key.ids.map(({ accessKeyId, expiresAt }) => (
+              <p key={accessKeyId}>
+                <span class="mono">{accessKeyId}</span>{' '}
                 {expiresAt && (
-                  <div class="field-hint">until {formatTime(Date.parse(expiresAt))}</div>
+                  <span class="field-hint">until {formatTime(Date.parse(expiresAt))}</span>
                 )}
-              </div>
-            )),
-        },
-        { header: 'Rate', cell: ({ rate }) => (rate === 0 ? 'Any' : formatRate(rate)) },
-        { header: 'Secret created', cell: ({ rotatedAt }) => formatTime(Date.parse(rotatedAt)) },
-        {
-          header: 'Actions',
-          hideHeader: true,
-          align: 'end',
-          cell: (key) => (
-            <span class="row">
-              {actions.map(([kind, text]) => (
-                <Button
-                  key={kind}
-                  small
-                  label={`${text} ${key.name}`}
-                  onClick={() => onAsk({ kind, key })}
-                >
-                  {text}
-                </Button>
-              ))}
-            </span>
-          ),
-        },
-      ]}
-    />
+              </p>
+            ))}
+          </div>
+          <span class="row">
+            {ACTIONS.map(([kind, text]) => (
+              <Button
+                key={kind}
+                small
+                label={`${text} ${key.name}`}
+                onClick={() => onAsk({ kind, key })}
+              >
+                {text}
+              </Button>
+            ))}
+          </span>
+        </li>
+      ))}
+    </ul>
   );
 }

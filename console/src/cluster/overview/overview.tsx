@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { counted, formatBytes, formatCount } from '../../format.ts';
-import { Card } from '../../ui/index.ts';
+import { href } from '../../router.ts';
+import { Button, Card } from '../../ui/index.ts';
 import { Figures } from '../parts.tsx';
 import type { Snapshot } from '../status.ts';
 import { WorkList, workOf } from '../work.tsx';
@@ -55,7 +56,15 @@ export function Overview({ onChanged, ...snapshot }: Snapshot & { onChanged(): v
       </ul>
       <Picture status={status} />
       {work.length > 0 && (
-        <Card title="In progress" flush>
+        <Card
+          title="In progress"
+          actions={
+            <Button small href={href(['cluster', 'jobs'])}>
+              All jobs
+            </Button>
+          }
+          flush
+        >
           <WorkList work={work.slice(0, WORK_SHOWN)} />
         </Card>
       )}
