@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EMPTY_MAP, type NodeRecord } from '../../src/controller/index.ts';
+import { EMPTY_MAP } from '../../src/controller/index.ts';
 import { HttpCounters } from '../../src/http/index.ts';
 import { History } from '../../src/monitor/history.ts';
 import { HISTORY_MS, SAMPLE_MS } from '../../src/monitor/index.ts';
@@ -74,8 +74,10 @@ test('[V2] during an upgrade, only nodes that know the history are asked for it'
     ['silent', 4],
     ['old', 3],
   ]);
-  const nodes = [...levels.keys(), 'gone'].map((name) => ({ name }) as NodeRecord);
-  const map = { ...EMPTY_MAP, level: 3, nodes } as typeof EMPTY_MAP;
+  const nodes = [...levels.keys(), 'gone'].map(
+    (name) => ({ name }) as (typeof EMPTY_MAP.nodes)[number],
+  );
+  const map = { ...EMPTY_MAP, level: 3, nodes };
   const asked: string[] = [];
   const askForHistory = async (node: string) => {
     asked.push(node);
