@@ -96,28 +96,35 @@ test.each(['tarball', 'git URL'] as const)(
   },
 );
 
-test.each(['tarball', 'git URL'] as const)('the %s gives the command', async (from) => {
-  const project = projects[from];
-  expect(await run(project, 'npx', ['--no-install', 'flotilla', '--version'])).toMatch(
-    /^\d+\.\d+\.\d+\n$/,
-  );
-  const [http = 0, peer = 0] = await freePorts(2);
-  const node = new FlotillaProcess(
-    [
-      ...['start', '--node', 'a', '--data', join(project, 'data')],
-      ...['--http', `127.0.0.1:${http}`, '--peer', `127.0.0.1:${peer}`],
-      ...['--initial-cluster', `a=127.0.0.1:${peer}`],
-    ],
-    [join(project, 'node_modules/.bin/flotilla')],
-  );
-  try {
-    await until(`it answers; it said: ${node.stderr}`, () =>
-      call(http, 'ListTables', {}).then(
-        ({ status }) => status === 200,
-        () => false,
-      ),
+test.each(['tarball', 'git URL'] as const)(
+  'the %s gives the command and the console',
+  async (from) => {
+    const project = projects[from];
+    expect(await run(project, 'npx', ['--no-install', 'flotilla', '--version'])).toMatch(
+      /^\d+\.\d+\.\d+\n$/,
     );
-  } finally {
-    expect(await node.end('SIGTERM')).toMatchObject({ code: 0 });
-  }
-});
+    const [http = 0, peer = 0] = await freePorts(2);
+    const node = new FlotillaProcess(
+      [
+        ...['start', '--node', 'a', '--data', join(project, 'data')],
+        ...['--http', `127.0.0.1:${http}`, '--peer', `127.0.0.1:${peer}`],
+        ...['--initial-cluster', `a=127.0.0.1:${peer}`],
+      ],
+      [join(project, 'node_modules/.bin/flotilla')],
+    );
+    try {
+      await until(`it answers; it said: ${node.stderr}`, () =>
+        call(http, 'ListTables', {}).then(
+          ({ status }) => status === 200,
+          () => false,
+        ),
+      );
+      const text = async (path: string) => (await fetch(`http://127.0.0.1:${http}${path}`)).text();
+      const script = /<script [^>]*src="([^"]+)"/.exec(await text('/_flotilla/console/'))?.[1];
+      expect(await text(script ?? '/')).toContain('Sign in to Flotilla');
+      expect(await text('/_flotilla/console/licenses.txt')).toMatch(/^preact \d/m);
+    } finally {
+      expect(await node.end('SIGTERM')).toMatchObject({ code: 0 });
+    }
+  },
+);

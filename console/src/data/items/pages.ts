@@ -10,7 +10,7 @@ const STEP_ITEMS = 100;
 const STEP_BYTES = 4 * 1024 * 1024;
 const STEP_REQUESTS_MAX = 20;
 /** A request reads more items once a filter has turned out to drop some. */
-const SPARSE_LIMIT = 2_000;
+const SPARSE_LIMIT = 5_000;
 /** Beyond this, the next step replaces the items, so that memory stays bounded. */
 const HELD_ITEMS_MAX = 10_000;
 const HELD_BYTES_MAX = 32 * 1024 * 1024;

@@ -65,7 +65,7 @@ export function PartiqlScreen() {
           {select && table && <ScanWarning select={select} table={table} />}
           <div class="row spread">
             <span class="field-hint">
-              Names go in "double quotes", and strings in 'single quotes'. Ctrl+Enter runs it.
+              Quote "names" and 'strings'. Ctrl+Enter runs the statement.
             </span>
             <div class="row">
               <CodeButton disabled={statement === ''} request={() => requestOf(statement)} />

@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { streams } from '../../api/index.ts';
 import { counted, formatTime } from '../../format.ts';
 import { setQuery, useRoute } from '../../router.ts';
@@ -60,18 +60,18 @@ export function StreamTab(props: TableProps) {
           </EmptyState>
         </Card>
       ) : (
-        <Live key={arn + start} arn={arn} start={start} keyNames={keyNamesOf(table)} />
+        <Live key={arn} arn={arn} start={start} keyNames={keyNamesOf(table)} />
       )}
     </>
   );
 }
 
 function Live({ arn, start, keyNames }: { arn: string; start: Start; keyNames: string[] }) {
-  const [feed] = useState(() => new Feed(new StreamReader(streams, arn, start), keyNames));
+  const feed = useMemo(() => new Feed(new StreamReader(streams, arn, start), keyNames), [start]);
   const [frozen, setFrozen] = useState<readonly Change[]>();
   const [opened, setOpened] = useState<Change>();
   const waitMs = Math.max(POLL_MS, POLL_MS_PER_SHARD * feed.reader.openShards);
-  const polled = useLoad(async () => frozen ?? feed.poll(), [], waitMs);
+  const polled = useLoad(async () => frozen ?? feed.poll(), [start], waitMs);
   const columns: SizedColumn<Change>[] = [
     {
       id: 'key',
@@ -103,7 +103,10 @@ function Live({ arn, start, keyNames }: { arn: string; start: Start; keyNames: s
         label="Start"
         options={STARTS}
         value={start}
-        onChange={(chosen) => setQuery({ from: chosen === 'LATEST' ? '' : 'oldest' })}
+        onChange={(chosen) => {
+          setFrozen(undefined);
+          setQuery({ from: chosen === 'LATEST' ? '' : 'oldest' });
+        }}
       />
       <Button
         icon={frozen ? 'play' : 'pause'}
