@@ -116,7 +116,8 @@ export class DirectoryStore implements BackupStore {
     const names = await this.#call('listing', folder, async (path) =>
       (await this.#enter(folder, false)) ? readdir(path).catch(unlessMissing) : undefined,
     );
-    for (const name of names ?? []) if (!name.endsWith('.tmp')) yield name;
+    // Temporary files are listed, too, or those of a writer that was killed would never be deleted.
+    yield* names ?? [];
   }
 
   async #call<T>(verb: string, name: string, call: (path: string) => Promise<T>): Promise<T> {
@@ -142,12 +143,14 @@ export class DirectoryStore implements BackupStore {
   }
 
   #bounded<T>(verb: string, path: string, call: (path: string) => Promise<T>): Promise<T> {
-    return bounded(`${verb} ${path}`, this.#limitMs, (signal) =>
-      this.#turns.run(() => {
-        signal.throwIfAborted();
-        return call(path);
-      }),
-    );
+    return bounded(`${verb} ${path}`, this.#limitMs, async (signal) => {
+      const end = await turnOf(this.#turns, signal);
+      try {
+        return await call(path);
+      } finally {
+        end();
+      }
+    });
   }
 
   /** Checks that a folder of the store is reached without a symbolic link. Resolves with false if it does not exist. */
@@ -165,6 +168,14 @@ export class DirectoryStore implements BackupStore {
     }
     return true;
   }
+}
+
+/** Rejects at the signal, so that a call which has failed does not keep its bytes in memory for as long as a mount hangs (P8). */
+function turnOf(turns: Turns, signal: AbortSignal): Promise<() => void> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener('abort', () => reject(signal.reason));
+    void turns.take().then((end) => (signal.aborted ? end() : resolve(end)));
+  });
 }
 
 /** There are fewer bytes only at the end of the file. */

@@ -53,7 +53,10 @@ export interface BackupStore extends Bucket {
   get(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
   /** It is no error if there is no such file. */
   delete(name: string): Promise<void>;
-  /** The last segments of the files and folders directly in a folder, in any order. A folder that does not exist is empty. */
+  /**
+   * The last segments of the files and folders directly in a folder, in any order. A folder that does not exist is empty. What an
+   * incomplete `put` has written may be among them, under the file's name with a dot and more after it.
+   */
   list(folder: string): AsyncIterable<string>;
 }
 

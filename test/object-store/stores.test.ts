@@ -4,7 +4,11 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { Turns } from '../../src/budgets/index.ts';
 import { openStore, type StoreOptions } from '../../src/object-store/index.ts';
 import { type BackupStore, StoreError } from '../../src/ports/index.ts';
 import { expectContract, namesIn } from './contract.ts';
@@ -34,6 +38,35 @@ async function served(answer: http.RequestListener, limitMs?: number): Promise<B
 describe('a directory as the backup store', () => {
   it('keeps, lists and deletes files', async () =>
     expectContract(await opened({ location: join(root, 'new/store') }), 3));
+
+  it('lists and deletes what a writer that was killed has left', async () => {
+    const location = join(root, 'killed');
+    const left = 'items.01.01234567-0123-0123-0123-0123456789ab.tmp';
+    await mkdir(join(location, 'a/b'), { recursive: true });
+    await writeFile(join(location, 'a/b', left), 'half');
+    const store = await opened({ location });
+    for (const name of await namesIn(store, 'a/b')) await store.delete(`a/b/${name}`);
+    expect(await readdir(join(location, 'a'))).toEqual([]);
+  });
+
+  it('[P8] keeps no bytes of the calls that fail while the mount hangs', async () => {
+    setFlagsFromString('--expose-gc');
+    const collect = runInNewContext('gc') as () => void;
+    const [location, turns] = [join(root, 'hanging'), new Turns(1)];
+    const endHang = await turns.take();
+    const store = await opened({ location, turns, limitMs: 1 });
+    const failed = async () => {
+      const bytes = new Uint8Array(1_000);
+      expect(await store.put('a/late', bytes).catch(String)).toContain('no answer within');
+      return new WeakRef(bytes);
+    };
+    const held = await failed();
+    await setImmediate();
+    collect();
+    expect(held.deref()).toBeUndefined();
+    endHang();
+    expect(await namesIn(await opened({ location, turns }), 'a')).toEqual([]);
+  });
 
   it('[P1] [SEC-I1] lets no name and no symbolic link lead outside', async () => {
     const [location, outside] = [join(root, 'inside'), join(root, 'outside')];
