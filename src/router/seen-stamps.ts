@@ -13,6 +13,11 @@ export class SeenStamps {
     return this.#newest === 0;
   }
 
+  /** 0 if there is none. */
+  get newest(): number {
+    return this.#newest;
+  }
+
   note(table: TableId, stamp: number): void {
     this.#newest = Math.max(this.#newest, stamp);
     this.#tables.add(table);

@@ -202,6 +202,20 @@ describe('exports', () => {
     expect(await ended(last)).toMatchObject({ ExportStatus: 'FAILED', FailureCode: 'Cancelled' });
   });
 
+  it('[P11] has all writes that its node has acknowledged, also after the time was set back', async () => {
+    const { one, world, begin, ended, exported, archived } = await started(11);
+    await archived(1);
+    // The cluster follows a jump of its clocks after a minute.
+    for (const errorMs of [600_000, 0]) {
+      world.machine('n1').wallErrorMs = errorMs;
+      await world.run(70_000);
+    }
+    await one.fill('orders', 3, 'acknowledged');
+    const arn = await begin('Export', EXPORT);
+    await ended(arn);
+    expect(exported(arn)).toEqual(await one.scan('orders'));
+  });
+
   it('fails if recovery is switched off before the archive has reached its time', async () => {
     const { one, world, begin, ended, archived } = await started(4, {
       nodes: 1,
@@ -298,6 +312,18 @@ describe('imports', () => {
         { ImportArn: arn, ImportStatus: 'CANCELLED', InputFormat: 'DYNAMODB_JSON' },
       ],
     });
+  });
+
+  it('[P8] gives back the room of its runs although the store is too full for its record', async () => {
+    const { one, world, store, jobs, begin, put } = await started(12);
+    await put('rows', lines(400, 'v'));
+    await begin('Import', importOf('rows'));
+    await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0);
+    store.mood = 'full';
+    const hasRuns = () => [...store.plain.files.keys()].some((name) => name.includes('/run.'));
+    expect(hasRuns()).toBe(true);
+    await one.ok('DeleteTable', { TableName: 'copy' });
+    await world.until(() => !hasRuns());
   });
 
   it('[P8] is given up after half an hour without its store', async () => {

@@ -127,7 +127,7 @@ function unavailable(name: string, table: Table | undefined): ApiError {
   );
 }
 
-/** The export may be of a time that the archive has not reached yet. By default it is the next millisecond, after all acknowledged writes. */
+/** The export may be of a time that the archive has not reached yet. By default it is after all writes that this node has acknowledged. */
 async function stampOf(
   backups: Backups,
   map: ClusterMap,
@@ -138,6 +138,9 @@ async function stampOf(
   if (!archived?.windows.length) throw unavailable(table.spec.name, table);
   const now = backups.now();
   const ms = seconds === undefined ? now + 1 : Math.round(1000 * seconds);
+  // Stamps are ahead of this node's time if a leader's clock is, or if the time has been set back.
+  const { newest } = backups.client.stamps;
+  if (seconds === undefined && newest > 1000 * ms) return newest;
   for (const window of archived.windows) {
     const [from, until] = windowInMs(window);
     if (from <= ms && ms <= until) return Math.max(1000 * ms, window[0]);

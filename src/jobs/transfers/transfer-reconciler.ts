@@ -133,15 +133,14 @@ export class TransferReconciler {
         if (error instanceof DamagedError) return undefined;
         throw error;
       });
+    // The runs of an import may have left no room for its record. A node with an older map may still read the request, which is left to the sweep.
+    for await (const name of folder.names())
+      if (name !== job.request.name) await folder.delete(name);
     await folders.record({ job, request });
-    const outcome = await this.#context.controller.command({
+    await this.#context.controller.command({
       kind: 'transfer-recorded',
       id: job.id,
     });
-    if (outcome?.kind !== 'done') return;
-    // A node with an older map may still read the request, which is left to the sweep.
-    for await (const name of folder.names())
-      if (name !== job.request.name) await folder.delete(name);
   }
 
   /** Deletes the folders of jobs that are not in the map, and old records. */
