@@ -1,7 +1,7 @@
 import type { BackupProgress, BackupSchedule, TableId } from '../controller/index.ts';
 import { backupProgressOf, backupsOf, lookupOf, transfersOf } from '../controller/index.ts';
 import type { Backups } from './backups.ts';
-import { BackupRefusal, isBeingRestored } from './backups.ts';
+import { BackupRefusal, CANCELLED, isBeingRestored } from './backups.ts';
 import { deleteArchive } from './catalogue.ts';
 import type { ClusterSource, PlanRequest, RestorePlan } from './cluster-restore.ts';
 import { ClusterRestore } from './cluster-restore.ts';
@@ -67,6 +67,9 @@ export interface BackupListing {
 /** An archive with a head that is younger than this may belong to a cluster that runs, in milliseconds. */
 const ACTIVE_MS = 10 * 60_000;
 
+/** A command gives up after 30 s, and would blame the node. Milliseconds. */
+const STORE_MS_MAX = 25_000;
+
 /** The operators' requests for backups that the DynamoDB API lacks. Methods reject like those of {@link Backups}. */
 export class BackupAdministration {
   readonly #backups: Backups;
@@ -81,7 +84,15 @@ export class BackupAdministration {
     return backupProgressOf(await this.#backups.map());
   }
 
-  async list(): Promise<BackupListing> {
+  list(): Promise<BackupListing> {
+    return this.#backups.within(STORE_MS_MAX, this.#list());
+  }
+
+  run(request: BackupRequest): Promise<BackupAnswers[BackupRequest['kind']]> {
+    return this.#backups.within(STORE_MS_MAX, this.#run(request));
+  }
+
+  async #list(): Promise<BackupListing> {
     const { catalogue } = this.#backups;
     const map = await this.#backups.map();
     const found = await catalogue.backups();
@@ -118,7 +129,7 @@ export class BackupAdministration {
     };
   }
 
-  async run(request: BackupRequest): Promise<BackupAnswers[BackupRequest['kind']]> {
+  async #run(request: BackupRequest): Promise<BackupAnswers[BackupRequest['kind']]> {
     const backups = this.#backups;
     switch (request.kind) {
       case 'create':
@@ -169,10 +180,12 @@ export class BackupAdministration {
       await backups.command({
         kind: 'end-backup',
         cut: job.cut,
-        end: { reason: 'it was cancelled' },
+        end: { reason: CANCELLED },
         time: backups.now(),
       });
-      return 'backup';
+      // The backup may have been completed, or have begun another attempt, before the command came.
+      const { failures } = backupsOf(await backups.map());
+      return failures.some(({ name }) => name === id) ? 'backup' : this.#delete(id);
     }
     if (transfersOf(map).jobs.some((one) => one.id === id && one.kind === 'export' && !one.end)) {
       const time = backups.now();

@@ -75,10 +75,11 @@ export function needsBase(
 }
 
 /**
- * Runs that are worth merging: those of one size class between two bases. A restore then reads a number of runs that grows only with the
- * logarithm of their size, and a run expires with its base.
+ * The sets of runs that are worth merging: those of one size class between two bases. A restore then reads a number of runs that grows only
+ * with the logarithm of their size, and a run expires with its base.
  */
-export function runsToMerge({ bases, runs }: ArchiveIndex): readonly Run[] | undefined {
+export function runsToMerge({ bases, runs }: Pick<ArchiveIndex, 'bases' | 'runs'>): Run[][] {
+  const due: Run[][] = [];
   const classes = new Map<string, Run[]>();
   for (const run of runs) {
     if (run.bytes > MERGED_RUN_BYTES_MAX) continue;
@@ -87,9 +88,9 @@ export function runsToMerge({ bases, runs }: ArchiveIndex): readonly Run[] | und
     const name = `${size} ${bases.findLastIndex(({ after }) => after < run.lastStamp)}`;
     const others = classes.get(name) ?? [];
     classes.set(name, others);
-    if (others.push(run) === FAN_IN) return others;
+    if (others.push(run) === FAN_IN) due.push(others.splice(0));
   }
-  return undefined;
+  return due;
 }
 
 /** The beginnings of the names of all files that an index needs. */

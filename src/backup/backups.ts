@@ -3,6 +3,7 @@ import type {
   ClusterMap,
   ControllerCommand,
   ControllerOutcome,
+  RestoreSource,
   Table,
   TableRestore,
   TableSpec,
@@ -79,6 +80,9 @@ export interface FoundBackup extends BackupEntry {
   readonly snapshot: TableSnapshot | undefined;
 }
 
+/** The reason of a backup's failure after which its files are deleted at once, even if it has a manifest. */
+export const CANCELLED = 'it was cancelled';
+
 /** A change that takes longer goes on after the response, in milliseconds. */
 const WAIT_MS_MAX = 3_000;
 const LOOK_MS = 5;
@@ -148,7 +152,11 @@ export class Backups {
   within<T>(limitMs: number, work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.client.clock.after(limitMs, () =>
-        reject(new StoreError('the store does not answer in time')),
+        reject(
+          new StoreError(
+            'the backup store takes too long; the request goes on, and may still take effect',
+          ),
+        ),
       );
       void work.then(resolve, reject).finally(() => timer.cancel());
     });
@@ -336,12 +344,18 @@ export class Backups {
   }
 }
 
-/** Whether a table of the cluster is being loaded or exported from this folder. */
-export function isBeingRestored(map: ClusterMap, folder: string): boolean {
+/** The sources in this folder from which tables of the cluster are being loaded or exported. */
+export function sourcesIn(map: ClusterMap, folder: string): RestoreSource[] {
   const restores = lookupOf(map.tables)
     .changing()
     .map(({ restore }) => restore);
-  return [...restores, ...transfersOf(map).jobs].some((one) => one?.source?.folder === folder);
+  return [...restores, ...transfersOf(map).jobs].flatMap((one) =>
+    one?.source?.folder === folder ? one.source : [],
+  );
+}
+
+export function isBeingRestored(map: ClusterMap, folder: string): boolean {
+  return sourcesIn(map, folder).length > 0;
 }
 
 /** Returns the settings that a restored table inherits, by DynamoDB's rules: keys, indexes, capacity and encryption. */

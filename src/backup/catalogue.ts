@@ -13,6 +13,8 @@ export interface NamedHead extends Head {
 
 /** So many manifests are read at a time. */
 const READS_MAX = 8;
+/** A folder of heads may have other files, such as one that is being written. */
+const HEAD_NAME = /^\d{12}-[\da-f]{8}$/;
 
 /** Finds the backups and archives in a store, of whichever cluster they are. It needs nothing but the store. */
 export class Catalogue {
@@ -56,10 +58,18 @@ export class Catalogue {
     return manifest;
   }
 
-  /** The backup with this id, or the newest one with this name. */
+  /** The backup with this id, or the newest one with this name. Rejects if a newer manifest is damaged, since it may have the name (P4). */
   async named(name: string): Promise<Manifest | undefined> {
     if (isId(name)) return this.manifest(name);
-    return (await this.backups()).manifests.findLast((manifest) => manifest.name === name);
+    const { manifests, damaged } = await this.backups();
+    const found = manifests.findLast((manifest) => manifest.name === name);
+    const newer = damaged.find(({ file }) => file > `${CATALOGUE}/${found?.id ?? ''}`);
+    if (!newer) return found;
+    const problem = newer.message.slice(newer.file.length + 1);
+    throw new DamagedError(
+      newer.file,
+      `${problem}; it may be the newest backup named ${name}, so give an id instead`,
+    );
   }
 
   header(backup: Pick<Manifest, 'clusterId' | 'id' | 'header'>): Promise<BackupHeader> {
@@ -88,14 +98,15 @@ export class Catalogue {
     return named;
   }
 
-  /** The head that was read last. It may be outdated. */
-  get knownHead(): NamedHead | undefined {
-    return this.#head;
+  /** The head that was read last, if it belongs to this archive. It may be outdated. */
+  knownHead(name: string | undefined): NamedHead | undefined {
+    return this.#head?.archive === name ? this.#head : undefined;
   }
 
   /** A head is written after all files that it names, so that the newest one is complete even if its cluster has never learned of it. */
   async newestHead(name: string): Promise<NamedHead | undefined> {
-    const head = (await new Folder(this.access, headsFolder(name)).sortedNames()).at(-1);
+    const names = await new Folder(this.access, headsFolder(name)).sortedNames();
+    const head = names.findLast((one) => HEAD_NAME.test(one));
     return head === undefined ? undefined : this.head({ name, head });
   }
 }

@@ -39,11 +39,15 @@ export interface RestorePlan {
   readonly schedule: BackupSchedule | undefined;
 }
 
+/** No key has this id. */
+const NO_KEY = 0;
+
 interface OpenSource {
   readonly time: number;
   readonly tables: readonly string[];
   readonly omissions: readonly string[];
   readonly settings: ClusterSettings | undefined;
+  readonly clusterId: string;
   readonly keyIds: readonly KeyIds[];
   snapshot(table: string): Promise<TableSnapshot | undefined>;
 }
@@ -125,7 +129,8 @@ export class ClusterRestore {
     suffix: string,
     withTtl: boolean,
   ): Promise<{ readonly id: TableId; readonly notes: string[] }> {
-    const { time, keyIds, snapshot: snapshotOf } = await this.#open(source);
+    const open = await this.#open(source);
+    const { time, snapshot: snapshotOf } = open;
     const map = await this.#backups.map();
     const old = existing(map, name, suffix, source, time);
     if (old)
@@ -145,7 +150,7 @@ export class ClusterRestore {
       ...restoredSpec(definition, name + suffix),
       tags,
       deletionProtection,
-      ...(policy && { policy: rebound(policy, keyIds, map) }),
+      ...(policy && { policy: rebound(policy, open, map) }),
     };
     const expiryAttribute = withTtl ? timeToLive?.attribute : undefined;
     const { id } = await this.#backups.restore(snapshot, spec, {
@@ -153,13 +158,14 @@ export class ClusterRestore {
       expiryAttribute,
       recoveryDays: definition.recoveryDays,
     });
-    return {
-      id,
-      notes:
-        timeToLive && !withTtl
-          ? [`table ${spec.name} had time to live on ${timeToLive.attribute}, which stays off`]
-          : [],
-    };
+    const notes = (spec.policy?.keys ?? []).flatMap((key) =>
+      key.id === NO_KEY
+        ? `the policy of table ${spec.name} allows ${key.name} nothing until it is put again, since the cluster lacks the key that had this name`
+        : [],
+    );
+    if (timeToLive && !withTtl)
+      notes.push(`table ${spec.name} had time to live on ${timeToLive.attribute}, which stays off`);
+    return { id, notes };
   }
 
   #checkMasters(settings: ClusterSettings | undefined): void {
@@ -229,6 +235,7 @@ export class ClusterRestore {
       tables: manifest.tables.map(({ name }) => name),
       omissions: [],
       settings: header.cluster,
+      clusterId: manifest.clusterId,
       keyIds: header.keyIds,
       snapshot,
     };
@@ -266,6 +273,7 @@ export class ClusterRestore {
       tables: [...tables.keys()],
       omissions,
       settings,
+      clusterId: head.clusterId,
       keyIds: settings.keys,
       snapshot,
     };
@@ -290,9 +298,11 @@ function existing(
     instant === time &&
     backup === ('backup' in source ? source.backup : undefined);
   if (!table || (isSame && table.status !== 'DELETING')) return table;
+  // A new cluster that has restored a table has an archive of its own, which `--time` then takes by default.
+  const mayGoOn = tableName === name && backup === undefined && 'archive' in source;
   throw new BackupRefusal(
     'exists',
-    `table ${target} exists: delete it, or give --suffix or --tables`,
+    `table ${target} exists: ${mayGoOn ? 'to continue a restore from another archive, give --archive; otherwise ' : ''}delete it, or give --suffix or --tables`,
   );
 }
 
@@ -300,18 +310,21 @@ function isSameKey(a: KeyIds, b: KeyIds): boolean {
   return a.secrets.some(({ keyId }) => b.secrets.some((secret) => secret.keyId === keyId));
 }
 
-/** Keys have other ids in another cluster. A name stays bound to the same key if that is here, and otherwise to none (Z6). */
+/**
+ * A name stays bound to the same key if that is here, and otherwise to none (Z6). In its own cluster, a key keeps its id through rotations.
+ * A key that was restored has another id, and is known by its secrets.
+ */
 function rebound(
   policy: TablePolicy,
-  keyIds: readonly KeyIds[],
-  { keys: present = [] }: ClusterMap,
+  { clusterId, keyIds }: OpenSource,
+  map: ClusterMap,
 ): TablePolicy {
   const keys = policy.keys?.map(({ name, id }) => {
     const old = keyIds.find((key) => key.id === id);
-    return {
-      name,
-      id: present.find((key) => old && key.name === name && isSameKey(key, old))?.id ?? 0,
-    };
+    const key = map.keys?.find((one) => one.name === name);
+    const isSame =
+      key && ((clusterId === map.clusterId && key.id === id) || (old && isSameKey(key, old)));
+    return { name, id: isSame ? key.id : NO_KEY };
   });
   return { ...policy, keys };
 }

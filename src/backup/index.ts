@@ -22,7 +22,14 @@ export {
   withoutExpired,
 } from './archive-index.ts';
 export type { BackupEntry, FoundBackup } from './backups.ts';
-export { BackupRefusal, Backups, isBeingRestored, restoredSpec } from './backups.ts';
+export {
+  BackupRefusal,
+  Backups,
+  CANCELLED,
+  isBeingRestored,
+  restoredSpec,
+  sourcesIn,
+} from './backups.ts';
 export type { NamedHead } from './catalogue.ts';
 export { Catalogue } from './catalogue.ts';
 export type { ClusterSource, RestorePlan } from './cluster-restore.ts';

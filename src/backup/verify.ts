@@ -1,5 +1,6 @@
 import type { DataFile, FileList, FileRef } from '../controller/index.ts';
 import type { NamedHead } from './catalogue.ts';
+import { Catalogue } from './catalogue.ts';
 import type { StoreAccess } from './folder.ts';
 import { DamagedError, Folder } from './folder.ts';
 import type { ArchiveIndex, Base, Manifest } from './format.ts';
@@ -23,16 +24,44 @@ export async function verifyBackup(access: StoreAccess, manifest: Manifest): Pro
   return verifier.result;
 }
 
-/** The same for all bases and changes of the tables of an archive. */
-export async function verifyArchive(access: StoreAccess, head: NamedHead): Promise<Verification> {
-  const verifier = new Verifier(new Folder(access, archiveFolder(head.archive)));
-  await verifier.document(head.settings);
-  for (const table of head.tables) {
-    const index = await verifier.document<ArchiveIndex>(table.index);
-    for (const base of index?.bases ?? []) await verifier.base(base);
-    for (const run of index?.runs ?? []) await verifier.list(run.files);
+/**
+ * The same for all bases and changes of the tables of an archive. Its cluster may replace and delete files meanwhile, so a file is damaged
+ * only if the newest head still needs it.
+ */
+export async function verifyArchive(access: StoreAccess, first: NamedHead): Promise<Verification> {
+  const verifier = new Verifier(new Folder(access, archiveFolder(first.archive)));
+  const known = new Map<string, string[]>();
+  const once = async (owner: string, verify: () => Promise<void>) => {
+    const problems = known.get(owner) ?? (await verifier.problemsOf(verify));
+    known.set(owner, problems);
+    return problems;
+  };
+  const problemsOf = async ({ settings, tables }: NamedHead) => {
+    const found = [await verifier.problemsOf(() => verifier.document(settings))];
+    for (const table of tables) {
+      let index: ArchiveIndex | undefined;
+      found.push(
+        await verifier.problemsOf(async () => {
+          index = await verifier.document<ArchiveIndex>(table.index);
+        }),
+      );
+      for (const base of index?.bases ?? [])
+        found.push(await once(base.owner, () => verifier.base(base)));
+      for (const run of index?.runs ?? [])
+        found.push(await once(run.owner, () => verifier.list(run.files)));
+    }
+    return found.flat();
+  };
+  const catalogue = new Catalogue(access);
+  let [head, problems] = [first, await problemsOf(first)];
+  while (problems.length > 0) {
+    const newest = await catalogue.newestHead(head.archive);
+    if (!newest || newest.file === head.file) break;
+    const before = new Set(problems);
+    [head, problems] = [newest, await problemsOf(newest)];
+    if (problems.some((problem) => before.has(problem))) break;
   }
-  return verifier.result;
+  return { ...verifier.result, problems };
 }
 
 class Verifier {
@@ -42,6 +71,13 @@ class Verifier {
 
   constructor(folder: Folder) {
     this.#folder = folder;
+  }
+
+  /** The problems that a part of the verification finds. */
+  async problemsOf(verify: () => Promise<unknown>): Promise<string[]> {
+    const before = this.result.problems.length;
+    await verify();
+    return this.result.problems.slice(before);
   }
 
   document<Document>(file: FileRef): Promise<Document | undefined> {

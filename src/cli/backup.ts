@@ -84,6 +84,9 @@ export async function createBackup({
     });
     const failure = failures.find((one) => one.name === id);
     if (failure) fail(`the backup ${id} has failed: ${failure.reason}`);
+    // A job can leave the map without a failure, as by `nodes forget`.
+    const { backups } = await answerTo<BackupListing & CommandAnswer>(endpoint, PATH);
+    if (!backups.some((one) => one.id === id)) fail(`the backup ${id} has been given up`);
   }
   console.log(
     json

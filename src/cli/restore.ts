@@ -52,9 +52,13 @@ export async function restore(
     names.set(id, table + suffix);
     for (const line of notes) console.log(line);
   }
-  if (!wait) return;
+  if (!wait) {
+    if (withKeys && plan.schedule)
+      console.log('the schedule of backups is left out: set it when the tables are restored');
+    return;
+  }
   const print = progressPrinter();
-  const { failures } = await awaitProgress(endpoint, ({ restores }) => {
+  const { failures, schedule } = await awaitProgress(endpoint, ({ restores }) => {
     const own = restores.filter(({ id }) => names.has(id));
     if (own.length > 0)
       print(
@@ -67,7 +71,9 @@ export async function restore(
       status === 'ACTIVE' ? name : [],
     ),
   );
-  const failed = [...names.values()].filter((name) => !active.has(name));
+  const failed = [...names].flatMap(([id, name]) =>
+    active.has(name) && !failures.some(({ table }) => table === id) ? [] : name,
+  );
   for (const name of failed)
     console.error(
       `table ${name} was not restored: ${failures.findLast((one) => one.name === name)?.reason ?? 'it has been deleted'}`,
@@ -75,7 +81,10 @@ export async function restore(
   if (failed.length > 0)
     fail(`${failed.length} of ${counted(names.size, 'table')} could not be restored`);
   // Only now, since a scheduled backup of an empty cluster would count for the retention.
-  if (withKeys && plan.schedule) {
+  if (withKeys && plan.schedule && schedule) {
+    // Another retention could delete backups at once.
+    console.log('the cluster keeps its present schedule of backups');
+  } else if (withKeys && plan.schedule) {
     await askBackups(endpoint, { kind: 'schedule', schedule: plan.schedule });
     console.log('the schedule of backups is restored');
   }

@@ -44,6 +44,12 @@ async function verifyAll(catalogue: Catalogue, wanted: readonly string[]): Promi
   for (const name of all) {
     const isArchive = archives.includes(name);
     const { files, bytes, records, problems } = await verified(catalogue, name, isArchive);
+    // The retention of a schedule may delete a backup while it is read.
+    const mayBeDeleted = problems.length > 0 && wanted.length === 0 && !isArchive;
+    if (mayBeDeleted && !(await new Folder(access, CATALOGUE).sortedNames()).includes(name)) {
+      console.log(`backup ${name}: deleted meanwhile`);
+      continue;
+    }
     const verdict =
       problems.length > 0
         ? 'DAMAGED'

@@ -107,6 +107,8 @@ export interface BackupFailure {
   readonly kind: 'backup' | 'restore';
   /** The id of the backup, or the name of the table. */
   readonly name: string;
+  /** Set if the table of a restore stays, although it may be incomplete. */
+  readonly table?: number | undefined;
   readonly time: number;
   readonly reason: string;
 }

@@ -30,7 +30,7 @@ export function headWith(
 }
 
 export function withFailure(
-  { failures }: BackupState,
+  { failures }: Pick<BackupState, 'failures'>,
   failure: BackupFailure,
 ): readonly BackupFailure[] {
   return [...failures.slice(1 - FAILURES_KEPT), failure];

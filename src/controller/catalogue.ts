@@ -76,11 +76,10 @@ export function deleteTable(
   if (table.status === 'DELETING' && table.deletion === deletion) {
     return { outcome: { kind: 'deleting', table } };
   }
-  // A restore can be given up, since its store may never come back.
+  // A restore can be given up in any phase, since its store may never come back, and its indexes may not fit on the disks.
   if (
-    (table.status !== 'ACTIVE' && !table.restore) ||
-    changesIndexes(table.spec) ||
-    awaitsCopy(table)
+    !table.restore &&
+    (table.status !== 'ACTIVE' || changesIndexes(table.spec) || awaitsCopy(table))
   ) {
     return { outcome: { kind: 'busy', table } };
   }

@@ -259,6 +259,9 @@ describe('backups', () => {
     expect(await one.call('CreateBackup', { TableName: 'orders', BackupName: 'one' })).toBe(
       'InternalServerError',
     );
+    expect(await one.world.settle(one.administration.list().catch(String))).toContain(
+      'takes too long',
+    );
     expect(await one.window('orders')).toMatchObject({ PointInTimeRecoveryStatus: 'ENABLED' });
     await one.fill('orders', 3, 'meanwhile');
   });

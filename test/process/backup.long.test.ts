@@ -71,6 +71,18 @@ it('[P4] backs a cluster up to a directory, restores it beside itself, and finds
     });
 });
 
+it('brings a schedule back only into a cluster that has none', async () => {
+  const store = join(root, 'scheduled');
+  const [, , endpoint] = await started(1, ['--backup-store', store]);
+  const env = { FLOTILLA_ENDPOINT: endpoint };
+  const schedule = 'flotilla backup schedule';
+  await succeeds(`${schedule} --every 24h --keep 1; flotilla backup --name old`, env);
+  const restored = (change: string) =>
+    succeeds(`${schedule} ${change}; flotilla restore old; flotilla backup list`, env);
+  expect(await restored('--every 24h --keep 100')).toContain('the newest 100 are kept');
+  expect(await restored('--off')).toContain('the newest 1 are kept');
+});
+
 describe.skipIf(spawnSync('minio', ['--version']).status !== 0 && !process.env['CI'])(
   'with MinIO',
   () => {

@@ -91,9 +91,10 @@ export function rebuildState(remains: Remains): RebuiltState {
     rescued: new Set(rescued.map(({ group }) => group)),
     lasting: data.flatMap(({ id, joined }) => (joined ? id : [])),
   };
+  const isOutdated = newest > map.number;
   const { tables, differ, findings, ...next } = rebuildTables(
     { ...ids, map: { ...map, ...members } },
-    { holdings, groups, lastKnownTable: lastKnownTable(remains), now },
+    { holdings, groups, lastKnownTable: lastKnownTable(remains), isOutdated, now },
   );
   const level = Math.max(map.level, controller.map.level, remains.level, levelFor('recovery'));
   const number = newest + LOST_MAPS + 1;
@@ -101,7 +102,7 @@ export function rebuildState(remains: Remains): RebuiltState {
   state = stateAfter(state, forgetNodes(state, { kind: 'forget-nodes', nodes: lost }));
   state = stateAfter(state, assigned(state, state.map.groups, {}));
   const isLost = (group: GroupId) => groups.rescued.has(group) || gone.includes(group);
-  const survey = { before: map, isLost, isOutdated: newest > map.number, now };
+  const survey = { before: map, isLost, isOutdated, now };
   const renewed = withRenewedStreams(state, survey);
   const backups = withRenewedBackups(renewed.state, survey);
   const rights =

@@ -11,6 +11,8 @@ export interface TablesSurvey {
   readonly groups: Groups;
   /** A table up to this id that the map does not have was deleted. */
   readonly lastKnownTable: TableId;
+  /** Whether a node or a group has seen a newer map than any that is left. */
+  readonly isOutdated: boolean;
   /** The wall time, in milliseconds since the Unix epoch. */
   readonly now: number;
 }
@@ -122,7 +124,10 @@ class Rebuilder {
   #rebuild(table: Table): void {
     const { name } = table.spec;
     const copies = this.#copiesOf(table.id);
-    const mayHaveItems = table.status === 'ACTIVE' || copies.some(({ items }) => items > 0);
+    // The items of a table that is being restored are still in the store, so that it has nothing to lose (P7).
+    const restore = this.#survey.isOutdated ? undefined : table.restore;
+    const mayHaveItems =
+      !restore && (table.status === 'ACTIVE' || copies.some(({ items }) => items > 0));
     const { shards, isChanged, outdated } = rebuildShards(
       table.shards,
       copies,
@@ -133,6 +138,19 @@ class Rebuilder {
       },
     );
     this.#differ ||= isChanged;
+    const isAffected = isChanged || this.#hasAffected(table);
+    if (restore && isAffected) {
+      const { globalIndexes: added = [], ...spec } = table.spec;
+      const globalIndexes = [...restore.globalIndexes, ...added];
+      this.#findings.push(`table ${name} is loaded again from the backup store`);
+      this.#tables.push({
+        ...table,
+        spec,
+        shards,
+        restore: { ...restore, loaded: [], globalIndexes },
+      });
+      return;
+    }
     for (const range of outdated) {
       this.#findings.push(
         `table ${name} goes back to an older copy of the hashes ${rangeText(range)}`,
@@ -143,7 +161,7 @@ class Rebuilder {
     }
     const status = mayHaveItems ? 'ACTIVE' : table.status;
     const spec = this.#withTimeToLive(table);
-    this.#addWithIndexes({ ...table, spec, status, shards }, isChanged || this.#hasAffected(table));
+    this.#addWithIndexes({ ...table, spec, status, shards }, isAffected);
   }
 
   /** Shards that have their settings from a newer map know better. A time to live that was switched off must not come back. */

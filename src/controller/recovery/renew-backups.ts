@@ -1,5 +1,5 @@
 import { archivingGroups, newArchive, withoutArchive } from '../archives.ts';
-import { withoutCopies } from '../backups.ts';
+import { withFailure, withoutCopies } from '../backups.ts';
 import type { ControllerState } from '../change.ts';
 import { recordWith } from '../records.ts';
 import { withFailedImports } from '../transfers.ts';
@@ -43,25 +43,34 @@ export function withRenewedBackups(
       `point-in-time recovery begins anew; flotilla restore --archive ${archive.name} reaches the time before`,
     );
   let { nextShard } = state;
+  let { failures } = map.backups;
   const tables = map.tables.map((old): Table => {
     const table = withoutCopies(old, ({ kind }) => isRenewed || kind === 'backup');
     if (isRenewed && table.status === 'DELETING') return withoutArchive(table);
     if (table.archive && isRenewed)
       return { ...table, archive: newArchive(nextShard++, table.archive.days, table) };
     if (!table.restore) return table;
-    if (!isAffected(table)) return { ...table, status: 'CREATING' };
+    if (!isOutdated) return table;
     if (table.status === 'CREATING') return { ...table, restore: { ...table.restore, loaded: [] } };
     // A newer map may have completed the restore, and clients may have written since.
     const [done, todo] = table.origin ? ['restored', 'restore'] : ['imported', 'import'];
     findings.push(
       `table ${table.spec.name} was being ${done}, and may be incomplete: delete it, and ${todo} it again`,
     );
+    const failure = {
+      name: table.spec.name,
+      table: table.id,
+      time: now,
+      reason: NODES_LOST.message,
+    };
+    if (table.origin) failures = withFailure({ failures }, { kind: 'restore', ...failure });
     const { restore: _, origin: __, ...bare } = table;
     return bare;
   });
   const backups = {
     ...map.backups,
     jobs: [],
+    failures,
     ...withFailedImports(map, (id) => !recordWith(tables, id)?.restore, NODES_LOST, now),
     ...(isRenewed && { archive: undefined, deleted: [] }),
     ...(schedule &&

@@ -79,7 +79,7 @@ async function describeRecovery({ backups }: Call, { archive }: Table): Promise<
       ?.within(HEAD_MS_MAX, backups.head(backups.client.cluster.map))
       .catch((error: unknown) => {
         if (error instanceof StoreError || error instanceof DamagedError)
-          return backups.catalogue.knownHead;
+          return backups.catalogue.knownHead(backups.client.cluster.map.backups?.archive?.name);
         throw error;
       }));
   const window = head?.tables.find(({ id }) => id === archive?.id)?.windows.at(-1);

@@ -60,7 +60,7 @@ export interface RoundInput {
   readonly before: ArchiveSnapshot;
   readonly map: ClusterMap;
   readonly survey: GroupSurvey;
-  readonly merge: MergeResult | undefined;
+  readonly merges: readonly MergeResult[];
   /** The time of day, and one that is safe for deleting. 0 if there is none. */
   readonly now: number;
   readonly confirmed: number;
@@ -250,9 +250,9 @@ export class ArchiveRound {
     return { ...next, deletedAt: deletion.time };
   }
 
-  /** The index with the records of the journals, and with the result of a merge. */
+  /** The index with the records of the journals, and with the results of merges. */
   async #withChanges(archive: number, old: ArchiveIndex, sealed: number) {
-    const { survey, merge, newOwner } = this.#input;
+    const { survey, merges, newOwner } = this.#input;
     const newWriter = () =>
       new RunWriter(this.#folder, newOwner('run'), this.#context.thresholds.backupFileBytes);
     const { runs, positions, lostUpTo, silent } = await drainJournals(
@@ -263,22 +263,8 @@ export class ArchiveRound {
     for (const position of positions) this.positions.push(position);
     let index = runs.length > 0 ? { ...old, runs: [...old.runs, ...runs] } : old;
     if (lostUpTo > 0) index = withLoss(index, sealed, lostUpTo);
-    if (merge?.archive === archive && 'output' in merge) {
-      const others = index.runs.filter((run) => !merge.inputs.includes(run));
-      if (others.length + merge.inputs.length === index.runs.length)
-        index = { ...index, runs: [...others, merge.output] };
-    } else if (
-      merge?.archive === archive &&
-      'damaged' in merge &&
-      index.runs.includes(merge.damaged)
-    ) {
-      const { firstStamp, lastStamp } = merge.damaged;
-      index = withLoss(
-        { ...index, runs: index.runs.filter((run) => run !== merge.damaged) },
-        Math.min(sealed, firstStamp - 1),
-        lastStamp,
-      );
-    }
+    for (const merge of merges)
+      if (merge.archive === archive) index = withMerge(index, merge, sealed);
     if (index.lostUpTo > old.lostUpTo) this.gaps.push(old.table.spec.name);
     return { index, silent };
   }
@@ -347,6 +333,16 @@ export class ArchiveRound {
       bytes,
     };
   }
+}
+
+/** A merge has no effect if one of its runs has left the index meanwhile. */
+function withMerge(index: ArchiveIndex, merge: MergeResult, sealed: number): ArchiveIndex {
+  const gone = 'output' in merge ? merge.inputs : [merge.damaged];
+  const runs = index.runs.filter((run) => !gone.includes(run));
+  if (runs.length + gone.length !== index.runs.length) return index;
+  if ('output' in merge) return { ...index, runs: [...runs, merge.output] };
+  const { firstStamp, lastStamp } = merge.damaged;
+  return withLoss({ ...index, runs }, Math.min(sealed, firstStamp - 1), lastStamp);
 }
 
 /** Whether the archive of a deleted table has been kept for long enough. */

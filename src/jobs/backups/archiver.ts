@@ -1,21 +1,16 @@
-import type { ArchiveIndex, Run } from '../../backup/index.ts';
+import type { ArchiveIndex } from '../../backup/index.ts';
 import {
-  ALL_HASHES,
   archiveFolder,
   DamagedError,
   Folder,
   headsFolder,
   idOf,
-  isBeingRestored,
   isDoneIn,
-  merged,
   ownerOf,
   ownerOfCopy,
   ownersOf,
-  RunWriter,
   randomHex,
-  readRun,
-  runsToMerge,
+  sourcesIn,
 } from '../../backup/index.ts';
 import { Turns } from '../../budgets/index.ts';
 import type { ArchivePointer, ClusterMap, GroupId, Table } from '../../controller/index.ts';
@@ -24,10 +19,11 @@ import type { ArchiveReport } from '../../monitor/index.ts';
 import type { ArchivedPosition, ArchiveState } from '../../store/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import type { ArchiveSnapshot, MergeResult } from './archive-round.ts';
+import type { ArchiveSnapshot } from './archive-round.ts';
 import { ArchiveRound, isExpired } from './archive-round.ts';
 import { Garbage } from './garbage.ts';
 import { GroupSurvey } from './group-survey.ts';
+import { RunMerger } from './run-merger.ts';
 
 /** After a round that has left a table behind, as while a shard moves, the next one comes after this part of the interval. */
 const RETRY_SHARE = 1 / 5;
@@ -48,6 +44,7 @@ export class Archiver {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #garbage: Garbage;
+  readonly #merger: RunMerger;
   #committed: Committed | undefined;
   /** What the groups have yet to learn. If it is lost, records are archived twice. */
   readonly #archived = new Map<GroupId, ArchivedPosition[]>();
@@ -56,14 +53,14 @@ export class Archiver {
   #quickRounds = 0;
   #hasRetried = false;
   #wake: (() => void) | undefined;
-  /** The owners of the files that the round and the merge in progress are writing. */
+  /** The owners of the files that the round in progress is writing. */
   #owners: string[] = [];
-  #merging: { readonly owner: string; result?: MergeResult } | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
     this.#garbage = new Garbage(context.clock, context.thresholds.garbageMs);
+    this.#merger = new RunMerger(node, context);
   }
 
   run(changed?: readonly Table[]): void {
@@ -160,7 +157,7 @@ export class Archiver {
     const before = await this.#loaded(from);
     if (!this.#hasWork()) return [];
     const survey = await this.#survey(map);
-    const merge = this.#merging?.result;
+    const merges = this.#merger.results;
     this.#owners = [];
     const newOwner = (kind: string) => {
       const owner = `${kind}-${randomHex(client.random, 8)}`;
@@ -171,7 +168,7 @@ export class Archiver {
       before,
       map,
       survey,
-      merge,
+      merges,
       now: clusterClock.now(),
       confirmed: clusterClock.confirmed() ?? 0,
       newOwner,
@@ -192,7 +189,6 @@ export class Archiver {
     if (outcome?.kind !== 'done') return undefined;
 
     this.#committed = next;
-    if (merge) this.#merging = undefined;
     for (const { group, ...position } of round.positions) {
       const others = this.#archived.get(group) ?? [];
       this.#archived.set(group, others);
@@ -203,7 +199,7 @@ export class Archiver {
       warn(
         `the archive of table ${table} has lost changes: it cannot be restored to the time until its next base is copied`,
       );
-    this.#beginMerge(next);
+    this.#merger.committed(next, merges);
     return round.reports;
   }
 
@@ -261,46 +257,7 @@ export class Archiver {
     return survey;
   }
 
-  #beginMerge({ name, indexes }: ArchiveSnapshot): void {
-    for (const [archive, index] of this.#merging ? [] : indexes) {
-      const inputs = runsToMerge(index);
-      if (!inputs) continue;
-      this.#context.runner.begin('merge', () => this.#merge(name, archive, inputs));
-      return;
-    }
-  }
-
-  async #merge(name: string, archive: number, inputs: readonly Run[]): Promise<void> {
-    const { backups, client, thresholds, runner } = this.#context;
-    const folder = new Folder(backups.catalogue.access, archiveFolder(name));
-    const merging: { readonly owner: string; result?: MergeResult } = {
-      owner: `run-${randomHex(client.random, 8)}`,
-    };
-    this.#merging = merging;
-    try {
-      const writer = new RunWriter(folder, merging.owner, thresholds.backupFileBytes);
-      for await (const records of merged(
-        inputs.map(({ files }) => readRun(folder, [files], ALL_HASHES)),
-      )) {
-        if (!this.#node.leadsController) return;
-        await writer.add(records);
-        await runner.spend(
-          'bulk',
-          records.reduce((sum, { key, json }) => sum + key.length + json.length, 0),
-        );
-      }
-      merging.result = { archive, inputs, output: await writer.run() };
-    } catch (error) {
-      const damaged =
-        error instanceof DamagedError && inputs.find(({ owner }) => error.file.includes(owner));
-      if (damaged) merging.result = { archive, damaged };
-      throw error;
-    } finally {
-      if (!merging.result) this.#merging = undefined;
-    }
-  }
-
-  /** Deletes old heads, and the files that the committed head does not need. A restore may need those of an older one. */
+  /** Deletes the other heads, and the files that neither the committed head nor a restore or an export in progress needs. */
   async #sweep(): Promise<void> {
     const { backups } = this.#context;
     const name = this.#committed?.name ?? '';
@@ -319,19 +276,31 @@ export class Archiver {
       ...[...indexes.values()].flatMap(ownersOf),
       ...map.tables.flatMap(({ copies = [] }) => copies.map(ownerOfCopy)),
       ...this.#owners,
-      this.#merging?.owner,
+      ...this.#merger.owners,
     ]);
+    for (const owner of await ownersInUse(files, map)) used.add(owner);
+    // A head that was never committed may sort after the committed one, and must not outlive its files.
     const unused = oldHeads
-      .filter((one) => one < pointer.head)
+      .filter((one) => one !== pointer.head)
       .map((one) => `${heads.path}/${one}`);
-    if (!isBeingRestored(map, files.path))
-      for await (const file of files.names())
-        if (!used.has(ownerOf(file))) unused.push(`${files.path}/${file}`);
+    for await (const file of files.names())
+      if (!used.has(ownerOf(file))) unused.push(`${files.path}/${file}`);
     for (const path of this.#garbage.ripe(unused)) {
       if (!this.#node.leadsController) return;
       await backups.catalogue.access.store.delete(path);
     }
   }
+}
+
+/** The owners of the files that restores and exports are reading. These may have begun with any earlier head. */
+async function ownersInUse(files: Folder, map: ClusterMap): Promise<string[]> {
+  const owners: string[][] = [];
+  for (const source of sourcesIn(map, files.path)) {
+    if (!('index' in source)) continue;
+    const index = await files.getDocument<ArchiveIndex>(source.index);
+    owners.push([ownerOf(source.index.name), ...ownersOf(index)]);
+  }
+  return owners.flat();
 }
 
 /** Whether a round would bring the table's first window nearer. */

@@ -1,5 +1,6 @@
 import {
   backupsFolder,
+  CANCELLED,
   CATALOGUE,
   DamagedError,
   Folder,
@@ -32,6 +33,8 @@ export class BackupReconciler {
   readonly #garbage: Garbage;
   /** The state of the schedule for which old backups were last deleted. */
   #retained = '';
+  /** The cancelled backups whose files this node has deleted. */
+  #discarded: readonly string[] = [];
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
@@ -47,7 +50,7 @@ export class BackupReconciler {
       return;
     }
     const { runner, backups } = this.#context;
-    const { jobs, schedule } = map.backups;
+    const { jobs, schedule, failures } = map.backups;
     const time = clusterClock.now();
     for (const job of jobs) {
       const { cut, cutAt, beganAt } = job;
@@ -55,8 +58,13 @@ export class BackupReconciler {
         if (Math.abs(time - beganAt) > UNCUT_MS_MAX)
           runner.begin(cut, () => this.#end(cut, 'uncut'));
       } else if (copiesOfCut(map, cut).every(({ copy }) => isCopied(copy.parts)))
-        runner.begin(cut, () => this.#complete(job, cutAt, map));
+        runner.begin(job.id, () => this.#complete(job, cutAt, map));
     }
+    const cancelled = failures.flatMap(({ name, reason }) => (reason === CANCELLED ? name : []));
+    this.#discarded = this.#discarded.filter((id) => cancelled.includes(id));
+    // With this key, it follows an attempt to complete the backup, which may still write the manifest.
+    for (const id of cancelled)
+      if (!this.#discarded.includes(id)) runner.begin(id, () => this.#discard(id));
     if (changed) return;
     if (schedule && schedule.dueAt <= time && !jobs.some(({ isScheduled }) => isScheduled))
       runner.begin('schedule', () => backups.create(SCHEDULED_NAME, undefined, true));
@@ -105,6 +113,18 @@ export class BackupReconciler {
       end,
       time: this.#node.clusterClock.now(),
     });
+  }
+
+  /** This does not wait for the sweep, since the backup may have been cancelled for filling the store. */
+  async #discard(id: string): Promise<void> {
+    const { backups } = this.#context;
+    const map = await backups.map();
+    const folder = new Folder(backups.catalogue.access, folderOf({ clusterId: map.clusterId, id }));
+    if (backupsOf(map).jobs.some((job) => job.id === id) || isBeingRestored(map, folder.path))
+      return;
+    await backups.catalogue.remove(id);
+    await folder.deleteAll();
+    this.#discarded = [...this.#discarded, id];
   }
 
   /** Only complete backups count, so that a schedule which fails deletes nothing. */
