@@ -1,16 +1,12 @@
-import type {
-  BackupSchedule,
-  ClusterMap,
-  Table,
-  TableId,
-  TablePolicy,
-} from '../controller/index.ts';
+import type { BackupSchedule, ClusterMap, Table, TableId } from '../controller/index.ts';
 import { lookupOf, mastersInUse } from '../controller/index.ts';
 import type { Backups } from './backups.ts';
 import { BackupRefusal, restoredSpec } from './backups.ts';
 import { Folder } from './folder.ts';
-import type { ArchivedTable, ClusterSettings, HeadSettings, KeyIds } from './format.ts';
+import type { ArchivedTable, ClusterSettings, HeadSettings } from './format.ts';
 import { archiveFolder } from './format.ts';
+import type { KeysOfSource } from './restored-policy.ts';
+import { isSameKey, NO_KEY, rebound, renamed } from './restored-policy.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { latestStamp, snapshotInArchive, snapshotInBackup, tablesAt } from './snapshots.ts';
 
@@ -39,16 +35,11 @@ export interface RestorePlan {
   readonly schedule: BackupSchedule | undefined;
 }
 
-/** No key has this id. */
-const NO_KEY = 0;
-
-interface OpenSource {
+interface OpenSource extends KeysOfSource {
   readonly time: number;
   readonly tables: readonly string[];
   readonly omissions: readonly string[];
   readonly settings: ClusterSettings | undefined;
-  readonly clusterId: string;
-  readonly keyIds: readonly KeyIds[];
   snapshot(table: string): Promise<TableSnapshot | undefined>;
 }
 
@@ -150,7 +141,7 @@ export class ClusterRestore {
       ...restoredSpec(definition, name + suffix),
       tags,
       deletionProtection,
-      ...(policy && { policy: rebound(policy, open, map) }),
+      ...(policy && { policy: rebound(renamed(policy, name, name + suffix), open, map) }),
     };
     const expiryAttribute = withTtl ? timeToLive?.attribute : undefined;
     const { id } = await this.#backups.restore(snapshot, spec, {
@@ -304,27 +295,4 @@ function existing(
     'exists',
     `table ${target} exists: ${mayGoOn ? 'to continue a restore from another archive, give --archive; otherwise ' : ''}delete it, or give --suffix or --tables`,
   );
-}
-
-function isSameKey(a: KeyIds, b: KeyIds): boolean {
-  return a.secrets.some(({ keyId }) => b.secrets.some((secret) => secret.keyId === keyId));
-}
-
-/**
- * A name stays bound to the same key if that is here, and otherwise to none (Z6). In its own cluster, a key keeps its id through rotations.
- * A key that was restored has another id, and is known by its secrets.
- */
-function rebound(
-  policy: TablePolicy,
-  { clusterId, keyIds }: OpenSource,
-  map: ClusterMap,
-): TablePolicy {
-  const keys = policy.keys?.map(({ name, id }) => {
-    const old = keyIds.find((key) => key.id === id);
-    const key = map.keys?.find((one) => one.name === name);
-    const isSame =
-      key && ((clusterId === map.clusterId && key.id === id) || (old && isSameKey(key, old)));
-    return { name, id: isSame ? key.id : NO_KEY };
-  });
-  return { ...policy, keys };
 }

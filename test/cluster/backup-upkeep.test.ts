@@ -210,7 +210,7 @@ describe('restores', () => {
     },
   );
 
-  it('[Z6] keeps an Allow for a key that was rotated since the backup, and names one whose key was replaced', async () => {
+  it('[Z6] keeps the meaning of a policy with another name of the table and with rotated keys, and names a key that was replaced', async () => {
     const { one, world } = await started(7, { nodes: 1 });
     const { administration, backups } = one;
     const keyNamed = (name: string) => mapOf(world).keys?.find((key) => key.name === name);
@@ -224,7 +224,12 @@ describe('restores', () => {
     };
     const [rotated, replaced] = [await putKey('rotated', 'A'), await putKey('replaced', 'B')];
     await one.create('orders');
-    const policy = { text: '{}', keys: [rotated, replaced] };
+    const textFor = (name: string) => {
+      const [own, other] = [name, 'orders2'].map((one) => `arn:aws:dynamodb:*:*:table/${one}`);
+      const Statement = [{ Resource: [own, `${own}/index/orders`, other] }, { NotResource: own }];
+      return JSON.stringify({ Statement });
+    };
+    const policy = { text: textFor('orders'), keys: [rotated, replaced] };
     const table = tableNamed(world, 'orders').id;
     await world.settle(
       backups.command({
@@ -250,6 +255,7 @@ describe('restores', () => {
       ),
     ).toMatchObject({ notes: [expect.stringContaining('allows replaced nothing')] });
     await world.settle(backups.map());
+    expect(tableNamed(world, 'orders-old').spec.policy?.text).toBe(textFor('orders-old'));
     expect(tableNamed(world, 'orders-old').spec.policy?.keys).toEqual([
       rotated,
       { ...replaced, id: 0 },
