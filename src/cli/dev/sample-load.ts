@@ -129,7 +129,8 @@ export class SampleLoad {
 
   /** The old table may still be there, or an attempt that has timed out may have created the new one. */
   async #create(client: ApiClient, schema: { readonly TableName: string }): Promise<void> {
-    for (;;) {
+    const end = performance.now() + RETRIES.waitMsMax;
+    while (performance.now() < end) {
       try {
         await client.call('CreateTable', schema);
         return;
@@ -145,6 +146,7 @@ export class SampleLoad {
       if (status !== 'DELETING') return;
       await pause(RETRIES.pauseMsMax);
     }
+    throw new Error('the old one is still being deleted');
   }
 
   /** A client that goes to the next node when one does not respond. */
