@@ -113,7 +113,8 @@ describe('with flotilla dev', () => {
     ({ page } = tab);
   });
   afterAll(async () => {
-    await tab.close().finally(() => dev.end('SIGTERM'));
+    await dev.end('SIGTERM');
+    await tab.close();
   });
 
   test('a new cluster has its nodes and leaders, and empty states', async () => {
@@ -366,7 +367,8 @@ describe('with --auth and --admin', () => {
     ({ page } = tab);
   }, 2 * WAIT_MS);
   afterAll(async () => {
-    await tab.close().finally(() => cluster.stop());
+    await cluster.stop();
+    await tab.close();
   });
 
   test('[Z1] only the listener for administration has the console, whose API needs a key', async () => {
