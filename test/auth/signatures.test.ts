@@ -55,6 +55,11 @@ function serve(fastPath: boolean, isRequired = true, audit?: Audit): Promise<Tes
   return startTestServer({
     fastPath,
     administration,
+    site: { node: 'n1', endpoint: 'http://127.0.0.1:8000' },
+    dev: {
+      state: () => ({ isInMemory: false, nodes: [], events: [], load: null }),
+      run: async () => undefined,
+    },
     audit,
     authentication: { authenticator, isRequired },
   });
@@ -266,7 +271,7 @@ describe.each([true, false])('with the fast path: %s', (fastPath) => {
     expect(await send(signed(LIST, {}, over))).toContain('ExpiredTokenException');
   });
 
-  test('[Z1] only the paths of health are open, and administration needs its action', async () => {
+  test('[Z1] only health and the console itself are open, and administration needs its action', async () => {
     const open: string[] = [];
     for (const { path, method, caller } of ROUTES) {
       const request = {
@@ -277,9 +282,17 @@ describe.each([true, false])('with the fast path: %s', (fastPath) => {
       };
       if (!(await send(request)).includes('MissingAuthenticationToken'))
         open.push(`${method} ${path}`);
-      if (caller === 'admin') expect(await send(signed(request))).toMatch(/^403 .*AccessDenied/);
+      if (caller === 'admin' || caller === 'dev')
+        expect(await send(signed(request))).toMatch(/^403 .*AccessDenied/);
     }
-    expect(open).toEqual(['GET /', 'GET /livez', 'GET /readyz']);
+    expect(open).toEqual([
+      'GET /',
+      'GET /livez',
+      'GET /readyz',
+      'GET /_flotilla/console',
+      'GET /_flotilla/console/*',
+      'GET /_flotilla/console/settings',
+    ]);
   });
 
   test('[Z1] a password opens the metrics and nothing else', async () => {

@@ -189,7 +189,7 @@ function drawMarks(
     strokeStyle: color,
     fillStyle: color,
     lineWidth: pixel,
-    textAlign: 'right',
+    textAlign: 'left',
     textBaseline: 'top',
   });
   ctx.font = `${11 * pixel}px ${font}`;
@@ -198,11 +198,11 @@ function drawMarks(
     const x = Math.round(plot.valToPos(time, 'x', true));
     if (x < bbox.left || x > bbox.left + bbox.width) continue;
     ctx.beginPath();
-    ctx.moveTo(x, bbox.top);
+    ctx.moveTo(x, bbox.top + 13 * pixel * (at % 3));
     ctx.lineTo(x, bbox.top + bbox.height);
     ctx.stroke();
-    // The texts of marks that are close together take turns on three lines.
-    ctx.fillText(text, x - 4 * pixel, bbox.top + (at % 3) * 13 * pixel);
+    // Each mark begins lower than the one before, so that it does not cross that one's text.
+    ctx.fillText(text, x + 4 * pixel, bbox.top + 13 * pixel * (at % 3));
   }
   ctx.restore();
 }
