@@ -30,10 +30,13 @@ export interface RestorePlan {
   /** The instant, in milliseconds since the Unix epoch. */
   readonly time: number;
   readonly tables: readonly string[];
-  /** The tables that cannot be restored, in one line each. */
+  /** The tables that cannot be restored, and those that keep the others from a later instant, in one line each. */
   readonly omissions: readonly string[];
   readonly schedule: BackupSchedule | undefined;
 }
+
+/** Tables whose archives end within so many milliseconds count as equally recent. */
+const BEHIND_MS_MAX = 60_000;
 
 interface OpenSource extends KeysOfSource {
   readonly time: number;
@@ -248,6 +251,7 @@ export class ClusterRestore {
     const existed = ({ createdAt, deletedAt = time }: ArchivedTable) =>
       createdAt <= time && time <= deletedAt;
     const omissions = [
+      ...heldBack(head.tables, stamp),
       ...head.tables
         .filter((table) => existed(table) && !tables.has(table.name))
         .map(({ name }) => `table ${name} is left out: its archive does not have that time`),
@@ -269,6 +273,19 @@ export class ClusterRestore {
       snapshot,
     };
   }
+}
+
+/** Names the tables whose archives end at the stamp, if others go on for much longer. `--time latest` then leaves changes of those out. */
+function heldBack(tables: readonly ArchivedTable[], stamp: number): string[] {
+  const ends = tables.flatMap(({ name, deletedAt, windows }) =>
+    deletedAt === undefined ? { name, end: windows.at(-1)?.[1] ?? 0 } : [],
+  );
+  const behindMs = (ends.reduce((last, { end }) => Math.max(last, end), 0) - stamp) / 1000;
+  return ends.flatMap(({ name, end }) =>
+    end === stamp && behindMs > BEHIND_MS_MAX
+      ? `the archive of table ${name} ends ${Math.round(behindMs / 1000)} s before that of others: with --tables, these can be restored to a later time`
+      : [],
+  );
 }
 
 /** The table that an earlier run of the same restore has created. Throws if the name is invalid, or another table has it. */

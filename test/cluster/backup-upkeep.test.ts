@@ -79,6 +79,31 @@ describe('archives', () => {
     ).toEqual(await one.scan('table-11'));
   });
 
+  it('[P6] names the table whose lost changes keep a restore of all tables from the latest time', async () => {
+    const { one, world, hooks } = await started(8, {
+      nodes: 1,
+      resharding: { journalBytes: 20_000, archiveMs: 5_000 },
+      limits: { machine: { journalBlockBytes: 1_000 } },
+    });
+    for (const TableName of ['busy', 'quiet']) {
+      await one.create(TableName, 1);
+      await one.ok('UpdateContinuousBackups', { TableName, ...ON });
+    }
+    hooks.fails = () => true;
+    await one.fill('busy', 40, 'x'.repeat(1_000));
+    await world.run(5_000);
+    hooks.fails = (name) => name.includes('/base-');
+    await world.run(80_000);
+    expect(
+      await world.settle(
+        one.administration.run({ kind: 'plan', time: 'latest', suffix: '-old', withKeys: false }),
+      ),
+    ).toMatchObject({
+      tables: ['busy', 'quiet'],
+      omissions: [expect.stringMatching(/^the archive of table busy ends \d+ s before/)],
+    });
+  });
+
   it('[P4, P5] deletes garbage during a long restore but none of its files, and verify goes on with the newest head', async () => {
     const { one, world, store, hooks, files, head } = await started(2, {
       nodes: 1,
