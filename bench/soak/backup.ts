@@ -17,7 +17,10 @@ export function storeOf({ parent, port }: Options): string {
   return join(parent, `flotilla-soak-backups-${port}`);
 }
 
-/** Loads a table by BatchWriteItem, backs it up, restores it, and backs it up again and again beside a load at a share of the capacity. */
+/**
+ * Loads a table by BatchWriteItem, backs it up, restores it, and backs it up again and again beside a load at a share of the capacity. Then it
+ * exports the restored table and imports the files.
+ */
 export async function backup(stage: Stage): Promise<void> {
   try {
     await measureBackups(stage);
@@ -37,7 +40,10 @@ async function measureBackups(stage: Stage): Promise<void> {
     return JSON.stringify(body);
   };
   const until = async (operation: string, parameters: object, text: string) => {
-    while (!(await call(operation, parameters)).includes(text)) await sleep(100);
+    for (let said = ''; !said.includes(text); await sleep(100)) {
+      said = await call(operation, parameters);
+      if (said.includes('"FailureCode"')) throw new Error(`${operation} was answered ${said}`);
+    }
   };
   const backUp = async () => {
     const BackupArn = /"BackupArn":"(.*?)"/.exec(
@@ -104,4 +110,43 @@ async function measureBackups(stage: Stage): Promise<void> {
   printPhase('beside backups', during);
   verdicts.atMost('p99 beside backups', during.p99, P99_FACTOR_MAX * calm.p99, 'ms', 1);
   verdicts.atMost('kinds of failures', Object.keys(during.failures).length, 0, '');
+
+  const restored = { TableName: 'restored' };
+  const { TableArn, KeySchema, AttributeDefinitions } = JSON.parse(
+    await call('DescribeTable', restored),
+  ).Table;
+  const recover = (PointInTimeRecoveryEnabled: boolean) =>
+    call('UpdateContinuousBackups', {
+      ...restored,
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled },
+    });
+  await timed('first copy for the archive', async () => {
+    await recover(true);
+    await until('DescribeContinuousBackups', restored, 'LatestRestorableDateTime');
+  });
+  const { result: exportId } = await timed('export', async () => {
+    const { ExportArn } = JSON.parse(
+      await call('ExportTableToPointInTime', { TableArn, S3Bucket: 'soak' }),
+    ).ExportDescription;
+    await until('DescribeExport', { ExportArn }, '"ExportStatus":"COMPLETED"');
+    return ExportArn.split('/').at(-1);
+  });
+  await recover(false);
+  await timed('import', async () => {
+    const { ImportArn } = JSON.parse(
+      await call('ImportTable', {
+        S3BucketSource: { S3Bucket: 'soak', S3KeyPrefix: `AWSDynamoDB/${exportId}/data/` },
+        InputFormat: 'DYNAMODB_JSON',
+        InputCompressionType: 'GZIP',
+        TableCreationParameters: {
+          TableName: 'imported',
+          BillingMode: 'PAY_PER_REQUEST',
+          KeySchema,
+          AttributeDefinitions,
+        },
+      }),
+    ).ImportTableDescription;
+    await until('DescribeImport', { ImportArn }, '"ImportStatus":"COMPLETED"');
+  });
+  verdicts.equal('items imported', await scanAll(port, 'imported'), fill.result);
 }

@@ -27,7 +27,7 @@ npm run soak -- SCENARIO [options]
               index, --times 1000 through one node while other processes keep all cores busy, or with --idle without them
   restart     one node, then all, are killed with --items 1000000 and started again
   expiry      --items 1000000 expire in the same second, beside another table with 1000 requests a second
-  backup      --items 200000 of --size 1000 are loaded, backed up and restored; then backups run beside a load
+  backup      --items 200000 of --size 1000 are loaded, backed up and restored; then backups beside a load, an export and an import
   idle        three nodes that nobody asks
   steady      full-speed writes for --minutes 10
   overload    ten times the load that the cluster can bear, then a normal one
