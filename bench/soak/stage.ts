@@ -51,7 +51,7 @@ export class Stage {
   ): Load {
     const { table } = this.settings;
     const { valueBytes, scenario } = this.options;
-    const isRealistic = scenario === 'large';
+    const isRealistic = scenario === 'large' || scenario === 'backup';
     return { table, ports, connections, valueBytes, isRealistic, work, keys, pace };
   }
 
