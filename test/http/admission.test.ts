@@ -1,4 +1,3 @@
-import { performance } from 'node:perf_hooks';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CLASSES } from '../../src/admission/classes.ts';
 import { IN_FLIGHT_MAX } from '../../src/admission/concurrency-limiter.ts';
@@ -7,7 +6,7 @@ import { STEP_REFUSALS, ThrottleDelay } from '../../src/admission/throttle-delay
 import { budgetsOf } from '../../src/budgets/index.ts';
 import { HTTP_CLASSIFIER } from '../../src/http/classifier.ts';
 import { HttpCounters, type HttpRequest, type Responder } from '../../src/http/index.ts';
-import { RealDate } from '../../src/timers/index.ts';
+import { performance, RealDate } from '../../src/timers/index.ts';
 import { until } from '../process/processes.ts';
 import { answersIn, isAnswered, post, RawClient, startTestServer } from './helpers.ts';
 
@@ -317,11 +316,13 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
   const released = new Promise<void>((resolve) => {
     release = resolve;
   });
+  let begun = 0;
   const counters = new HttpCounters();
   const server = await startTestServer({
     counters,
     limits: { pipelineRequests: 30_000, pipelineBytes: 2 ** 30 },
     handle: ({ body }) => {
+      begun++;
       const echo = { status: 200, body: new Uint8Array(body), error: undefined };
       return released.then(() => echo);
     },
@@ -332,9 +333,11 @@ test('[H6] [H2] both ways in refuse unread, and each waiting request gets its ow
   const fast = new RawClient(server.port);
   const standard = new RawClient(server.port);
   await standard.send(last.replace('close', 'keep-alive')).until(isAnswered);
-  const crowd = new RawClient(server.port).send(
-    bodies.map((body) => post('GetItem', body)).join('') + last,
-  );
+  const requests = bodies.map((body) => post('GetItem', body));
+  // A request that began later would make room in the full queue.
+  const crowd = new RawClient(server.port).send(requests.slice(0, IN_FLIGHT_MAX).join(''));
+  await until('no more can begin', () => begun === IN_FLIGHT_MAX);
+  crowd.send(requests.slice(IN_FLIGHT_MAX).join('') + last);
   await until('the node refuses', () => counters.overloadRefusals > 0);
   const texts = [fast, standard].map((client) =>
     client.send(post('GetItem', 'no JSON').repeat(3) + last).untilClosed(),
