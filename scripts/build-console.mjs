@@ -2,35 +2,44 @@
 // those of the last build.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { gzipSync } from 'node:zlib';
 
 const OUTPUT = 'dist/console';
-const STAMP = 'node_modules/.cache/console-sources';
-/** The console shares the code for values and file formats with the server. */
-const FOLDERS = ['console', 'src/formats', 'src/item', 'src/bytes', 'src/invariant', 'src/levels'];
+const STAMP = 'node_modules/.cache/console-sources.json';
+/** The console shares code with the server, such as that for values and file formats. The stamp lists the files that the last build used. */
+const last = existsSync(STAMP) ? JSON.parse(readFileSync(STAMP, 'utf8')) : { shared: [] };
 
-const hash = createHash('sha256');
-for (const file of [...FOLDERS.flatMap(filesIn), 'package-lock.json', import.meta.filename]) {
-  if (existsSync(file)) hash.update(`${file}\0`).update(readFileSync(file));
-}
-const sources = hash.digest('hex');
-
-if (!existsSync(join(OUTPUT, 'index.html.gz')) || lastSources() !== sources) {
+if (!existsSync(join(OUTPUT, 'index.html.gz')) || last.digest !== digestOf(last.shared)) {
   rmSync(STAMP, { force: true });
   // Vitest sets another value, and what the tests run must be what ships.
   process.env.NODE_ENV = 'production';
   const { build } = await import('vite');
-  await build({ configFile: 'console/vite.config.mjs', configLoader: 'native' });
+  const shared = [];
+  const listShared = {
+    name: 'list-shared',
+    moduleParsed({ id }) {
+      const file = relative('.', id);
+      if (file.startsWith(`src${sep}`)) shared.push(file);
+    },
+  };
+  await build({
+    configFile: 'console/vite.config.mjs',
+    configLoader: 'native',
+    plugins: [listShared],
+  });
   for (const file of filesIn(OUTPUT)) {
     writeFileSync(`${file}.gz`, gzipSync(readFileSync(file), { level: 9 }));
   }
   mkdirSync(dirname(STAMP), { recursive: true });
-  writeFileSync(STAMP, sources);
+  writeFileSync(STAMP, JSON.stringify({ shared, digest: digestOf(shared) }));
 }
 
-function lastSources() {
-  return existsSync(STAMP) ? readFileSync(STAMP, 'utf8') : undefined;
+function digestOf(shared) {
+  const hash = createHash('sha256');
+  const files = [...filesIn('console'), ...shared, 'package-lock.json', import.meta.filename];
+  for (const file of files.filter(existsSync)) hash.update(`${file}\0`).update(readFileSync(file));
+  return hash.digest('hex');
 }
 
 function filesIn(folder) {
