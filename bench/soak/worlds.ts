@@ -3,6 +3,7 @@
  * printed at once, with the command that repeats it, and is kept in a file. At the end it prints how often each event happened, and with
  * `--write` it also writes docs/internals/worlds.md. With `--released` all worlds begin with nodes of the released build, which are upgraded. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
+ * With `--backups` the seeds of worlds without backups are skipped, and do not count.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
@@ -12,6 +13,8 @@ import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import { BUGGIFY_SITES } from '../../src/ports/index.ts';
 import { FAULTS } from '../../src/sim/index.ts';
+import { SimRandom } from '../../src/sim/random.ts';
+import { drawBackups } from '../../src/sim/run/drawn.ts';
 import { giveUp, onFirstSignal } from '../processes.ts';
 import type { WorldResult } from './worlds-child.ts';
 import { worldsTable } from './worlds-table.ts';
@@ -73,6 +76,7 @@ export async function worlds(): Promise<boolean> {
       transactions: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
+      backups: { type: 'boolean', default: false },
     },
   });
   const hours = Number(values.hours ?? Number.POSITIVE_INFINITY);
@@ -85,8 +89,7 @@ export async function worlds(): Promise<boolean> {
   const until = began + hours * 3_600_000;
   const occurred = new Map<string, number>();
   let next = Number(values.from);
-  const end = next + seeds;
-  let [done, simulatedMs, failed] = [0, 0, 0];
+  let [begun, done, simulatedMs, failed] = [0, 0, 0, 0];
   let isStopped = false;
   onFirstSignal(() => {
     isStopped = true;
@@ -120,8 +123,10 @@ export async function worlds(): Promise<boolean> {
   await Promise.all(
     Array.from({ length: availableParallelism() }, async () => {
       let runner = new Runner(args);
-      while (next < end && performance.now() < until && !isStopped) {
+      while (begun < seeds && performance.now() < until && !isStopped) {
         const seed = next++;
+        if (values.backups && !drawBackups(new SimRandom(seed, 'backups')).storeMoods) continue;
+        begun++;
         // There are three worlds with three nodes for each one with five, because a majority is lost most easily with three.
         const nodes = seed % 4 === 0 ? 5 : 3;
         const result = await runner.run(seed, nodes);
