@@ -48,9 +48,10 @@ export async function comeToRest(
   if (reason !== undefined) return reason;
   operator.tidyUp(faults.toReplace);
   const again = await comesToRest(restless, REST_MS_MAX);
-  if (again === undefined && clients.backups)
-    await world.settle(clients.readBackups(), BACKUPS_MS_MAX);
-  if (again !== undefined || faults.damaged !== undefined) return again;
+  if (again !== undefined) return again;
+  if (clients.backups) await world.settle(clients.readBackups(), BACKUPS_MS_MAX);
+  // The balancer may have begun a move while the backups were read.
+  if (faults.damaged !== undefined) return comesToRest(restless, REST_MS_MAX);
   return comesToRest(() => {
     if (!isAtLevel(world, NEWEST_LEVEL)) return ['the level has not risen'];
     if (!isEven(world)) return ['shards are not spread evenly'];
