@@ -163,7 +163,7 @@ describe.each(['cli', 'javascript', 'python'] as const)('the code for %s', (lang
     const { bytes: _, binaries: __, ...withoutBytes } = EVERY_TYPE;
     const Item = { pk: { S: 'a' }, ...(isOld ? withoutBytes : EVERY_TYPE) };
     const query = 'mode=query&keys=[["=","p"]]&filters=[["n","N","=","2"]]&order=descending';
-    const Statement = `SELECT s FROM "search" WHERE pk = 'p' AND sk = 'b'`;
+    const Statement = `SELECT s\tFROM "search" WHERE pk = 'p' AND sk = 'b'`;
     const [, queried, selected] = await Promise.all([
       run({ operation: 'PutItem', input: { TableName, Item } }),
       run(requestOf(table, searchIn(new URLSearchParams(`${query}&consistent=true`)))),

@@ -24,6 +24,8 @@ interface Dialect {
 
 const PAGED = ['Scan', 'Query'];
 const INLINE_LENGTH_MAX = 64;
+/** The CLI reads an option with such a prefix from a file or a URL, and a terminal takes a pasted control character for a key. */
+const NOT_VERBATIM = /^(?:fileb?|https?):\/\/|(?!\n)\p{Cc}/u;
 
 const JAVASCRIPT: Dialect = {
   indent: '  ',
@@ -46,10 +48,16 @@ export function snippetOf(language: Language, request: Request, target: Target):
 }
 
 function cli({ operation, input }: Request, { endpoint, region, requiresKeys }: Target): string {
-  const options = entriesOf(input).map(([name, value]) => {
+  const entries = entriesOf(input);
+  const escaped = entries.filter(
+    ([, value]) => typeof value === 'string' && NOT_VERBATIM.test(value),
+  );
+  const members = entries.filter((entry) => !escaped.includes(entry));
+  if (escaped.length > 0) members.push(['CliInputJson', Object.fromEntries(escaped)]);
+  const options = members.map(([name, value]) => {
     const option = separated(name, '-');
     if (typeof value === 'boolean') return value ? `--${option}` : `--no-${option}`;
-    const text = typeof value === 'string' ? value : JSON.stringify(value);
+    const text = typeof value === 'string' ? value : quoted(value);
     return `--${option}${text.startsWith('-') ? '=' : ' '}${shellWord(text)}`;
   });
   return [
@@ -142,9 +150,10 @@ function entriesOf(object: object): [string, unknown][] {
   return Object.entries(object).filter(([, value]) => value !== undefined);
 }
 
-/** A string of JSON is also one of JavaScript and of Python. */
-function quoted(text: string): string {
-  return JSON.stringify(text);
+/** JSON without control characters. A string of JSON is also one of JavaScript and of Python. */
+function quoted(value: unknown): string {
+  const escaped = (control: string) => `\\u00${control.charCodeAt(0).toString(16)}`;
+  return JSON.stringify(value).replace(/[\x7f-\x9f]/g, escaped);
 }
 
 function shellWord(text: string): string {
