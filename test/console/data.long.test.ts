@@ -1,6 +1,6 @@
 // The data screens and the sign-in, in Chromium against a real node. The first test needs the empty cluster, and the last ones protect it.
 import { readFile } from 'node:fs/promises';
-import type { Browser, Page } from 'playwright-core';
+import type { Browser, Page, Route } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../process/processes.ts';
 import { axeViolations, INSECURE_HOST, launchBrowser, openConsole, type Tab } from './browser.ts';
@@ -203,11 +203,68 @@ test('a concurrent change is shown and not overwritten, on a phone', async () =>
   expect(await site.item('shared', 'a')).toBeUndefined();
 });
 
+test('an edit outlives the Back button and a lost response, and a delete notices an addition', async () => {
+  await site.table('edited', keyed('a', { n: { N: '1' } }));
+  await open('#/tables/edited');
+  await edit('a');
+  await write(page, '{"pk": "a", "n": 777}');
+  await page.goBack();
+  await editorOf(page).waitFor({ state: 'detached' });
+  await page.goForward();
+  await sees(editorOf(page), '777');
+
+  const lose = async (route: Route) => {
+    await route.fetch();
+    await route.abort();
+  };
+  await page.route('**/console/api', lose, { times: 1 });
+  await button(page, 'Save').click();
+  await sees(page, 'The node does not respond');
+  await confirm(page, 'Save');
+
+  await edit('a');
+  const added = keyed('a', { n: { N: '777' }, theirs: { S: 'new' } });
+  await site.call('PutItem', { TableName: 'edited', Item: added });
+  await button(page, 'Delete').click();
+  await confirm(page, 'Delete item');
+  await page.getByRole('row', { name: 'theirs absent new' }).waitFor();
+  expect(await site.item('edited', 'a')).toEqual(added);
+});
+
+test('a save takes no input while it is in flight, and its late response closes no other editor', async () => {
+  await site.table('late', keyed('a'), keyed('b'));
+  await open('#/tables/late');
+  await edit('a');
+  await write(page, '{"pk": "a", "note": "saved"}');
+  let hold = (_: Route) => {};
+  const held = new Promise<Route>((resolve) => {
+    hold = resolve;
+  });
+  await page.route('**/console/api', (route) => {
+    if (route.request().postData()?.includes('AttributeUpdates')) hold(route);
+    else void route.continue();
+  });
+  await button(page, 'Save').click();
+  const save = await held;
+  await write(page, 'typed too late');
+  expect(await editorOf(page).innerText()).toContain('saved');
+  await button(page, 'Cancel').click();
+  await confirm(page, 'Discard');
+  await edit('b');
+  await write(page, '{"pk": "b", "note": "unsaved"}');
+  await save.continue();
+  await page.locator('td', { hasText: 'saved' }).waitFor();
+  await confirm(page, 'Save');
+  expect(await site.item('late', 'b')).toEqual(keyed('b', { note: { S: 'unsaved' } }));
+});
+
 test('PartiQL warns of a scan, keeps a history, and runs no statement of a link', async () => {
   await site.table('statements', keyed('a', { note: { S: 'first' } }));
-  const statement = `DELETE FROM statements WHERE pk = 'a'`;
+  const statement = `DELETE FROM statements\r\nWHERE pk = 'a'`;
   await open(`#/partiql?${new URLSearchParams({ statement })}`);
   await sees(editorOf(page), 'DELETE');
+  await tab.go('#/partiql?statement=UPDATE');
+  await sees(editorOf(page), 'UPDATE');
   await write(page, `INSERT INTO statements VALUE {'pk': 'b', 'note': 'second'}`);
   await page.keyboard.press('ControlOrMeta+Enter');
   await sees(page, 'The statement succeeded');
@@ -273,6 +330,20 @@ test('a file is previewed before it is imported, and an export keeps every type'
   const items = lines.map((line) => (JSON.parse(line) as { Item: Wire }).Item);
   expect(items).toContainEqual(keyed('all', EVERY_TYPE));
   expect(items).toContainEqual(keyed('a', { zip: { S: '00123' }, tons: { N: '1.5' } }));
+
+  // A CSV file has its header from a first scan, after which a new attribute appears.
+  const addAttribute = async (route: Route) => {
+    const response = await route.fetch();
+    await site.call('PutItem', { TableName: 'files', Item: keyed('d', { fresh: { N: '1' } }) });
+    await route.fulfill({ response });
+  };
+  await page.route('**/console/api', async (route) => {
+    if (route.request().headers()['x-amz-target']?.endsWith('.Scan')) await addAttribute(route);
+    else await route.continue();
+  });
+  await field(page, 'Format').selectOption('csv');
+  await button(page, 'Download').click();
+  await sees(page, 'The attribute fresh appeared during the export');
 });
 
 test('a table is restored from a backup and to a time', async () => {

@@ -1,3 +1,4 @@
+import { bytesToHex } from '@noble/hashes/utils';
 import { ApiError, hasCode } from './errors.ts';
 import { beginSession, endSession, session } from './session.ts';
 import { type Credentials, type Signer, signedHeaders, signerOf } from './sign.ts';
@@ -20,6 +21,8 @@ export interface Settings {
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
+  /** The same write with the same id takes effect once. The default is a {@link newInvocationId}. */
+  readonly invocationId?: string;
 }
 
 interface Call extends CallOptions {
@@ -42,6 +45,10 @@ export async function loadSettings(): Promise<void> {
 export function settings(): Settings {
   if (!loaded) throw new Error('the settings are not loaded');
   return loaded;
+}
+
+export function newInvocationId(): string {
+  return bytesToHex(crypto.getRandomValues(new Uint8Array(16)));
 }
 
 /** Calls an operation of the DynamoDB API. Throws an {@link ApiError}. */
@@ -86,7 +93,12 @@ export async function signIn(credentials: Credentials): Promise<void> {
 }
 
 function apiCall(target: string, input: object, options: CallOptions): Call {
-  const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': target };
+  const headers = {
+    'content-type': 'application/x-amz-json-1.0',
+    'x-amz-target': target,
+    // A browser sends a POST again by itself if a connection breaks, so no attempt may be marked as the first one.
+    'amz-sdk-invocation-id': options.invocationId ?? newInvocationId(),
+  };
   return { ...options, method: 'POST', path: `${BASE}/api`, headers, body: JSON.stringify(input) };
 }
 

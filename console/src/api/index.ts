@@ -3,6 +3,7 @@ export {
   admin,
   dynamodb,
   loadSettings,
+  newInvocationId,
   type Settings,
   settings,
   signIn,

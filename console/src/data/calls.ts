@@ -1,6 +1,8 @@
 // Requests that several data screens make.
-import { ApiError, dynamodb, isTransient } from '../api/index.ts';
+import { ApiError, dynamodb, isTransient, newInvocationId } from '../api/index.ts';
+import { inParallel } from './in-parallel.ts';
 import type { TableDescription } from './tables/description.ts';
+import { fromWire, type Item, toWire, type WireItem } from './values/wire.ts';
 
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 3_000;
@@ -11,6 +13,17 @@ const BATCH_WRITES_MAX = 25;
 export async function describeTable(name: string, signal?: AbortSignal): Promise<TableDescription> {
   type Output = { Table: TableDescription };
   return (await dynamodb<Output>('DescribeTable', { TableName: name }, { signal })).Table;
+}
+
+/** Reads an item consistently. */
+export async function getItem(
+  table: string,
+  key: Item,
+  signal?: AbortSignal,
+): Promise<Item | undefined> {
+  const input = { TableName: table, Key: toWire(key), ConsistentRead: true };
+  const output = await dynamodb<{ Item?: WireItem }>('GetItem', input, { signal });
+  return output.Item && fromWire(output.Item);
 }
 
 export async function listTables(signal: AbortSignal): Promise<string[]> {
@@ -44,7 +57,7 @@ export async function patiently<T>(request: () => Promise<T>, signal?: AbortSign
   }
 }
 
-/** Sends the requests of BatchWriteItem, all at once. Their keys must differ. */
+/** Sends the requests of BatchWriteItem, in no certain order. Their keys must differ. */
 export async function writeAll(
   table: string,
   writes: readonly object[],
@@ -53,9 +66,11 @@ export async function writeAll(
   type Output = { UnprocessedItems?: Record<string, object[]> };
   const send = async (batch: readonly object[]) => {
     for (let left = batch; left.length > 0; ) {
+      // A repeated write must not undo what another client has written since the first attempt.
+      const options = { signal, invocationId: newInvocationId() };
       left = await patiently(async () => {
         const input = { RequestItems: { [table]: left } };
-        const output = await dynamodb<Output>('BatchWriteItem', input, { signal });
+        const output = await dynamodb<Output>('BatchWriteItem', input, options);
         const unprocessed = Object.values(output.UnprocessedItems ?? {}).flat();
         if (unprocessed.length < left.length) return unprocessed;
         throw new ApiError('ThrottlingException', 'The table throttles all writes.');
@@ -65,5 +80,5 @@ export async function writeAll(
   const batches = Array.from({ length: Math.ceil(writes.length / BATCH_WRITES_MAX) }, (_, i) =>
     writes.slice(i * BATCH_WRITES_MAX, (i + 1) * BATCH_WRITES_MAX),
   );
-  await Promise.all(batches.map(send));
+  await inParallel(batches, send);
 }

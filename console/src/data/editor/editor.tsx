@@ -3,7 +3,7 @@ import { ErrorState, Loading, useLoad } from '../../ui/index.ts';
 import type { View, ViewOptions } from './view.ts';
 
 /** An editor for code. The Tab key leaves it, as it leaves any other field. */
-export function Editor(props: ViewOptions) {
+export function Editor(props: ViewOptions & { isLocked?: boolean }) {
   const { data: code, error } = useLoad(() => import('./view.ts'), []);
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<View>();
@@ -13,6 +13,7 @@ export function Editor(props: ViewOptions) {
     if (!code || !host.current) return undefined;
     view.current = code.createView(host.current, {
       ...props,
+      acceptsInput: () => !latest.current.isLocked,
       names: () => latest.current.names?.() ?? [],
       onChange: (value) => latest.current.onChange(value),
       onSubmit: () => latest.current.onSubmit(),

@@ -9,7 +9,7 @@ import {
   indentOnInput,
   syntaxHighlighting,
 } from '@codemirror/language';
-import type { Extension } from '@codemirror/state';
+import { EditorState, type Extension } from '@codemirror/state';
 import { EditorView, keymap, lineNumbers, placeholder } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 
@@ -79,7 +79,10 @@ const OWN_REPLACEMENT = EditorView.domEventHandlers({
   },
 });
 
-export function createView(host: HTMLElement, options: ViewOptions): View {
+export function createView(
+  host: HTMLElement,
+  options: ViewOptions & { acceptsInput(): boolean },
+): View {
   const root = host.attachShadow({ mode: 'open' });
   let text = options.value;
   const submit = () => {
@@ -97,6 +100,7 @@ export function createView(host: HTMLElement, options: ViewOptions): View {
       options.placeholder ? placeholder(options.placeholder) : [],
       keymap.of([{ key: 'Mod-Enter', run: submit }]),
       keymap.of([...closeBracketsKeymap, ...defaultKeymap, ...historyKeymap]),
+      EditorState.changeFilter.of(options.acceptsInput),
       EditorView.contentAttributes.of({ 'aria-label': options.label, tabindex: '0' }),
       EditorView.updateListener.of(({ docChanged, state }) => {
         if (!docChanged) return;
@@ -108,7 +112,9 @@ export function createView(host: HTMLElement, options: ViewOptions): View {
   if (options.autofocus) view.focus();
   return {
     show(insert) {
-      if (insert !== text) view.dispatch({ changes: { from: 0, to: text.length, insert } });
+      // The document may be shorter than the text that it was made from, since it has no carriage returns.
+      const changes = { from: 0, to: view.state.doc.length, insert };
+      if (insert !== text) view.dispatch({ changes, filter: false });
     },
     destroy: () => view.destroy(),
   };

@@ -1,8 +1,9 @@
-import { dynamodb } from '../../api/index.ts';
 import { Await, Dialog, EmptyState, useLoad } from '../../ui/index.ts';
+import { getItem } from '../calls.ts';
 import { keysOf, type TableDescription } from '../tables/description.ts';
 import { parseItem } from '../values/text.ts';
-import { type AttributeValue, fromWire, type Item, toWire, type WireItem } from '../values/wire.ts';
+import type { AttributeValue, Item } from '../values/wire.ts';
+import { drafts } from './drafts.ts';
 import { ItemEditor } from './item-editor.tsx';
 
 /** Stands in the URL in place of a key. */
@@ -23,17 +24,19 @@ export function ItemDialog(props: {
   onWritten(key: Item, item: Item | undefined): void;
   onClose(): void;
 }) {
-  const { keyText, ...shared } = props;
-  const { table, onClose } = shared;
+  const { keyText, table, onWritten, onClose } = props;
+  const shared = { table, onWritten, onClose, draftName: `${table.TableName} ${keyText}` };
   const read = useLoad(
-    async (signal) => (keyText === NEW_ITEM ? {} : { item: await getItem(table, keyText, signal) }),
+    async (signal) =>
+      keyText === NEW_ITEM ? {} : { item: await getItem(table.TableName, keyIn(keyText), signal) },
     [keyText],
   );
   if (keyText === NEW_ITEM) {
     const blank = new Map(keysOf(table).map(({ name, type }) => [name, BLANK[type]]));
     return <ItemEditor {...shared} initial={blank} isStored={false} />;
   }
-  if (read.data?.item) return <ItemEditor {...shared} initial={read.data.item} isStored />;
+  const initial = read.data && (read.data.item ?? drafts.get(shared.draftName)?.loaded);
+  if (initial) return <ItemEditor {...shared} initial={initial} isStored />;
   return (
     <Dialog title="Item" wide onClose={onClose}>
       <div class="editor-json">
@@ -49,10 +52,8 @@ export function ItemDialog(props: {
   );
 }
 
-async function getItem(table: TableDescription, keyText: string, signal: AbortSignal) {
-  const key = parseItem(keyText, 'typed', []).item;
+function keyIn(text: string): Item {
+  const key = parseItem(text, 'typed', []).item;
   if (!key) throw new Error('The URL does not have a valid key.');
-  const input = { TableName: table.TableName, Key: toWire(key), ConsistentRead: true };
-  const { Item } = await dynamodb<{ Item?: WireItem }>('GetItem', input, { signal });
-  return Item && fromWire(Item);
+  return key;
 }

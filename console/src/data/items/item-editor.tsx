@@ -1,6 +1,6 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { MAX_ITEM_BYTES, sizeOfItem } from '../../../../src/item/index.ts';
-import { dynamodb, hasCode } from '../../api/index.ts';
+import { dynamodb, hasCode, isTransient, newInvocationId } from '../../api/index.ts';
 import { formatBytes } from '../../format.ts';
 import { recall, remember } from '../../store.ts';
 import {
@@ -13,6 +13,7 @@ import {
   toast,
   useAction,
 } from '../../ui/index.ts';
+import { getItem } from '../calls.ts';
 import { CodeButton } from '../code/code-button.tsx';
 import type { Request } from '../code/snippets.ts';
 import { Editor } from '../editor/editor.tsx';
@@ -27,6 +28,7 @@ import {
   toWire,
   type WireItem,
 } from '../values/wire.ts';
+import { drafts } from './drafts.ts';
 import { createRequest, deleteRequest, updateRequest } from './writes.ts';
 
 const NOTATIONS = [
@@ -38,19 +40,22 @@ export function ItemEditor(props: {
   table: TableDescription;
   initial: Item;
   isStored: boolean;
+  draftName: string;
   onWritten(key: Item, item: Item | undefined): void;
   onClose(): void;
 }) {
-  const { table, isStored, onClose } = props;
+  const { table, isStored, draftName } = props;
   const place = { table: table.TableName, keyNames: keyNamesOf(table) };
-  const [loaded, setLoaded] = useState(props.initial);
-  const [notation, setNotation] = useState<Notation>(() =>
-    recall('localStorage', 'notation') === 'typed' ? 'typed' : 'plain',
+  const [restored] = useState(() => drafts.get(draftName));
+  const [loaded, setLoaded] = useState(restored?.loaded ?? props.initial);
+  const [notation, setNotation] = useState<Notation>(
+    () =>
+      restored?.notation ?? (recall('localStorage', 'notation') === 'typed' ? 'typed' : 'plain'),
   );
   const textOf = (one: Item, as: Notation) =>
     itemText(new Map([...picked(one, place.keyNames), ...one]), as);
   const loadedText = useMemo(() => textOf(loaded, notation), [loaded, notation]);
-  const [text, setText] = useState(loadedText);
+  const [text, setText] = useState(restored?.text ?? loadedText);
   const { item, problem } = useMemo(
     () => parseItem(text, notation, keyRulesOf(table)),
     [text, notation],
@@ -61,17 +66,39 @@ export function ItemEditor(props: {
   const isDirty = text !== loadedText;
   const keyOf = (one: Item) => picked(one, place.keyNames);
   const isCopy = isStored && !!item && changedNames(keyOf(loaded), keyOf(item)).length > 0;
-  useWarningBeforeUnload(isDirty);
+  const isOpen = useRef(true);
+  /** It stays while the outcome of a write is unknown, so that another attempt gets the response of the first. */
+  const invocationId = useRef(newInvocationId());
+  useLayoutEffect(() => {
+    if (isDirty) drafts.set(draftName, { loaded, notation, text });
+    else drafts.delete(draftName);
+  }, [loaded, notation, text]);
+  useLayoutEffect(
+    () => () => {
+      isOpen.current = false;
+      if (drafts.has(draftName))
+        toast('Your changes are not saved. Open the item again to continue', 'info');
+    },
+    [],
+  );
+  /** A response may come late, when another editor is open. */
+  const close = () => {
+    if (isOpen.current || drafts.get(draftName)?.text === text) drafts.delete(draftName);
+    if (isOpen.current) props.onClose();
+  };
 
   /** Resolves after the write or after a conflict, and closes the editor in the first case. */
   const write = async ({ operation, input }: Request, key: Item, done: string) => {
     try {
-      const { Attributes } = await dynamodb<{ Attributes?: WireItem }>(operation, input);
+      const { Attributes } = await dynamodb<{ Attributes?: WireItem }>(operation, input, {
+        invocationId: invocationId.current,
+      });
       const stored = operation === 'PutItem' ? key : Attributes && fromWire(Attributes);
       props.onWritten(key, stored);
       toast(done);
-      onClose();
+      close();
     } catch (error) {
+      if (!isTransient(error)) invocationId.current = newInvocationId();
       if (!hasCode(error, 'ConditionalCheckFailedException')) throw error;
       if (operation === 'PutItem') throw new Error('An item with this key already exists.');
       const current = error.body['Item'] as WireItem | undefined;
@@ -84,6 +111,12 @@ export function ItemEditor(props: {
       return write(createRequest(place, item), item, 'Created the item');
     return write(updateRequest(place, loaded, item, accepted?.current), item, 'Saved the item');
   });
+  const remove = async () => {
+    // A condition can name only the attributes that were loaded, and would miss one that was added since.
+    const current = await getItem(place.table, keyOf(loaded));
+    if (current && changedNames(loaded, current).length > 0) setConflict({ current });
+    else await write(deleteRequest(place, loaded), loaded, 'Deleted the item');
+  };
   const convert = (to: Notation) => {
     setText(textOf(item ?? loaded, to));
     setNotation(to);
@@ -94,7 +127,7 @@ export function ItemEditor(props: {
     setText(textOf(current, notation));
     setConflict(undefined);
   };
-  const leave = () => (isDirty ? setAsking('discard') : onClose());
+  const leave = () => (isDirty ? setAsking('discard') : close());
   const asPut = () => ({
     operation: 'PutItem',
     input: { TableName: place.table, Item: toWire(item ?? loaded) },
@@ -126,6 +159,9 @@ export function ItemEditor(props: {
         onSubmit={() => save.run()}
         onClose={leave}
       >
+        {restored && isDirty && !conflict && (
+          <Notice>These are your unsaved changes from before.</Notice>
+        )}
         <ErrorNotice error={save.error} />
         {conflict && (
           <Notice
@@ -163,6 +199,7 @@ export function ItemEditor(props: {
           label="Item"
           language="json"
           autofocus
+          isLocked={save.isBusy}
           value={text}
           onChange={setText}
           onSubmit={() => save.run()}
@@ -176,7 +213,7 @@ export function ItemEditor(props: {
           title="Delete this item?"
           action="Delete item"
           danger
-          onConfirm={() => write(deleteRequest(place, loaded), loaded, 'Deleted the item')}
+          onConfirm={remove}
           onClose={() => setAsking(undefined)}
         >
           <p>The item is removed from the table and its indexes.</p>
@@ -187,10 +224,14 @@ export function ItemEditor(props: {
           title="Discard your changes?"
           action="Discard"
           danger
-          onConfirm={async () => onClose()}
+          onConfirm={async () => close()}
           onClose={() => setAsking(undefined)}
         >
-          <p>They have not been saved.</p>
+          <p>
+            {save.isBusy
+              ? 'The save is in progress, and may still take effect.'
+              : 'They have not been saved.'}
+          </p>
         </ConfirmDialog>
       )}
     </>
@@ -202,12 +243,4 @@ function hintOf(notation: Notation, isCopy: boolean): string {
   return notation === 'plain'
     ? 'Numbers keep all their digits. Write a set as {"$set": [1, 2]}, and bytes as {"$binary": "Base64"}.'
     : 'Each value names its type, as in {"S": "text"} and {"N": "1.5"}.';
-}
-
-function useWarningBeforeUnload(isNeeded: boolean): void {
-  useEffect(() => {
-    const warn = (event: Event) => isNeeded && event.preventDefault();
-    addEventListener('beforeunload', warn);
-    return () => removeEventListener('beforeunload', warn);
-  }, [isNeeded]);
 }

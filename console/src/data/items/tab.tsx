@@ -39,9 +39,10 @@ export function ItemsTab({ table, reload }: TableProps) {
   const opened = query.get('item');
   const written = (key: Item, item: Item | undefined) => {
     const text = keyText(key);
-    const at = items.findIndex((one) => keyText(one) === text);
+    // The rows may have changed while the write was in flight.
+    const at = pager.results.value.items.findIndex((one) => keyText(one) === text);
     if (at >= 0) pager.edit((held) => (item ? held.with(at, item) : held.toSpliced(at, 1)));
-    else setRuns(runs + 1);
+    else setRuns((count) => count + 1);
     reload();
   };
   const deleteSelected = async () => {

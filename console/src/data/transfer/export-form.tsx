@@ -33,14 +33,14 @@ export function ExportForm(props: { table: TableDescription; request(): Request 
   const [format, setFormat] = useState<Format>('dynamodb-json');
   const job = useJob(async (signal, onCount) => {
     const items = () => allItems(props.request(), signal, onCount);
-    const options =
+    const columns = format === 'csv' ? await namesIn(items(), keyNamesOf(table)) : [];
+    const chunks =
       format === 'csv'
-        ? { format, columns: await namesIn(items(), keyNamesOf(table)) }
-        : { format };
+        ? writeItems(within(columns, items()), { format, columns })
+        : writeItems(items(), { format });
     // The browser may keep a blob on its disk, which it cannot do with an array.
     const parts: Blob[] = [];
-    for await (const chunk of writeItems(items(), options))
-      parts.push(new Blob([chunk as Uint8Array<ArrayBuffer>]));
+    for await (const chunk of chunks) parts.push(new Blob([chunk as Uint8Array<ArrayBuffer>]));
     download(new Blob(parts), `${table.TableName}.${FORMATS[format].extension}`);
   });
   return (
@@ -86,6 +86,20 @@ async function namesIn(items: AsyncIterable<Item>, first: readonly string[]): Pr
   const names = new Set(first);
   for await (const item of items) for (const name of item.keys()) names.add(name);
   return [...names];
+}
+
+/** Throws if an item has got an attribute for which the file has no column. */
+async function* within(columns: readonly string[], items: AsyncIterable<Item>) {
+  const known = new Set(columns);
+  for await (const item of items) {
+    const name = [...item.keys()].find((one) => !known.has(one));
+    if (name !== undefined) {
+      throw new Error(
+        `The attribute ${name} appeared during the export, and the file has no column for it. Download it again, or choose another format.`,
+      );
+    }
+    yield item;
+  }
 }
 
 function download(blob: Blob, name: string): void {
