@@ -3,7 +3,7 @@ import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import { withGroupBytes } from '../controller/index.ts';
 import type { EntryName } from '../group/index.ts';
-import { CONSOLE_PATH } from '../http/index.ts';
+import { CONSOLE_PATH, isLoopback } from '../http/index.ts';
 import { spaceOutCollections } from '../platform/index.ts';
 import { type Server, StartError, startServer } from '../server/index.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
@@ -61,8 +61,6 @@ const STDERR = {
   },
 };
 
-const LOOPBACK = /^(127\.\d+\.\d+\.\d+|localhost|\[::1\]):\d+$/;
-
 /** `flotilla start`: runs a node until a signal comes, or until the node cannot go on. */
 export async function start(options: StartOptions): Promise<void> {
   const log = pino({ name: 'flotilla', base: { node: options.node } }, STDERR);
@@ -78,13 +76,13 @@ export async function start(options: StartOptions): Promise<void> {
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
 
-  if (!options.auth && !LOOPBACK.test(options.http)) {
+  if (!options.auth && !isLoopback(options.http)) {
     log.warn(
       `the API on ${options.http} is open to everybody who reaches it: there is no authentication without --auth`,
     );
   }
   const tls = tlsOf(options);
-  if (options.auth && tls?.mode !== 'require' && !LOOPBACK.test(options.peer)) {
+  if (options.auth && tls?.mode !== 'require' && !isLoopback(options.peer)) {
     log.warn(`everybody who reaches ${options.peer} can act as a node, until TLS is required`);
   }
   let server: Server;

@@ -22,7 +22,7 @@
  */
 
 export { type Audit, type AuditScope, auditMetrics } from './audited.ts';
-export { withInFlightMax } from './console/api.ts';
+export { apiForAdministrators } from './console/api.ts';
 export type {
   DevCommand,
   DevControls,
@@ -41,6 +41,7 @@ export { type CertificateInfo, certificateMetrics } from './metrics/certificate-
 export { HttpCounters } from './metrics/counters.ts';
 export type { Metric } from './metrics/metric.ts';
 export { nodeMetrics } from './metrics/node-metrics.ts';
+export { isLoopback } from './origins.ts';
 export { errorReply } from './replies.ts';
 export type { HeaderName, HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
 export { type HttpServer, type HttpServerOptions, startHttpServer } from './server.ts';

@@ -116,6 +116,11 @@ function isOfBrowser(request: HttpRequest): boolean {
   return has('connection') || (request.headerValues('user-agent') ?? '').startsWith('Mozilla/');
 }
 
+/** Whether only this machine can reach a listener on this `host:port`. */
+export function isLoopback(address: string): boolean {
+  return LOOPBACK.test(hostOf(address));
+}
+
 /** The host of an address that may have a port. */
 function hostOf(address: string): string {
   return address.replace(/:\d+$/, '').toLowerCase();

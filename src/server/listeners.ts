@@ -11,12 +11,12 @@ import {
   type Administration,
   type Audit,
   type Authentication,
+  apiForAdministrators,
   DEFAULT_LIMITS,
   type Health,
   type HttpCounters,
   type HttpServer,
   startHttpServer,
-  withInFlightMax,
 } from '../http/index.ts';
 import { codeOf, nodeRandom } from '../platform/index.ts';
 import type { Service } from '../service/index.ts';
@@ -25,8 +25,6 @@ import { reasonOf } from './system-errors.ts';
 import type { ServerTls } from './tls.ts';
 
 const ADMINISTRATORS_MAX = 64;
-/** The console's requests of the DynamoDB API leave most connections of that listener to the status and to commands. */
-const CONSOLE_REQUESTS_MAX = 16;
 
 interface ListenerParts {
   readonly administration: Administration;
@@ -90,6 +88,11 @@ export async function startListeners(
     'UnknownOperationException',
     `This listener is for administration; the API is on ${options.http}`,
   );
+  const forConsole = apiForAdministrators(api.api, {
+    address: options.admin,
+    requiresKeys: authentication?.isRequired ?? false,
+    consoleHosts: options.consoleHosts,
+  });
   try {
     const alone = await startHttpServer({
       ...common,
@@ -97,7 +100,7 @@ export async function startListeners(
       tls: tls?.admin,
       handle: () => Promise.resolve(errorResponse(notHere)),
       administration,
-      site: { ...site, api: withInFlightMax(api.api, CONSOLE_REQUESTS_MAX) },
+      site: { ...site, api: forConsole },
       limits: { connections: ADMINISTRATORS_MAX },
     });
     return [api, alone];

@@ -7,13 +7,13 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/bytes/index.ts';
 import { HTTP_CLASSIFIER } from '../../src/http/classifier.ts';
-import {
-  type Administration,
-  type DevCommand,
-  type DevControls,
-  type HttpRequest,
-  type HttpServerOptions,
-  withInFlightMax,
+import { apiForAdministrators, withInFlightMax } from '../../src/http/console/api.ts';
+import type {
+  Administration,
+  DevCommand,
+  DevControls,
+  HttpRequest,
+  HttpServerOptions,
 } from '../../src/http/index.ts';
 import { Origins } from '../../src/http/origins.ts';
 import { ROUTES } from '../../src/http/routes.ts';
@@ -218,6 +218,23 @@ describe("the console's requests of the DynamoDB API", () => {
     const request = { method: 'POST', path: `${CONSOLE}api` } as HttpRequest;
     expect(HTTP_CLASSIFIER.isOfApi(request)).toBe(true);
   });
+
+  test.each([
+    ['0.0.0.0:9000', false, undefined, 400],
+    ['admin.example:9000', false, undefined, 400],
+    ['0.0.0.0:9000', true, undefined, 200],
+    ['0.0.0.0:9000', false, ['db.example'], 200],
+    ['127.0.0.1:9000', false, undefined, 200],
+    ['[::1]:9000', false, undefined, 200],
+  ])(
+    'with --admin %s, --auth %s and the hosts %s get %i',
+    async (address, requiresKeys, consoleHosts, status) => {
+      const answer = async () => ({ status: 200, body: utf8('{}'), error: undefined });
+      const api = apiForAdministrators(answer, { address, requiresKeys, consoleHosts });
+      await start({ site: { node: 'n1', endpoint: '', api } });
+      expect((await send(`${CONSOLE}api`, LIST_TABLES, '{}')).status).toBe(status);
+    },
+  );
 
   test('are throttled beyond a number in flight, while the status is answered', async () => {
     const held: (() => void)[] = [];
