@@ -431,7 +431,15 @@ describe('with --auth and --admin', () => {
     await signIn(admin, '#/cluster/keys');
     await click('Edit viewer');
     await dialog().getByLabel('Policy', { exact: true }).selectOption('monitor');
+    // The dialog does not know of this change, and must not undo it.
+    const json = { 'content-type': 'application/json' };
+    const limit = { kind: 'update', name: 'viewer', rate: 5_000 };
+    expect((await signedPost(admin, `${origin}/_flotilla/keys`, json, limit)).status).toBe(200);
     await confirm('Save key');
+    await page
+      .getByRole('listitem')
+      .filter({ hasText: /monitor.*at most 5,000/ })
+      .waitFor();
     await click('Sign out');
     await signIn(created, '#/cluster');
     await click('Drain n3');

@@ -44,13 +44,20 @@ export function EditDialog({ accessKey, onDone, onClose }: Shared & { accessKey?
   const before = accessKey?.policy ?? policyNamed('read-only') ?? '{}';
   const [name, setName] = useState(accessKey?.name ?? '');
   const [kind, setKind] = useState(nameOfPolicy(before));
-  const [custom, setCustom] = useState(() => JSON.stringify(JSON.parse(before), null, 2));
+  const indented = JSON.stringify(JSON.parse(before), null, 2);
+  const [custom, setCustom] = useState(indented);
   const [rate, setRate] = useState(accessKey?.rate ? String(accessKey.rate) : '');
   const save = async () => {
     const policy = policyNamed(kind) ?? custom;
-    onDone(
-      await changeKey({ kind: accessKey ? 'update' : 'create', name, policy, rate: Number(rate) }),
-    );
+    // Another administrator may have changed the key since it was listed, so only what the user has edited is sent.
+    const keepsPolicy = accessKey && (policy === before || policy === indented);
+    const request = {
+      kind: accessKey ? 'update' : 'create',
+      name,
+      policy: keepsPolicy ? undefined : policy,
+      rate: Number(rate) === accessKey?.rate ? undefined : Number(rate),
+    };
+    onDone(await changeKey(request));
     if (accessKey) toast(`The key ${name} is changed`);
   };
   return (
