@@ -8,6 +8,7 @@ import { button, chooseFile, confirm, dialog, editorOf, field, sees, write } fro
 import { EVERY_TYPE, Site, type Wire } from './site.ts';
 
 const FIRST_VIEW_BYTES_MAX = 100_000;
+const API = '**/_flotilla/console/api';
 const MARKUP = '<img src=x onerror=alert(1)>/../?#&"</td><script>';
 
 let site: Site;
@@ -37,6 +38,26 @@ function goTo(name: string): Promise<void> {
 async function edit(pk: string): Promise<void> {
   await button(page, pk).click();
   await editorOf(page).waitFor();
+}
+
+function isCallOf(operation: string, route: Route): boolean {
+  return route.request().headers()['x-amz-target'] === `DynamoDB_20120810.${operation}`;
+}
+
+/** Clicks Save, and returns its request before the node has it. Later requests pass. */
+async function heldSave(): Promise<Route> {
+  let hold: ((route: Route) => void) | undefined;
+  const held = new Promise<Route>((resolve) => {
+    hold = resolve;
+  });
+  await page.route(API, (route) => {
+    if (!hold || !isCallOf('UpdateItem', route)) return route.continue();
+    hold(route);
+    hold = undefined;
+    return undefined;
+  });
+  await button(page, 'Save').click();
+  return held;
 }
 
 const keyed = (pk: string, rest: Wire = {}) => ({ pk: { S: pk }, ...rest });
@@ -213,12 +234,9 @@ test('an edit outlives the Back button and a lost response, and a delete notices
   await page.goForward();
   await sees(editorOf(page), '777');
 
-  const lose = async (route: Route) => {
-    await route.fetch();
-    await route.abort();
-  };
-  await page.route('**/console/api', lose, { times: 1 });
-  await button(page, 'Save').click();
+  const lost = await heldSave();
+  await lost.fetch();
+  await lost.abort();
   await sees(page, 'The node does not respond');
   await confirm(page, 'Save');
 
@@ -236,16 +254,7 @@ test('a save takes no input while it is in flight, and its late response closes 
   await open('#/tables/late');
   await edit('a');
   await write(page, '{"pk": "a", "note": "saved"}');
-  let hold = (_: Route) => {};
-  const held = new Promise<Route>((resolve) => {
-    hold = resolve;
-  });
-  await page.route('**/console/api', (route) => {
-    if (route.request().postData()?.includes('AttributeUpdates')) hold(route);
-    else void route.continue();
-  });
-  await button(page, 'Save').click();
-  const save = await held;
+  const save = await heldSave();
   await write(page, 'typed too late');
   expect(await editorOf(page).innerText()).toContain('saved');
   await button(page, 'Cancel').click();
@@ -331,19 +340,18 @@ test('a file is previewed before it is imported, and an export keeps every type'
   expect(items).toContainEqual(keyed('all', EVERY_TYPE));
   expect(items).toContainEqual(keyed('a', { zip: { S: '00123' }, tons: { N: '1.5' } }));
 
-  // A CSV file has its header from a first scan, after which a new attribute appears.
-  const addAttribute = async (route: Route) => {
+  // A CSV file has its header from a first scan. A new attribute appears after each page.
+  let pages = 0;
+  await page.route(API, async (route) => {
+    if (!isCallOf('Scan', route)) return route.continue();
     const response = await route.fetch();
-    await site.call('PutItem', { TableName: 'files', Item: keyed('d', { fresh: { N: '1' } }) });
-    await route.fulfill({ response });
-  };
-  await page.route('**/console/api', async (route) => {
-    if (route.request().headers()['x-amz-target']?.endsWith('.Scan')) await addAttribute(route);
-    else await route.continue();
+    const Item = keyed('d', { [`fresh${++pages}`]: { N: '1' } });
+    await site.call('PutItem', { TableName: 'files', Item });
+    return route.fulfill({ response });
   });
   await field(page, 'Format').selectOption('csv');
   await button(page, 'Download').click();
-  await sees(page, 'The attribute fresh appeared during the export');
+  await sees(page, /The attribute fresh\d+ appeared during the export/);
 });
 
 test('a table is restored from a backup and to a time', async () => {
