@@ -45,7 +45,7 @@ export default defineConfig({
           name: 'sim',
           isolate: false,
           include: ['test/**/*.sim.test.ts', 'test/cluster/**/*.test.ts'],
-          exclude: ALL ? [] : ['test/sim/*-faults.sim.test.ts'],
+          exclude: ALL ? [] : ['test/{cluster,sim}/*.sim.test.ts'],
           testTimeout: 120_000,
         },
       },
