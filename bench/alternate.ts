@@ -1,4 +1,4 @@
-import type { Figures } from './load/figures.ts';
+import { type Measured, withCost } from './load/cost.ts';
 import { loadOf, quiet } from './proc.ts';
 import type { System } from './systems/system.ts';
 import { printFigures, printRatios, type Result } from './tables.ts';
@@ -50,11 +50,11 @@ export async function alternate(systems: readonly System[], plan: Plan): Promise
   for (const action of plan.actions) {
     for (const connections of plan.connections) {
       for (const system of systems) await awake(system, () => prepare(system, action, connections));
-      const figures = new Map<string, Figures[]>(systems.map(({ name }) => [name, []]));
+      const figures = new Map<string, Measured[]>(systems.map(({ name }) => [name, []]));
       for (let round = 0; round < plan.rounds; round++) {
         for (const system of rotated(systems, round)) {
           const measured = await awake(system, () =>
-            system.load(action, connections, plan.seconds),
+            withCost(system.pids, () => system.load(action, connections, plan.seconds)),
           );
           figures.get(system.name)?.push(measured);
           printFigures(WORKS[action].name, system.name, connections, measured);
@@ -73,11 +73,10 @@ function rotated<T>(all: readonly T[], by: number): T[] {
   return [...all.slice(at), ...all.slice(0, at)];
 }
 
-/** Wakes a system that may be frozen, does some work with it, and waits until it has come to rest. */
+/** Wakes a system that may be frozen for some work. */
 async function awake<T>(system: System, work: () => Promise<T>): Promise<T> {
   signal(system, 'SIGCONT');
   const result = await work();
-  await quiet(system.pids);
   signal(system, 'SIGSTOP');
   return result;
 }
@@ -86,4 +85,5 @@ async function awake<T>(system: System, work: () => Promise<T>): Promise<T> {
 async function prepare(system: System, action: Action, connections: number): Promise<void> {
   if (system.tune) console.log(`${system.name}: ${await system.tune(action, connections)}`);
   else await system.load(action, connections, WARM_UP_SECONDS);
+  await quiet(system.pids);
 }

@@ -2,10 +2,18 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+interface CallFrame {
+  readonly functionName: string;
+  readonly url: string;
+  /** The line on which the function begins, counted from 0. */
+  readonly lineNumber: number;
+}
 
 interface ProfileNode {
   readonly id: number;
-  readonly callFrame: { readonly functionName: string; readonly url: string };
+  readonly callFrame: CallFrame;
   readonly children?: readonly number[];
 }
 
@@ -72,6 +80,9 @@ async function withProfiler<T>(use: (session: Session) => Promise<T>): Promise<T
   return result;
 }
 
+/** Whether time is attributed to folders and packages, or to single functions. */
+export type Grouping = 'part' | 'function';
+
 /**
  * Divides the time within the span that was not idle among the parts of the program. The shares add up to 1. Throws if there is no sample
  * in the span.
@@ -79,11 +90,12 @@ async function withProfiler<T>(use: (session: Session) => Promise<T>): Promise<T
 export function sharesOf(
   profiles: readonly Profile[],
   span: Span = { from: -Infinity, to: Infinity },
+  by: Grouping = 'part',
 ): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
   let busy = 0;
   for (const { nodes, startTime, samples, timeDeltas } of profiles) {
-    const parts = partsOf(nodes);
+    const parts = partsOf(nodes, by);
     let now = startTime;
     samples.forEach((id, i) => {
       const delta = timeDeltas[i] ?? 0;
@@ -99,32 +111,57 @@ export function sharesOf(
 }
 
 /** The part that each node of the call tree belongs to. Idle time and the profiler's own functions have none. */
-function partsOf(nodes: readonly ProfileNode[]): ReadonlyMap<number, string> {
+function partsOf(nodes: readonly ProfileNode[], by: Grouping): ReadonlyMap<number, string> {
   const parents = new Map(nodes.flatMap((node) => (node.children ?? []).map((id) => [id, node])));
   const parts = new Map<number, string>();
+  const nameOf = (frame: CallFrame) =>
+    by === 'part'
+      ? partOf(moduleOf(frame))
+      : `${frame.functionName || `line ${frame.lineNumber + 1}`} ${moduleOf(frame).replace(/^.*\/(dist|node_modules)\//, '')}`;
   for (const node of nodes) {
     const { functionName, url } = node.callFrame;
     // Starting the profiler takes some time, which is also in the profile.
     if (functionName === '(idle)' || url === 'node:inspector') continue;
     if (functionName === '(garbage collector)') parts.set(node.id, 'garbage collector');
     else if (functionName.startsWith('(')) parts.set(node.id, 'event loop and kernel');
-    else if (url) parts.set(node.id, partOf(url));
+    else if (url) parts.set(node.id, nameOf(node.callFrame));
     else {
       // A native function belongs to the script that calls it.
       let caller: ProfileNode | undefined = node;
       while (caller && !caller.callFrame.url) caller = parents.get(caller.id);
-      parts.set(node.id, caller ? `native, by ${partOf(caller.callFrame.url)}` : 'native');
+      const native = by === 'part' ? 'native' : functionName;
+      parts.set(node.id, caller ? `${native}, by ${nameOf(caller.callFrame)}` : native);
     }
   }
   return parts;
 }
 
+/** The module of each line of the bundles that were read. */
+const bundles = new Map<string, readonly string[]>();
+
+/** The path of the module that a function is from. In a bundle, esbuild begins each module with a comment that has this path. */
+function moduleOf({ url, lineNumber }: CallFrame): string {
+  if (!/^file:.*\/dist\/cli\//.test(url)) return url;
+  let modules = bundles.get(url);
+  if (!modules) {
+    let module = url;
+    modules = readFileSync(fileURLToPath(url), 'utf8')
+      .split('\n')
+      .map((line) => {
+        if (/^\/\/ dist\/\S+\.js$/.test(line)) module = `/${line.slice('// '.length)}`;
+        return module;
+      });
+    bundles.set(url, modules);
+  }
+  return modules[lineNumber] ?? url;
+}
+
 /** The name of a folder of src/, a part of Node.js, or a package. */
 function partOf(url: string): string {
-  const room = /\/dist\/([^/]+?)(?:\.js)?(?:\/|$)/.exec(url);
-  if (room) return `src/${room[1]}`;
   const installed = /\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url);
   if (installed) return `package ${installed[1]}`;
+  const room = /\/dist\/([^/]+?)(?:\.js)?(?:\/|$)/.exec(url);
+  if (room) return `src/${room[1]}`;
   if (/^node:(_http|internal\/http)/.test(url)) return 'node:http';
   if (/^node:(net|events|_?stream|internal\/(net|streams?|stream_base_commons))/.test(url))
     return 'node:net, streams';

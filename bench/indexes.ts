@@ -6,7 +6,8 @@
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Figures, rate } from './load/figures.ts';
+import { type Measured, withCost } from './load/cost.ts';
+import { rate } from './load/figures.ts';
 import { quiet } from './proc.ts';
 import { giveUp, requireTools, run } from './processes.ts';
 import { MEASURES, median, medianRatio } from './ratios.ts';
@@ -88,21 +89,22 @@ for (const [i, subject] of SUBJECTS.entries()) {
   tables.push(new DynamoDbSystem(name, loaded, ports, nodes));
 }
 
-const figures = new Map<string, Figures[]>(SUBJECTS.map(({ name }) => [name, []]));
+const figures = new Map<string, Measured[]>(SUBJECTS.map(({ name }) => [name, []]));
 for (let round = 0; round < rounds; round++) {
   for (const i of tables.keys()) {
     const table = tables[(i + round) % tables.length] as DynamoDbSystem;
-    figures.get(table.name)?.push(await table.load('put', CONNECTIONS, seconds));
-    await quiet(pids);
+    figures
+      .get(table.name)
+      ?.push(await withCost(pids, () => table.load('put', CONNECTIONS, seconds)));
   }
 }
 
-const { p50, p99 } = MEASURES;
-row(['writes'], ['a second', 'p50 ms', 'p99 ms', 'refused', 'x'], COLUMN);
+const { p50, p99, cpu } = MEASURES;
+row(['writes'], ['a second', 'p50 ms', 'p99 ms', 'cpu µs/op', 'refused', 'x'], COLUMN);
 for (const { name, beside } of SUBJECTS) {
   const all = figures.get(name) ?? [];
-  const middle = (of: (one: Figures) => number) => median(all.map(of));
-  const shown = [middle(rate).toFixed(0), ...[middle(p50), middle(p99)].map((ms) => ms.toFixed(1))];
+  const middle = (of: (one: Measured) => number) => median(all.map(of));
+  const shown = [middle(rate).toFixed(0), ...[p50, p99, cpu].map((of) => middle(of).toFixed(1))];
   const ratio = medianRatio(all, figures.get(beside) ?? [], 'ops/s').toFixed(2);
   row([name], [...shown, middle(({ errors }) => errors), ratio], COLUMN);
 }

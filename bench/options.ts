@@ -8,7 +8,7 @@ import { type Action, isAction, WORKS } from './work.ts';
 const USAGE = `npm run bench -- [options]
   (none)             three Flotilla nodes alone
   --vs LIST          beside etcd, probe or both (etcd,probe), in alternation
-  --compare REV      the present tree beside another revision
+  --compare REV      the present tree beside another revision, or beside the built tree in that directory
   --memory           one Flotilla process in memory beside dynalite
   --profile          processor time of a request by part
   --transactions     transactions of several sizes beside single writes

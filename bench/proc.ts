@@ -44,7 +44,9 @@ export function total({ user, system }: CpuTime): number {
   return user + system;
 }
 
-function sum(pids: readonly number[]): number {
+/** The processor time of these processes together, or 0 on a system without /proc. */
+export function processorSeconds(pids: readonly number[]): number {
+  if (process.platform !== 'linux') return 0;
   return pids.reduce((seconds, pid) => seconds + total(cpuOf(pid)), 0);
 }
 
@@ -54,10 +56,10 @@ export function sleep(ms: number): Promise<void> {
 
 /** How busy the processes are together during `ms` milliseconds, in cores. */
 export async function loadOf(pids: readonly number[], ms: number): Promise<number> {
-  const before = sum(pids);
+  const before = processorSeconds(pids);
   const began = performance.now();
   await sleep(ms);
-  return (1000 * (sum(pids) - before)) / (performance.now() - began);
+  return (1000 * (processorSeconds(pids) - before)) / (performance.now() - began);
 }
 
 const QUIET_LOAD = 0.1;

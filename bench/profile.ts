@@ -5,8 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plan } from './alternate.ts';
-import { readProfiles, type Span, sharesOf } from './cpu-profile.ts';
-import { quiet } from './proc.ts';
+import { type Profile, readProfiles, type Span, sharesOf } from './cpu-profile.ts';
 import { giveUp, stop } from './processes.ts';
 import type { Settings } from './settings.ts';
 import { type FlotillaOptions, startFlotilla } from './systems/flotilla.ts';
@@ -19,6 +18,7 @@ const WARM_UP_SECONDS = 2;
 const SAMPLE_MICROSECONDS = 500;
 /** Parts that cost less than this in every column are shown together. */
 const SHOWN_MICROSECONDS = 0.2;
+const SHOWN_FUNCTIONS = 25;
 
 /** One column of the table: the processor time of a request under one load, in microseconds. */
 interface Cost {
@@ -53,7 +53,9 @@ export async function profile(
   }
   // The profiles are written when the processes end.
   await Promise.all(nodes.map((node) => stop(node)));
-  printCosts(costs, directory);
+  const profiles = readProfiles(directory);
+  printCosts(costs, profiles);
+  for (const cost of costs) printFunctions(cost, profiles);
 }
 
 async function measure(
@@ -62,19 +64,19 @@ async function measure(
   connections: number,
   seconds: number,
 ): Promise<Cost> {
-  await quiet(system.pids);
   await system.load(action, connections, WARM_UP_SECONDS);
   const before = spent(system.pids);
   const from = monotonicMicroseconds();
   const figures = await system.load(action, connections, seconds);
   const to = monotonicMicroseconds();
   const after = spent(system.pids);
-  printFigures(WORKS[action].name, system.name, connections, figures);
   const perRequest = (spentSeconds: number) => (1e6 * spentSeconds) / figures.requests;
   const roles = ROLES.map((role) => {
     const seconds = (after.byRole.get(role) ?? 0) - (before.byRole.get(role) ?? 0);
     return [role, perRequest(seconds)] as const;
   });
+  const cpu = roles.reduce((sum, [, cost]) => sum + cost, 0);
+  printFigures(WORKS[action].name, system.name, connections, { ...figures, cpu });
   return {
     title: `${action} ${connections}`,
     span: { from, to },
@@ -88,8 +90,7 @@ function monotonicMicroseconds(): number {
   return Number(process.hrtime.bigint() / 1000n);
 }
 
-function printCosts(costs: readonly Cost[], directory: string): void {
-  const profiles = readProfiles(directory);
+function printCosts(costs: readonly Cost[], profiles: readonly Profile[]): void {
   const columns = costs.map(({ span, byRole }) => {
     const main = byRole.get(MAIN) ?? 0;
     const shares = sharesOf(profiles, span);
@@ -134,4 +135,11 @@ function printCosts(costs: readonly Cost[], directory: string): void {
     '  of it in the kernel',
     costs.map(({ kernel }) => kernel),
   );
+}
+
+function printFunctions({ title, span, byRole }: Cost, profiles: readonly Profile[]): void {
+  console.log(`\n${title}: the functions of the main thread that take the most microseconds\n`);
+  const shares = [...sharesOf(profiles, span, 'function')].sort(([, a], [, b]) => b - a);
+  for (const [name, share] of shares.slice(0, SHOWN_FUNCTIONS))
+    console.log(`${(share * (byRole.get(MAIN) ?? 0)).toFixed(1).padStart(8)}  ${name}`);
 }

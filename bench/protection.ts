@@ -2,14 +2,14 @@
  * `npx tsx bench/protection.ts [--seconds 2] [--rounds 9] [--only reads] [--data DIR] [--port N]` measures what authentication and TLS cost. Four
  * clusters of three nodes get the same signed requests in turn. It needs wrk.
  */
-import { writeFileSync } from 'node:fs';
+import { randomInt, randomUUID } from 'node:crypto';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { makeSecrets } from '../test/support/secrets.ts';
-import { type Figures, rate } from './load/figures.ts';
-import { replayByWrk } from './load/wrk.ts';
-import { quiet } from './proc.ts';
+import { type Measured, withCost } from './load/cost.ts';
+import { rate } from './load/figures.ts';
+import { replayByWrk, storeRequests } from './load/wrk.ts';
 import { giveUp, requireTools, run } from './processes.ts';
 import { MEASURES, median, medianRatio } from './ratios.ts';
 import { makeDirectory } from './settings.ts';
@@ -22,10 +22,10 @@ const CONNECTIONS = 66;
 const KEYS = 5_000;
 const VALUE_BYTES = 256;
 const COLUMN = 40;
-const WARM_UP_SECONDS = 8;
+const WARM_UP_LOADS = 4;
+/** So many writes are signed for each node and second of a load. A write that is sent twice would be taken for a retry. */
+const WRITES_PER_SECOND = 8_000;
 const TableName = 'bench';
-/** As long as an invocation id, but not one, so that a write that is sent again is carried out again. */
-const NO_ID = '-'.repeat(36);
 
 const SUBJECTS = [
   { name: 'neither', auth: false, tls: false },
@@ -34,10 +34,14 @@ const SUBJECTS = [
   { name: 'both', auth: true, tls: true },
 ] as const;
 
-const WORKS: Readonly<Record<string, (pk: object) => readonly [string, object]>> = {
+type RequestOf = (pk: object) => readonly [operation: string, parameters: object];
+const WORKS: Readonly<Record<string, RequestOf>> = {
   'consistent reads': (pk) => ['GetItem', { TableName, Key: { pk }, ConsistentRead: true }],
   'eventually consistent reads': (pk) => ['GetItem', { TableName, Key: { pk } }],
-  writes: (pk) => ['PutItem', { TableName, Item: { pk, v: { S: 'x'.repeat(VALUE_BYTES) } } }],
+  writes: (pk) => [
+    'PutItem',
+    { TableName, Item: { pk, v: { S: randomUUID().padEnd(VALUE_BYTES, 'x') } } },
+  ],
 };
 
 const { values } = parseArgs({
@@ -69,27 +73,22 @@ for (const [i, subject] of SUBJECTS.entries())
 
 for (const [work, requestOf] of Object.entries(WORKS)) {
   if (!work.includes(values.only)) continue;
-  for (const [i, { access }] of clusters.entries()) {
-    const requests = Array.from(
-      { length: KEYS },
-      (_, key) => `${access.call(...requestOf({ S: `key-${key}` }), NO_ID)}\0`,
-    );
-    writeFileSync(fileOf(i), requests.join(''));
-    // The first load warms the code up.
-    await load(i, WARM_UP_SECONDS);
+  for (const i of clusters.keys()) {
+    for (let count = 0; count < WARM_UP_LOADS; count++) await load(i, requestOf);
   }
-  const figures = clusters.map((): Figures[] => []);
+  const figures = clusters.map((): Measured[] => []);
   for (let round = 0; round < rounds; round++) {
     // The order is never reversed, since a cluster that had the last load, too, would be faster: the first second after a rest is slow.
-    for (const i of clusters.keys()) figures[i]?.push(await load(i, seconds));
+    for (const i of clusters.keys()) figures[i]?.push(await load(i, requestOf));
   }
-  row([work], ['a second', 'p99 ms', 'failed', 'x'], COLUMN);
+  row([work], ['a second', 'p99 ms', 'cpu µs/op', 'failed', 'x'], COLUMN);
   for (const [i, all] of figures.entries()) {
     const failed = all.reduce((sum, { errors }) => sum + errors, 0);
     const ratio = medianRatio(all, figures[0] ?? [], 'ops/s').toFixed(2);
     const shown = [
       median(all.map(rate)).toFixed(0),
       median(all.map(MEASURES.p99)).toFixed(1),
+      median(all.map(MEASURES.cpu)).toFixed(1),
       failed,
       ratio,
     ];
@@ -119,14 +118,20 @@ async function clusterOf(
   return cluster;
 }
 
-function fileOf(cluster: number): string {
-  return join(directory, `requests-${cluster}`);
-}
-
-async function load(i: number, duration: number): Promise<Figures> {
+async function load(i: number, requestOf: RequestOf): Promise<Measured> {
   const cluster = clusters[i] as SoakCluster;
-  const scheme = cluster.access.ca === undefined ? 'http' : 'https';
-  const figures = await replayByWrk(fileOf(i), scheme, cluster.ports, CONNECTIONS, duration);
-  await quiet(cluster.nodes.map((node) => cluster.pidOf(node)));
-  return figures;
+  const { access, nodes, ports } = cluster;
+  const isWrite = requestOf === WORKS['writes'];
+  const length = isWrite ? WRITES_PER_SECOND * seconds : KEYS;
+  const prefix = join(directory, 'requests');
+  const signed = () => access.call(...requestOf({ S: `key-${randomInt(KEYS)}` }), randomUUID());
+  for (const node of ports.keys()) storeRequests(prefix, node, Array.from({ length }, signed));
+  const scheme = access.ca === undefined ? 'http' : 'https';
+  const pids = nodes.map((node) => cluster.pidOf(node));
+  const measured = await withCost(pids, () =>
+    replayByWrk(prefix, scheme, ports, CONNECTIONS, seconds),
+  );
+  if (isWrite && measured.requests > length * ports.length)
+    giveUp('the signed writes ran out: raise WRITES_PER_SECOND');
+  return measured;
 }

@@ -1,9 +1,11 @@
+import type { Measured } from './load/cost.ts';
 import { type Figures, rate } from './load/figures.ts';
 
 export const MEASURES = {
   'ops/s': rate,
   p50: ({ p50 }: Figures) => p50,
   p99: ({ p99 }: Figures) => p99,
+  cpu: ({ cpu }: Measured) => cpu,
 } as const;
 
 export type Measure = keyof typeof MEASURES;
@@ -23,10 +25,10 @@ export function median(values: readonly number[]): number {
  * the same state.
  */
 export function medianRatio(
-  ours: readonly Figures[],
-  theirs: readonly Figures[],
+  ours: readonly Measured[],
+  theirs: readonly Measured[],
   measure: Measure,
 ): number {
   const of = MEASURES[measure];
-  return median(ours.map((figures, round) => of(figures) / of(theirs[round] as Figures)));
+  return median(ours.map((figures, round) => of(figures) / of(theirs[round] as Measured)));
 }

@@ -1,28 +1,31 @@
 import { spawnSync } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, symlinkSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 import { atEnd, giveUp, run } from './processes.ts';
 
 /** A built tree of another revision. */
 export interface Revision {
-  /** The abbreviated hash of the commit. */
+  /** The abbreviated hash of the commit, or the name of the directory. */
   readonly name: string;
   readonly tree: string;
 }
 
 /**
- * Checks a revision out into a worktree and builds it. If its package-lock.json is that of the present tree, both share the installed
- * packages. Otherwise `npm ci` installs its own. The worktree is removed at the end of the run.
+ * A directory with a built tree is taken as it is. Otherwise this checks a revision out into a worktree and builds it.
+ * If its package-lock.json is that of the present tree, both share the installed packages. Otherwise `npm ci` installs its own.
+ * The worktree is removed at the end of the run.
  */
 export async function buildRevision(
   repository: string,
   revision: string,
   directory: string,
 ): Promise<Revision> {
+  if (existsSync(join(revision, 'dist', 'cli', 'main.js')))
+    return { name: basename(resolve(revision)), tree: resolve(revision) };
   const git = (...args: string[]) => run('git', ['-C', repository, ...args]);
   const commit = `${revision}^{commit}`;
   const name = await git('rev-parse', '--short', '--verify', '--end-of-options', commit).catch(() =>
-    giveUp(`${revision} is no revision of this repository`),
+    giveUp(`${revision} is neither a revision of this repository nor a built tree`),
   );
   const tree = join(directory, 'revision');
   atEnd(() => {

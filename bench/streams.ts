@@ -6,7 +6,8 @@
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Figures, rate } from './load/figures.ts';
+import { type Measured, withCost } from './load/cost.ts';
+import { rate } from './load/figures.ts';
 import { quiet } from './proc.ts';
 import { giveUp, requireTools, run } from './processes.ts';
 import { MEASURES, median, medianRatio } from './ratios.ts';
@@ -42,7 +43,6 @@ const [seconds, rounds, keys, port] = numbers as [number, number, number, number
 requireTools([{ command: 'wrk', install: 'wrk' }]);
 await run('npm', ['run', '--silent', 'build'], {}, TREE);
 console.log(`${cpus().length} cores (${cpus()[0]?.model}), Node ${process.version}`);
-// With `indexValues`, each write has new values, and so makes a record.
 const settings = {
   table: 'bench',
   keys,
@@ -70,20 +70,21 @@ for (const table of tables) {
   await table.fill(25);
   await table.load('put', CONNECTIONS, seconds);
 }
+await quiet(pids);
 
-const figures = tables.map((): Figures[] => []);
+const figures = tables.map((): Measured[] => []);
 for (let round = 0; round < rounds; round++) {
   for (const step of tables.keys()) {
     const i = (step + round) % tables.length;
-    await quiet(pids);
-    figures[i]?.push(await (tables[i] as DynamoDbSystem).load('put', CONNECTIONS, seconds));
+    const table = tables[i] as DynamoDbSystem;
+    figures[i]?.push(await withCost(table.pids, () => table.load('put', CONNECTIONS, seconds)));
   }
 }
-row(['writes'], ['a second', 'p50 ms', 'p99 ms', 'x above'], COLUMN);
+row(['writes'], ['a second', 'p50 ms', 'p99 ms', 'cpu µs/op', 'x above'], COLUMN);
 for (const [i, all] of figures.entries()) {
-  const middle = (of: (one: Figures) => number) => median(all.map(of));
+  const middle = (of: (one: Measured) => number) => median(all.map(of));
   const ratio = medianRatio(all, figures[i - 1] ?? all, 'ops/s').toFixed(2);
-  const times = [MEASURES.p50, MEASURES.p99].map((of) => middle(of).toFixed(1));
+  const times = [MEASURES.p50, MEASURES.p99, MEASURES.cpu].map((of) => middle(of).toFixed(1));
   row([tables[i]?.name ?? ''], [middle(rate).toFixed(0), ...times, ratio], COLUMN);
 }
 

@@ -1,4 +1,5 @@
-import { type Figures, rate } from './load/figures.ts';
+import type { Measured } from './load/cost.ts';
+import { rate } from './load/figures.ts';
 import { medianRatio } from './ratios.ts';
 import { type Action, WORKS } from './work.ts';
 
@@ -6,7 +7,7 @@ import { type Action, WORKS } from './work.ts';
 export interface Result {
   readonly action: Action;
   readonly connections: number;
-  readonly figures: ReadonlyMap<string, readonly Figures[]>;
+  readonly figures: ReadonlyMap<string, readonly Measured[]>;
 }
 
 const TEXT_COLUMN = 24;
@@ -25,19 +26,19 @@ export function row(
 
 export function printHeader(): void {
   console.log();
-  row(['work', 'system'], ['connections', 'ops/s', 'p50 ms', 'p99 ms', 'errors']);
+  row(['work', 'system'], ['connections', 'ops/s', 'p50 ms', 'p99 ms', 'cpu µs/op', 'errors']);
 }
 
 export function printFigures(
   work: string,
   system: string,
   connections: number,
-  figures: Figures,
+  figures: Measured,
 ): void {
-  const { p50, p99, errors } = figures;
+  const { p50, p99, cpu, errors } = figures;
   row(
     [work, system],
-    [connections, rate(figures).toFixed(0), p50.toFixed(2), p99.toFixed(2), errors],
+    [connections, rate(figures).toFixed(0), p50.toFixed(2), p99.toFixed(2), cpu.toFixed(1), errors],
   );
 }
 
@@ -47,7 +48,7 @@ export function printRatios({ action, connections, figures }: Result): void {
   if (!first) return;
   const [ours, oursFigures] = first;
   for (const [theirs, theirsFigures] of others) {
-    const ratios = (['ops/s', 'p50', 'p99'] as const).map(
+    const ratios = (['ops/s', 'p50', 'p99', 'cpu'] as const).map(
       (measure) => `x ${medianRatio(oursFigures, theirsFigures, measure).toFixed(2)}`,
     );
     row([`  ${WORKS[action].name}`, `${ours} / ${theirs}`], [connections, ...ratios]);

@@ -5,9 +5,9 @@ import { hash64, utf8 } from '../src/bytes/index.ts';
 import { hashToHex } from '../src/item/index.ts';
 import type { ClusterStatus } from '../src/node/index.ts';
 import type { Plan } from './alternate.ts';
-import { type Figures, rate } from './load/figures.ts';
+import { type Measured, withCost } from './load/cost.ts';
+import { rate } from './load/figures.ts';
 import { loadByWrk } from './load/wrk.ts';
-import { quiet } from './proc.ts';
 import { MEASURES, median, medianRatio } from './ratios.ts';
 import type { Settings } from './settings.ts';
 import { type FlotillaOptions, NODES, startFlotilla } from './systems/flotilla.ts';
@@ -42,24 +42,19 @@ export async function transactions(
   const ports = NODES.map((i) => options.firstPort + i);
   const SHARDS = join(settings.directory, 'shards');
   writeFileSync(SHARDS, await keysByShard(`http://127.0.0.1:${ports[0]}/_flotilla`, settings.keys));
-  const load = async (variables: object, count: number) => {
-    const figures = await loadByWrk(settings, ports, 'put', count, seconds, {
-      ...variables,
-      SHARDS,
-      IDS: 'yes',
-    });
-    await quiet(system.pids);
-    return figures;
-  };
+  const load = (variables: object, count: number) =>
+    withCost(system.pids, () =>
+      loadByWrk(settings, ports, 'put', count, seconds, { ...variables, SHARDS }),
+    );
   // The compiler has seen every path before anything is measured.
   for (const { variables } of SUBJECTS) await load(variables, Math.max(...connections));
   row(
     ['request'],
-    ['connections', 'a second', 'p50 ms', 'p99 ms', 'errors', 'x cost', 'x p50'],
+    ['connections', 'a second', 'p50 ms', 'p99 ms', 'cpu µs/op', 'errors', 'x cost', 'x p50'],
     COLUMN,
   );
   for (const count of connections) {
-    const figures = SUBJECTS.map((): Figures[] => []);
+    const figures = SUBJECTS.map((): Measured[] => []);
     for (let round = 0; round < rounds; round++) {
       for (const [i, { variables }] of SUBJECTS.entries())
         figures[i]?.push(await load(variables, count));
@@ -69,10 +64,10 @@ export async function transactions(
   }
 }
 
-function cells(all: readonly Figures[], single: readonly Figures[]): (string | number)[] {
+function cells(all: readonly Measured[], single: readonly Measured[]): (string | number)[] {
   return [
     median(all.map(rate)).toFixed(0),
-    ...[MEASURES.p50, MEASURES.p99].map((of) => median(all.map(of)).toFixed(1)),
+    ...[MEASURES.p50, MEASURES.p99, MEASURES.cpu].map((of) => median(all.map(of)).toFixed(1)),
     all.reduce((sum, { errors }) => sum + errors, 0),
     medianRatio(single, all, 'ops/s').toFixed(2),
     medianRatio(all, single, 'p50').toFixed(2),

@@ -83,6 +83,10 @@ func main() {
 	flag.Parse()
 	connections := connect()
 	value := strings.Repeat("x", *size)
+	// As in wrk.lua, a value begins with a random id, so that each put changes it.
+	fresh := func(random *rand.Rand) string {
+		return (fmt.Sprintf("%018x%018x", random.Uint64(), random.Uint64()) + value)[:*size]
+	}
 	var errors int64
 	if *fill {
 		var next int64 = -1
@@ -110,7 +114,7 @@ func main() {
 			if random.Float64() < *reads {
 				err = get(client, name)
 			} else {
-				_, err = client.Put(context.Background(), name, value)
+				_, err = client.Put(context.Background(), name, fresh(random))
 			}
 			after := time.Now()
 			if err != nil {

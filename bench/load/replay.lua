@@ -1,16 +1,18 @@
--- A load for wrk from requests that were made before, since Lua cannot sign them. The file REQUESTS has a zero byte after each.
--- Nodes and results are as in wrk.lua, whose path is BASE.
-dofile(os.getenv("BASE"))
+-- A load for wrk from requests that were made before, since Lua cannot sign them. Thread N sends those of the file REQUESTS-N in their
+-- order, and starts again at its end. A line with its length stands before each request.
+dofile(os.getenv("COMMON"))
 
-local requests = {}
+local file
 
 function init()
-  local file = assert(io.open(os.getenv("REQUESTS"), "rb"))
-  for one in string.gmatch(file:read("*a"), "%Z+") do requests[#requests + 1] = one end
-  file:close()
-  math.randomseed(os.time() + id * 7919)
+  file = assert(io.open(os.getenv("REQUESTS") .. "-" .. thread_number, "rb"))
 end
 
 function request()
-  return requests[math.random(#requests)]
+  local length = file:read("*l")
+  if not length then
+    file:seek("set")
+    length = file:read("*l")
+  end
+  return file:read(tonumber(length))
 end

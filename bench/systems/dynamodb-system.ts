@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { Agent, request } from 'node:http';
 import type { Figures } from '../load/figures.ts';
+import { sdkHeaders } from '../load/sdk-request.ts';
 import { loadByWrk } from '../load/wrk.ts';
 import { sleep } from '../proc.ts';
 import type { Settings } from '../settings.ts';
@@ -9,19 +10,6 @@ import { type System, until } from './system.ts';
 
 const FILL_CONNECTIONS = 64;
 const THROTTLED_MS = 200;
-
-/** The same headers as wrk.lua sends. */
-function headersOf(operation: string, body: string) {
-  return {
-    'content-type': 'application/x-amz-json-1.0',
-    'content-length': Buffer.byteLength(body),
-    'x-amz-target': `DynamoDB_20120810.${operation}`,
-    'x-amz-date': '20260101T000000Z',
-    authorization:
-      'AWS4-HMAC-SHA256 Credential=bench/20260101/local/dynamodb/aws4_request, ' +
-      `SignedHeaders=host;x-amz-date;x-amz-target, Signature=${'0'.repeat(64)}`,
-  };
-}
 
 /** A global index that has only keys. */
 function indexOf(attribute: string): object {
@@ -39,7 +27,7 @@ interface Answer {
 
 function ask(agent: Agent, port: number, operation: string, content: unknown): Promise<Answer> {
   const body = JSON.stringify(content);
-  const headers = headersOf(operation, body);
+  const headers = sdkHeaders(operation, port, { length: Buffer.byteLength(body) });
   return new Promise((resolve, reject) => {
     const options = { host: '127.0.0.1', port, method: 'POST', agent, headers };
     const sent = request(options, (answer) => {
