@@ -19,6 +19,16 @@ const BULK_IDLE_MS = 10_000;
  */
 const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
 
+/** A frame of this size gains nothing by waiting for more messages. */
+const URGENT_BYTES = 16 * 1024;
+/** The messages of Raft that reads cause. All others are urgent, since they are batches already or decide elections. */
+const PATIENT: ReadonlySet<Message['type']> = new Set([
+  'heartbeat',
+  'heartbeat-response',
+  'read-index-request',
+  'read-index-response',
+]);
+
 /** The delay of a message that the simulator makes late, in milliseconds. */
 const LATE_MS = 30;
 
@@ -84,6 +94,9 @@ export class Link {
   readonly #requests = new Map<number, PendingRequest>();
   readonly #heartbeats: { group: number; message: Heartbeat | Quiesce }[] = [];
   readonly #heartbeatResponses: { group: number; message: HeartbeatResponse }[] = [];
+  #queued = 0;
+  #queuedAt = 0;
+  #hasUrgent = false;
   #nextRequest = 1;
   #clusterId: string;
   #peer: Hello | undefined;
@@ -124,6 +137,21 @@ export class Link {
   /** Whether answers can be expected. */
   get isUp(): boolean {
     return this.#peer !== undefined && !this.#silent && !this.#closed;
+  }
+
+  /** The number of messages since the last {@link flush}. */
+  get queued(): number {
+    return this.#queued;
+  }
+
+  /** The time of the first of them, by the monotonic clock. */
+  get queuedAt(): number {
+    return this.#queuedAt;
+  }
+
+  /** Whether they must leave with this turn (send-queue.ts). */
+  get isUrgent(): boolean {
+    return this.#hasUrgent || this.#writer.length >= URGENT_BYTES;
   }
 
   /** Whether the peer can lead groups. This is true until it reports otherwise (R8). */
@@ -170,6 +198,8 @@ export class Link {
   #sendRaft(group: number, message: Message): void {
     if (!this.#peer || this.#isCongested || this.#closed) return;
     this.#handler.onQueued();
+    this.#count();
+    this.#hasUrgent ||= !PATIENT.has(message.type);
     // A message to go to sleep is sent with the heartbeats, since a message after it would wake the group again.
     if (message.type === 'heartbeat' || message.type === 'quiesce')
       this.#heartbeats.push({ group, message });
@@ -197,6 +227,8 @@ export class Link {
 
   /** Sends everything that was collected as one frame. */
   flush(): void {
+    this.#queued = 0;
+    this.#hasUrgent = false;
     this.#addHeartbeats(HEARTBEATS, this.#heartbeats);
     this.#addHeartbeats(HEARTBEAT_RESPONSES, this.#heartbeatResponses);
     if (!this.#writer.isEmpty) this.#send();
@@ -282,8 +314,13 @@ export class Link {
   }
 
   #add(kind: number, write: (writer: ByteWriter) => void): void {
+    this.#count();
     write(this.#begin(kind));
     this.#end();
+  }
+
+  #count(): void {
+    if (this.#queued++ === 0) this.#queuedAt = this.#clock.monotonic();
   }
 
   #begin(kind: number): ByteWriter {

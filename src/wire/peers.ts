@@ -15,6 +15,7 @@ import { dialBulk } from './bulk.ts';
 import { NO_CLUSTER } from './frame.ts';
 import type { Hello, Refusal, Stream } from './hello.ts';
 import { LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
+import { SendQueue } from './send-queue.ts';
 
 const MISSED = {
   refused: 'no process listens there',
@@ -94,6 +95,7 @@ export class Peers {
   readonly #options: PeersOptions;
   readonly #self: string;
   readonly #addresses: AddressBook;
+  readonly #sendQueue: SendQueue;
   readonly #links = new Map<string, Link>();
   readonly #bulk = new Map<string, Link>();
   readonly #open = new Set<Link>();
@@ -116,6 +118,7 @@ export class Peers {
     this.#options = options;
     this.#self = options.self;
     this.#addresses = new AddressBook(options.given ?? []);
+    this.#sendQueue = new SendQueue(options.clock, options.onQueued);
   }
 
   /** Starts to listen. Rejects if the address is not available. */
@@ -231,15 +234,15 @@ export class Peers {
     else if (!link.request(service, write, timeoutMs, settle)) settle('congested');
   }
 
-  /** Sends everything that was collected in this turn. */
+  /** Sends what was collected in this turn. If that is for many peers, it leaves some of it to the next turn, and asks for one. */
   flush(): void {
-    for (const link of this.#open) link.flush();
+    this.#sendQueue.flush(this.#open);
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     this.#ticker?.cancel();
-    this.flush();
+    for (const link of this.#open) link.flush();
     for (const link of [...this.#open]) link.close();
     await this.#listener?.close();
   }
