@@ -312,10 +312,12 @@ export class Backups {
     spec: TableSpec,
     last: TableRestore['finally'] = {},
   ): Promise<Table> {
-    const { groups } = this.client.cluster.map;
     const shards = Math.min(
       SHARDS_MAX,
-      Math.max(shardsOfNewTable(groups), Math.ceil((2 * bytes) / this.#splitBytes)),
+      Math.max(
+        shardsOfNewTable(this.client.cluster.map),
+        Math.ceil((2 * bytes) / this.#splitBytes),
+      ),
     );
     const time = this.now();
     const restore = { source, origin, finally: last };

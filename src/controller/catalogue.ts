@@ -29,7 +29,7 @@ export function createTable(
       existing.uuid === uuid ? { kind: 'created', table: existing } : { kind: 'exists' };
     return { outcome };
   }
-  const shards = initialShards(map.groups, map.tables, nextShard, wanted);
+  const shards = initialShards(map, nextShard, wanted);
   const { globalIndexes, ...own } = spec;
   const bare: Table = {
     id: nextTable,

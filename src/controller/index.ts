@@ -152,6 +152,7 @@ export {
   isAtRest,
   mergingOf,
   type ShardWeight,
+  splitWaitMs,
   THRESHOLDS,
   type Thresholds,
   tablesToWeigh,

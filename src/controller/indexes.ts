@@ -18,7 +18,7 @@ interface IndexedTable {
 
 /** Adds indexes to a table, each with a table for its entries. Their ids begin with those of `ids`. */
 export function withIndexes(
-  { groups, tables }: ClusterMap,
+  map: ClusterMap,
   table: Table,
   specs: readonly GlobalIndexSpec[],
   ids: Pick<IndexedTable, 'nextTable' | 'nextShard'>,
@@ -26,7 +26,7 @@ export function withIndexes(
   let { nextTable, nextShard } = ids;
   const indexTables: Table[] = [];
   const added = specs.map((spec): GlobalIndexSpec => {
-    const shards = initialShards(groups, tables, nextShard, undefined, [table, ...indexTables]);
+    const shards = initialShards(map, nextShard, undefined, [table, ...indexTables]);
     const { id: indexOf, uuid, createdAt } = table;
     indexTables.push({
       id: nextTable,

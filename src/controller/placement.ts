@@ -1,3 +1,4 @@
+import { supports } from '../levels/index.ts';
 import { lookupOf } from './table-lookup.ts';
 import {
   type ClusterMap,
@@ -14,7 +15,12 @@ import {
 
 /** The number of replicas of a group, if there are that many nodes. */
 export const REPLICAS = 3;
-const SHARDS_OF_NEW_TABLE_MAX = 8;
+/** A new table has this many shards if there are enough groups. It has more only in a larger cluster that has few shards. */
+const NARROW_TABLE_SHARDS = 8;
+/** A cluster has few shards until its nodes have so many each, on average. Thousands of small tables thus cost little more than narrow ones. */
+const FEW_SHARDS_PER_NODE = 32;
+
+type Layout = Pick<ClusterMap, 'nodes' | 'groups' | 'tables' | 'level'>;
 
 /** Returns the controller's own group. It is on the first nodes of the list, and has the first replica ids of the cluster. */
 export function controllerGroup(nodes: readonly NodeRecord[]): GroupRecord {
@@ -65,19 +71,18 @@ export function replicaOn(node: NodeRecord, replica: number): ReplicaRecord {
 }
 
 /**
- * Returns equal hash ranges for a new table, on the groups with the fewest shards. By default, there is one for each group that has
- * joined, but at most eight. The shards of the `added` tables count, too.
+ * Returns equal hash ranges for a new table, on the groups with the fewest shards. By default, their number is that of
+ * {@link shardsOfNewTable}. The shards of the `added` tables count, too.
  */
 export function initialShards(
-  groups: readonly GroupRecord[],
-  tables: readonly Table[],
+  map: Layout,
   firstShard: ShardId,
   wanted?: number,
   added: readonly Table[] = [],
 ): ShardRecord[] {
-  const joined = groups.filter((group) => group.joined);
-  const count = wanted ?? shardsOfNewTable(groups);
-  const chosen = leastLoaded(joined, tables, added);
+  const joined = map.groups.filter((group) => group.joined);
+  const count = wanted ?? shardsOfNewTable(map, added);
+  const chosen = leastLoaded(joined, map.tables, added);
   return Array.from({ length: count }, (_, i) => {
     const group = chosen[i % chosen.length] ?? 0;
     return {
@@ -95,10 +100,18 @@ export function initialShards(
   });
 }
 
-/** One for each group that has joined, but at most eight. */
-export function shardsOfNewTable(groups: readonly GroupRecord[]): number {
+/**
+ * One for each node, so that a table can use the whole cluster from its first request on. A cluster that has many shards already gives it
+ * eight, and splits them under load. There are never more than groups that have joined.
+ */
+export function shardsOfNewTable(
+  { nodes, groups, tables, level }: Layout,
+  added: readonly Table[] = [],
+): number {
   const joined = groups.filter((group) => group.joined).length;
-  return Math.max(1, Math.min(joined, SHARDS_OF_NEW_TABLE_MAX));
+  const shards = added.reduce((sum, table) => sum + table.shards.length, lookupOf(tables).shards);
+  const isWide = supports(level, 'wide-tables') && shards < FEW_SHARDS_PER_NODE * nodes.length;
+  return Math.max(1, Math.min(joined, Math.max(NARROW_TABLE_SHARDS, isWide ? nodes.length : 0)));
 }
 
 function leastLoaded(

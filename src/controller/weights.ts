@@ -72,10 +72,12 @@ const TOLERANCE = 0.2;
 const LEAST_GAP = 1 / 4;
 /** If a table has more shards than this for each group, further splits would not distribute its load any better. */
 const SHARDS_PER_GROUP = 4;
+/** The part of `splitAfterMs` for a table that has fewer shards than the cluster has nodes. */
+const NARROW_WAIT = 1 / 6;
 
 /** Groups are added when they are so full on average, since they may differ by `TOLERANCE`. */
 const FULL = 0.8;
-/** The moves that may be in progress for the balance: to one group, and in all. */
+/** The moves that may be in progress for the balance: to one group, and in all. A large cluster may have one for every two nodes. */
 const MOVES_PER_GROUP = 2;
 const MOVES_MAX = 8;
 
@@ -120,6 +122,12 @@ export function canSplit(
   return heaviness === 'large' || table.shards.length < SHARDS_PER_GROUP * joined;
 }
 
+/** How long a shard must be busy before it is split. A table that cannot use all nodes yet has several doublings ahead, and waits less. */
+export function splitWaitMs(map: ClusterMap, id: ShardId, { splitAfterMs }: Thresholds): number {
+  const shards = findShard(map, id)?.table.shards.length ?? 0;
+  return shards < map.nodes.length ? NARROW_WAIT * splitAfterMs : splitAfterMs;
+}
+
 /** Whether no shard and no group is changing. */
 export function isAtRest({ groups, tables }: ClusterMap): boolean {
   return (
@@ -135,13 +143,14 @@ export function isAtRest({ groups, tables }: ClusterMap): boolean {
  * whole groups. While these are about the same, only tables matter whose shards might be merged.
  */
 export function tablesToWeigh(
-  { groups, tables, level }: ClusterMap,
+  map: ClusterMap,
   sums: ReadonlyMap<GroupId, ShardWeight>,
   thresholds: Thresholds,
 ): readonly Table[] | undefined {
+  const { groups, tables, level } = map;
   const lookup = lookupOf(tables);
   const joined = groups.filter((group) => group.joined);
-  const mergeable = lookup.largerThan(shardsOfNewTable(groups));
+  const mergeable = lookup.largerThan(shardsOfNewTable(map));
   // The first released build reports no sums. Otherwise a group has no leader, and nothing moves without its weights.
   if (joined.some(({ id }) => !sums.has(id)))
     return supports(level, 'partial-merges') ? mergeable : undefined;
@@ -158,7 +167,7 @@ export function tablesToWeigh(
  * same or if a weight is not known. Groups that change their members neither give nor take.
  */
 export function eveningMoves(
-  { groups, tables }: ClusterMap,
+  { nodes, groups, tables }: ClusterMap,
   weights: Weights,
   thresholds: Thresholds,
 ): Command<'move-shard'>[] {
@@ -177,6 +186,7 @@ export function eveningMoves(
   });
   const mean = shards.reduce((sum, { weight }) => sum + weight, 0) / steady.length;
   const targets = living.flatMap(({ shard }) => (shard.home === shard.group ? [] : shard.home));
+  const movesMax = Math.max(MOVES_MAX, nodes.length >> 1);
   const moves: Command<'move-shard'>[] = [];
   for (const { shard, to } of stepsToBalance(
     shards,
@@ -184,7 +194,7 @@ export function eveningMoves(
     Math.max(TOLERANCE, LEAST_GAP / mean),
   )) {
     const isBusy =
-      targets.length >= MOVES_MAX || targets.filter((id) => id === to).length >= MOVES_PER_GROUP;
+      targets.length >= movesMax || targets.filter((id) => id === to).length >= MOVES_PER_GROUP;
     if (isBusy || moves.some((move) => move.shard === shard)) break;
     targets.push(to);
     moves.push({ kind: 'move-shard', shard, to });
@@ -201,7 +211,7 @@ export function coldPairs(
   weights: Weights,
   thresholds: Thresholds,
 ): (readonly [lower: ShardRecord, upper: ShardRecord])[] {
-  const large = lookupOf(map.tables).largerThan(shardsOfNewTable(map.groups));
+  const large = lookupOf(map.tables).largerThan(shardsOfNewTable(map));
   return large.flatMap((table) => {
     const { status, shards } = table;
     if (status !== 'ACTIVE' || hasStream(map, table)) return [];

@@ -2,6 +2,7 @@ import {
   canSplit,
   heavinessOf,
   type ShardId,
+  splitWaitMs,
   type Table,
   type Thresholds,
 } from '../controller/index.ts';
@@ -68,7 +69,7 @@ export class ShardSplitter {
         if (state !== 'serving') continue;
         const heaviness = heavinessOf({ bytes, perSecond: group.perSecond(id) }, this.#thresholds);
         if (!heaviness) continue;
-        const waitMs = heaviness === 'large' ? 0 : this.#thresholds.splitAfterMs;
+        const waitMs = heaviness === 'large' ? 0 : splitWaitMs(map, id, this.#thresholds);
         const next = before.get(id) ?? { at: now + waitMs, againMs: AGAIN_MS };
         this.#due.set(id, next);
         if (now >= next.at && canSplit(map, id, heaviness)) due ??= [group, id];
