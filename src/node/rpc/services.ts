@@ -130,6 +130,7 @@ export class Services {
   readonly #options: ServicesOptions;
   readonly #relay: Relay;
   #served: Served | undefined;
+  #lastChanges: { readonly versions: string; readonly bytes: Uint8Array } | undefined;
 
   constructor(options: ServicesOptions) {
     this.#options = options;
@@ -342,6 +343,18 @@ export class Services {
     return isKnown ? reply : { kind: 'overloaded' };
   }
 
+  /** All nodes that watch the map ask for the same changes at once, so these are encoded only for the first one. */
+  #changes({ controller }: Served, known: MapVersion, map: ClusterMap) {
+    const versions = `${known.number} ${known.digest} ${map.number} ${map.digest}`;
+    if (this.#lastChanges?.versions !== versions) {
+      const changes = controller.changesSince(known, map);
+      const answer: AnsweredController = { kind: 'changes', changes };
+      this.#lastChanges = { versions, bytes: utf8(JSON.stringify(answer)) };
+    }
+    const { bytes } = this.#lastChanges;
+    return (writer: ByteWriter) => writer.raw(bytes);
+  }
+
   /** Answers a peer. A node that does not serve yet says so, so that the peer need not wait for a timeout. */
   onRequest(from: NodeName, service: number, payload: ByteReader, respond: Responder): void {
     if (service === FORM) {
@@ -381,13 +394,9 @@ export class Services {
         break;
       case CONTROLLER: {
         const { request, known } = parse(payload) as AskedController;
-        served.controller.handle(request, (reply) => {
-          const answer: AnsweredController =
-            reply.kind === 'map'
-              ? { kind: 'changes', changes: served.controller.changesSince(known, reply.map) }
-              : reply;
-          respond(json(answer));
-        });
+        served.controller.handle(request, (reply) =>
+          respond(reply.kind === 'map' ? this.#changes(served, known, reply.map) : json(reply)),
+        );
         break;
       }
       case SNAPSHOT: {
