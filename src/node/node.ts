@@ -373,9 +373,9 @@ export class Node {
     this.#listeners.add(listener);
   }
 
-  onPendingChange(listener: () => void): void {
-    this.#replicas.onPendingChange(listener);
-  }
+  onPendingChange = (listener: () => void): void => this.#replicas.onPendingChange(listener);
+
+  isFit = (node: NodeName): boolean => this.#peers.canLead(node);
 
   get isStopped(): boolean {
     return this.#stopped;

@@ -12,6 +12,7 @@ import { type Buggify, type Clock, NEVER, type Random } from '../ports/index.ts'
 import type { GroupReply, GroupRequest } from '../store/index.ts';
 import type { Cluster } from './cluster.ts';
 import { Leaders } from './leaders.ts';
+import { ReadLanes } from './read-lanes.ts';
 import { Refusals } from './refusals.ts';
 import { RequestTime } from './request-time.ts';
 import {
@@ -48,6 +49,7 @@ export class ClusterClient {
   readonly buggify: Buggify;
   readonly time: RequestTime;
   readonly leaders: Leaders;
+  readonly lanes: ReadLanes;
   readonly cluster: Cluster;
   readonly refusals: Refusals;
   readonly stamps = new SeenStamps();
@@ -70,6 +72,7 @@ export class ClusterClient {
     this.buggify = buggify;
     this.time = new RequestTime(clock);
     this.leaders = new Leaders(cluster, clock);
+    this.lanes = new ReadLanes(cluster, clock);
     this.cluster = cluster;
   }
 

@@ -26,6 +26,8 @@ export interface Cluster {
   learnMap(map: ClusterMap): void;
   /** The highest level that a node supports; undefined if there is no connection to it. */
   levelOf(node: NodeName): FeatureLevel | undefined;
+  /** Whether another node is connected, and has not reported that it is slow or catches up. */
+  isFit?(node: NodeName): boolean;
   /**
    * The leader of the group as the own replica of this node knows it; undefined if there is none.
    */

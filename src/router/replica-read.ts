@@ -25,6 +25,8 @@ export class ReplicaRead {
   readonly #wait: IndexWait | undefined;
   #group = 0;
   #replica: NodeName | undefined;
+  /** Whether the replica was chosen by its lane. */
+  #isInLane = false;
   #confirms = false;
   #latest = 0;
   #deliveries = 0;
@@ -48,6 +50,9 @@ export class ReplicaRead {
     attempts: RetryState,
   ): void {
     this.#group = group;
+    const inLane = this.#inLane(movingTo !== 0, hash, attempts);
+    this.#isInLane = inLane !== undefined;
+    if (inLane !== undefined) attempts.redirect(inLane);
     this.#replica = this.#client.nextReplica(group, attempts);
     this.#confirms =
       this.#isConsistent || !this.#hasAll(movingTo !== 0, hash, attempts) || !this.#hasEntries();
@@ -75,9 +80,22 @@ export class ReplicaRead {
     }
     if (reply.kind === 'locked') this.#wasLocked = true;
     const isAnswer = reply.kind === 'item' || reply.kind === 'page' || reply.kind === 'records';
+    if (this.#isInLane && !isAnswer && reply.kind !== 'locked')
+      this.#client.lanes.avoid(this.#group);
     if (!isAnswer || !this.#confirms || this.#replica === undefined) return;
     this.#writes.confirm(this.#replica, this.#group, this.#latest);
     this.#writes.confirmDeliveries(this.#replica, this.#group, this.#deliveries);
+  }
+
+  /** The replica for a first attempt, if it is not the usual one. A read is not sent to it if that would make it a consistent one. */
+  #inLane(isMoving: boolean, hash: Hash64 | undefined, attempts: RetryState): NodeName | undefined {
+    const { cluster, routing, lanes } = this.#client;
+    const group = this.#group;
+    if (isMoving || attempts.asked !== undefined) return undefined;
+    if (routing.replicas(group).includes(cluster.self)) return undefined;
+    const node = lanes.choose(group);
+    if (node === undefined || this.#isConsistent) return node;
+    return this.#writes.isIn(node, group, hash) ? node : undefined;
   }
 
   #hasEntries(): boolean {
