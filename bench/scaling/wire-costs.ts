@@ -6,6 +6,7 @@
 import type { ByteWriter } from '../../src/bytes/index.ts';
 import type * as PlatformModule from '../../src/platform/index.ts';
 import { NEVER } from '../../src/ports/index.ts';
+import { SimRandom } from '../../src/sim/random.ts';
 import type * as StoreModule from '../../src/store/index.ts';
 import type * as WireModule from '../../src/wire/index.ts';
 import { built } from './product.ts';
@@ -30,7 +31,7 @@ const members = Array.from({ length: NODES }, (_, i) => ({
   address: `127.0.0.1:${FIRST_PORT + i}`,
 }));
 
-/** A node that answers every read with the same item. If it is given a `way`, it reaches the others only through that node. */
+/** A node that answers every read with the same item. */
 function nodeOf({ name, address }: WireModule.PeerAddress) {
   const ignore = () => undefined;
   const identity = { name, incarnation: name, listHash: '', clusterId: '1'.repeat(16) };
@@ -43,7 +44,7 @@ function nodeOf({ name, address }: WireModule.PeerAddress) {
     self: name,
     clock,
     network,
-    random: { uint32: () => 0 },
+    random: new SimRandom(1, name),
     buggify: NEVER,
     hello: () => ({ ...identity, stream: 'main', http: '', peer: address, zone: '' }),
     onQueued: () => {
@@ -62,14 +63,7 @@ function nodeOf({ name, address }: WireModule.PeerAddress) {
       },
     },
   });
-  const relayOver = (isUp: (node: string) => boolean) =>
-    new Relay({
-      peers: { isUp, request: (...all) => peers.request(...all) },
-      service: RELAYED,
-      nodes: () => [],
-      buggify: NEVER,
-    });
-  const relay = relayOver((node) => peers.isUp(node));
+  const relay = new Relay({ peers, service: RELAYED, nodes: () => [], buggify: NEVER });
   return { peers, relay, address };
 }
 
@@ -83,6 +77,7 @@ while (nodes.some(({ peers }) => peers.up().length < NODES - 1)) {
 
 const write = (writer: ByteWriter) => store.writeGroupRequest(writer, READ);
 
+/** Reads from a node, directly or through `way`. A relay is asked by hand, since `Relay` uses one only if the direct way is cut. */
 function read(to: string, way: string | undefined): Promise<unknown> {
   return new Promise((resolve) => {
     const settle = (reply: WireModule.PeerReply) => {
