@@ -11,7 +11,8 @@
  *   `request` and `entry` are set so that three simulated nodes need about the same. The benchmark prints what they need. The division
  *   between `request`, `serve` and `entry` is an estimate.
  * - `wire-costs.ts` gave 8.5 µs for a frame and 4.3 µs for a request with its response, for both sides together. That loop has warm caches. In
- *   the profile of a real node, the same calls to sockets take twice as long, so the model doubles both figures.
+ *   the profile of a real node, the same calls to sockets take twice as long, so the model doubles both figures. While other work loaded
+ *   the machine, the same loop gave 21 and 9.1 µs.
  * - `diskWrite` and `turn` are estimates.
  *
  * **What the model leaves out.** Costs do not depend on the size of a message, of the map or of the heap, and there are no pauses for garbage
