@@ -1,7 +1,8 @@
-import type { NodeName } from '../controller/index.ts';
+import { type HostName, type NodeName, nodesNamed } from '../controller/index.ts';
 import type { ClusterStatus, CopyProgress } from '../node/index.ts';
 import { command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
+import { hostColumn } from './host-column.ts';
 import { progressText } from './progress.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
@@ -20,6 +21,7 @@ interface ListedNode {
   readonly http: string;
   readonly peer: string;
   readonly zone: string;
+  readonly host?: HostName | undefined;
   /** The replicas that the controller wants on the node or that are still to be deleted, including one of the controller. */
   readonly replicas: number;
   /** The number of groups that it leads. */
@@ -43,17 +45,22 @@ export async function drainNode(
   if (wait) await followDrain(node, endpoint);
 }
 
-/** Prints what is left until the node is empty. */
+/** Prints what is left until the node, or all nodes of the host, are empty. */
 async function followDrain(name: NodeName, endpoint: string): Promise<void> {
   let shown = '';
   for (let looks = 0; ; looks++) {
     const status = await fetchStatus(endpoint, { limit: 0 });
-    const node = nodesOf(status).find((one) => one.name === name);
-    if (!node || node.replicas === 0) break;
+    const named = nodesNamed(nodesOf(status), name);
+    const left = named.filter(({ replicas }) => replicas > 0);
+    if (left.length === 0) break;
     // The node that is asked may not have the new map at once.
-    if (node.state === 'up' && looks >= LOOKS_FOR_MAP)
+    if (left.some(({ state }) => state === 'up') && looks >= LOOKS_FOR_MAP)
       fail(`node ${name} is not being drained any more`);
-    const line = node.drain ? progressText(node.drain) : `${node.replicas} replicas left`;
+    const lines = left.map(({ name: node, drain, replicas }) => {
+      const text = drain ? progressText(drain) : `${replicas} replicas left`;
+      return named.length > 1 ? `${node}: ${text}` : text;
+    });
+    const line = lines.join('\n');
     if (line !== shown) console.log(line);
     shown = line;
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
@@ -108,10 +115,12 @@ function nodesOf({ nodes, groups }: ClusterStatus): ListedNode[] {
 }
 
 function render(nodes: readonly ListedNode[]): string {
+  const hosts = hostColumn(nodes);
   return table(
-    ['node', 'state', 'http', 'peer', 'zone', 'replicas', 'leads'],
-    nodes.map(({ name, state, http, peer, zone, replicas, leads }) => [
+    ['node', ...hosts.head, 'state', 'http', 'peer', 'zone', 'replicas', 'leads'],
+    nodes.map(({ name, host, state, http, peer, zone, replicas, leads }) => [
       name,
+      ...hosts.cellsOf({ name, host }),
       styled(state === 'up' ? 'green' : 'red', state),
       http,
       peer,

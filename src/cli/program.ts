@@ -269,8 +269,8 @@ asking(nodesCommand.command('list'))
   .option('--json', 'print JSON')
   .action(listNodes);
 asking(nodesCommand.command('drain'))
-  .description('move all replicas of a node to the other nodes')
-  .argument('<name>', 'name of the node', nodeName)
+  .description('move all replicas of a node, or of all nodes of a host, to the other nodes')
+  .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
   .option('--wait', 'show bytes left, rate and estimated time until the node is empty')
   .action(drainNode);
 asking(nodesCommand.command('limit'))
@@ -281,16 +281,18 @@ asking(nodesCommand.command('limit'))
   .action(limitNodes);
 asking(nodesCommand.command('undrain'))
   .description('end the draining of a node, which gets its share of the replicas again')
-  .argument('<name>', 'name of the node', nodeName)
+  .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
   .action(undrainNode);
 asking(nodesCommand.command('remove'))
-  .description('remove a node that holds no replicas any more')
-  .argument('<name>', 'name of the node', nodeName)
+  .description('remove a node or a host that holds no replicas any more')
+  .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)
   .action(removeNode);
 
 asking(nodesCommand.command('forget'))
-  .description('give up nodes that are lost for good, where groups have lost their majority')
-  .argument('<names...>', 'names of the nodes', eachNodeName)
+  .description(
+    'give up nodes or hosts that are lost for good, where groups have lost their majority',
+  )
+  .argument('<names...>', 'names of the nodes or their hosts', eachNodeName)
   .option('--lose-data', 'do it; without this option the command only says what would be lost')
   .option('--lose-groups', 'also give up groups of which no replica is left')
   .action(forgetNodes);

@@ -1,6 +1,7 @@
 import type { ClusterStatus } from '../node/index.ts';
 import { backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
+import { hostColumn } from './host-column.ts';
 import { progressText, sizeText } from './progress.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';
 import { hotKeys, slowRequests } from './status-load.ts';
@@ -129,10 +130,12 @@ function render(cluster: ClusterStatus): string {
     return 'the node has no map yet: the cluster is being formed, or the node waits for it';
   const bold = (text: string) => styled('bold', text);
   const state = (text: string, good: string) => styled(text === good ? 'green' : 'red', text);
+  const hosts = hostColumn(cluster.nodes);
   const nodes = table(
-    ['node', 'state', 'http', 'peer', 'zone'],
-    cluster.nodes.map(({ name, state: is, http, peer, zone }) => [
+    ['node', ...hosts.head, 'state', 'http', 'peer', 'zone'],
+    cluster.nodes.map(({ name, host, state: is, http, peer, zone }) => [
       name,
+      ...hosts.cellsOf({ name, host }),
       state(is, 'up'),
       http,
       peer,

@@ -2,6 +2,7 @@ import { balance, type WeighedShard } from './balance.ts';
 import { findShard, startMove, successors, withShards } from './catalogue.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
+import { crowding } from './hosts.ts';
 import { newGroup, replicaOn } from './placement.ts';
 import type {
   GroupId,
@@ -30,6 +31,8 @@ export function join(state: ControllerState, command: Command<'join'>): Change {
     const twice = nodes.find((name, i) => nodes.indexOf(name) < i);
     if (twice !== undefined)
       return refused(`group ${id} can have one replica on ${twice}, not two`);
+    const limit = crowding(state.map.nodes, nodes);
+    if (limit) return refused(`group ${id} can have ${limit}`);
     const records: NodeRecord[] = [];
     for (const name of nodes) {
       const record = state.map.nodes.find((node) => node.name === name);

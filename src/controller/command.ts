@@ -209,7 +209,10 @@ type UntimedCommand =
    * incarnation of its data directory decides whether it may use the name (R7).
    */
   | { readonly kind: 'add-node'; readonly node: NodeRecord }
-  /** Drains a node: its replicas move to other nodes. Below level 4, the group that was created for it is dissolved as well. */
+  /**
+   * Drains a node: its replicas move to other nodes. Below level 4, the group that was created for it is dissolved as well. In this command
+   * and the next two, `node` may also name all nodes of a host (`nodesNamed`).
+   */
   | {
       readonly kind: 'drain-node';
       readonly node: NodeName;

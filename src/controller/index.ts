@@ -17,7 +17,7 @@
  * | which shards are split, merged or moved for their load     | weights.ts decides, resharding.ts carries it out        |
  * | which tables exist, and the states of their shards         | catalogue.ts, with indexes.ts for global indexes        |
  * | which streams exist, and their segments                    | streams.ts                                              |
- * | which nodes belong to the cluster                          | nodes.ts                                                |
+ * | which nodes belong to the cluster                          | nodes.ts, with hosts.ts for the nodes of one machine    |
  * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
  * | which map follows the loss of a majority                   | recovery/, beginning with rebuild-state.ts              |
@@ -63,6 +63,15 @@ export {
   type OperatorRequest,
 } from './command.ts';
 export { ControllerMachine } from './controller-machine.ts';
+export {
+  countHosts,
+  crowding,
+  hostOf,
+  hostsIn,
+  nameAlone,
+  nodeOfProcess,
+  nodesNamed,
+} from './hosts.ts';
 export { FIRST_HASH, missingIn, united } from './indexes.ts';
 export {
   EMPTY_MAP,
@@ -115,6 +124,7 @@ export {
   type GroupId,
   type GroupRecord,
   globalIndexesOf,
+  type HostName,
   type IndexProjection,
   type IndexThroughput,
   type KeyAttribute,

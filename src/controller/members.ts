@@ -1,5 +1,6 @@
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
+import { crowding } from './hosts.ts';
 import { controllerGroup, initialGroups } from './placement.ts';
 import { arrivingOf } from './spread.ts';
 import { replaced, stateAfter, withGroup } from './steps.ts';
@@ -39,6 +40,9 @@ export function moveReplica(
   if (!has(from) && has(to)) return DONE;
   if (!has(from)) return refused(`group ${id} has no replica on ${from}`);
   if (has(to)) return refused(`group ${id} has a replica on ${to} already`);
+  const after = group.replicas.map((replica) => (replica.node === from ? to : replica.node));
+  const limit = crowding(map.nodes, after);
+  if (limit) return refused(`group ${id} can have ${limit}`);
   if (group.changing) return refused(`a replica of group ${id} is moving`);
   return replaced(state, group, from, to);
 }

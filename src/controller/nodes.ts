@@ -2,6 +2,7 @@ import { supports } from '../levels/index.ts';
 import { assigned } from './assignment.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
+import { nameAlone, nodesNamed } from './hosts.ts';
 import { holdersOf } from './placement.ts';
 import {
   type ClusterMap,
@@ -9,8 +10,8 @@ import {
   type GroupRecord,
   type MemberRecord,
   NO_GROUP,
-  type NodeName,
   type NodeRecord,
+  type RemovedNode,
   type ReplicaRecord,
 } from './types.ts';
 
@@ -26,11 +27,14 @@ export function addNode({ map }: ControllerState, { node }: Command<'add-node'>)
   if (map.removed.some((gone) => gone.incarnation === incarnation)) {
     return refused(`node ${name} was removed from the cluster: an empty data directory may join`);
   }
+  if (node.host !== undefined && !supports(map.level, 'hosts')) {
+    return refused('some nodes of the cluster have a build without --processes');
+  }
   const known = map.nodes.find((other) => other.name === name);
   if (known && known.incarnation !== incarnation) {
     return refused(
       `the cluster has a node ${name} with another data directory: remove that one first ` +
-        `(flotilla nodes remove ${name}), or take another name`,
+        `(flotilla nodes remove ${nameAlone(map.nodes, name)}), or take another name`,
     );
   }
   const twin = map.nodes.find((other) => other.name !== name && other.peer === peer);
@@ -71,14 +75,16 @@ export function limitBackground(
 
 export function drainNode(state: ControllerState, { node: name }: Command<'drain-node'>): Change {
   const { map } = state;
-  const node = map.nodes.find((other) => other.name === name);
-  if (!node) return refused(`there is no node ${name}`);
-  if (node.draining) return DONE;
-  if (map.nodes.every((other) => other === node || other.draining)) {
+  const named = meant(map, map.nodes, name);
+  if (named.length === 0) return refused(`there is no node ${name}`);
+  if (named.every(({ draining }) => draining)) return DONE;
+  if (map.nodes.every((other) => named.includes(other) || other.draining)) {
     return refused(`there is no node that could take over what ${name} has`);
   }
-  const nodes = map.nodes.map((other) => (other === node ? { ...node, draining: true } : other));
-  return withoutGroupsOf({ ...state, map: { ...map, nodes } }, [node]);
+  const nodes = map.nodes.map((node) =>
+    named.includes(node) ? { ...node, draining: true } : node,
+  );
+  return withoutGroupsOf({ ...state, map: { ...map, nodes } }, named);
 }
 
 export function undrainNode(
@@ -86,35 +92,49 @@ export function undrainNode(
   { node: name }: Command<'undrain-node'>,
 ): Change {
   const { map } = state;
-  const node = map.nodes.find((other) => other.name === name);
-  if (!node) return refused(`there is no node ${name}`);
-  if (!node.draining) return DONE;
-  // If its group is gone already, it may get another one.
-  const group = node.group === NO_GROUP ? 0 : node.group;
-  const back = { ...node, draining: false, group };
-  const nodes = map.nodes.map((other) => (other === node ? back : other));
-  const isRetiring = map.groups.some(({ id, retiring }) => id === node.group && retiring);
+  const named = meant(map, map.nodes, name);
+  if (named.length === 0) return refused(`there is no node ${name}`);
+  const drained = named.filter(({ draining }) => draining);
+  if (drained.length === 0) return DONE;
+  const nodes = map.nodes.map((node) => {
+    // If its group is gone already, it may get another one.
+    const group = node.group === NO_GROUP ? 0 : node.group;
+    return drained.includes(node) ? { ...node, draining: false, group } : node;
+  });
+  const isTheirs = ({ id }: GroupRecord) => drained.some(({ group }) => group === id);
+  const isRetiring = map.groups.some((group) => isTheirs(group) && group.retiring);
   if (supports(map.level, 'bounded-groups') && !isRetiring) {
     return { ...DONE, head: { map: { ...map, nodes } } };
   }
   const groups = map.groups.map((group) =>
-    group.id === node.group ? { ...group, joined: true, retiring: false } : group,
+    isTheirs(group) ? { ...group, joined: true, retiring: false } : group,
   );
   return assigned({ ...state, map: { ...map, nodes } }, groups, {});
 }
 
 export function removeNode(state: ControllerState, { node: name }: Command<'remove-node'>): Change {
   const { map } = state;
-  const node = map.nodes.find((other) => other.name === name);
-  if (!node) {
-    const isGone = map.removed.some((gone) => gone.name === name);
+  const named = meant(map, map.nodes, name);
+  if (named.length === 0) {
+    const isGone = meant(map, map.removed, name).length > 0;
     return isGone ? DONE : refused(`there is no node ${name}`);
   }
-  const held = groupsOn(map, name);
+  const held = groupsOn(map, named);
   if (held.length > 0) {
-    return refused(`node ${name} holds replicas of ${namesOf(held)}: drain it first, and wait`);
+    const what = named.length > 1 ? 'host' : 'node';
+    return refused(`${what} ${name} holds replicas of ${namesOf(held)}: drain it first, and wait`);
   }
-  return without(state, [node]);
+  return without(state, named);
+}
+
+/** The nodes that a command names. Builds below level 4 know only their exact names. */
+function meant<Node extends RemovedNode>(
+  { level }: ClusterMap,
+  nodes: readonly Node[],
+  name: string,
+): readonly Node[] {
+  if (supports(level, 'hosts')) return nodesNamed(nodes, name);
+  return nodes.filter((node) => node.name === name);
 }
 
 /**
@@ -173,6 +193,7 @@ function namesOf(groups: readonly GroupId[]): string {
   return `${groups.length > 1 ? 'groups' : 'group'} ${groups.join(', ')}`;
 }
 
-function groupsOn({ groups }: ClusterMap, name: NodeName): number[] {
-  return groups.filter((group) => holdersOf(group).includes(name)).map(({ id }) => id);
+function groupsOn({ groups }: ClusterMap, nodes: readonly MemberRecord[]): number[] {
+  const isHeld = (group: GroupRecord) => nodes.some(({ name }) => holdersOf(group).includes(name));
+  return groups.filter(isHeld).map(({ id }) => id);
 }

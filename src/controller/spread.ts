@@ -1,10 +1,12 @@
 import { supports } from '../levels/index.ts';
 import { groupsInUse } from './catalogue.ts';
+import { countHosts, hostsIn, secondOnHost } from './hosts.ts';
 import { REPLICAS } from './placement.ts';
 import type {
   ClusterMap,
   GroupId,
   GroupRecord,
+  HostName,
   MemberRecord,
   NodeName,
   ReplicaRecord,
@@ -39,9 +41,9 @@ export type Step =
 /**
  * Returns the next steps towards a placement with these properties (C5):
  *
- * - The replicas of a group are on different nodes, and in different zones if possible.
+ * - The replicas of a group are on different hosts (C14), and in different zones if possible.
  * - No replica is on a node that is dead or being drained.
- * - The numbers of replicas on the nodes differ by at most one, if the zones allow it.
+ * - The numbers of replicas on the nodes differ by at most one, if the hosts and zones allow it.
  * - Every node has a group that it should lead.
  *
  * As few replicas move as possible. A group changes only when its last change is complete, and only if this has a purpose. There
@@ -77,7 +79,10 @@ function addGroupsToLead(board: Board): void {
     if (group !== 0 || !board.isUp(name)) continue;
     // The controller's group is among the groups.
     if (board.followsData && board.groups.length > board.takers.length) return;
-    board.take({ kind: 'new-group', nodes: nodesBeside(board, name) });
+    const nodes = nodesBeside(board, name);
+    // While a host is away, the group would begin with too few replicas, and shards would move there from groups that have all.
+    if (board.hasSharedHosts && nodes.length < board.replicasWanted) return;
+    board.take({ kind: 'new-group', nodes });
   }
 }
 
@@ -89,7 +94,7 @@ export function nodesOfNewGroup(
   const board = new Board(map, { down, dead: [] });
   const first = board.target([]);
   const nodes = first === undefined ? [] : nodesBeside(board, first);
-  return nodes.length >= Math.max(1, Math.min(REPLICAS, board.takers.length)) ? nodes : undefined;
+  return nodes.length >= Math.max(1, board.replicasWanted) ? nodes : undefined;
 }
 
 /**
@@ -118,6 +123,12 @@ class Board {
   readonly takers: readonly MemberRecord[];
   /** Whether groups are independent of nodes, as from level 4 on. */
   readonly followsData: boolean;
+  /** The number of hosts of the takers, each of which can have one replica of a group. */
+  readonly hosts: number;
+  /** The number of replicas that a group has while all nodes are up. */
+  readonly replicasWanted: number;
+  readonly hasSharedHosts: boolean;
+  readonly host: (name: NodeName) => HostName;
   readonly #draining: ReadonlySet<NodeName>;
   readonly #down: ReadonlySet<NodeName>;
   readonly #dead: ReadonlySet<NodeName>;
@@ -137,6 +148,10 @@ class Board {
     this.#draining = new Set(nodes.filter(({ draining }) => draining).map(({ name }) => name));
     this.#zones = new Map(nodes.map(({ name, zone }) => [name, zone]));
     this.takers = nodes.filter(({ name, draining }) => !draining && !this.#dead.has(name));
+    this.hosts = countHosts(this.takers);
+    this.replicasWanted = Math.min(REPLICAS, countHosts(nodes.filter(({ draining }) => !draining)));
+    this.hasSharedHosts = nodes.some(({ host }) => host !== undefined);
+    this.host = hostsIn(nodes);
     this.groups = groups.filter(({ retiring }) => !retiring).map(seatsOf);
     for (const group of this.groups) this.#count(group, 1);
     for (const name of this.groups.flatMap(({ arriving }) => arriving)) this.#arrives(name);
@@ -173,6 +188,11 @@ class Board {
     return !this.#dead.has(name) && !this.#draining.has(name);
   }
 
+  /** Whether the node is on another host than all of the others. */
+  isApart(name: NodeName, others: readonly NodeName[]): boolean {
+    return others.every((other) => this.host(other) !== this.host(name));
+  }
+
   zone(name: NodeName): string {
     return this.#zones.get(name) ?? '';
   }
@@ -191,12 +211,12 @@ class Board {
     return this.#leads.get(name) ?? 0;
   }
 
-  /** Returns the best node for another replica beside those on `others`: in another zone, and with the fewest replicas. */
+  /** Returns a node for another replica beside those on `others`. It is on another host, and best in another zone and with few replicas. */
   target(others: readonly NodeName[], leaving: readonly NodeName[] = []): NodeName | undefined {
     const zones = new Set(others.map((name) => this.zone(name)));
     const rank = ({ name, zone }: MemberRecord) => (zones.has(zone) ? 1e6 : 0) + this.load(name);
     const free = this.takers.filter(
-      ({ name }) => this.isUp(name) && !others.includes(name) && !leaving.includes(name),
+      ({ name }) => this.isUp(name) && this.isApart(name, others) && !leaving.includes(name),
     );
     return free.sort((a, b) => rank(a) - rank(b))[0]?.name;
   }
@@ -271,7 +291,9 @@ function neededStep(board: Board, group: Seats): Step | undefined {
   const replace = (from: NodeName): Step | undefined => {
     const others = nodes.filter((name) => name !== from);
     // If there is no other node, a replica that was to be removed stays.
-    const staying = leaving.find((name) => board.isTaker(name) && board.isUp(name));
+    const staying = leaving.find(
+      (name) => board.isTaker(name) && board.isUp(name) && board.isApart(name, others),
+    );
     const to = board.target(others, [...leaving, from]) ?? staying;
     return to === undefined ? undefined : { kind: 'replace', group: id, from, to };
   };
@@ -290,10 +312,14 @@ function neededStep(board: Board, group: Seats): Step | undefined {
   if (lost !== undefined) {
     const step = replace(lost);
     if (step) return step;
-    const isTooMany = board.isDraining(lost) && nodes.length > board.takers.length;
+    const isTooMany = board.isDraining(lost) && nodes.length > board.hosts;
     return isTooMany && nodes.length > 1 ? { kind: 'take-away', group: id, from: lost } : undefined;
   }
-  if (nodes.length >= Math.min(REPLICAS, board.takers.length)) return undefined;
+  // Only `nodes forget` can leave this behind, if it keeps a replica that was being removed.
+  const second = board.hasSharedHosts ? secondOnHost(nodes, board.host) : undefined;
+  if (second !== undefined)
+    return replace(second) ?? { kind: 'take-away', group: id, from: second };
+  if (nodes.length >= Math.min(REPLICAS, board.hosts)) return undefined;
   const to = board.target(nodes, leaving);
   return to === undefined ? undefined : { kind: 'add', group: id, to };
 }
@@ -353,13 +379,17 @@ function evenStepBetween(board: Board, from: NodeName, to: NodeName): Step | und
   const candidates = board.groups.filter((group) => {
     const { nodes, leaving } = group;
     if (!board.isWhole(group) || !nodes.includes(from)) return false;
-    if (nodes.includes(to) || leaving.includes(to)) return false;
+    const others = nodes.filter((name) => name !== from);
+    if (!board.isApart(to, others) || leaving.includes(to)) return false;
     const after = nodes.map((name) => (name === from ? to : name));
     return board.zones(after) >= board.zones(nodes);
   });
   // A replica that should lead moves only if the target has fewer such replicas.
   const wantsLead = board.leads(from) - board.leads(to) >= 2;
-  const rank = ({ nodes }: Seats) => ((nodes[0] === from) === wantsLead ? 0 : 1);
+  // Leading the controller is no work. Clusters without shared hosts must plan like released builds, which count it.
+  const isLed = ({ id, nodes }: Seats) =>
+    nodes[0] === from && !(board.hasSharedHosts && id === CONTROLLER_GROUP);
+  const rank = (group: Seats) => (isLed(group) === wantsLead ? 0 : 1);
   const [best] = candidates.sort((a, b) => rank(a) - rank(b) || a.id - b.id);
   return best && { kind: 'replace', group: best.id, from, to };
 }

@@ -16,6 +16,8 @@ export type ShardId = number;
 export type TableId = number;
 /** The name that an operator gave to a node (`--node`). */
 export type NodeName = string;
+/** The name of a machine, which is that of its first node. */
+export type HostName = string;
 
 /** The controller's own Raft group. The numbers of data groups start at 1. */
 export const CONTROLLER_GROUP: GroupId = 0;
@@ -30,6 +32,8 @@ export interface NodeRecord {
   readonly http: string;
   readonly peer: string;
   readonly zone: string;
+  /** Set for the further nodes of a machine that runs several, and never changed. Only in clusters of level 4 or higher. */
+  readonly host?: HostName | undefined;
 }
 
 /** A node of the map. */

@@ -1,4 +1,4 @@
-import { rangeText } from '../controller/index.ts';
+import { hostOf, nameAlone, rangeText } from '../controller/index.ts';
 import type { ClusterStatus, Hole } from '../node/index.ts';
 import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
 import { hasMajority, missingVoters } from './voters.ts';
@@ -11,15 +11,22 @@ const VOTERS_WANTED = 3;
 const WAIT = 'Stop no node until this has passed.';
 
 export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
-  const findings = nodes.flatMap(({ name, state, peer }) => {
+  const findings = nodes.flatMap((node) => {
+    const { state, peer } = node;
     if (state === 'up') return [];
+    // A host whose nodes are all in the same state is named once.
+    const ofHost = nodes.filter((other) => hostOf(other) === hostOf(node));
+    const isWhole = ofHost.length > 1 && ofHost.every((other) => other.state === state);
+    if (isWhole && node !== ofHost[0]) return [];
+    const name = isWhole ? hostOf(node) : nameAlone(nodes, node.name);
+    const subject = isWhole ? `the host ${name}, with ${ofHost.length} nodes,` : name;
     return state === 'down'
       ? problem(
-          `${name} does not answer`,
+          `${subject} does not answer`,
           `Start it, or check the network to ${peer}. If it is lost, replace it (docs/operating.md).`,
         )
       : warning(
-          `${name} is being drained`,
+          `${subject} is being drained`,
           `When \`flotilla nodes list\` shows no replicas on it, run \`flotilla nodes remove ${name}\`.`,
         );
   });
@@ -39,7 +46,12 @@ export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[
     ...finding,
     message: `group${ids.length > 1 ? 's' : ''} ${ids.join(', ')}: ${finding.message}`,
   }));
-  return orOk(findings, `all ${groups.length} have a leader and can lose any one node`);
+  return orOk(findings, `all ${groups.length} have a leader and can lose any one ${unitOf(nodes)}`);
+}
+
+/** The most that one failure takes away. */
+function unitOf(nodes: ClusterStatus['nodes']): string {
+  return nodes.some(({ host }) => host !== undefined) ? 'host' : 'node';
 }
 
 /** The worst trouble of a group. The first released build reports neither `changing` nor `behindSeconds`. */
@@ -84,7 +96,7 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
   if (voters.length >= VOTERS_WANTED) return undefined;
   return warning(
     `only ${voters.length} of ${VOTERS_WANTED} replicas`,
-    'Add nodes with --join. Until then, the loss of one node stops the group.',
+    `Add ${unitOf(nodes)}s with --join. Until then, the loss of one ${unitOf(nodes)} stops the group.`,
   );
 }
 

@@ -1,3 +1,4 @@
+import { hostOf } from '../controller/index.ts';
 import type { ClusterStatus, NodeVitals } from '../node/index.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
 import { missingMasterKeys } from './master-keys.ts';
@@ -17,10 +18,14 @@ const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
 /** With fewer files, a node takes fewer connections than it could. */
 const FILES_WANTED = 10_256;
 
-type Measured = NodeVitals & { readonly name: string };
+type Measured = NodeVitals & { readonly name: string; readonly host: string | undefined };
 
 export function checkClocks(status: ClusterStatus): readonly Finding[] {
-  return withVitals(status, (nodes) => {
+  return withVitals(status, (measured) => {
+    // The nodes of a host have one clock.
+    const nodes = measured.filter(
+      (node) => node === measured.find((other) => hostOf(other) === hostOf(node)),
+    );
     // The node that was asked may itself have the wrong time.
     const sorted = nodes.toSorted((a, b) => a.clock.offsetMs - b.clock.offsetMs);
     const median = sorted[nodes.length >> 1] as Measured;
@@ -176,7 +181,9 @@ function withVitals(
   { nodes }: ClusterStatus,
   check: (nodes: readonly Measured[]) => readonly Finding[],
 ): readonly Finding[] {
-  const measured = nodes.flatMap(({ name, vitals }) => (vitals ? { ...vitals, name } : []));
+  const measured = nodes.flatMap(({ name, host, vitals }) =>
+    vitals ? { ...vitals, name, host } : [],
+  );
   if (measured.length === 0) return [skipped('the node that was asked has an older build')];
   const others = nodes
     .filter(({ vitals }) => !vitals)

@@ -64,6 +64,7 @@ export const FEATURES = {
   history: [4, "the console's charts include the other nodes"],
   'background-limit': [4, '`nodes limit`'],
   'wide-tables': [4, 'a new table has a shard for each node, also in a cluster of more than 8'],
+  hosts: [4, '`--processes` above 1'],
   backups: [4, 'backups, point-in-time recovery and restores'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 

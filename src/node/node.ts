@@ -37,6 +37,7 @@ import { Wakes } from './hosting/wakes.ts';
 import { Listeners } from './listeners.ts';
 import { type OpenedDirectory, openDirectory } from './opening.ts';
 import { type NodeOptions, type NodeWatcher, replicaLimits, stateSizes } from './options.ts';
+import { recordOf } from './own-record.ts';
 import { Readiness } from './readiness.ts';
 import type { ClusterRecord } from './records/identity.ts';
 import { clearWrongStates, type QuarantineRecord, withoutWrong } from './records/quarantine.ts';
@@ -340,10 +341,9 @@ export class Node {
     return this.#replicas;
   }
 
-  /** The name, incarnation, addresses and zone of this node. */
+  /** The name, incarnation, addresses, zone and host of this node. */
   get record(): NodeRecord {
-    const { identity, http, peer, zone } = this.#options;
-    return { name: identity.name, incarnation: identity.incarnation, http, peer, zone };
+    return recordOf(this.#options);
   }
 
   get hasOldKeys(): boolean {

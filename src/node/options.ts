@@ -1,5 +1,5 @@
 import type { BackgroundBudget, Budgets } from '../budgets/index.ts';
-import type { GroupId } from '../controller/index.ts';
+import type { GroupId, HostName } from '../controller/index.ts';
 import type { Engine } from '../engine/index.ts';
 import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
 import type { FeatureLevel } from '../levels/index.ts';
@@ -63,6 +63,8 @@ export interface NodeOptions {
   readonly http: string;
   readonly peer: string;
   readonly zone: string;
+  /** Set for the further nodes of a machine that runs several. Such a node can only join a cluster. */
+  readonly processOf?: HostName | undefined;
   /** The first nodes in the order given, this one included. Not used once the node belongs to a cluster. */
   readonly initialCluster: readonly PeerAddress[];
   /**

@@ -1,4 +1,4 @@
-import { type ClusterMap, holdersOf, type NodeName } from '../controller/index.ts';
+import { type ClusterMap, holdersOf, hostsIn, type NodeName } from '../controller/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { Peers } from '../wire/index.ts';
 import type { Replicas } from './hosting/replicas.ts';
@@ -39,10 +39,11 @@ export class Readiness {
     if (balance >= 0) this.#ledAt = this.#clock.monotonic();
   }
 
-  /** Whether the node is connected to most nodes that have replicas. Those that were drained or replaced are not missed. */
-  #reachesMajority({ groups }: ClusterMap): boolean {
-    const nodes = [...new Set(groups.flatMap(holdersOf))];
-    const reached = nodes.filter((name) => name === this.#self || this.#peers.isUp(name));
-    return 2 * reached.length > nodes.length;
+  /** Whether the node is connected to most hosts that have replicas. Those that were drained or replaced are not missed. */
+  #reachesMajority({ nodes, groups }: ClusterMap): boolean {
+    const holders = [...new Set(groups.flatMap(holdersOf))];
+    const reached = holders.filter((name) => name === this.#self || this.#peers.isUp(name));
+    const hostOf = hostsIn(nodes);
+    return 2 * new Set(reached.map(hostOf)).size > new Set(holders.map(hostOf)).size;
   }
 }

@@ -35,6 +35,8 @@ export interface MachineOptions {
   /** See `SimProcessOptions`. */
   readonly clockRate?: number;
   readonly zone?: string;
+  /** See `NodeOptions`. The simulator gives such a node a machine of its own, and the fault `kill-host` ends all of a host together. */
+  readonly processOf?: string | undefined;
   /**
    * The build that runs on the machine while `isOld` is set. The default is the present build at
    * its first level.
@@ -157,6 +159,11 @@ export class Machine {
     return this.#mostAheadMs;
   }
 
+  /** The name of the first machine of its host (C14). */
+  get first(): string {
+    return this.#options.processOf ?? this.name;
+  }
+
   get peer(): PeerAddress {
     return { name: this.name, address: `${this.host}:${this.peerPort}` };
   }
@@ -206,7 +213,7 @@ export class Machine {
   ): Promise<void> {
     if (this.isRunning) throw new Error(`${this.name} runs already`);
     const { name, time, network, seed, limits, buggify = NEVER, clockRate = 1 } = this.#options;
-    const { zone = '', replaceAfterMs } = this.#options;
+    const { zone = '', processOf, replaceAfterMs } = this.#options;
     const life = `${name}, process ${++this.#starts}`;
     network.switchOn(this.#place);
     const process = time.process(life, {
@@ -244,6 +251,7 @@ export class Machine {
           http: `${name}:${HTTP_PORT}`,
           peer: this.peer.address,
           zone,
+          processOf,
           initialCluster,
           initialGroups,
           maxLevel,

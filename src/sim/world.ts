@@ -1,4 +1,9 @@
-import { type ClusterMap, THRESHOLDS, type Thresholds } from '../controller/index.ts';
+import {
+  type ClusterMap,
+  nodeOfProcess,
+  THRESHOLDS,
+  type Thresholds,
+} from '../controller/index.ts';
 import type { NodeLimits, PeerAddress } from '../node/index.ts';
 import { type Buggify, NEVER } from '../ports/index.ts';
 import type { SimStore } from './backups/sim-store.ts';
@@ -26,6 +31,8 @@ export interface WorldOptions {
   readonly clockRates?: readonly number[];
   /** The number of machines that form the cluster. The others join it when they are started. By default, all form it. */
   readonly firstNodes?: number;
+  /** The number of nodes on the host of each machine, by default 1. The further ones are named n1.2, n1.3 and so on, and join the cluster. */
+  readonly processes?: readonly number[] | undefined;
   /** The zone of each machine. */
   readonly zones?: readonly string[];
   /** See `NodeOptions`. */
@@ -58,7 +65,7 @@ export class World {
   readonly store: SimStore | undefined;
   readonly #groups: number | undefined;
   readonly #newMachine: (
-    options: Pick<MachineOptions, 'name' | 'place' | 'clockRate' | 'zone'>,
+    options: Pick<MachineOptions, 'name' | 'place' | 'clockRate' | 'zone' | 'processOf'>,
   ) => Machine;
   readonly #clockRates: readonly number[];
   #machines: readonly Machine[] = [];
@@ -99,6 +106,17 @@ export class World {
     }
     this.#groups = options.groups;
     this.list = this.machines.slice(0, firstNodes).map(({ peer }) => peer);
+    const further = this.machines.flatMap(({ name: processOf }, i) =>
+      Array.from({ length: (options.processes?.[i] ?? 1) - 1 }, (_, k) =>
+        this.#newMachine({
+          name: nodeOfProcess(processOf, k + 2),
+          clockRate: this.#clockRates[i] ?? 1,
+          zone: options.zones?.[i] ?? '',
+          processOf,
+        }),
+      ),
+    );
+    this.#machines = [...this.#machines, ...further];
   }
 
   /** The present machines, in the order in which they were added. */
@@ -113,7 +131,7 @@ export class World {
 
   /** Adds a machine with an empty disk and a new name. Nothing runs on it yet. */
   add(zone = ''): Machine {
-    const number = this.allMachines.length;
+    const number = this.allMachines.filter(({ name, first }) => name === first).length;
     const clockRate = this.#clockRates[number] ?? 1;
     const machine = this.#newMachine({ name: `n${number + 1}`, clockRate, zone });
     this.#machines = [...this.#machines, machine];
@@ -123,7 +141,11 @@ export class World {
   /** Returns another machine with a copy of a disk. It runs as the same node (F28) and is not part of the world. */
   twinOf(name: string, backup: Backup): Machine {
     const machine = this.machine(name);
-    const twin = this.#newMachine({ name, place: `${name} again` });
+    const twin = this.#newMachine({
+      name,
+      place: `${name} again`,
+      processOf: machine.first === name ? undefined : machine.first,
+    });
     twin.restore(backup);
     const peers = this.machines.map((other) => (other === machine ? twin : other).peer);
     twin.start(peers).catch(() => {});
@@ -145,6 +167,12 @@ export class World {
     return machine;
   }
 
+  /** Returns the names of the present machines that belong to the same host as this one, which is among them. */
+  hostMates(name: string): string[] {
+    const { first } = this.machine(name);
+    return this.machines.filter((other) => other.first === first).map((other) => other.name);
+  }
+
   /** Returns the names of the other machines. */
   others(name: string): string[] {
     return this.machines.map((machine) => machine.name).filter((other) => other !== name);
@@ -152,7 +180,7 @@ export class World {
 
   /**
    * Starts processes on these machines, and waits until their nodes run. By default, it starts all first nodes that have no
-   * process.
+   * process, and the further nodes of their hosts.
    */
   async start(...names: readonly string[]): Promise<void> {
     await this.settle(this.#launch(names));
@@ -165,7 +193,11 @@ export class World {
 
   #launch(names: readonly string[]): Promise<unknown> {
     const first = this.list.map(({ name }) => name);
-    const chosen = (names.length > 0 ? names : first).map((name) => this.machine(name));
+    const further = this.machines.filter(
+      (one) => one.first !== one.name && first.includes(one.first),
+    );
+    const all = [...first, ...further.map(({ name }) => name)];
+    const chosen = (names.length > 0 ? names : all).map((name) => this.machine(name));
     const starts = chosen
       .filter(({ isRunning }) => !isRunning)
       .map((machine) => {

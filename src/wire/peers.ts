@@ -164,7 +164,10 @@ export class Peers {
       isMissing = true;
       if (!this.#dials(name)) this.#dial(name);
     }
-    if (isMissing) for (const address of this.#options.calls ?? []) this.call(address);
+    if (!isMissing) return;
+    // A second connection to a peer would replace the one that works.
+    const reached = new Set(this.up().map((name) => this.hello(name)?.peer));
+    for (const address of this.#options.calls ?? []) if (!reached.has(address)) this.call(address);
   }
 
   /** Returns the names of all connected peers, including those that are not in the map. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { DAMAGE, DISK_FAULTS } from '../../src/sim/faults/disk-faults.ts';
+import { HOST_FAULTS } from '../../src/sim/faults/host-faults.ts';
 import { MEMBER_FAULTS } from '../../src/sim/faults/member-faults.ts';
 import { NETWORK_FAULTS } from '../../src/sim/faults/network-faults.ts';
 import { PROCESS_FAULTS } from '../../src/sim/faults/process-faults.ts';
@@ -7,6 +8,17 @@ import { FAULTS } from '../../src/sim/index.ts';
 import { describeFaults } from './one-fault.ts';
 
 describeFaults('networks that fail', NETWORK_FAULTS);
+describeFaults('hosts that fail', HOST_FAULTS, {
+  'kill-host': {
+    with: ['join-node'],
+    drawn: {
+      processes: [2, 2, 2],
+      replaceAfterMs: 2_000,
+      hasLargeItems: false,
+      endsInDisaster: false,
+    },
+  },
+});
 describeFaults('replicas, shards and nodes that come and go', MEMBER_FAULTS, {
   'move-replica': { nodes: 5 },
   'cut-at-change': { nodes: 5 },
@@ -17,7 +29,7 @@ describeFaults('replicas, shards and nodes that come and go', MEMBER_FAULTS, {
 });
 
 test('every fault is here or in machine-faults.sim.test.ts', () => {
-  const here = { ...NETWORK_FAULTS, ...MEMBER_FAULTS };
+  const here = { ...NETWORK_FAULTS, ...HOST_FAULTS, ...MEMBER_FAULTS };
   const there = { ...PROCESS_FAULTS, ...DISK_FAULTS, ...DAMAGE };
   expect(new Set(Object.keys({ ...here, ...there }))).toEqual(new Set(FAULTS));
 });

@@ -1,4 +1,4 @@
-import type { NodeName } from '../../controller/index.ts';
+import type { HostName, NodeName } from '../../controller/index.ts';
 import type { Clock } from '../../ports/index.ts';
 
 /** Each node reads the clocks of at most so many others, so that the number of messages grows only linearly with the cluster. */
@@ -15,6 +15,8 @@ export interface ClusterClockOptions {
   readonly clock: Pick<Clock, 'monotonic' | 'wall'>;
   /** All nodes of the map, in its order. Empty while there is no map. */
   readonly members: () => readonly NodeName[];
+  /** Returns a function that finds the host of a node. By default each node has a host of its own. */
+  readonly hosts?: () => (node: NodeName) => HostName;
   /** Whether the node is connected and would answer. */
   readonly canAsk: (node: NodeName) => boolean;
   /** Asks a node for its wall time. `settle` is called once, with undefined if there is no response. */
@@ -31,16 +33,16 @@ interface Reading {
 }
 
 /**
- * The time of day in the cluster: the median of the nodes' wall clocks (X1). Of two clocks in the middle, the one that is behind counts.
+ * The time of day in the cluster: the median of the hosts' wall clocks (X1). Of two clocks in the middle, the one that is behind counts.
  * One wrong clock therefore never moves this time ahead, even in a cluster of two nodes.
  *
- * A median cannot help a single node, or nodes that share a clock. For their sake a jump forwards is ignored until it has lasted for a
+ * A median cannot help a single host, or hosts that share a clock. For their sake a jump forwards is ignored until it has lasted for a
  * minute. A jump backwards is followed at once.
  */
 export class ClusterClock {
   readonly #options: ClusterClockOptions;
-  readonly #readings = new Map<NodeName, Reading>();
-  readonly #asking = new Set<NodeName>();
+  readonly #readings = new Map<HostName, Reading>();
+  readonly #asking = new Set<HostName>();
   /** The cluster's time minus the monotonic time. Undefined until enough clocks were read for the first time. */
   #offset: number | undefined;
   /** The monotonic time at which the jump was noticed that is being ignored. */
@@ -61,7 +63,7 @@ export class ClusterClock {
 
   /**
    * A time that most of the clocks have really shown, for decisions that cannot be undone. It is up to a second behind {@link now}.
-   * Undefined if the cluster has other nodes, and none of them has answered lately.
+   * Undefined if the cluster has other hosts, and none of them has answered lately.
    */
   confirmed(): number | undefined {
     const readings = this.#current();
@@ -79,25 +81,34 @@ export class ClusterClock {
     const { self, members, canAsk } = this.#options;
     const all = members();
     const next = all.indexOf(self) + 1;
-    const peers = [...all.slice(next), ...all.slice(0, next)]
-      .filter((node) => node !== self && canAsk(node))
-      .slice(0, PEERS_MAX);
+    const hostOf = this.#hosts();
+    // The nodes of a host have one clock, which counts once.
+    const peers = new Map<HostName, NodeName>();
+    for (const node of [...all.slice(next), ...all.slice(0, next)]) {
+      if (peers.size === PEERS_MAX) break;
+      const host = hostOf(node);
+      if (host !== hostOf(self) && !peers.has(host) && canAsk(node)) peers.set(host, node);
+    }
     this.#follow();
-    for (const node of peers) if (!this.#asking.has(node)) this.#read(node);
+    for (const [host, node] of peers) if (!this.#asking.has(host)) this.#read(host, node);
   }
 
-  #read(node: NodeName): void {
+  #hosts(): (node: NodeName) => HostName {
+    return this.#options.hosts?.() ?? ((node) => node);
+  }
+
+  #read(host: HostName, node: NodeName): void {
     const { clock, ask } = this.#options;
     const askedAt = clock.monotonic();
-    this.#asking.add(node);
+    this.#asking.add(host);
     ask(node, (wall) => {
-      this.#asking.delete(node);
+      this.#asking.delete(host);
       if (wall !== undefined) {
         // The clock was read at some moment between request and response. A slow response does not disprove the offset known before.
         const at = clock.monotonic();
-        const known = this.#readings.get(node)?.offset ?? Number.NEGATIVE_INFINITY;
+        const known = this.#readings.get(host)?.offset ?? Number.NEGATIVE_INFINITY;
         const offset = Math.min(Math.max(known, wall - at), wall - askedAt);
-        this.#readings.set(node, { wall, offset, at });
+        this.#readings.set(host, { wall, offset, at });
       }
       if (this.#asking.size === 0) this.#follow();
     });
@@ -120,10 +131,11 @@ export class ClusterClock {
   #current(): readonly Reading[] | undefined {
     const { clock, members } = this.#options;
     const at = clock.monotonic();
-    for (const [node, reading] of this.#readings) {
-      if (at - reading.at > READING_LIFE_MS) this.#readings.delete(node);
+    for (const [host, reading] of this.#readings) {
+      if (at - reading.at > READING_LIFE_MS) this.#readings.delete(host);
     }
-    if (this.#readings.size === 0 && members().length !== 1) return undefined;
+    if (this.#readings.size === 0 && new Set(members().map(this.#hosts())).size !== 1)
+      return undefined;
     const wall = clock.wall();
     return [{ wall, offset: wall - at, at }, ...this.#readings.values()];
   }

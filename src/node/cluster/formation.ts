@@ -1,5 +1,5 @@
 import { hash64, utf8 } from '../../bytes/index.ts';
-import type { NodeRecord } from '../../controller/index.ts';
+import { type NodeRecord, nameAlone } from '../../controller/index.ts';
 import type { FeatureLevel } from '../../levels/index.ts';
 import type { Random } from '../../ports/index.ts';
 import {
@@ -151,7 +151,7 @@ export class Formation {
       return no(
         `cluster ${clusterId} is formed already, and node ${name} of it had another data ` +
           'directory: one that was emptied or replaced can not take its place. When that node was ' +
-          `removed (flotilla nodes remove ${name}), it may join (--join)`,
+          `removed (flotilla nodes remove ${nameAlone(nodes, name)}), it may join (--join)`,
       );
     }
     // The node may have joined so recently that this one does not know it yet, or it may want to join. The controller decides that.

@@ -6,6 +6,7 @@ import {
   type NodeName,
   type NodeRecord,
 } from '../../controller/index.ts';
+import { levelFor, supports } from '../../levels/index.ts';
 import { type Clock, wait } from '../../ports/index.ts';
 import type { Peers } from '../../wire/index.ts';
 
@@ -13,6 +14,8 @@ const TIMEOUT_MS = 4_000;
 const PAUSE_MS = 200;
 /** After this many turns, the node calls the given addresses again and forgets what it knows about the controller. */
 const TURNS_OF_A_ROUND = 15;
+/** A node that waits for a higher level says so about once a minute. */
+const TURNS_OF_A_WARNING = 20 * TURNS_OF_A_ROUND;
 
 export interface JoiningOptions {
   readonly self: NodeRecord;
@@ -31,6 +34,8 @@ export interface JoiningOptions {
   /** Called if the cluster does not accept this node, with the reason in one line. */
   readonly refuse: (reason: string) => void;
   readonly notice: (message: string) => void;
+  /** The default is `notice`. */
+  readonly warn?: ((message: string) => void) | undefined;
 }
 
 /**
@@ -39,11 +44,12 @@ export interface JoiningOptions {
  * the node can ask again. Resolves with undefined if the node stops or is refused.
  */
 export async function joinCluster(options: JoiningOptions): Promise<ClusterMap | undefined> {
-  const { self, clock, peers, ask, isStopped, isPrepared, refuse, notice } = options;
+  const { self, clock, peers, ask, isStopped, isPrepared, refuse, notice, warn = notice } = options;
   const addresses = options.addresses.filter((address) => address !== self.peer);
   let map: ClusterMap | undefined;
   let leader: NodeName | undefined;
   let isAdded = false;
+  let tooLow: string | undefined;
   const pause = () => wait(clock, PAUSE_MS);
   while (!isPrepared() && !isStopped()) await pause();
   for (let turn = 0; !isStopped(); turn++) {
@@ -54,14 +60,15 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
       });
       for (const address of addresses) peers.call(address);
       map = undefined;
-      if (turn > 0) notice(`waits for ${missed.join(', ')} to be let in`);
+      if (turn > 0 && tooLow === undefined) notice(`waits for ${missed.join(', ')} to be let in`);
+      else if (turn % TURNS_OF_A_WARNING === TURNS_OF_A_ROUND && tooLow) warn(tooLow);
     }
     const candidates = map ? controllersOf(map) : peers.up();
     const node = leader ?? candidates[turn % candidates.length];
     leader = undefined;
     if (node !== undefined) {
       const request: ControllerRequest =
-        map && !isAdded
+        map && !isAdded && tooLow === undefined
           ? { kind: 'command', command: { kind: 'add-node', node: self } }
           : { kind: 'map', consistent: isAdded };
       const reply = await ask(node, request, TIMEOUT_MS);
@@ -73,7 +80,9 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
           if (map.nodes.some(({ incarnation }) => incarnation === self.incarnation)) return map;
           // `nodes forget` may have gone back to a map from before this node was added.
           isAdded = false;
-          continue;
+          tooLow = levelObstacle(self, map);
+          if (tooLow === undefined) continue;
+          break;
         case 'outcome':
           if (reply.outcome.kind === 'refused') {
             refuse(reply.outcome.reason);
@@ -91,4 +100,16 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
     await pause();
   }
   return undefined;
+}
+
+/**
+ * Why a further node of a host cannot join yet. An older build would add it without regard to its host (C14). The node waits instead of
+ * ending, since the level of a new or upgraded cluster rises by itself.
+ */
+function levelObstacle({ host }: NodeRecord, { level }: ClusterMap): string | undefined {
+  if (host === undefined || supports(level, 'hosts')) return undefined;
+  return (
+    `this process cannot join: the cluster has level ${level}, and --processes above 1 needs level ${levelFor('hosts')}. ` +
+    `Only the first process of ${host} serves until all nodes run this build without a lower --max-level`
+  );
 }

@@ -10,7 +10,7 @@ import { type Formation, removedText } from './formation.ts';
 import { joinCluster } from './joining.ts';
 
 export interface MembershipOptions {
-  readonly node: Pick<NodeOptions, 'join' | 'clock' | 'disk' | 'refuse' | 'notice'>;
+  readonly node: Pick<NodeOptions, 'join' | 'clock' | 'disk' | 'refuse' | 'notice' | 'warn'>;
   readonly self: NodeRecord;
   readonly peers: Peers;
   readonly services: Services;
@@ -57,6 +57,7 @@ export class Membership {
       isPrepared: () => log.isPrepared,
       refuse: node.refuse,
       notice: node.notice,
+      warn: node.warn,
     });
     if (!map || this.#stopped) return;
     // The roster is written first, because the record of the cluster does not say which nodes have the controller.

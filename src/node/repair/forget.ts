@@ -8,6 +8,7 @@ import {
   LOST_MAPS,
   maximum,
   type NodeName,
+  nodesNamed,
   type RebuiltState,
   rebuildState,
 } from '../../controller/index.ts';
@@ -64,18 +65,19 @@ export interface Consent {
 }
 
 /**
- * Continues the cluster without nodes that are lost for good. `lost` has their names, and all other nodes must be up. Without `loseData`
- * nothing is done, and the refusal says what would be lost. Repeating the command does no harm. Undefined: the controller did not answer,
- * and may have removed the nodes or not.
+ * Continues the cluster without nodes that are lost for good. `names` has theirs or those of their hosts, and all other nodes must be up.
+ * Without `loseData` nothing is done, and the refusal says what would be lost. Repeating the command does no harm. Undefined: the
+ * controller did not answer, and may have removed the nodes or not.
  */
 export async function forgetNodes(
   host: RescueHost,
-  lost: readonly NodeName[],
+  names: readonly string[],
   { loseData, loseGroups = false }: Consent,
 ): Promise<ControllerOutcome | undefined> {
   // A node that joined after this node's roster would be left out, with its map and its replicas.
   const earlyMs = host.startedAt + CONNECTED_MS - host.clock.monotonic();
   if (earlyMs > 0) await wait(host.clock, earlyMs);
+  const lost = nodesMeant(host.roster, names);
   const situation = await situationOf(host, lost, loseGroups);
   if (typeof situation === 'string') return refused(situation);
   const { surveys } = situation;
@@ -93,6 +95,15 @@ export async function forgetNodes(
   if (older.length === 0) return recover(host, situation);
   const failure = await rescueAll(host, situation);
   return failure === undefined ? host.forget(lost) : refused(failure);
+}
+
+/** A name that the roster does not know stays as it is, since its node may have joined later. */
+function nodesMeant({ nodes, removed }: Roster, names: readonly string[]): readonly NodeName[] {
+  const meant = names.flatMap((name) => {
+    const named = nodesNamed([...nodes, ...removed], name);
+    return named.length > 0 ? named.map((node) => node.name) : name;
+  });
+  return [...new Set(meant)];
 }
 
 async function situationOf(

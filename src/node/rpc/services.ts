@@ -11,6 +11,7 @@ import {
   type ControllerReply,
   type ControllerRequest,
   type GroupId,
+  hostsIn,
   type MapChanges,
   type MapVersion,
   type NodeName,
@@ -141,6 +142,7 @@ export class Services {
       self,
       clock,
       members: nodes,
+      hosts: () => hostsIn(map().nodes),
       canAsk: (node) => supports(map().level, 'cluster-clock') && peers.isUp(node),
       ask: (node, settle) => this.#askForWallTime(node, settle),
     });

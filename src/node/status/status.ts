@@ -3,6 +3,7 @@ import {
   backupProgressOf,
   type ClusterMap,
   type GroupId,
+  type HostName,
   holdersOf,
   lookupOf,
   mastersInUse,
@@ -89,6 +90,8 @@ export interface ClusterStatus {
     readonly http: string;
     readonly peer: string;
     readonly zone: string;
+    /** The name of its machine. Undefined if the node has that machine to itself. */
+    readonly host?: HostName | undefined;
     /** `draining` means that the node is up and gives its replicas to others. */
     readonly state: 'up' | 'down' | 'draining';
     /** Everything that was ever found wrong on its disk, with file and offset. The replicas have been rebuilt since, or will be. */
@@ -427,6 +430,7 @@ export function clusterStatus(
     (node) => reports.get(node)?.arrivals,
     (node, group) => said.of(node, group)?.applied ?? 0,
   );
+  const shared = new Set(map.nodes.map(({ host }) => host));
   const now = Math.max(0, ...map.nodes.map(({ name }) => reports.get(name)?.vitals?.time ?? 0));
   return {
     cluster: map.clusterId,
@@ -435,11 +439,12 @@ export function clusterStatus(
     backgroundLimit: map.backgroundLimit,
     backups: map.backups && backupProgressOf(map),
     masterKeys: map.keys && mastersInUse(map.keys, now),
-    nodes: map.nodes.map(({ name, http, peer, zone, draining }) => ({
+    nodes: map.nodes.map(({ name, http, peer, zone, host = name, draining }) => ({
       name,
       http,
       peer,
       zone,
+      ...(shared.has(host) && { host }),
       state: reports.get(name) ? (draining ? 'draining' : 'up') : 'down',
       damage: reports.get(name)?.damage ?? [],
       level: levelIn(reports.get(name)),

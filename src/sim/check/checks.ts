@@ -10,6 +10,7 @@ import { Deposed } from './deposed.ts';
 import { KnownIndexes } from './known-indexes.ts';
 import { Maps } from './maps.ts';
 import { Ownership } from './ownership.ts';
+import { checkVotersApart } from './placement.ts';
 import { InvariantError, RaftInvariants } from './raft-invariants.ts';
 import { Sleepers } from './sleepers.ts';
 import { Turns } from './turns.ts';
@@ -25,8 +26,8 @@ const OWN_ENTRIES_BYTES_MAX = 4 * 1024;
  * Checks a world while it runs.
  *
  * - After each event: Raft's promises in every group (R1, R2, G2), and the limits for uncommitted entries (R5) and for a turn (E9).
- * - Every second: replicas that have applied the same entries have the same state (S3), sleeping replicas wake up (G19), and
- *   deposed leaders step down (G8).
+ * - Every second: replicas that have applied the same entries have the same state (S3), sleeping replicas wake up (G19),
+ *   deposed leaders step down (G8), and no host has two voters of a group (C14).
  * - When entries are applied: each shard belongs to one group (C2) and knows its indexes (K4), and the controller's maps
  *   are valid (C5, C6, G15).
  */
@@ -176,6 +177,7 @@ export class Checks {
     if (!created || isRolledBack) return;
     for (const replica of created.replicas.all()) {
       this.#check(replica, starts);
+      checkVotersApart(this.#world, created, replica);
       const { uncommittedBytes } = replica.raft;
       if (uncommittedBytes > UNCOMMITTED_BYTES_MAX) {
         throw new InvariantError(`[R5] ${name}: ${uncommittedBytes} bytes are uncommitted`);

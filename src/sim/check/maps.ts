@@ -1,6 +1,7 @@
 import { crc32c, utf8 } from '../../bytes/index.ts';
 import {
   type ClusterMap,
+  crowding,
   type GroupRecord,
   groupsInUse,
   type ReplicaRecord,
@@ -18,6 +19,7 @@ const COMPARED_EACH = 8;
  *
  * - All its replicas have the same map under the same number (S3).
  * - Groups change one replica at a time (G15), on nodes that exist (C5), and replica ids are never used twice (C6).
+ * - No host is to have two replicas of a group (C14).
  * - The shards of a table include every hash exactly once, and are on groups that exist (C5).
  */
 export class Maps {
@@ -57,6 +59,11 @@ export class Maps {
     if (nodes.size < held.length) {
       throw broken('C5', map, `group ${group.id} has two replicas on one node`);
     }
+    const limit = crowding(
+      map.nodes,
+      group.replicas.map(({ node }) => node),
+    );
+    if (limit) throw broken('C14', map, `group ${group.id} can have ${limit}`);
     const before = this.#last?.groups.find(({ id }) => id === group.id);
     if (!before) return;
     // Each map is the result of one decision, which gives a group at most one new replica.

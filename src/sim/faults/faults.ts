@@ -2,6 +2,7 @@ import type { Chronicle } from '../chronicle.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import { DAMAGE, DISK_FAULTS } from './disk-faults.ts';
+import { HOST_FAULTS } from './host-faults.ts';
 import { MEMBER_FAULTS } from './member-faults.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
 import { canDoWithout, type Operator } from './operator.ts';
@@ -14,6 +15,7 @@ const TABLE = {
   ...DISK_FAULTS,
   ...MEMBER_FAULTS,
   ...DAMAGE,
+  ...HOST_FAULTS,
 };
 
 /** The names of all faults, as in `--faults`. */

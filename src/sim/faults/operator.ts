@@ -1,9 +1,11 @@
 import {
   type ControllerCommand,
   type ControllerOutcome,
+  countHosts,
   findShard,
   type GroupId,
   type NodeName,
+  nameAlone,
   type OperatorRequest,
   REPLICAS,
   type ShardId,
@@ -91,13 +93,13 @@ export class Operator {
     return true;
   }
 
-  /** Drains and removes a node, and takes its machine away. Enough other nodes must remain for all replicas of a group. */
+  /** Drains and removes a node, and takes its machine away. Enough hosts must remain for all replicas of a group. */
   drain(name: string, damaged: string | undefined): boolean {
     if (!this.isIdle || !this.#isMember(name) || !this.#enoughStay(name, damaged)) return false;
     this.#draining = name;
     this.#begin(async () => {
       this.#chronicle.tell(`${name} is to be drained`);
-      await this.#insist(() => ({ kind: 'drain-node', node: name }));
+      await this.#insist(() => ({ kind: 'drain-node', node: this.#alone(name) }));
       await this.#remove(name);
       this.#draining = undefined;
       this.#done('a drained node was removed');
@@ -180,9 +182,10 @@ export class Operator {
 
   /** Runs `nodes forget --lose-data --lose-groups` on a node. */
   forget(machine: Machine, lost: readonly NodeName[]): Promise<ControllerOutcome | undefined> {
+    const names = lost.map((name) => this.#alone(name));
     const consent = { loseData: true, loseGroups: true };
     return this.#through(machine, FORGET_TIMEOUT_MS, (controller, node) =>
-      new Administration(node, controller, this.#random).forgetNodes(lost, consent),
+      new Administration(node, controller, this.#random).forgetNodes(names, consent),
     );
   }
 
@@ -255,7 +258,7 @@ export class Operator {
 
   /** Removes a node. This is refused, and therefore repeated, while the node has a replica. */
   async #remove(name: NodeName): Promise<void> {
-    await this.#insist(() => ({ kind: 'remove-node', node: name }));
+    await this.#insist(() => ({ kind: 'remove-node', node: this.#alone(name) }));
     this.#chronicle.tell(`${name} is removed`);
   }
 
@@ -270,7 +273,16 @@ export class Operator {
 
   #enoughStay(going: NodeName, damaged: NodeName | undefined): boolean {
     const nodes = this.#world.map?.nodes ?? [];
-    return nodes.filter(({ name }) => name !== going && name !== damaged).length >= REPLICAS;
+    return countHosts(nodes.filter(({ name }) => name !== going && name !== damaged)) >= REPLICAS;
+  }
+
+  /** The name that stands for a node without the others of its host, which may be about to join. */
+  #alone(name: NodeName): string {
+    const further = this.#world.allMachines.filter((one) => one.first !== one.name);
+    return nameAlone(
+      further.map((one) => ({ name: one.name, host: one.first })),
+      name,
+    );
   }
 
   #isMember(name: NodeName): boolean {

@@ -1,13 +1,16 @@
 import { REPLICAS, THRESHOLDS } from '../../controller/index.ts';
 import type { BuggifySite } from '../../ports/index.ts';
 import type { StoreMood } from '../backups/sim-store.ts';
-import type { FaultKind } from '../faults/faults.ts';
+import { FAULTS, type FaultKind } from '../faults/faults.ts';
+import { HOST_FAULTS } from '../faults/host-faults.ts';
 import type { SimRandom } from '../random.ts';
 import type { SimBuggify } from './buggify.ts';
 
 /** The options of a world that are drawn from its seed. */
 export interface Drawn {
   readonly nodes: number;
+  /** See `WorldOptions`. Undefined in worlds with one node on each host. */
+  readonly processes?: readonly number[] | undefined;
   readonly clients: number;
   readonly operationsPerSecond: number;
   /** The rate of another client that sends scans, queries and batches. */
@@ -120,6 +123,34 @@ export function drawBackups(random: SimRandom): Pick<Drawn, 'storeMoods' | 'hasT
   };
 }
 
+/**
+ * Gives some hosts several nodes: in one world in six that may have all faults, and in those that ask for a fault of hosts. `random` is a
+ * stream of its own, too. The released build knows no hosts, so that a world which begins with it has none.
+ */
+export function withHosts(
+  drawn: Drawn,
+  asked: readonly FaultKind[] | undefined,
+  given: Partial<Drawn>,
+  random: SimRandom,
+): Drawn {
+  const ofHosts = (asked ?? FAULTS).filter(isOfHosts);
+  const isWanted = asked
+    ? ofHosts.length > 0 && given.beginsOld !== true
+    : random.once(6) && !drawn.beginsOld;
+  if (!isWanted && !given.processes) return drawn;
+  return {
+    ...drawn,
+    processes: [2, random.pick([1, 2]), random.pick([1, 2, 3])].slice(0, drawn.nodes),
+    faults: [...drawn.faults, ...ofHosts],
+    beginsOld: false,
+    ...given,
+  };
+}
+
+function isOfHosts(kind: FaultKind): boolean {
+  return kind in HOST_FAULTS;
+}
+
 /** Draws the options of a world. Those in `given` are not drawn. */
 export function draw(
   nodes: number,
@@ -131,7 +162,7 @@ export function draw(
 ): Drawn {
   // Some worlds have few kinds of faults, so that each kind is also tested alone, and some have all.
   const share = random.pick([3, 2, 1]);
-  const drawn = faults.filter(() => share === 1 || random.once(share));
+  const drawn = faults.filter((kind) => !isOfHosts(kind) && (share === 1 || random.once(share)));
   const drift = random.pick([0, 0.02, 0.1]);
   return {
     nodes,

@@ -16,7 +16,7 @@ import type { Host } from '../virtual-time.ts';
 import { World } from '../world.ts';
 import { SimBuggify } from './buggify.ts';
 import { Clients } from './clients.ts';
-import { type Drawn, draw, drawBackups, drawLarge, drawStreams } from './drawn.ts';
+import { type Drawn, draw, drawBackups, drawLarge, drawStreams, withHosts } from './drawn.ts';
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE } from './items.ts';
 import { LargeClient } from './large-client.ts';
 import { Neighbours } from './neighbours.ts';
@@ -99,11 +99,12 @@ export async function runWorld(options: RunOptions): Promise<Report> {
   const buggify = new SimBuggify(new SimRandom(seed, 'buggify'), options.drawn?.buggify);
   const { nodes, faults: kinds = FAULTS, drawn: given = {} } = options;
   const sizes = drawLarge(given, new SimRandom(seed, 'item sizes'));
-  const drawn = draw(nodes, kinds, given, random, buggify, {
+  const plain = draw(nodes, kinds, given, random, buggify, {
     ...sizes,
     ...drawStreams(new SimRandom(seed, 'streams')),
     ...drawBackups(new SimRandom(seed, 'backups')),
   });
+  const drawn = withHosts(plain, options.faults, given, new SimRandom(seed, 'hosts'));
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
   const isBounded = new SimRandom(seed, 'group size').once(4);

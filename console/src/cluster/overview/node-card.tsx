@@ -49,6 +49,12 @@ export function NodeCard(props: {
       <dl class="node-facts">
         <dt>Address</dt>
         <dd class="mono">{http}</dd>
+        {node.host !== undefined && (
+          <>
+            <dt>Host</dt>
+            <dd>{node.host}</dd>
+          </>
+        )}
         <dt>Zone</dt>
         <dd>{zone}</dd>
         <dt>Holds</dt>

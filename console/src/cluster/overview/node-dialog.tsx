@@ -23,7 +23,9 @@ export function NodeDialog(props: {
     action: `${verb} node`,
     onClose,
     async onConfirm() {
-      await sendCommand(command);
+      // The name of a host's first node would stand for all nodes of that host.
+      const isFirst = status.nodes.some(({ host }) => host === node);
+      await sendCommand({ kind, node: isFirst ? `${node}.1` : node });
       toast(`${node} ${outcome}`);
       onDone();
     },
@@ -49,7 +51,8 @@ export function NodeDialog(props: {
     );
   }
   const others = status.nodes.filter(({ name, drain }) => name !== node && !drain);
-  const isFragile = others.length < REPLICAS_WANTED;
+  const copies = new Set(others.map(({ name, host }) => host ?? name)).size;
+  const isFragile = copies < REPLICAS_WANTED;
   return (
     <ConfirmDialog
       {...shared('Drain', 'is being drained')}
@@ -66,7 +69,7 @@ export function NodeDialog(props: {
       {isFragile && others.length > 0 && (
         <Notice
           tone="warning"
-          title={`Only ${counted(others.length, 'copy', 'copies')} of each item will be left`}
+          title={`Only ${counted(copies, 'copy', 'copies')} of each item will be left`}
         >
           The failure of one more node would then stop the cluster. Add a node first to keep three
           copies.
