@@ -16,7 +16,7 @@ const { status } = spawnSync('tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inh
 if (status !== 0) process.exit(status ?? 1);
 
 await bundle({
-  entryPoints: ['dist/cli/main.js'],
+  entryPoints: ['dist/cli/main.js', 'dist/cli/process-main.js'],
   outdir: 'dist/cli',
   format: 'esm',
   splitting: true,

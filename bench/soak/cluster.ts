@@ -21,6 +21,8 @@ export interface SoakNode {
 export interface Shape {
   /** The number of nodes that form it. Three by default. */
   readonly size?: number;
+  /** The `--processes` of each node, which then stands for a host. Their numbers leave room for the ports: n1, n3, n5. */
+  readonly processes?: number;
   /** Options for Node.js, which stand before the program. */
   readonly nodeOptions?: readonly string[];
 }
@@ -34,6 +36,7 @@ export class SoakCluster {
   tree: string;
   readonly #firstPort: number;
   readonly #founders: readonly number[];
+  readonly #processesOfHost: number;
   readonly #nodeOptions: readonly string[];
   /** More arguments for each node that is started from now on. */
   nodeArguments: readonly string[];
@@ -48,14 +51,15 @@ export class SoakCluster {
     tree: string,
     firstPort: number,
     nodeArguments: readonly string[],
-    { size = NODES.length, nodeOptions = [] }: Shape = {},
+    { size = NODES.length, processes = 1, nodeOptions = [] }: Shape = {},
   ) {
     this.#settings = settings;
     this.tree = tree;
     this.#firstPort = firstPort;
     this.nodeArguments = nodeArguments;
     this.#nodeOptions = nodeOptions;
-    this.#founders = Array.from({ length: size }, (_, i) => i + 1);
+    this.#processesOfHost = processes;
+    this.#founders = Array.from({ length: size }, (_, i) => this.#numberAt(i));
     this.#nodes = this.#founders.map((i) => this.#nodeOf(i));
   }
 
@@ -65,8 +69,9 @@ export class SoakCluster {
     tree: string,
     firstPort: number,
     nodeArguments: readonly string[],
+    shape?: Shape,
   ): Promise<SoakCluster> {
-    const cluster = new SoakCluster(settings, tree, firstPort, nodeArguments);
+    const cluster = new SoakCluster(settings, tree, firstPort, nodeArguments, shape);
     for (const node of cluster.nodes) cluster.startNode(node);
     const children = cluster.nodes.map((node) => cluster.#processOf(node));
     const system = new DynamoDbSystem('flotilla', settings, cluster.ports, children);
@@ -90,11 +95,12 @@ export class SoakCluster {
 
   startNode(node: SoakNode): void {
     const args = argumentsOf(
-      this.#nodes.indexOf(node) + 1,
+      this.#numberAt(this.#nodes.indexOf(node)),
       this.#settings.directory,
       this.#firstPort,
       this.#founders,
     );
+    if (this.#processesOfHost > 1) args.push('--processes', `${this.#processesOfHost}`);
     const all = [...args, ...this.nodeArguments];
     const child = launchNode(`flotilla ${node.name}`, this.tree, this.#nodeOptions, all);
     if (this.memoryBytes) enter(memoryGroup(node.name, this.memoryBytes), child.pid ?? 0);
@@ -110,7 +116,7 @@ export class SoakCluster {
 
   /** Starts one more node, with an empty directory. */
   join(): SoakNode {
-    const node = this.#nodeOf(this.#nodes.length + 1);
+    const node = this.#nodeOf(this.#numberAt(this.#nodes.length));
     this.#nodes.push(node);
     this.startNode(node);
     return node;
@@ -167,6 +173,10 @@ export class SoakCluster {
   /** The output of `flotilla status --json` from one node. */
   statusBy(node: SoakNode): Promise<ClusterStatus> {
     return this.access.status(node.port);
+  }
+
+  #numberAt(index: number): number {
+    return index * this.#processesOfHost + 1;
   }
 
   #nodeOf(i: number): SoakNode {

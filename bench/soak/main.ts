@@ -10,6 +10,7 @@ import { backup, storeOf } from './backup.ts';
 import { catchUp, catchUpArguments } from './catch-up.ts';
 import { expiry } from './expiry.ts';
 import { GROW_ARGUMENTS, grow } from './grow.ts';
+import { HOSTS_ARGUMENTS, HOSTS_SHAPE, hosts } from './hosts.ts';
 import { idle } from './idle.ts';
 import { large } from './large/large.ts';
 import { largeItems } from './large-items.ts';
@@ -45,6 +46,7 @@ const PLAYS: Readonly<
   reconnect,
   'shard-move': shardMove,
   grow,
+  hosts,
   upgrade,
   away,
   large,
@@ -71,9 +73,11 @@ const NODE_ARGUMENTS: Partial<Record<Scenario, readonly string[]>> = {
   'catch-up': catchUpArguments(options),
   backup: ['--backup-store', storeOf(options)],
   grow: GROW_ARGUMENTS,
+  hosts: HOSTS_ARGUMENTS,
   races: RACES_ARGUMENTS,
 };
 const tree = options.scenario === 'upgrade' ? releasedTree(options.release) : options.tree;
-const stage = await Stage.set(options, NODE_ARGUMENTS[options.scenario], tree);
+const shape = options.scenario === 'hosts' ? HOSTS_SHAPE : undefined;
+const stage = await Stage.set(options, NODE_ARGUMENTS[options.scenario], tree, shape);
 await PLAYS[options.scenario](stage);
 process.exit(stage.verdicts.print() ? 0 : 1);

@@ -39,6 +39,8 @@ npm run soak -- SCENARIO [options]
   upgrade     three nodes of the released build --release 85d7bc4 are replaced one by one by the present one under a load on
               --items 100000, put back, and replaced for good; then authentication and TLS are switched on
   grow        two nodes join, one is drained and removed, one is killed and replaced, under a load on --items 100000
+  hosts       of three hosts with two processes each, one is killed just after the formation, and one for --seconds 10, which is
+              longer than --replace-after, under 1000 requests a second on --items 1000
   --connections 64  --share 0.5 (of the capacity, for a normal load)  --seconds N (of a phase)
   --size 256 (bytes of a value)  --data DIR  --port 9800  --tree DIR (a built source tree)`;
 
@@ -55,6 +57,7 @@ export const SCENARIOS = [
   'reconnect',
   'shard-move',
   'grow',
+  'hosts',
   'upgrade',
   'away',
   'large',
@@ -81,6 +84,7 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   reconnect: 10_000,
   'shard-move': 768_000,
   grow: 100_000,
+  hosts: 1_000,
   upgrade: 100_000,
   away: 100_000,
   large: 1,
@@ -115,6 +119,7 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   reconnect: 10,
   'shard-move': 10,
   grow: 10,
+  hosts: 10,
   upgrade: 10,
   away: 60,
   large: 8,

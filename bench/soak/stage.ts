@@ -1,6 +1,6 @@
 import { makeDirectory, type Settings } from '../settings.ts';
 import { row } from '../tables.ts';
-import { SoakCluster } from './cluster.ts';
+import { type Shape, SoakCluster } from './cluster.ts';
 import { Histogram } from './load/histogram.ts';
 import type { Keys, Load, Pace, Second, Work } from './load/load.ts';
 import { LoadProcess, type Run } from './load/load-process.ts';
@@ -34,11 +34,12 @@ export class Stage {
     options: Options,
     nodeArguments: readonly string[] = [],
     tree = options.tree,
+    shape?: Shape,
   ): Promise<Stage> {
     const { items, valueBytes, parent, port } = options;
     const directory = makeDirectory(parent);
     const settings = { table: 'soak', keys: items, valueBytes, directory };
-    const cluster = await SoakCluster.start(settings, tree, port, nodeArguments);
+    const cluster = await SoakCluster.start(settings, tree, port, nodeArguments, shape);
     return new Stage(options, settings, cluster);
   }
 

@@ -11,6 +11,9 @@ data:
     auth = true
     tls-cert = "/etc/flotilla/tls/tls.crt"
     tls-key = "/etc/flotilla/tls/tls.key"
+    # Several nodes in each pod, on the ports from 7000 on. Request a core and 2Gi for each (docs/processes.md).
+    # "auto" follows the limits of the container, and not its requests.
+    # processes = 4
     # audit-log = "/var/log/flotilla-audit"
 
     # When the cluster has formed, replace this list by `join`, with which new and emptied pods enter it.

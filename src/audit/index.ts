@@ -8,4 +8,4 @@
  */
 export { AuditLog } from './audit-log.ts';
 export { AuditFiles } from './files.ts';
-export { verifyAuditLog } from './verify.ts';
+export { missingHashText, type Verification, verifyAuditLog } from './verify.ts';

@@ -56,8 +56,12 @@ export async function verifyAuditLog(directory: string, expected?: string): Prom
     }
   }
   if (!found.last) fault(`${directory} has no records`);
-  else if (!isExpectedSeen) fault(`no record has the hash ${expected}`);
+  else if (!isExpectedSeen) fault(missingHashText(expected));
   return found;
+}
+
+export function missingHashText(expected: string | undefined): string {
+  return `no record has the hash ${expected}`;
 }
 
 function recordOf(

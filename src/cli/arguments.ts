@@ -8,6 +8,10 @@ import { splitAddress } from '../platform/index.ts';
 import { DEFAULT_ENDPOINT } from './endpoint.ts';
 import { setSender } from './send.ts';
 
+/** Each node has a connection to every other one, so that more would cost more than they bring. */
+export const PROCESSES_MAX = 64;
+export const NAME_LENGTH_MAX = 63;
+
 /** Loads the code of a command when it runs. These commands load the whole server, which would delay the others. */
 export function lazily<A extends unknown[]>(
   load: () => Promise<(...args: A) => unknown>,
@@ -54,6 +58,12 @@ export function wholeNumbers(
 ): (text: string, before?: number[]) => number[] {
   const parse = wholeNumber(low, high);
   return (text, before = []) => [...before, parse(text)];
+}
+
+export function processCount(text: string): number | 'auto' {
+  if (text === 'auto') return text;
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= PROCESSES_MAX) return Number(text);
+  throw new InvalidArgumentError(`It must be auto, or a whole number from 1 to ${PROCESSES_MAX}.`);
 }
 
 export function entries(text: string, before: readonly EntryName[] = []): readonly EntryName[] {
@@ -157,8 +167,10 @@ export function hash(text: string): string {
 }
 
 export function nodeName(text: string): string {
-  if (!/^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/.test(text)) {
-    throw new InvalidArgumentError('A name is 1 to 63 letters, digits, "_", "." or "-".');
+  if (!/^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(text) || text.length > NAME_LENGTH_MAX) {
+    throw new InvalidArgumentError(
+      `A name is 1 to ${NAME_LENGTH_MAX} letters, digits, "_", "." or "-".`,
+    );
   }
   return text;
 }

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { verifyAuditLog } from '../audit/index.ts';
+import { missingHashText, type Verification, verifyAuditLog } from '../audit/index.ts';
 import type { AuditScope } from '../http/index.ts';
 import type { ServerOptions } from '../server/index.ts';
 import { wholeNumber } from './arguments.ts';
@@ -63,20 +63,39 @@ export function addAuditCommand(program: Command): void {
     .action(verify);
 }
 
+/** The directory has the log of a host's first process, and a folder for each further one. Each log is a chain of its own. */
 async function verify(
   directory: string,
-  options: { expect?: string; json?: boolean },
+  { expect, json }: { expect?: string; json?: boolean },
 ): Promise<void> {
-  const found = await verifyAuditLog(directory, options.expect).catch((error: Error) =>
-    fail(`the audit log cannot be read: ${error.message}`),
+  const { directoryOfProcess, furtherProcessesIn } = await import('../server/index.ts');
+  const numbers = [1, ...furtherProcessesIn(directory)];
+  const logs = await Promise.all(
+    numbers.map(async (number) => {
+      const path = directoryOfProcess(directory, number);
+      const found = await verifyAuditLog(path, expect).catch((error: Error) =>
+        fail(`the audit log cannot be read: ${error.message}`),
+      );
+      return { number, path, found };
+    }),
   );
-  const { faults, first, last, lost, crashes } = found;
-  if (faults.length > 0) process.exitCode = 1;
-  if (options.json) console.log(JSON.stringify(found));
-  else if (faults.length > 0) for (const fault of faults) console.error(`flotilla: ${fault}`);
-  else {
-    console.log(`Records ${first} to ${last?.seq} are intact. The last hash is ${last?.hash}`);
-    if (lost > 0) console.log(`Records that the node could not write: ${lost}`);
-    if (crashes > 0) console.log(`Crashes, before which records may be missing: ${crashes}`);
-  }
+  // The expected hash is of one process, so that the others lack it.
+  const lacking = missingHashText(expect);
+  const isLacked = logs.every(({ found }) => found.faults.includes(lacking));
+  const [first, ...further] = logs.map((log) => {
+    const faults = log.found.faults.filter((fault) => isLacked || fault !== lacking);
+    if (faults.length > 0) process.exitCode = 1;
+    if (!json) print({ ...log.found, faults }, logs.length > 1 ? `${log.path}: ` : '');
+    return { ...(log.number > 1 && { process: log.number }), ...log.found, faults };
+  });
+  if (json) console.log(JSON.stringify({ ...first, ...(further.length > 0 && { further }) }));
+}
+
+function print({ faults, first, last, lost, crashes }: Verification, prefix: string): void {
+  for (const fault of faults) console.error(`flotilla: ${prefix}${fault}`);
+  if (faults.length > 0) return;
+  const say = (text: string) => console.log(prefix + text);
+  say(`Records ${first} to ${last?.seq} are intact. The last hash is ${last?.hash}`);
+  if (lost > 0) say(`Records that the node could not write: ${lost}`);
+  if (crashes > 0) say(`Crashes, before which records may be missing: ${crashes}`);
 }

@@ -21,6 +21,7 @@ import {
   peerAddress,
   peerAddresses,
   port,
+  processCount,
   webSites,
   wholeNumber,
   wholeNumbers,
@@ -104,7 +105,7 @@ program
 
 const start = program
   .command('start')
-  .description('run one node in the foreground')
+  .description('run the node of this machine in the foreground, or several with --processes')
   .option(
     '--config <file>',
     'TOML file with any of these options; variables such as FLOTILLA_STOP_DELAY go before it, and flags before both',
@@ -116,6 +117,12 @@ const start = program
     '--peer <host:port>',
     'address at which the other nodes reach this one',
     peerAddress,
+  )
+  .option(
+    '--processes <n>',
+    'number of nodes on this machine, or auto for one on each core; they share --http, and take the ports from --peer on (docs/processes.md)',
+    processCount,
+    1,
   )
   .addOption(
     new Option('--http-also <host:port>', 'for `dev`: a further address, where it can be had')
@@ -145,7 +152,7 @@ const start = program
   )
   .option(
     '--initial-groups <n>',
-    'number of data groups of a new cluster, given to the first node of the list (default: one for each node)',
+    'number of data groups of a new cluster, given to the first node of the list (default: one for each process)',
     wholeNumber(1, 100_000),
   )
   .option(
@@ -207,7 +214,7 @@ const start = program
   )
   .option(
     '--memory-limit <size>',
-    'the anonymous memory that the node may use, from which the sizes of its queues derive; by default 1GiB, at least 512MiB',
+    'the anonymous memory of all processes together, from which the sizes of their queues derive; for each by default 1GiB, at least 512MiB',
     memorySize,
   )
   .option(

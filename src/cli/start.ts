@@ -1,166 +1,71 @@
-import { writeSync } from 'node:fs';
-import { isatty } from 'node:tty';
-import { pino } from 'pino';
-import { withGroupBytes } from '../controller/index.ts';
-import type { EntryName } from '../group/index.ts';
-import { CONSOLE_PATH, isLoopback } from '../http/index.ts';
-import { spaceOutCollections } from '../platform/index.ts';
-import { type Server, StartError, startServer } from '../server/index.ts';
-import { type AuditFlags, auditOf } from './audit.ts';
+import { isLoopback } from '../http/index.ts';
+import { availableResources, spaceOutCollections } from '../platform/index.ts';
+import {
+  furtherProcessesIn,
+  readProcessDirectories,
+  StartError,
+  startServer,
+} from '../server/index.ts';
 import { tablesOfParent } from './dev/child.ts';
 import { fail } from './fail.ts';
-import type { StoreFlags } from './store-flags.ts';
-import { bucketsOf, storeOf } from './store-flags.ts';
-import { type TlsFlags, tlsOf } from './tls-flags.ts';
+import { type NodeLog, openLog } from './node-log.ts';
+import { planProcesses } from './processes/plan.ts';
+import { handleSignals } from './signals.ts';
+import { announce, type NodeSettings, type StartOptions, settingsOf } from './start-options.ts';
 
-export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags {
-  /** Milliseconds. */
-  readonly archiveInterval: number;
-  readonly node: string;
-  readonly data: string;
-  readonly http: string;
-  readonly httpAlso?: string;
-  readonly corsOrigins?: readonly string[];
-  readonly consoleHosts?: readonly string[];
-  readonly enforceThroughput?: boolean;
-  readonly waitForIndexes?: boolean;
-  readonly auth?: boolean;
-  readonly masterKey?: string;
-  readonly authRegion?: string;
-  readonly peer: string;
-  readonly initialCluster?: readonly { readonly name: string; readonly address: string }[];
-  readonly initialGroups?: number;
-  readonly join?: readonly string[];
-  readonly zone: string;
-  readonly admin?: string;
-  readonly connectionsPerAddress?: number;
-  /** Milliseconds. */
-  readonly replaceAfter: number;
-  /** In MiB. */
-  readonly groupSize: number;
-  /** In MiB. */
-  readonly streamSize: number;
-  readonly stopDelay: number;
-  /** Bytes. */
-  readonly memoryLimit?: number;
-  readonly maxLevel?: number;
-  readonly skipEntry?: readonly EntryName[];
-  /** The size of a segment of the log, in MiB. */
-  readonly logSegment?: number;
-}
-
-const MIB = 1024 * 1024;
-
-// Writes log lines to stderr. If a line cannot be written, because the disk is full or the terminal is gone, only this line is lost. The
-// default destination of pino throws in this case, and repeats a fatal line for ever.
-const STDERR = {
-  write(line: string): void {
-    try {
-      writeSync(2, line);
-    } catch {}
-  },
-};
-
-/** `flotilla start`: runs a node until a signal comes, or until the node cannot go on. */
+/** `flotilla start`: runs a node, or one for each of `--processes`, until a signal comes or they cannot go on. */
 export async function start(options: StartOptions): Promise<void> {
-  const log = pino({ name: 'flotilla', base: { node: options.node } }, STDERR);
-  const fatal = (error: unknown): never => {
-    log.fatal({ err: error }, 'the node stops: something that must not fail did');
-    process.exit(1);
-  };
   if (process.send) {
     // `flotilla dev` has started this node. It may be gone already, and nothing is served yet.
     if (!process.connected) return;
     process.once('disconnect', endOrphan);
   }
-  process.on('uncaughtException', fatal);
-  process.on('unhandledRejection', fatal);
-
+  const log = openLog({ node: options.node });
   if (!options.auth && !isLoopback(options.http)) {
     log.warn(
       `the API on ${options.http} is open to everybody who reaches it: there is no authentication without --auth`,
     );
   }
-  const tls = tlsOf(options);
-  if (options.auth && tls?.mode !== 'require' && !isLoopback(options.peer)) {
+  const settings = settingsOf(options);
+  if (options.auth && settings.tls?.mode !== 'require' && !isLoopback(options.peer)) {
     log.warn(`everybody who reaches ${options.peer} can act as a node, until TLS is required`);
   }
-  let server: Server;
   try {
-    server = await startServer({
-      name: options.node,
-      directory: options.data,
-      http: options.http,
-      httpAlso: options.httpAlso,
-      corsOrigins: options.corsOrigins,
-      consoleHosts: options.consoleHosts,
-      enforceThroughput: options.enforceThroughput,
-      waitForIndexes: options.waitForIndexes,
-      auth: options.auth,
-      masterKey: options.masterKey,
-      authRegion: options.authRegion,
-      peer: options.peer,
-      zone: options.zone,
-      initialCluster: options.initialCluster ?? [],
-      join: options.join ?? [],
-      replaceAfterMs: options.replaceAfter,
-      resharding: {
-        ...withGroupBytes(options.groupSize * 1024 * 1024),
-        journalBytes: options.streamSize * 1024 * 1024,
-        archiveMs: options.archiveInterval,
-      },
-      backupStore: storeOf(options),
-      buckets: bucketsOf(options),
-      stopDelayMs: options.stopDelay,
-      initialGroups: options.initialGroups,
-      admin: options.admin,
-      tls,
-      audit: auditOf(options),
-      connectionsPerAddress: options.connectionsPerAddress,
-      memoryLimit: options.memoryLimit,
-      maxLevel: options.maxLevel,
-      skippedEntries: options.skipEntry ?? [],
-      limits: options.logSegment === undefined ? {} : { logSegmentBytes: options.logSegment * MIB },
-      notReady: tablesOfParent(),
-      notice: (message) => log.info(message),
-      warn: (message, error) => log.warn({ err: error }, message),
-      refuse: fail,
-      fatal,
-    });
+    const isAlone = options.processes === 1 && furtherProcessesIn(options.data).length === 0;
+    await (isAlone ? runNode(settings, log) : runProcesses(options.processes, settings, log));
   } catch (error) {
-    if (error instanceof StartError) return fail(error.message);
-    return fatal(error);
+    if (error instanceof StartError) fail(error.message);
+    log.fatal(error);
   }
+}
 
+async function runProcesses(
+  wanted: StartOptions['processes'],
+  settings: NodeSettings,
+  log: NodeLog,
+): Promise<void> {
+  const directories = await readProcessDirectories(settings.directory);
+  const plan = planProcesses(wanted, settings, directories, availableResources());
+  const { count, memoryLimit } = plan;
+  log.notice(
+    `processes on this host: ${count}, with ${Math.floor(memoryLimit / 2 ** 20)} MiB each`,
+  );
+  if (count === 1) return runNode(wanted === 1 ? settings : { ...settings, memoryLimit }, log);
+  const { supervise } = await import('./processes/supervisor.ts');
+  await supervise(settings, plan, directories, log);
+}
+
+async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
+  const { notice, warn, fatal } = log;
+  const notReady = tablesOfParent();
+  const server = await startServer({ ...settings, notReady, notice, warn, refuse: fail, fatal });
   // This comes after the start, since V8 does not use its cache of compiled code once a flag has changed.
   spaceOutCollections();
-  let stopping = false;
-  const stop = (signal: string) => {
-    if (stopping) {
-      log.warn(`${signal} again: the node ends at once`);
-      process.exit(1);
-    }
-    stopping = true;
-    log.info(`${signal}: the node stops`);
-    server.stop().then(() => process.exit(0), fatal);
-  };
-  process.on('SIGTERM', stop);
-  process.on('SIGINT', stop);
-  // SIGHUP means that the terminal is gone. If the log goes elsewhere, as under nohup, the node goes on. Node.js would end by default.
-  if (!isatty(2)) process.on('SIGHUP', (signal) => log.info(`${signal}: the node goes on`));
-  if (tls) {
-    const hadTerminal = isatty(2);
-    process.on('SIGHUP', (signal) => {
-      if (hadTerminal && !isatty(2)) stop(signal);
-      else void server.reloadTls();
-    });
-  }
-  const scheme = tls ? 'https' : 'http';
-  // A program that waits for this line may send a signal at once.
-  log.info(`the DynamoDB API is on ${scheme}://${server.http}`);
-  // `flotilla dev` prints one URL for all its nodes.
-  if (!process.send)
-    log.info(`the console is on ${scheme}://${options.admin ?? server.http}${CONSOLE_PATH}`);
+  const stop = handleSignals(log, {
+    stop: () => void server.stop().then(() => process.exit(0), fatal),
+    reloadTls: settings.tls && (() => void server.reloadTls()),
+  });
+  announce(settings, log);
   if (!process.send) return;
   // When that process is gone, however it ended, the node stops, too.
   process.off('disconnect', endOrphan);

@@ -1,6 +1,7 @@
 import { supports } from '../levels/index.ts';
 import { groupsInUse } from './catalogue.ts';
 import { countHosts, hostsIn, secondOnHost } from './hosts.ts';
+import { leaderChain } from './leader-chain.ts';
 import { REPLICAS } from './placement.ts';
 import type {
   ClusterMap,
@@ -67,11 +68,23 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
     for (const find of evening) {
       for (let step = find(board); step; step = find(board)) board.take(step);
     }
+    if (board.hasSharedHosts) chainLeaders(board);
   }
   // Moving shards to a new group copies them three times. It comes last, so that it is left out if a drain follows the join.
   const isQuiet = board.groups.every(({ changing }) => !changing);
   if (board.followsData && isQuiet) addGroupsToLead(board);
   return board.steps;
+}
+
+function chainLeaders(board: Board): void {
+  for (;;) {
+    const groups = board.groups.filter(
+      (group) => group.id > CONTROLLER_GROUP && board.isWhole(group),
+    );
+    const chain = leaderChain(groups, (name) => board.leads(name));
+    if (chain.length === 0) return;
+    for (const handOver of chain) board.take({ kind: 'prefer', ...handOver });
+  }
 }
 
 function addGroupsToLead(board: Board): void {

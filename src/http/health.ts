@@ -30,9 +30,14 @@ export class Health {
     return performance.now() - this.#askedAt < BALANCER_MS;
   }
 
-  /** Why the node should get no requests; undefined if it should. */
+  /** Answers a load balancer with {@link obstacle}. */
   ask(): string | undefined {
     this.#askedAt = performance.now();
+    return this.obstacle();
+  }
+
+  /** Why the node should get no requests; undefined if it should. */
+  obstacle(): string | undefined {
     if (this.#isLeaving) return 'the node stops';
     const trouble = this.#trouble?.();
     if (trouble !== undefined) return trouble;

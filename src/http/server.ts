@@ -19,6 +19,7 @@ import { HttpCounters } from './metrics/counters.ts';
 import { Origins } from './origins.ts';
 import type { HttpRequest, RequestHandler } from './request.ts';
 import { requestIds } from './request-ids.ts';
+import { SharedConnections, type SharedPort } from './shared-port.ts';
 import { busy } from './transport/body.ts';
 import { ByteBudget } from './transport/byte-budget.ts';
 import { ConnectionAcceptor, type ListenerTls } from './transport/connection-acceptor.ts';
@@ -30,6 +31,8 @@ export interface HttpServerOptions
   extends Omit<DispatcherOptions, 'address' | 'origins' | 'counters' | 'health'> {
   /** `host:port`; port 0 takes a free one. */
   readonly address: string;
+  /** Set if another process listens on the address. */
+  readonly shared?: SharedPort | undefined;
   /**
    * Sites whose pages may call the API, as browsers write them: `http://localhost:5173`. There are
    * none by default (W2).
@@ -89,6 +92,7 @@ export function startHttpServer(options: HttpServerOptions): Promise<HttpServer>
 
 export interface HttpListenerOptions {
   readonly address: string;
+  readonly shared?: SharedPort | undefined;
   readonly limits?: Partial<HttpLimits>;
   readonly random: Random;
   readonly fastPath?: boolean;
@@ -106,7 +110,7 @@ export interface HttpListenerOptions {
  * The number of connections that may wait to be accepted. After a failure all clients come back at
  * once (F44). The kernel has a limit of its own.
  */
-const BACKLOG = 4096;
+export const BACKLOG = 4096;
 /** The event loop reads from all sockets in each turn. The present turn may have passed that already. */
 const READING_TURNS = 2;
 
@@ -121,6 +125,7 @@ export class HttpListener {
   /** Listeners on further addresses. They give the connections that they accept to the server. */
   readonly #others: NetServer[] = [];
   #admission: Admission<HttpRequest> | undefined;
+  #shared: SharedConnections | undefined;
   #fastPath: FastPath | undefined;
   #standardPath: StandardPath | undefined;
 
@@ -148,8 +153,8 @@ export class HttpListener {
   }
 
   async start(): Promise<HttpServer> {
-    const { random, log, handler, tls, authentication } = this.#options;
-    const address = await listen(this.#server, this.#options.address);
+    const { random, log, handler, tls, authentication, shared, address: given } = this.#options;
+    const address = shared ? given : await listen(this.#server, given);
     this.#server.on('error', (error) => log('listener failed', { error }));
     const budget = new ByteBudget(this.#limits.inFlightBytes);
     let api = this.#options.handle;
@@ -182,6 +187,7 @@ export class HttpListener {
     const acceptor = new ConnectionAcceptor({ ...parts, tls, serve });
     this.#server.on('connection', () => admission.accepted());
     this.#countConnections();
+    this.#shared = shared && new SharedConnections(shared, this.#server);
     return {
       address,
       api,
@@ -230,13 +236,16 @@ export class HttpListener {
     const { closeIdleMs, closeTimeoutMs } = this.#limits;
     this.#admission?.close();
     // Connections that wait to be accepted would be reset.
+    await this.#shared?.withdraw();
     await readSockets();
     // The `close` of node:http would also drop idle connections, on which a request may be on its way.
-    const closed = Promise.all(
-      [this.#server, ...this.#others].map(
-        (server) => new Promise((done) => NetServer.prototype.close.call(server, done)),
-      ),
-    );
+    const closed =
+      this.#shared?.closed() ??
+      Promise.all(
+        [this.#server, ...this.#others].map(
+          (server) => new Promise((done) => NetServer.prototype.close.call(server, done)),
+        ),
+      );
     // Not earlier, or clients would connect again just before the listener closes.
     this.#leave();
     const timers = [

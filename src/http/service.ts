@@ -10,6 +10,7 @@ import type { OperatorCommand } from './handlers/operator-command.ts';
 import type { Health } from './health.ts';
 import type { HttpCounters } from './metrics/counters.ts';
 import type { Metric } from './metrics/metric.ts';
+import type { ProcessReport } from './metrics/process-reports.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 
 /** Everything that the handlers of a listener can use. */
@@ -58,6 +59,8 @@ export interface Administration {
   history?(ms: number): Promise<unknown>;
   /** The metrics of the node itself, without those of HTTP and of the process. */
   metrics(): readonly Metric[];
+  /** The metrics of all processes of the host. Undefined if the node runs alone. */
+  readonly reports?: (() => Promise<readonly ProcessReport[]>) | undefined;
   /**
    * The controller's response. Undefined when there was none in time: the command may take effect or
    * not.

@@ -16,9 +16,16 @@
 export type { PeerAddress } from '../wire/index.ts';
 export { Node, type NodeStartOptions } from './node.ts';
 export type { NodeLimits, NodeOptions, NodeWatcher } from './options.ts';
-export { foreignNames } from './records/fresh-volume.ts';
-export { type Identity, openIdentity, readCluster, refuseForeign } from './records/identity.ts';
+export { folderOfProcess, foreignNames, processOfFolder } from './records/fresh-volume.ts';
+export {
+  type Identity,
+  openIdentity,
+  readCluster,
+  readIdentity,
+  refuseForeign,
+} from './records/identity.ts';
 export { quarantineAll } from './records/lost-engine.ts';
+export { readRoster } from './records/roster.ts';
 export { StartError } from './records/start-error.ts';
 export { type Consent, forgetNodes } from './repair/forget.ts';
 export type { CopyProgress } from './status/copies.ts';

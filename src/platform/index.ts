@@ -11,6 +11,7 @@ export { DirectoryLockedError } from './lock-within.ts';
 export { nodeNetwork, splitAddress } from './network.ts';
 export { openFiles, openFilesMax } from './open-files.ts';
 export { nodeRandom } from './random.ts';
+export { availableResources, type Resources } from './resources.ts';
 export {
   appendLineSync,
   readTextFile,

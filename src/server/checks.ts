@@ -23,11 +23,14 @@ const FILES_LEAST = 512;
 
 /**
  * Checks that the options say how the node gets into a cluster, and that a list of the first nodes
- * has this node at its address.
+ * has this node at its address. `isOfMember` says that another process of the host is in a cluster.
  */
-export async function checkClusterOptions(options: ServerOptions): Promise<void> {
+export async function checkClusterOptions(
+  options: Pick<ServerOptions, 'name' | 'peer' | 'directory' | 'initialCluster' | 'join'>,
+  isOfMember = false,
+): Promise<void> {
   const { name, peer, directory, initialCluster, join = [] } = options;
-  const isNew = directory === undefined || !(await isOfCluster(directory));
+  const isNew = !isOfMember && (directory === undefined || !(await isOfCluster(directory)));
   if (isNew && initialCluster.length === 0 && join.length === 0) {
     throw new StartError(
       'a node that belongs to no cluster yet needs --initial-cluster, to form one, or --join',
@@ -53,7 +56,7 @@ export async function checkClusterOptions(options: ServerOptions): Promise<void>
  * Whether the directory is that of a member of a cluster. Changes nothing, and the directory need
  * not exist.
  */
-async function isOfCluster(directory: string): Promise<boolean> {
+export async function isOfCluster(directory: string): Promise<boolean> {
   try {
     if (!isThere(directory)) return false;
     // Throws if the path is not a directory.
@@ -88,11 +91,11 @@ export function connectionsMax({ notice }: ServerOptions): number {
  * Listens on all addresses for a moment, because an address that is in use, or that two options
  * have, is the most common mistake.
  */
-export async function checkAddresses({ http, peer, admin }: ServerOptions): Promise<void> {
+export async function checkAddresses(addresses: readonly (string | undefined)[]): Promise<void> {
   const listeners: Listener[] = [];
   try {
-    for (const address of [http, peer, ...(admin === undefined ? [] : [admin])]) {
-      listeners.push(await tryToListen(address));
+    for (const address of addresses) {
+      if (address !== undefined) listeners.push(await tryToListen(address));
     }
   } finally {
     await Promise.all(listeners.map((listener) => listener.close()));
@@ -106,6 +109,10 @@ async function tryToListen(address: string): Promise<Listener> {
       return { onOpen: () => {}, onData: () => {}, onClose: () => {} };
     });
   } catch (error) {
-    throw new StartError(`can not listen on ${address}: ${reasonOf(error)}`);
+    throw cannotListen(address, error);
   }
+}
+
+export function cannotListen(address: string, error: unknown): StartError {
+  return new StartError(`can not listen on ${address}: ${reasonOf(error)}`);
 }

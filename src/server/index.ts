@@ -8,7 +8,14 @@
  */
 export { StartError } from '../node/index.ts';
 export { storeInMemory } from './backup-store.ts';
+export { cannotListen, checkAddresses, checkClusterOptions } from './checks.ts';
 export { MemoryStorage } from './memory-storage.ts';
 export type { ServerOptions } from './options.ts';
-export { type Server, startServer } from './start-server.ts';
+export {
+  directoryOfProcess,
+  furtherProcessesIn,
+  type ProcessDirectory,
+  readProcessDirectories,
+} from './process-directories.ts';
+export { type Server, type ServerState, startServer } from './start-server.ts';
 export type { TlsOptions } from './tls.ts';

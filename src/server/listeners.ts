@@ -77,6 +77,7 @@ export async function startListeners(
   const api = await startHttpServer({
     ...common,
     address: options.http,
+    shared: options.shared?.api,
     tls: tls?.api,
     corsOrigins: options.corsOrigins,
     handle: (request) => handle(request, context),
@@ -97,6 +98,7 @@ export async function startListeners(
     const alone = await startHttpServer({
       ...common,
       address: options.admin,
+      shared: options.shared?.admin,
       tls: tls?.admin,
       handle: () => Promise.resolve(errorResponse(notHere)),
       administration,

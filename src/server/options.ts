@@ -1,5 +1,5 @@
 import type { Engine } from '../engine/index.ts';
-import type { Audit } from '../http/index.ts';
+import type { Audit, ProcessReport, SharedPort } from '../http/index.ts';
 import type { StoreOptions } from '../object-store/index.ts';
 import type { BackupStore, Clock, Disk, Network } from '../ports/index.ts';
 import type { ServiceOptions } from '../service/index.ts';
@@ -40,6 +40,8 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
    * with the API.
    */
   readonly admin: string | undefined;
+  /** Set if the host runs several nodes, whose supervisor listens on `http` and `admin`. */
+  readonly shared?: SharedHost | undefined;
   /** Undefined leaves all connections plain. */
   readonly tls?: TlsOptions | undefined;
   readonly audit?: AuditOptions | undefined;
@@ -59,6 +61,15 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly wrapClock?: (clock: Clock) => Clock;
   readonly wrapNetwork?: (network: Network) => Network;
   readonly wrapEngine?: (engine: Engine) => Engine;
+}
+
+export interface SharedHost {
+  /** The number of nodes on the host. Each counts on an equal part of the disk's free space. */
+  readonly processes: number;
+  readonly api: SharedPort;
+  readonly admin: SharedPort;
+  /** The metrics of all of them. */
+  reports(): Promise<readonly ProcessReport[]>;
 }
 
 export interface AuditOptions extends Omit<Audit, 'log'> {

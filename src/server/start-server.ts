@@ -7,7 +7,9 @@ import {
   certificateMetrics,
   Health,
   HttpCounters,
+  type Metric,
   nodeMetrics,
+  ownMetrics,
 } from '../http/index.ts';
 import type { Node } from '../node/index.ts';
 import { nodeClock, nodeNetwork, nodeRandom } from '../platform/index.ts';
@@ -23,6 +25,15 @@ import { loadProtection, type Protection } from './protection.ts';
 import { openStorage, type Storage } from './storage.ts';
 import type { ServerTls } from './tls.ts';
 
+/** The state of a node as far as it decides which process of a host gets connections, and how the host stops. */
+export interface ServerState {
+  /** Whether the node belongs to a cluster and knows its map. */
+  readonly hasMap: boolean;
+  readonly isReady: boolean;
+  /** Whether a load balancer has lately asked for its health. */
+  readonly isWatched: boolean;
+}
+
 export interface Server {
   /** The address of the DynamoDB API. */
   readonly http: string;
@@ -31,9 +42,12 @@ export interface Server {
   handle(request: ApiRequest): Promise<ApiResponse>;
   /**
    * Hands leadership to other nodes and serves on until load balancers know that the node goes. Then
-   * it answers the requests in flight, and makes everything durable.
+   * it answers the requests in flight, and makes everything durable. `isWatched` says that
+   * load balancers have asked another process of the host.
    */
-  stop(): Promise<void>;
+  stop(isWatched?: boolean): Promise<void>;
+  state(): ServerState;
+  metrics(): readonly Metric[];
   /** Reads the files of TLS at once. Those that are not usable cause a warning and change nothing. */
   reloadTls(): Promise<void>;
 }
@@ -48,7 +62,8 @@ type Close = () => Promise<void> | void;
 export async function startServer(options: ServerOptions): Promise<Server> {
   await checkClusterOptions(options);
   const connections = connectionsMax(options);
-  await checkAddresses(options);
+  const { http, peer, admin, shared } = options;
+  await checkAddresses(shared ? [peer] : [http, peer, admin]);
   const protection = await loadProtection(options);
   const { masterKey, tls } = protection;
   const stores = await storesOf(options);
@@ -56,7 +71,9 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   // In the order in which they were opened. They are closed in the opposite order, also if the rest
   // of the start fails.
   const opened: Close[] = [async () => storage.lock?.release()];
-  const stop = async () => {
+  let isHostWatched = false;
+  const stop = async (isWatched = false) => {
+    isHostWatched = isWatched;
     for (const close of opened.reverse()) await close();
   };
   try {
@@ -73,7 +90,11 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       (await import('./authentication.ts')).authenticationOf(masterKey, service.client, options);
     const trouble = () => options.notReady?.() ?? authentication?.trouble();
     const health = new Health(() => node.isReady, trouble);
-    const administration = { ...administrationOf(service, tls, audit), keys: authentication?.keys };
+    const administration = {
+      ...administrationOf(service, tls, audit),
+      keys: authentication?.keys,
+      reports: shared?.reports,
+    };
     const counters = new HttpCounters(node.monitor.slowRequests);
     opened.push(sampleHistory(node.monitor, counters));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
@@ -83,7 +104,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     });
     opened.push(async () => {
       health.leave();
-      const delayMs = health.isWatched ? (options.stopDelayMs ?? 0) : 0;
+      const delayMs = health.isWatched || isHostWatched ? (options.stopDelayMs ?? 0) : 0;
       // Without a load balancer, clients would only connect to this node again, and a connection
       // that is being made when the listener closes is reset.
       if (delayMs > 0) for (const listener of listeners) listener.leave();
@@ -99,6 +120,12 @@ export async function startServer(options: ServerOptions): Promise<Server> {
           address: options.http,
         }),
       stop,
+      state: () => ({
+        hasMap: node.map.number > 0,
+        isReady: health.obstacle() === undefined,
+        isWatched: health.isWatched,
+      }),
+      metrics: () => ownMetrics({ administration, counters }),
       reloadTls: async () => tls?.reload(),
     };
   } catch (error) {

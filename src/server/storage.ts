@@ -57,7 +57,7 @@ function inMemory(memory: MemoryStorage): Storage {
 
 async function openDirectory(
   directory: string,
-  { name, wrapDisk, notice, memoryLimit }: ServerOptions,
+  { name, wrapDisk, notice, memoryLimit, shared }: ServerOptions,
 ): Promise<Storage> {
   makeDirectories(directory);
   // Must come before the lock, which leaves files in the directory.
@@ -70,6 +70,7 @@ async function openDirectory(
   const openEngine = () =>
     openLmdb(join(directory, 'engine'), {
       notice,
+      diskShare: 1 / (shared?.processes ?? 1),
       readersBytes: budgetsOf(memoryLimit).readerThreads,
       onDamaged: async (found) => {
         notice(`${found}: it is set aside, and every replica here begins anew`);
@@ -79,7 +80,7 @@ async function openDirectory(
   return { disk, lock, limits: {}, openEngine };
 }
 
-/** What the file system has put into a volume, such as root's lost+found, is never opened. */
+/** What the file system has put into a volume, such as root's lost+found, is never opened. Nor are the folders of other processes. */
 function inaccessibleIn(directory: string): string | undefined {
   return inaccessible(directory, (name) => foreignNames([name]).length > 0);
 }

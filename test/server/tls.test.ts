@@ -37,7 +37,7 @@ test('[SEC-T1] every listener has TLS, the API with its own certificate, and exp
   const files = inner.filesOf('n1');
   await expect(startServer({ ...options, tls: { ...files, key } })).rejects.toThrow(StartError);
   const server = await startServer({ ...options, tls: { ...files, api: { cert, key } } });
-  onTestFinished(server.stop);
+  onTestFinished(() => server.stop());
   for (const port of [http, also]) expect(await get(port, '/livez', outer.ca)).toContain('200 OK');
   for (const port of [http, also, admin])
     expect(await get(port, '/livez')).toContain('requires TLS');

@@ -80,6 +80,7 @@ export interface LmdbParts {
   readonly readers: ReaderPool;
   readonly scrub: ScrubRecord;
   readonly freeBytesMin: number;
+  readonly diskShare: number;
 }
 
 interface Waiting {
@@ -99,6 +100,7 @@ export class LmdbEngine implements Engine {
   scrubPace: Pace = AT_ONCE;
   readonly ready: Promise<void>;
   readonly #file: string;
+  readonly #diskShare: number;
   readonly #root: { close(): Promise<void> };
   readonly #records: Database;
   readonly #digests: Database;
@@ -123,6 +125,7 @@ export class LmdbEngine implements Engine {
   constructor(parts: LmdbParts) {
     const { file, root, records, digests, copies, thread, readers, scrub, freeBytesMin } = parts;
     this.#file = file;
+    this.#diskShare = parts.diskShare;
     this.#root = root;
     this.#records = records;
     this.#digests = digests;
@@ -234,7 +237,7 @@ export class LmdbEngine implements Engine {
   }
 
   async freeSpace(): Promise<number> {
-    const free = await freeBytes(dirname(this.#file));
+    const free = Math.floor(this.#diskShare * (await freeBytes(dirname(this.#file))));
     if (free >= PLENTY_BYTES || !this.#open || this.#failure) return free;
     try {
       return free + this.#freePages.freeSpace(this.#records.getStats());

@@ -25,6 +25,8 @@ export interface LmdbOptions {
    * damaged environment is refused.
    */
   readonly onDamaged?: (found: string) => Promise<void>;
+  /** The part of the file system's free space that `freeSpace` counts, if other engines fill it, too. The default is 1. */
+  readonly diskShare?: number;
   /** The memory that the threads which fetch pages may take, in bytes. */
   readonly readersBytes?: number;
   /** Logs one line for the operator. */
@@ -74,6 +76,7 @@ export async function openLmdb(directory: string, options: LmdbOptions = {}): Pr
       readers,
       scrub,
       freeBytesMin,
+      diskShare: options.diskShare ?? 1,
     });
     await engine.ready;
     return engine;

@@ -1,16 +1,23 @@
 import { performance } from 'node:perf_hooks';
 import { counter, EXPOSITION_TYPE, exposition, gauge, type Metric } from '../metrics/metric.ts';
+import { metricsOfHost } from '../metrics/process-reports.ts';
 import { textReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
 
-/** Everything that this node measures, for Prometheus. No other node is asked. */
-export async function metrics(
-  _: HttpRequest,
-  { administration, counters }: AdminService,
-): Promise<HttpReply> {
-  const all = [...counters.metrics(), ...administration.metrics(), ...processMetrics()];
+/** Everything that the nodes of this host measure, for Prometheus. No other host is asked. */
+export async function metrics(_: HttpRequest, service: AdminService): Promise<HttpReply> {
+  const { reports } = service.administration;
+  const all = reports ? metricsOfHost(await reports()) : ownMetrics(service);
   return { ...textReply(200, await exposition(all)), contentType: EXPOSITION_TYPE };
+}
+
+/** Everything that this process measures. */
+export function ownMetrics({
+  administration,
+  counters,
+}: Pick<AdminService, 'administration' | 'counters'>): readonly Metric[] {
+  return [...counters.metrics(), ...administration.metrics(), ...processMetrics()];
 }
 
 /**

@@ -12,7 +12,19 @@ const OF_THE_SYSTEM: readonly RegExp[] = [
   /^(System Volume Information|\$RECYCLE\.BIN)$/, // Windows
 ];
 
-/** The names that neither a file system nor a desktop puts there. A directory that has one is not empty. */
+/** The name of the folder in which a further process of the host has its own data directory. */
+export function folderOfProcess(number: number): string {
+  return `process-${number}`;
+}
+
+/** The number of the further process that has a folder of this name. Undefined for any other name. */
+export function processOfFolder(name: string): number | undefined {
+  const number = Number(/^process-([1-9]\d?)$/.exec(name)?.[1]);
+  return number > 1 ? number : undefined;
+}
+
+/** The names that no file system, desktop or other process of the host puts there. A directory that has one is not empty. */
 export function foreignNames(names: readonly string[]): readonly string[] {
-  return names.filter((name) => !OF_THE_SYSTEM.some((pattern) => pattern.test(name)));
+  const isOfSystem = (name: string) => OF_THE_SYSTEM.some((pattern) => pattern.test(name));
+  return names.filter((name) => !isOfSystem(name) && processOfFolder(name) === undefined);
 }

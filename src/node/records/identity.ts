@@ -70,6 +70,10 @@ export async function refuseForeign(disk: Disk): Promise<void> {
   }
 }
 
+export async function readIdentity(disk: Disk): Promise<Identity | undefined> {
+  return (await readRecord(disk, IDENTITY_FILE)) as Identity | undefined;
+}
+
 /** Returns the identity of the directory. An empty directory gets a new one. */
 export async function openIdentity(
   disk: Disk,
@@ -77,7 +81,7 @@ export async function openIdentity(
   name: string,
   levelMax = NEWEST_LEVEL,
 ): Promise<Identity> {
-  const found = (await readRecord(disk, IDENTITY_FILE)) as Identity | undefined;
+  const found = await readIdentity(disk);
   if (found) {
     const level = levelOf(found);
     if (level < FIRST_LEVEL || level > NEWEST_LEVEL) {

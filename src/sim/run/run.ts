@@ -104,7 +104,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     ...drawStreams(new SimRandom(seed, 'streams')),
     ...drawBackups(new SimRandom(seed, 'backups')),
   });
-  const drawn = withHosts(plain, options.faults, given, new SimRandom(seed, 'hosts'));
+  const drawn = withHosts(plain, options.faults, given, new SimRandom(seed, 'nodes of hosts'));
   const { logSegmentBytes, memtableBytes, splitBytes, splitPerSecond } = drawn;
   const { listedMax, retryBlockBytes, sliceItems, uncommittedBytesMax, entryLifeMs } = drawn;
   const isBounded = new SimRandom(seed, 'group size').once(4);

@@ -1,0 +1,109 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { fileURLToPath } from 'node:url';
+import type { Metric } from '../../http/index.ts';
+import type { ServerState } from '../../server/index.ts';
+import type { NodeSettings } from '../start-options.ts';
+import type { FromProcess, ToProcess } from './messages.ts';
+
+/** All bundles of the command line are in one folder. */
+const PROGRAM = fileURLToPath(new URL('./process-main.js', import.meta.url));
+/** A process that has missed this many heartbeats gets connections only if no other one can take them. */
+const SILENT_TICKS = 3;
+/** After this many it is killed. Health checks reach the other processes, so that nothing outside would restart it. */
+const HUNG_TICKS = 60;
+const MEASURE_MS_MAX = 2_000;
+
+export interface ChildEvents {
+  /** Called after the child has taken note of the message. */
+  onMessage(message: FromProcess): void;
+  /** Called once, after the last message. `how` is the exit code, the signal, or the reason why it could not be started. */
+  onExit(how: string): void;
+}
+
+/** One run of one process, as its supervisor sees it. */
+export class Child {
+  /** Undefined until its node has started. */
+  state: ServerState | undefined;
+  /** The reason with which it has ended itself. */
+  refusal: string | undefined;
+  readonly #process: ChildProcess;
+  readonly #measuring = new Map<number, (metrics?: readonly Metric[]) => void>();
+  #measurements = 0;
+  #silentTicks = 0;
+
+  constructor(settings: NodeSettings, processes: number, { onMessage, onExit }: ChildEvents) {
+    // The name is only for lists of processes.
+    this.#process = fork(PROGRAM, [settings.name], {
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      serialization: 'advanced',
+    });
+    let failure: string | undefined;
+    this.#process.on('error', ({ message }) => {
+      failure ??= message;
+    });
+    this.#process.on('message', (message: FromProcess) => {
+      this.#note(message);
+      onMessage(message);
+    });
+    this.#process.once('close', (code, signal) => {
+      for (const settle of this.#measuring.values()) settle();
+      onExit(this.pid === undefined ? `${failure}` : `${signal ?? code}`);
+    });
+    this.send({ kind: 'start', settings, processes });
+  }
+
+  get pid(): number | undefined {
+    return this.#process.pid;
+  }
+
+  /** Connections go to the processes with the highest rank. 0 means that it cannot take any. */
+  get rank(): number {
+    if (!this.state || !this.#process.connected) return 0;
+    if (this.#silentTicks > SILENT_TICKS) return 1;
+    return 2 + Number(this.state.hasMap) + Number(this.state.isReady);
+  }
+
+  /** The socket stays open here, too. A message to a process that has ended is lost, and `onExit` follows. */
+  send(message: ToProcess, socket?: Socket): void {
+    if (this.#process.connected) this.#process.send(message, socket, { keepOpen: true }, () => {});
+  }
+
+  /** A node that is still starting ends at once, as it would alone. */
+  stop(isWatched: boolean): void {
+    if (this.state) this.send({ kind: 'stop', isWatched });
+    else this.#process.kill('SIGTERM');
+  }
+
+  kill(): void {
+    this.#process.kill('SIGKILL');
+  }
+
+  /** Must be called once for each heartbeat. Returns true when the process is found to hang. A stall of the caller counts as one tick. */
+  tick(): boolean {
+    return this.state !== undefined && ++this.#silentTicks === HUNG_TICKS;
+  }
+
+  /** Resolves with undefined if the process does not respond in time. */
+  measure(): Promise<readonly Metric[] | undefined> {
+    if (this.rank <= 1) return Promise.resolve(undefined);
+    return new Promise((resolve) => {
+      const id = ++this.#measurements;
+      const settle = (metrics?: readonly Metric[]) => {
+        clearTimeout(timer);
+        this.#measuring.delete(id);
+        resolve(metrics);
+      };
+      const timer = setTimeout(settle, MEASURE_MS_MAX);
+      this.#measuring.set(id, settle);
+      this.send({ kind: 'measure', id });
+    });
+  }
+
+  #note(message: FromProcess): void {
+    this.#silentTicks = 0;
+    if (message.kind === 'state') this.state = message.state;
+    else if (message.kind === 'refused') this.refusal = message.reason;
+    else if (message.kind === 'measured') this.#measuring.get(message.id)?.(message.metrics);
+  }
+}

@@ -1,0 +1,36 @@
+import type { Metric, ProcessReport } from '../../http/index.ts';
+import type { ServerState } from '../../server/index.ts';
+import type { NodeSettings } from '../start-options.ts';
+
+// The messages between the supervisor and its processes, which are always of the same build.
+
+/** The listeners that the processes share. */
+export type PortName = 'api' | 'admin';
+
+/** A process that runs sends its state at least this often, in milliseconds. */
+export const HEARTBEAT_MS = 1_000;
+
+export type ToProcess =
+  /** The first message. `processes` is their number on this host. */
+  | { readonly kind: 'start'; readonly settings: NodeSettings; readonly processes: number }
+  /** Comes with a socket, and is answered with `taken`. */
+  | { readonly kind: 'connection'; readonly port: PortName; readonly id: number }
+  /** Answers `withdraw`: no further connection will come. */
+  | { readonly kind: 'withdrawn'; readonly port: PortName }
+  /** `isWatched`: a load balancer has lately asked some process of the host for its health. */
+  | { readonly kind: 'stop'; readonly isWatched: boolean }
+  | { readonly kind: 'reload-tls' }
+  /** Is answered with `state` and `measured`. */
+  | { readonly kind: 'measure'; readonly id: number }
+  | { readonly kind: 'gathered'; readonly id: number; readonly reports: readonly ProcessReport[] };
+
+export type FromProcess =
+  /** The first one says that the node has started. */
+  | { readonly kind: 'state'; readonly state: ServerState }
+  | { readonly kind: 'taken'; readonly port: PortName; readonly id: number }
+  | { readonly kind: 'withdraw'; readonly port: PortName }
+  /** The process exits, for a reason that a node alone would print. */
+  | { readonly kind: 'refused'; readonly reason: string }
+  /** Asks for the metrics of all processes, and is answered with `gathered`. */
+  | { readonly kind: 'gather'; readonly id: number }
+  | { readonly kind: 'measured'; readonly id: number; readonly metrics: readonly Metric[] };

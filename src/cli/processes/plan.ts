@@ -1,0 +1,134 @@
+import { DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from '../../budgets/index.ts';
+import { nodeOfProcess } from '../../controller/index.ts';
+import { levelFor, NEWEST_LEVEL, supports } from '../../levels/index.ts';
+import { type Resources, splitAddress } from '../../platform/index.ts';
+import { directoryOfProcess, type ProcessDirectory, StartError } from '../../server/index.ts';
+import { NAME_LENGTH_MAX, PROCESSES_MAX } from '../arguments.ts';
+import type { NodeSettings } from '../start-options.ts';
+
+// How many processes a host runs, and the settings of each. All functions are pure.
+
+const MIB = 1024 * 1024;
+const PORT_MAX = 65_535;
+/** The processes get this part of the memory by default. The rest is the page cache of their engines. */
+const MEMORY_SHARE = 1 / 2;
+
+export interface Plan {
+  readonly count: number;
+  /** The memory limit of each process, in bytes. */
+  readonly memoryLimit: number;
+}
+
+/** Throws `StartError` if the settings or the directories do not allow so many processes. */
+export function planProcesses(
+  wanted: number | 'auto',
+  settings: NodeSettings,
+  directories: readonly ProcessDirectory[],
+  { cores, memoryBytes }: Resources,
+): Plan {
+  const members = directories.filter(({ state }) => state === 'member').map(({ number }) => number);
+  const total = settings.memoryLimit ?? MEMORY_SHARE * memoryBytes;
+  const fitting = Math.floor(Math.min(total, memoryBytes) / MEMORY_LIMIT_MIN);
+  const count =
+    wanted === 'auto' ? Math.max(1, Math.min(cores, fitting, PROCESSES_MAX), ...members) : wanted;
+  const abandoned = members.filter((number) => number > count);
+  if (abandoned.length > 0) throw new StartError(abandonedText(settings, count, abandoned));
+  const obstacle = count > 1 ? obstacleTo(count, settings) : undefined;
+  if (obstacle !== undefined) throw new StartError(obstacle);
+  const share = Math.max(MEMORY_LIMIT_MIN, Math.floor(total / count));
+  const isGiven = settings.memoryLimit !== undefined;
+  return { count, memoryLimit: isGiven ? share : Math.min(share, DEFAULT_MEMORY_LIMIT) };
+}
+
+function abandonedText(
+  { name, directory }: NodeSettings,
+  count: number,
+  abandoned: readonly number[],
+): string {
+  const nodes = abandoned.map((number) => nodeOfProcess(name, number)).join(', ');
+  return (
+    `${directory} has the data of ${nodes}, which --processes ${count} would abandon: ` +
+    `start with --processes ${abandoned.at(-1)}, and drain and remove ${nodes} before you lower it`
+  );
+}
+
+function obstacleTo(count: number, settings: NodeSettings): string | undefined {
+  const { name, peer, initialCluster, maxLevel = NEWEST_LEVEL, memoryLimit } = settings;
+  if (!supports(maxLevel, 'hosts')) {
+    return `${count} processes need level ${levelFor('hosts')}, which --max-level ${maxLevel} excludes`;
+  }
+  if (memoryLimit !== undefined && memoryLimit < count * MEMORY_LIMIT_MIN) {
+    return `--memory-limit is for all processes together, and ${count} of them need at least ${(count * MEMORY_LIMIT_MIN) / MIB}MiB`;
+  }
+  if (nodeOfProcess(name, count).length > NAME_LENGTH_MAX) {
+    return `the name ${nodeOfProcess(name, count)} would have more than ${NAME_LENGTH_MAX} characters: choose a shorter --node`;
+  }
+  if (peersOf(peer, count).length < count) {
+    return `${count} processes need ${count} ports from that of --peer on, and the last port is ${PORT_MAX}`;
+  }
+  for (const [i, address] of peersOf(peer, count).entries()) {
+    const node = nodeOfProcess(name, i + 1);
+    const other = initialCluster.find((one) => one.name === node || one.address === address);
+    if (i === 0 || !other) continue;
+    return `process ${i + 1} is the node ${node} at ${address}, and --initial-cluster has ${other.name} at ${other.address}: list only the first process of each host, and leave ${count} ports for each`;
+  }
+  return undefined;
+}
+
+/** The addresses of a host's processes for other nodes: the given one, and the ports that follow it. */
+export function peersOf(first: string, count: number): string[] {
+  const { port } = splitAddress(first);
+  const host = first.slice(0, first.lastIndexOf(':'));
+  const length = Math.min(count, PORT_MAX - port + 1);
+  return Array.from({ length }, (_, i) => (i === 0 ? first : `${host}:${port + i}`));
+}
+
+/** The settings of one process. `directories` must be up to date, since they decide how it finds its cluster. */
+export function settingsOfProcess(
+  number: number,
+  settings: NodeSettings,
+  { count, memoryLimit }: Plan,
+  directories: readonly ProcessDirectory[],
+): NodeSettings {
+  const { name, directory, peer, audit } = settings;
+  return {
+    ...settings,
+    name: nodeOfProcess(name, number),
+    processOf: number === 1 ? undefined : name,
+    directory: directoryOfProcess(directory, number),
+    peer: peersOf(peer, count)[number - 1] as string,
+    memoryLimit,
+    audit: audit && {
+      ...audit,
+      directory: directoryOfProcess(audit.directory, number),
+      budgetBytes: Math.floor(audit.budgetBytes / count),
+    },
+    ...wayIntoCluster(number, settings, count, directories),
+  };
+}
+
+function wayIntoCluster(
+  number: number,
+  { peer, initialCluster, initialGroups, join = [] }: NodeSettings,
+  count: number,
+  directories: readonly ProcessDirectory[],
+): Partial<NodeSettings> {
+  const known = directories.filter(({ state }) => state !== 'new').map((one) => one.number);
+  if (known.includes(number)) {
+    // A member needs these only if all hosts have moved. Then it has to find the further processes of the others, too.
+    return {
+      initialCluster: initialCluster.flatMap(({ name, address }) =>
+        peersOf(address, count).map((at, i) => ({ name: nodeOfProcess(name, i + 1), address: at })),
+      ),
+      join: join.flatMap((address) => peersOf(address, count)),
+    };
+  }
+  if (number === 1 && known.length === 0) {
+    // The first processes form the cluster with groups for all, so that the first tables have shards for all.
+    return { initialGroups: initialGroups ?? (initialCluster.length * count || undefined) };
+  }
+  // This includes a first process that has lost its directory: it must not form a second cluster beside that of the others.
+  const siblings = peersOf(peer, count).filter((_, i) => i === 0 || known.includes(i + 1));
+  const listed = initialCluster.map(({ address }) => address);
+  return { initialCluster: [], join: [...new Set([...siblings, ...listed, ...join])] };
+}

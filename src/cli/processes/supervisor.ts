@@ -1,0 +1,267 @@
+import { nodeOfProcess } from '../../controller/index.ts';
+import type { ProcessReport } from '../../http/index.ts';
+import {
+  cannotListen,
+  checkAddresses,
+  checkClusterOptions,
+  directoryOfProcess,
+  type ProcessDirectory,
+  readProcessDirectories,
+  StartError,
+} from '../../server/index.ts';
+import { fail } from '../fail.ts';
+import type { NodeLog } from '../node-log.ts';
+import { handleSignals } from '../signals.ts';
+import { announce, type NodeSettings } from '../start-options.ts';
+import { Child } from './child.ts';
+import { Distributor } from './distributor.ts';
+import { type FromProcess, HEARTBEAT_MS, type PortName } from './messages.ts';
+import { type Plan, peersOf, settingsOfProcess } from './plan.ts';
+
+/** The pause before a restart doubles from the first value to the second one, in milliseconds. */
+const BACKOFF_MS = [100, 10_000] as const;
+/** After a run of this length, the next pause is the shortest one again. Milliseconds. */
+const STABLE_MS = 30_000;
+/** Matches the refusals of a node that an operator has removed, whichever build has worded them. */
+const REMOVED = /was removed from (the )?cluster/;
+
+/** One process of the host, through all its restarts. */
+interface Slot {
+  readonly number: number;
+  readonly name: string;
+  child: Child | undefined;
+  /** Whether its node has ever started under this supervisor. Its options, addresses and directory were right then. */
+  hasStarted: boolean;
+  isMember: boolean;
+  isRemoved: boolean;
+  launches: number;
+  /** The number of short runs in a row. */
+  failures: number;
+}
+
+/**
+ * Runs the processes of a host until a signal comes (O3). Rejects with `StartError` before anything is started if the options do not fit.
+ * The supervisor holds no data and reads no request. Its processes end with it, however it ends.
+ */
+export async function supervise(
+  settings: NodeSettings,
+  plan: Plan,
+  directories: readonly ProcessDirectory[],
+  log: NodeLog,
+): Promise<void> {
+  const { http, peer, admin } = settings;
+  await checkClusterOptions(
+    settings,
+    directories.some(({ state }) => state !== 'new'),
+  );
+  await checkAddresses([http, ...peersOf(peer, plan.count), admin]);
+  new Supervisor(settings, plan, directories, log).start();
+}
+
+class Supervisor {
+  readonly #settings: NodeSettings;
+  readonly #plan: Plan;
+  readonly #log: NodeLog;
+  readonly #slots: readonly Slot[];
+  readonly #ports: Readonly<Record<PortName, Distributor>>;
+  #isListening = false;
+  #isStopping = false;
+  #hasFailed = false;
+  /** The line with which the supervisor exits when its processes have stopped. */
+  #refusal: string | undefined;
+
+  constructor(
+    settings: NodeSettings,
+    plan: Plan,
+    directories: readonly ProcessDirectory[],
+    log: NodeLog,
+  ) {
+    this.#settings = settings;
+    this.#plan = plan;
+    this.#log = log;
+    this.#slots = Array.from({ length: plan.count }, (_, i) => ({
+      number: i + 1,
+      name: nodeOfProcess(settings.name, i + 1),
+      child: undefined,
+      hasStarted: false,
+      isMember: directories.some(({ number, state }) => number === i + 1 && state !== 'new'),
+      isRemoved: false,
+      launches: 0,
+      failures: 0,
+    }));
+    const children = () => this.#children;
+    this.#ports = {
+      api: new Distributor('api', children),
+      admin: new Distributor('admin', children),
+    };
+  }
+
+  start(): void {
+    const reloadTls = () => {
+      for (const child of this.#children) child.send({ kind: 'reload-tls' });
+    };
+    handleSignals(this.#log, {
+      stop: () => this.#stop(this.#children.some(({ state }) => state?.isWatched)),
+      reloadTls: this.#settings.tls && reloadTls,
+    });
+    // This also reaches a process that is stopped or busy, and would not notice that its supervisor is gone.
+    process.on('exit', () => {
+      for (const child of this.#children) child.kill();
+    });
+    setInterval(() => this.#tick(), HEARTBEAT_MS);
+    // New processes wait until one has started, so that a mistake in the options leaves no folders behind.
+    for (const slot of this.#slots) if (slot.number === 1 || slot.isMember) this.#launch(slot);
+  }
+
+  get #children(): Child[] {
+    return this.#slots.flatMap(({ child }) => child ?? []);
+  }
+
+  #launch(slot: Slot): void {
+    slot.launches++;
+    // An operator may have deleted a directory since the last launch.
+    readProcessDirectories(this.#settings.directory).then(
+      (directories) => this.#spawn(slot, directories),
+      (error: unknown) => {
+        if (!(error instanceof StartError)) throw error;
+        if (!this.#isStopping) this.#onRefusal(slot, error.message);
+      },
+    );
+  }
+
+  #spawn(slot: Slot, directories: readonly ProcessDirectory[]): void {
+    if (this.#isStopping) return;
+    const settings = settingsOfProcess(slot.number, this.#settings, this.#plan, directories);
+    slot.isMember = directories.some((one) => one.number === slot.number && one.state !== 'new');
+    const beganAt = performance.now();
+    const child: Child = new Child(settings, this.#plan.count, {
+      onMessage: (message) => this.#onMessage(slot, child, message),
+      onExit: (how) => {
+        if (performance.now() - beganAt >= STABLE_MS) slot.failures = 0;
+        this.#onExit(slot, child, how);
+      },
+    });
+    slot.child = child;
+    this.#log.log.info({ pid: child.pid }, `process ${slot.name} starts`);
+  }
+
+  #onMessage(slot: Slot, child: Child, message: FromProcess): void {
+    switch (message.kind) {
+      case 'state':
+        slot.hasStarted = true;
+        slot.isMember ||= message.state.hasMap;
+        if (!this.#isListening && !this.#isStopping) void this.#listen();
+        for (const port of Object.values(this.#ports)) port.distribute();
+        break;
+      case 'taken':
+        this.#ports[message.port].onTaken(child, message.id);
+        break;
+      case 'withdraw':
+        this.#ports[message.port].onWithdraw(child);
+        break;
+      case 'gather':
+        void this.#gather().then((reports) =>
+          child.send({ kind: 'gathered', id: message.id, reports }),
+        );
+        break;
+      case 'refused':
+      case 'measured':
+        break;
+    }
+  }
+
+  /** Like a node alone, the host refuses connections until it can answer them. */
+  async #listen(): Promise<void> {
+    this.#isListening = true;
+    const { http: api, admin } = this.#settings;
+    for (const [port, address] of [
+      ['api', api],
+      ['admin', admin],
+    ] as const) {
+      if (address === undefined) continue;
+      try {
+        await this.#ports[port].listen(address, (error) =>
+          this.#log.warn('listener failed', error),
+        );
+      } catch (error) {
+        return this.#refuse(cannotListen(address, error).message);
+      }
+    }
+    for (const slot of this.#slots) if (slot.launches === 0) this.#launch(slot);
+    announce(this.#settings, this.#log);
+  }
+
+  #gather(): Promise<ProcessReport[]> {
+    const slots = this.#slots.filter(({ isRemoved }) => !isRemoved);
+    return Promise.all(
+      slots.map(async ({ name, launches, child }) => ({
+        name,
+        restarts: Math.max(0, launches - 1),
+        metrics: await child?.measure(),
+      })),
+    );
+  }
+
+  #tick(): void {
+    for (const { name, child } of this.#slots) {
+      if (!child?.tick()) continue;
+      this.#log.warn(`process ${name} has not responded for a minute, and is killed`);
+      child.kill();
+    }
+    for (const port of Object.values(this.#ports)) port.tick();
+  }
+
+  #onExit(slot: Slot, child: Child, how: string): void {
+    slot.child = undefined;
+    for (const port of Object.values(this.#ports)) port.onExit(child);
+    if (this.#isStopping) {
+      // A node that was still starting has ended by the signal.
+      this.#hasFailed ||= child.state !== undefined && how !== '0';
+      this.#exitIfStopped();
+    } else if (child.refusal === undefined) {
+      this.#restart(slot, `has ended with ${how}`);
+    } else {
+      this.#onRefusal(slot, child.refusal);
+    }
+  }
+
+  /** A mistake that shows at the start ends the host. A later refusal concerns one node, as long as another one serves the cluster. */
+  #onRefusal(slot: Slot, reason: string): void {
+    slot.isRemoved = REMOVED.test(reason);
+    const isAlone = !this.#slots.some(({ child, isMember }) => child && isMember);
+    if (isAlone || !(slot.hasStarted || slot.isRemoved)) {
+      this.#refuse(slot.number === 1 ? reason : `process ${slot.name}: ${reason}`);
+    } else if (slot.isRemoved) {
+      const directory = directoryOfProcess(this.#settings.directory, slot.number);
+      this.#log.warn(`process ${slot.name} with ${directory} is not started again: ${reason}`);
+    } else {
+      this.#restart(slot, `cannot go on (${reason})`);
+    }
+  }
+
+  #restart(slot: Slot, what: string): void {
+    const [first, longest] = BACKOFF_MS;
+    const ms = Math.min(longest, first * 2 ** slot.failures++);
+    this.#log.warn(`process ${slot.name} ${what}; it is started again in ${ms} ms`);
+    setTimeout(() => this.#launch(slot), ms);
+  }
+
+  #refuse(reason: string): void {
+    this.#refusal ??= reason;
+    this.#stop(false);
+  }
+
+  #stop(isWatched: boolean): void {
+    if (this.#isStopping) return;
+    this.#isStopping = true;
+    for (const child of this.#children) child.stop(isWatched);
+    for (const port of Object.values(this.#ports)) port.end();
+    this.#exitIfStopped();
+  }
+
+  #exitIfStopped(): void {
+    if (this.#children.length > 0) return;
+    if (this.#refusal !== undefined) fail(this.#refusal);
+    process.exit(Number(this.#hasFailed));
+  }
+}

@@ -1,0 +1,36 @@
+import { isatty } from 'node:tty';
+import type { NodeLog } from './node-log.ts';
+
+export interface Running {
+  /** Stops in good order, and ends the process. */
+  stop(): void;
+  /** Undefined without TLS. */
+  readonly reloadTls: (() => void) | undefined;
+}
+
+/** Handles the signals of `flotilla start`. Returns a function that acts like SIGTERM, and logs the reason that it is given. */
+export function handleSignals({ log }: NodeLog, running: Running): (reason: string) => void {
+  let stopping = false;
+  const stop = (signal: string) => {
+    if (stopping) {
+      log.warn(`${signal} again: the node ends at once`);
+      process.exit(1);
+    }
+    stopping = true;
+    log.info(`${signal}: the node stops`);
+    running.stop();
+  };
+  process.on('SIGTERM', stop);
+  process.on('SIGINT', stop);
+  // SIGHUP means that the terminal is gone. If the log goes elsewhere, as under nohup, the node goes on. Node.js would end by default.
+  if (!isatty(2)) process.on('SIGHUP', (signal) => log.info(`${signal}: the node goes on`));
+  const { reloadTls } = running;
+  if (reloadTls) {
+    const hadTerminal = isatty(2);
+    process.on('SIGHUP', (signal) => {
+      if (hadTerminal && !isatty(2)) stop(signal);
+      else reloadTls();
+    });
+  }
+  return stop;
+}

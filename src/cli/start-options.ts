@@ -1,0 +1,99 @@
+import { withGroupBytes } from '../controller/index.ts';
+import type { EntryName } from '../group/index.ts';
+import { CONSOLE_PATH } from '../http/index.ts';
+import type { ServerOptions } from '../server/index.ts';
+import { type AuditFlags, auditOf } from './audit.ts';
+import type { NodeLog } from './node-log.ts';
+import { bucketsOf, type StoreFlags, storeOf } from './store-flags.ts';
+import { type TlsFlags, tlsOf } from './tls-flags.ts';
+
+export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags {
+  /** Milliseconds. */
+  readonly archiveInterval: number;
+  readonly node: string;
+  readonly data: string;
+  readonly processes: number | 'auto';
+  readonly http: string;
+  readonly httpAlso?: string;
+  readonly corsOrigins?: readonly string[];
+  readonly consoleHosts?: readonly string[];
+  readonly enforceThroughput?: boolean;
+  readonly waitForIndexes?: boolean;
+  readonly auth?: boolean;
+  readonly masterKey?: string;
+  readonly authRegion?: string;
+  readonly peer: string;
+  readonly initialCluster?: readonly { readonly name: string; readonly address: string }[];
+  readonly initialGroups?: number;
+  readonly join?: readonly string[];
+  readonly zone: string;
+  readonly admin?: string;
+  readonly connectionsPerAddress?: number;
+  /** Milliseconds. */
+  readonly replaceAfter: number;
+  /** In MiB. */
+  readonly groupSize: number;
+  /** In MiB. */
+  readonly streamSize: number;
+  readonly stopDelay: number;
+  /** Bytes. */
+  readonly memoryLimit?: number;
+  readonly maxLevel?: number;
+  readonly skipEntry?: readonly EntryName[];
+  /** The size of a segment of the log, in MiB. */
+  readonly logSegment?: number;
+}
+
+/** The options of a node that are plain data, and can be sent to another process. */
+export interface NodeSettings extends Omit<ServerOptions, 'notice' | 'warn' | 'refuse' | 'fatal'> {
+  readonly directory: string;
+}
+
+const MIB = 1024 * 1024;
+
+/** Ends the process with one line if flags do not fit together. */
+export function settingsOf(options: StartOptions): NodeSettings {
+  return {
+    name: options.node,
+    directory: options.data,
+    http: options.http,
+    httpAlso: options.httpAlso,
+    corsOrigins: options.corsOrigins,
+    consoleHosts: options.consoleHosts,
+    enforceThroughput: options.enforceThroughput,
+    waitForIndexes: options.waitForIndexes,
+    auth: options.auth,
+    masterKey: options.masterKey,
+    authRegion: options.authRegion,
+    peer: options.peer,
+    zone: options.zone,
+    initialCluster: options.initialCluster ?? [],
+    join: options.join ?? [],
+    replaceAfterMs: options.replaceAfter,
+    resharding: {
+      ...withGroupBytes(options.groupSize * 1024 * 1024),
+      journalBytes: options.streamSize * 1024 * 1024,
+      archiveMs: options.archiveInterval,
+    },
+    backupStore: storeOf(options),
+    buckets: bucketsOf(options),
+    stopDelayMs: options.stopDelay,
+    initialGroups: options.initialGroups,
+    admin: options.admin,
+    tls: tlsOf(options),
+    audit: auditOf(options),
+    connectionsPerAddress: options.connectionsPerAddress,
+    memoryLimit: options.memoryLimit,
+    maxLevel: options.maxLevel,
+    skippedEntries: options.skipEntry ?? [],
+    limits: options.logSegment === undefined ? {} : { logSegmentBytes: options.logSegment * MIB },
+  };
+}
+
+/** Logs where the node serves. A program that waits for the first line may send a signal at once. */
+export function announce({ http, admin, tls }: NodeSettings, { notice }: NodeLog): void {
+  const scheme = tls ? 'https' : 'http';
+  notice(`the DynamoDB API is on ${scheme}://${http}`);
+  // `flotilla dev` prints one URL for all its nodes.
+  if (!process.send) notice(`the console is on ${scheme}://${admin ?? http}${CONSOLE_PATH}`);
+}

@@ -1,0 +1,136 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Distributor } from '../../src/cli/processes/distributor.ts';
+import type { ToProcess } from '../../src/cli/processes/messages.ts';
+import { planProcesses, settingsOfProcess } from '../../src/cli/processes/plan.ts';
+import type { NodeSettings } from '../../src/cli/start-options.ts';
+import type { ProcessDirectory } from '../../src/server/index.ts';
+
+const MIB = 1024 ** 2;
+const GIB = 1024 ** 3;
+const MACHINE = { cores: 8, memoryBytes: 64 * GIB };
+const SETTINGS: NodeSettings = {
+  name: 'a',
+  directory: '/data',
+  http: 'a:8000',
+  peer: 'a:7000',
+  admin: undefined,
+  zone: 'default',
+  initialCluster: ['a', 'b'].map((name) => ({ name, address: `${name}:7000` })),
+};
+
+function directories(...states: ProcessDirectory['state'][]): ProcessDirectory[] {
+  return states.map((state, i) => ({ number: i + 1, state }));
+}
+
+describe('the plan of a host', () => {
+  test.each([
+    ['the cores', {}, MACHINE, 8, GIB],
+    ['half of the memory', {}, { cores: 8, memoryBytes: 3 * GIB }, 3, 512 * MIB],
+    ['--memory-limit', { memoryLimit: 1.25 * GIB }, MACHINE, 2, 640 * MIB],
+    ['a large --memory-limit', { memoryLimit: 32 * GIB }, MACHINE, 8, 4 * GIB],
+    ['a tiny container', {}, { cores: 8, memoryBytes: 600 * MIB }, 1, 512 * MIB],
+  ])('auto follows %s', (_, more, resources, count, memoryLimit) => {
+    const plan = planProcesses('auto', { ...SETTINGS, ...more }, directories('new'), resources);
+    expect(plan).toEqual({ count, memoryLimit });
+  });
+
+  test('[O3] a process that belongs to the cluster is never left out', () => {
+    const found = directories('member', 'member', 'member', 'removed', 'new');
+    expect(planProcesses('auto', SETTINGS, found, { ...MACHINE, cores: 1 }).count).toBe(3);
+    expect(planProcesses(3, SETTINGS, found, MACHINE).count).toBe(3);
+    expect(() => planProcesses(1, SETTINGS, found, MACHINE)).toThrow(
+      'the data of a.2, a.3, which --processes 1 would abandon: start with --processes 3,',
+    );
+  });
+
+  test.each([
+    [{ maxLevel: 3 }, 'need level 4'],
+    [{ memoryLimit: GIB }, 'at least 1536MiB'],
+    [{ name: 'a'.repeat(62) }, 'more than 63 characters'],
+    [{ peer: 'a:65534' }, 'the last port is 65535'],
+    [{ initialCluster: [{ name: 'b', address: 'a:7002' }] }, 'has b at a:7002'],
+    [{ initialCluster: [{ name: 'a.2', address: 'b:7000' }] }, 'has a.2 at b:7000'],
+  ])('three processes are refused with %j', (more, reason) => {
+    expect(() => planProcesses(3, { ...SETTINGS, ...more }, [], MACHINE)).toThrow(reason);
+  });
+
+  test('the first process forms the cluster, unless another one belongs to a cluster already', () => {
+    const of = (number: number, found: ProcessDirectory[]) =>
+      settingsOfProcess(number, SETTINGS, { count: 2, memoryLimit: GIB }, found);
+    expect(of(1, directories('new'))).toEqual({ ...SETTINGS, memoryLimit: GIB, initialGroups: 4 });
+    expect(of(2, directories('new'))).toMatchObject({
+      name: 'a.2',
+      processOf: 'a',
+      directory: '/data/process-2',
+      peer: 'a:7001',
+      initialCluster: [],
+      join: ['a:7000', 'b:7000'],
+    });
+    expect(of(1, directories('new', 'member'))).toMatchObject({
+      initialCluster: [],
+      join: ['a:7000', 'a:7001', 'b:7000'],
+    });
+    expect(of(2, directories('member', 'member')).initialCluster).toContainEqual({
+      name: 'b.2',
+      address: 'b:7001',
+    });
+  });
+});
+
+describe('the shared port', () => {
+  async function portWith(...ranks: number[]) {
+    const takers = ranks.map((rank) => {
+      const messages: ToProcess[] = [];
+      return { rank, messages, send: (message: ToProcess) => void messages.push(message) };
+    });
+    const distributor = new Distributor('api', () => takers);
+    const port = await distributor.listen('127.0.0.1:0', () => {});
+    const sockets: Socket[] = [];
+    onTestFinished(() => {
+      for (const socket of sockets) socket.destroy();
+      for (const taker of takers) taker.rank = 0;
+      for (const taker of takers) distributor.onExit(taker);
+      distributor.end();
+    });
+    const counts = () => takers.map(({ messages }) => messages.length);
+    const dial = () => sockets[sockets.push(connect(port, '127.0.0.1').resume()) - 1] as Socket;
+    const offer = async (expected: readonly number[]) => {
+      dial();
+      await vi.waitFor(() => expect(counts()).toEqual(expected), { timeout: 15_000, interval: 2 });
+    };
+    const taker = (i: number) => takers[i] as (typeof takers)[number];
+    const confirm = (i: number) =>
+      distributor.onTaken(taker(i), (taker(i).messages.at(-1) as { id: number }).id);
+    return { distributor, counts, dial, offer, taker, confirm };
+  }
+
+  test('[O3] ready processes take turns, a stalled one holds one connection, and that goes on when it dies', async () => {
+    const { distributor, counts, offer, taker, confirm } = await portWith(4, 3, 4);
+    await offer([1, 0, 0]);
+    await offer([1, 0, 1]);
+    confirm(2);
+    await offer([1, 0, 2]);
+    confirm(2);
+    taker(0).rank = 0;
+    distributor.onExit(taker(0));
+    expect(counts()).toEqual([1, 0, 3]);
+  });
+
+  test('[H5] a process is told that nothing more will come only after its last connection, and then the port closes', async () => {
+    const { distributor, dial, offer, taker, confirm } = await portWith(4);
+    await offer([1]);
+    distributor.end();
+    distributor.onWithdraw(taker(0));
+    expect(taker(0).messages).toHaveLength(1);
+    confirm(0);
+    expect(taker(0).messages.at(-1)).toEqual({ kind: 'withdrawn', port: 'api' });
+    expect(await once(dial(), 'error')).toMatchObject([{ code: 'ECONNREFUSED' }]);
+  });
+
+  test('a connection is closed at once while no process runs', async () => {
+    const { dial } = await portWith(0);
+    expect(await once(dial(), 'close')).toEqual([false]);
+  });
+});

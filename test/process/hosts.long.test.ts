@@ -1,0 +1,209 @@
+import { existsSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { crowding } from '../../src/controller/index.ts';
+import type { ClusterStatus } from '../../src/node/index.ts';
+import { makeCertificates } from '../support/certificates.ts';
+import { RELEASED, releasedTree } from '../support/released.ts';
+import { isWhole } from '../support/status.ts';
+import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
+import { Writers } from './writers.ts';
+
+const PATIENCE_MS = 60_000;
+
+/** Hosts whose peer ports leave room for a second process. The API port after that of each host is free, too. */
+async function hostsOf(count: number) {
+  const cluster = await ProcessCluster.create(2 * count);
+  onTestFinished(() => cluster.stop());
+  const hosts = cluster.nodes.filter((_, i) => i % 2 === 0);
+  const list = hosts.map(({ name, peerPort }) => `${name}=127.0.0.1:${peerPort}`).join(',');
+  const start = (host: ClusterNode, more: readonly string[], program?: readonly string[]) =>
+    cluster.startWith(host, [...cluster.argumentsOf(host, list), ...more], program);
+  return { cluster, hosts, start };
+}
+
+/** Each request has a connection of its own. Resolves with status 0 if there is no response. */
+function get(port: number, path: string, ca?: string): Promise<{ status: number; text: string }> {
+  return new Promise((resolve) => {
+    const options = { host: '127.0.0.1', port, path, agent: false, ...(ca && { ca }) };
+    const request = (ca ? https : http).get(options, async (response) => {
+      const chunks = await response.toArray().catch(() => []);
+      resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() });
+    });
+    request.on('error', () => resolve({ status: 0, text: '' }));
+  });
+}
+
+/** Waits for a status of which the condition is true. None of those before it may have two voters of a group on one host. */
+async function untilStatus(host: ClusterNode, condition: (status: ClusterStatus) => boolean) {
+  const isTrue = async () => {
+    const { text } = await get(host.httpPort, '/_flotilla/status?limit=0');
+    if (text === '') return false;
+    const status = JSON.parse(text) as ClusterStatus;
+    // While a group changes its members, the status lists the old voters and the new ones.
+    for (const { voters } of status.groups.filter((group) => group.voters.length <= 3))
+      expect(crowding(status.nodes, voters)).toBeUndefined();
+    return status.configNumber > 0 && condition(status);
+  };
+  await until(`${condition}`, isTrue, PATIENCE_MS);
+}
+
+function holdAll({ nodes, groups }: ClusterStatus, count: number): boolean {
+  const holds = (name: string) => groups.some(({ id, voters }) => id > 0 && voters.includes(name));
+  const holders = nodes.filter(({ name, state }) => state === 'up' && holds(name));
+  return holders.length === count && groups.every(({ changing }) => !changing);
+}
+
+function pidOf({ stderr }: FlotillaProcess, name: string): number {
+  const line = stderr.split('\n').findLast((one) => one.includes(`process ${name} starts`));
+  return (JSON.parse(line ?? '') as { pid: number }).pid;
+}
+
+test('[C14] [O3] of three hosts with two processes, one is killed just after the formation and one for longer than --replace-after', async () => {
+  const { cluster, hosts, start } = await hostsOf(3);
+  const [a, b, c] = hosts as [ClusterNode, ClusterNode, ClusterNode];
+  const flags = ['--processes', '2', '--replace-after', '1s'];
+  for (const host of hosts) start(host, flags);
+  await cluster.ready(hosts, PATIENCE_MS);
+  await cluster.createTable('kept');
+  const writers = new Writers(hosts, 'kept', 6, 'key');
+  onTestFinished(async () => void (await writers.stop()));
+  await untilStatus(b, ({ nodes }) => nodes.length === 6);
+
+  for (const [victim, awayMs] of [
+    [a, 0],
+    [c, 3_000],
+  ] as const) {
+    // This resolves only when all processes that share the supervisor's stderr have ended.
+    await cluster.process(victim).end('SIGKILL');
+    const [killedAt, before] = [performance.now(), writers.count];
+    // A writer waits for each response, so that a shard which did not serve would soon hold up all of them.
+    await untilStatus(b, ({ groups }) => {
+      const isLed = groups.every(({ leader }) => leader !== '');
+      return isLed && writers.count > before + 300 && performance.now() > killedAt + awayMs;
+    });
+    start(victim, flags);
+    await untilStatus(b, (status) => isWhole(status) && holdAll(status, 6));
+  }
+  const { acknowledged } = await writers.stop();
+  expect(await cluster.lost(b, 'kept', acknowledged)).toEqual([]);
+
+  const endpoint = ['--endpoint', `http://127.0.0.1:${b.httpPort}`];
+  const drained = await new FlotillaProcess(['nodes', 'drain', c.name, '--wait', ...endpoint])
+    .finished;
+  expect(drained).toMatchObject({ code: 0 });
+  expect(
+    await new FlotillaProcess(['nodes', 'remove', c.name, ...endpoint]).finished,
+  ).toMatchObject({ code: 0 });
+  const { code, stderr } = await cluster.process(c).finished;
+  expect(code).toBe(1);
+  expect(stderr).toMatch(/^flotilla: .*was removed from cluster/m);
+  expect(await cluster.lost(b, 'kept', acknowledged)).toEqual([]);
+}, 240_000);
+
+test('[O3] a released directory grows to two processes, survives the death of one, and shrinks only when that one is removed', async () => {
+  const { cluster, hosts, start } = await hostsOf(1);
+  const [host] = hosts as [ClusterNode];
+  const released = [process.execPath, join(releasedTree(RELEASED[3]), 'dist/cli/main.js')];
+  const old = start(host, [], released);
+  await cluster.ready(hosts, PATIENCE_MS);
+  await cluster.createTable('kept');
+  const items = new Map(Array.from({ length: 20 }, (_, i) => [`key ${i}`, `value ${i}`]));
+  for (const [pk, v] of items)
+    await call(host.httpPort, 'PutItem', {
+      TableName: 'kept',
+      Item: { pk: { S: pk }, v: { S: v } },
+    });
+  await old.end('SIGKILL');
+
+  const grown = start(host, ['--processes', '2']);
+  await untilStatus(host, (status) => holdAll(status, 2));
+  process.kill(pidOf(grown, 'n1.2'), 'SIGKILL');
+  const isBack = async () => {
+    const { text } = await get(host.httpPort, '/metrics');
+    return ['process_restarts_total', 'process_up'].every((name) =>
+      text.includes(`flotilla_${name}{process="n1.2"} 1`),
+    );
+  };
+  await until('n1.2 is restarted', isBack, PATIENCE_MS);
+  expect(await cluster.lost(host, 'kept', items)).toEqual([]);
+  expect(await grown.end('SIGTERM')).toMatchObject({ code: 0 });
+
+  expect(await start(host, []).finished).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(
+      /^flotilla: .* the data of n1\.2, which --processes 1 would abandon.*\n$/,
+    ),
+  });
+  const again = start(host, ['--processes', '2']);
+  await untilStatus(host, (status) => holdAll(status, 2));
+  const endpoint = ['--endpoint', `http://127.0.0.1:${host.httpPort}`];
+  expect(
+    await new FlotillaProcess(['nodes', 'drain', 'n1.2', '--wait', ...endpoint]).finished,
+  ).toMatchObject({ code: 0 });
+  // The process that is removed may be the one that was asked, and end before its response.
+  await new FlotillaProcess(['nodes', 'remove', 'n1.2', ...endpoint]).finished;
+  await until('n1.2 has left', () => again.stderr.includes('is not started again'), PATIENCE_MS);
+  await untilStatus(host, ({ nodes }) => nodes.length === 1);
+  expect(await again.end('SIGTERM')).toMatchObject({ code: 0 });
+  start(host, []);
+  await cluster.ready(hosts, PATIENCE_MS);
+  expect(await cluster.lost(host, 'kept', items)).toEqual([]);
+}, 240_000);
+
+test('[O3] [O1] the processes share TLS, the listener for administration and the audit log, and stop together', async () => {
+  const { hosts, start } = await hostsOf(1);
+  const [host] = hosts as [ClusterNode];
+  const certificates = await makeCertificates();
+  onTestFinished(() => certificates.remove());
+  const { ca } = certificates;
+  const [admin, audit] = [host.httpPort + 1, `${host.directory}-audit`];
+  const flags = [
+    '--processes',
+    '2',
+    '--admin',
+    `127.0.0.1:${admin}`,
+    '--audit-log',
+    audit,
+    '--stop-delay',
+    '1h',
+  ];
+
+  const refused = await start(host, [...flags, '--auth']).finished;
+  expect(refused.code).toBe(1);
+  expect(refused.stderr).toMatch(/\nflotilla: --auth needs --master-key.*\n$/);
+  expect(existsSync(host.directory)).toBe(false);
+
+  const running = start(host, [...flags, ...certificates.flagsOf('n1')]);
+  const answered = new Set<string>();
+  const haveBothAnswered = async () => {
+    const { text } = await get(admin, '/_flotilla/console/settings', ca);
+    if (text !== '') answered.add((JSON.parse(text) as { node: string }).node);
+    return answered.size === 2;
+  };
+  await until('both processes have got a connection', haveBothAnswered, PATIENCE_MS);
+  expect((await get(host.httpPort, '/metrics', ca)).status).toBe(404);
+  await until('it is ready', async () => (await get(host.httpPort, '/readyz', ca)).status === 200);
+
+  // With their metrics, the supervisor learns at once that one of them was asked for its health.
+  expect((await get(admin, '/metrics', ca)).text).toContain('{process="n1.2"}');
+
+  running.child.kill('SIGHUP');
+  await until('SIGHUP is logged', () => running.stderr.includes('SIGHUP: the node goes on'));
+  running.child.kill('SIGTERM');
+  await until(
+    'it is not ready',
+    async () => (await get(host.httpPort, '/readyz', ca)).status === 503,
+  );
+  // Both serve on for the delay, whichever of them was asked for its health.
+  answered.clear();
+  await until('both processes serve on', haveBothAnswered, PATIENCE_MS);
+  expect(await running.end('SIGTERM')).toMatchObject({ code: 1 });
+  expect(running.stderr).not.toContain('started again');
+
+  const verified = await new FlotillaProcess(['audit', 'verify', audit]).finished;
+  expect(verified.code).toBe(0);
+  expect(verified.stdout).toMatch(/process-2: Records 1 to \d+ are intact/);
+}, 240_000);
