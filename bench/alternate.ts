@@ -1,18 +1,29 @@
-import { type Measured, withCost } from './load/cost.ts';
+import { withCost } from './load/cost.ts';
 import { loadOf, quiet } from './proc.ts';
+import type { Result, Rounds } from './results.ts';
 import type { System } from './systems/system.ts';
-import { printFigures, printRatios, type Result } from './tables.ts';
-import { type Action, WORKS } from './work.ts';
+import { printFigures, printRatios } from './tables.ts';
+import { type Action, type Load, WORKS } from './work.ts';
 
-export interface Plan {
-  readonly actions: readonly Action[];
-  readonly connections: readonly number[];
+export interface Timing {
+  /** The length of each load. */
   readonly seconds: number;
   readonly rounds: number;
 }
 
+export interface Plan extends Timing, Pick<Load, 'rate'> {
+  readonly actions: readonly Action[];
+  readonly connections: readonly number[];
+}
+
 const IDLE_MS = 3000;
-const WARM_UP_SECONDS = 2;
+const WARM_UP_SECONDS_MAX = 2;
+
+export function loadsOf({ actions, connections, rate }: Plan): Load[] {
+  return actions.flatMap((action) =>
+    connections.map((count) => ({ action, connections: count, rate })),
+  );
+}
 
 function signal({ pids, isFrozenBetween }: System, name: 'SIGSTOP' | 'SIGCONT'): void {
   if (isFrozenBetween) for (const pid of pids) process.kill(pid, name);
@@ -40,32 +51,44 @@ export async function printIdleCosts(systems: readonly System[]): Promise<void> 
   console.log(`idle, of one core: ${shown.join(', ')}`);
 }
 
+/** Compares the systems under each load of the plan. */
+export async function alternate(systems: readonly System[], plan: Plan): Promise<Result[]> {
+  const results: Result[] = [];
+  for (const load of loadsOf(plan)) results.push(await compare(systems, load, plan));
+  return results;
+}
+
 /**
  * Loads one system at a time, in turn. Prints each figure when it is measured, and then the ratios of the first system to each other one.
  * Each round begins with another system, so that none always follows the same one.
  */
-export async function alternate(systems: readonly System[], plan: Plan): Promise<Result[]> {
-  const results: Result[] = [];
+export async function compare(
+  systems: readonly System[],
+  load: Load,
+  { seconds, rounds }: Timing,
+): Promise<Result> {
+  const { action, connections, rate } = load;
   for (const system of systems) signal(system, 'SIGSTOP');
-  for (const action of plan.actions) {
-    for (const connections of plan.connections) {
-      for (const system of systems) await awake(system, () => prepare(system, action, connections));
-      const figures = new Map<string, Measured[]>(systems.map(({ name }) => [name, []]));
-      for (let round = 0; round < plan.rounds; round++) {
-        for (const system of rotated(systems, round)) {
-          const measured = await awake(system, () =>
-            withCost(system.pids, () => system.load(action, connections, plan.seconds)),
-          );
-          figures.get(system.name)?.push(measured);
-          printFigures(WORKS[action].name, system.name, connections, measured);
-        }
-      }
-      const result = { action, connections, figures };
-      results.push(result);
-      printRatios(result);
+  const all = new Map<System, Rounds>();
+  for (const system of systems) {
+    const tuned = await awake(system, () =>
+      prepare(system, load, Math.min(seconds, WARM_UP_SECONDS_MAX)),
+    );
+    if (tuned) console.log(`${system.name}: ${tuned}`);
+    all.set(system, { name: system.name, tuned, rounds: [] });
+  }
+  for (let round = 0; round < rounds; round++) {
+    for (const system of rotated(systems, round)) {
+      const measured = await awake(system, () =>
+        withCost(system.pids, () => system.load(action, connections, seconds, rate)),
+      );
+      all.get(system)?.rounds.push(measured);
+      printFigures(WORKS[action].name, system.name, connections, measured);
     }
   }
-  return results;
+  const result = { ...load, systems: [...all.values()] };
+  printRatios(result);
+  return result;
 }
 
 function rotated<T>(all: readonly T[], by: number): T[] {
@@ -82,8 +105,9 @@ async function awake<T>(system: System, work: () => Promise<T>): Promise<T> {
 }
 
 /** Tunes a system. One that cannot be tuned gets the same load for a moment, so that its code is compiled, too. */
-async function prepare(system: System, action: Action, connections: number): Promise<void> {
-  if (system.tune) console.log(`${system.name}: ${await system.tune(action, connections)}`);
-  else await system.load(action, connections, WARM_UP_SECONDS);
+async function prepare(system: System, load: Load, seconds: number): Promise<string | undefined> {
+  const tuned = await system.tune?.(load, seconds / 2);
+  if (tuned === undefined) await system.load(load.action, load.connections, seconds, load.rate);
   await quiet(system.pids);
+  return tuned;
 }

@@ -2,33 +2,32 @@ import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { Plan } from './alternate.ts';
 import { giveUp } from './processes.ts';
-import { roundUp } from './verdict.ts';
-import { type Action, isAction, WORKS } from './work.ts';
+import { isRival, type Rival } from './systems/rivals.ts';
+import { type Action, isAction, isYcsb, roundUp, WORKS, YCSB } from './work.ts';
 
 const USAGE = `npm run bench -- [options]
   (none)             three Flotilla nodes alone
-  --vs LIST          beside etcd, probe or both (etcd,probe), in alternation
-  --compare REV      the present tree beside another revision, or beside the built tree in that directory
+  --vs LIST          in alternation with some of etcd,mongodb,probe
+  --compare REV      in alternation with another revision, or with the built tree in that directory
+  --ycsb             YCSB A to F beside etcd and MongoDB
+  --report           all comparisons of docs/benchmarks.md; writes that page, its chart and its raw figures
+  --regenerate       writes the page and the chart from the stored figures
   --memory           one Flotilla process in memory beside dynalite
   --profile          processor time of a request by part
+  --counts           system calls, frames, log writes and allocated bytes of a request
   --transactions     transactions of several sizes beside single writes
   --actions LIST     of ${Object.keys(WORKS).join(',')}
+  --rate N           offers so many requests a second in an open loop
   --connections LIST  --seconds N  --rounds N  --keys N  --size BYTES  --data DIR  --port N`;
 
-const RIVALS = ['etcd', 'probe'] as const;
-export type Rival = (typeof RIVALS)[number];
-
-/** The systems that the run measures. */
-export type Mode =
-  | { readonly kind: 'alone' | 'memory' | 'profile' | 'transactions' }
-  | { readonly kind: 'versus'; readonly rivals: readonly Rival[] }
-  | { readonly kind: 'compare'; readonly revision: string };
+const MODES = ['report', 'regenerate', 'memory', 'profile', 'counts', 'transactions'] as const;
 
 export interface Options {
-  readonly mode: Mode;
+  readonly mode: 'compare' | (typeof MODES)[number];
+  readonly rivals: readonly Rival[];
+  readonly revision: string | undefined;
   readonly plan: Plan;
-  /** How many nodes each system has. */
-  readonly nodes: number;
+  readonly isYcsb: boolean;
   readonly keys: number;
   readonly valueBytes: number;
   /** The directory in which the run makes its own. */
@@ -37,32 +36,59 @@ export interface Options {
   readonly port: number;
 }
 
-/** The defaults of each mode. Comparisons need several rounds, so each round has fewer loads. */
+const USUAL = {
+  actions: 'put,get,get-any',
+  connections: '64,256',
+  rounds: '3',
+  seconds: '5',
+  vs: '',
+};
+/** The defaults that differ from the usual ones. Comparisons need several rounds, so each round has fewer loads. */
 const DEFAULTS = {
   alone: { actions: 'put,get,get-any,mix', connections: '1,16,64,256', rounds: '1' },
-  versus: { actions: 'put,get,get-any', connections: '64,256', rounds: '3' },
-  compare: { actions: 'put,get,get-any', connections: '64,256', rounds: '3' },
-  memory: { actions: 'put,get,get-any', connections: '64,256', rounds: '3' },
-  transactions: { actions: 'put', connections: '1,16,64', rounds: '3' },
-  profile: { actions: 'put,get,get-any', connections: '64', rounds: '1' },
+  compare: {},
+  versus: { actions: 'put,get', connections: '1,64,256', rounds: '5' },
+  ycsb: { actions: YCSB.join(), connections: '64', rounds: '5', vs: 'etcd,mongodb' },
+  report: { rounds: '5', seconds: '2', vs: 'etcd,mongodb' },
+  regenerate: {},
+  memory: {},
+  transactions: { actions: 'put', connections: '1,16,64' },
+  profile: { connections: '64' },
+  counts: { actions: 'put,get', connections: '1,64' },
 } as const;
 
 /** Reads the command line. Ends the run with one line if it is wrong, and with the usage if that was requested. */
 export function readOptions(): Options {
   const given = parse();
   const mode = modeOf(given);
-  const defaults = DEFAULTS[mode.kind];
-  const nodes = mode.kind === 'memory' ? 1 : 3;
-  const connections = list(given.connections ?? defaults.connections);
+  const comparison = given.ycsb
+    ? 'ycsb'
+    : given.vs
+      ? 'versus'
+      : given.compare
+        ? 'compare'
+        : 'alone';
+  const chosen = { ...USUAL, ...DEFAULTS[mode === 'compare' ? comparison : mode], ...given };
+  const actions = list(chosen.actions).map(action);
+  const rivals = list(chosen.vs).map(rival);
+  if (actions.some(isYcsb)) {
+    if (!actions.every(isYcsb))
+      giveUp('YCSB has records of its own, so --actions cannot mix it with other loads');
+    if (rivals.includes('probe')) giveUp('the probe cannot run YCSB');
+  }
+  const nodes = mode === 'memory' ? 1 : 3;
   return {
     mode,
-    nodes,
+    rivals,
+    revision: given.compare,
     plan: {
-      actions: list(given.actions ?? defaults.actions).map(action),
-      connections: connections.map((text) => roundUp(count(text), nodes)),
-      seconds: count(given.seconds),
-      rounds: count(given.rounds ?? defaults.rounds),
+      actions,
+      connections: list(chosen.connections).map((text) => roundUp(count(text), nodes)),
+      rate: given.rate === undefined ? undefined : count(given.rate),
+      seconds: count(chosen.seconds),
+      rounds: count(chosen.rounds),
     },
+    isYcsb: actions.some(isYcsb),
     keys: count(given.keys),
     valueBytes: count(given.size),
     parent: given.data,
@@ -71,21 +97,27 @@ export function readOptions(): Options {
 }
 
 function parse() {
+  const [flag, text] = [{ type: 'boolean' }, { type: 'string' }] as const;
   const options = {
-    vs: { type: 'string' },
-    compare: { type: 'string' },
-    memory: { type: 'boolean' },
-    transactions: { type: 'boolean' },
-    profile: { type: 'boolean' },
-    actions: { type: 'string' },
-    connections: { type: 'string' },
-    seconds: { type: 'string', default: '5' },
-    rounds: { type: 'string' },
+    vs: text,
+    compare: text,
+    ycsb: flag,
+    report: flag,
+    regenerate: flag,
+    memory: flag,
+    transactions: flag,
+    profile: flag,
+    counts: flag,
+    actions: text,
+    connections: text,
+    rate: text,
+    seconds: text,
+    rounds: text,
     keys: { type: 'string', default: '100000' },
     size: { type: 'string', default: '256' },
     data: { type: 'string', default: tmpdir() },
     port: { type: 'string', default: '9200' },
-    help: { type: 'boolean' },
+    help: flag,
   } as const;
   try {
     const { values } = parseArgs({ options });
@@ -97,15 +129,23 @@ function parse() {
   process.exit();
 }
 
-function modeOf(given: ReturnType<typeof parse>): Mode {
-  const modes: Mode[] = [];
-  if (given.vs !== undefined) modes.push({ kind: 'versus', rivals: list(given.vs).map(rival) });
-  if (given.compare !== undefined) modes.push({ kind: 'compare', revision: given.compare });
-  if (given.memory) modes.push({ kind: 'memory' });
-  if (given.profile) modes.push({ kind: 'profile' });
-  if (given.transactions) modes.push({ kind: 'transactions' });
-  if (modes.length > 1) giveUp('only one of --vs, --compare, --memory, --profile, --transactions');
-  return modes[0] ?? { kind: 'alone' };
+type Given = ReturnType<typeof parse>;
+
+/** The options that a mode would ignore. */
+const REFUSED: Readonly<Record<(typeof MODES)[number], readonly (keyof Given)[]>> = {
+  report: ['vs', 'ycsb', 'actions', 'connections', 'rate'],
+  regenerate: ['vs', 'ycsb', 'compare'],
+  memory: ['vs', 'ycsb', 'compare'],
+  profile: ['vs', 'ycsb', 'compare'],
+  counts: ['vs', 'ycsb', 'compare'],
+  transactions: ['vs', 'ycsb', 'compare', 'actions', 'rate'],
+};
+
+function modeOf(given: Given): Options['mode'] {
+  const [mode, ...more] = MODES.filter((name) => given[name]);
+  if (mode === undefined) return 'compare';
+  const refused = [...more, ...REFUSED[mode]].find((name) => given[name] !== undefined);
+  return refused ? giveUp(`--${mode} does not go with --${refused}`) : mode;
 }
 
 function list(text: string): string[] {
@@ -122,5 +162,5 @@ function action(text: string): Action {
 }
 
 function rival(text: string): Rival {
-  return RIVALS.find((known) => known === text) ?? giveUp(`--vs ${text} is not known`);
+  return isRival(text) ? text : giveUp(`--vs ${text} is not known`);
 }

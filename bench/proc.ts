@@ -17,15 +17,15 @@ export interface Thread {
 }
 
 /** Reads `/proc/…/stat`; see proc(5). The name stands in parentheses and may hold anything, so fields count from its end. */
-function readStat(path: string): { readonly name: string; readonly time: CpuTime } {
+function readStat(path: string, userField = 14): { readonly name: string; readonly time: CpuTime } {
   const text = readFileSync(path, 'utf8');
   const close = text.lastIndexOf(')');
-  // Fields 14 and 15 of the man page; the first after the name is field 3.
+  // The first field after the name is field 3 of the man page. The time in the kernel follows that in user mode.
   const fields = text.slice(close + 2).split(' ');
   const seconds = (field: number) => Number(fields[field - 3]) / TICKS_PER_SECOND;
   return {
     name: text.slice(text.indexOf('(') + 1, close),
-    time: { user: seconds(14), system: seconds(15) },
+    time: { user: seconds(userField), system: seconds(userField + 1) },
   };
 }
 
@@ -48,6 +48,11 @@ export function total({ user, system }: CpuTime): number {
 export function processorSeconds(pids: readonly number[]): number {
   if (process.platform !== 'linux') return 0;
   return pids.reduce((seconds, pid) => seconds + total(cpuOf(pid)), 0);
+}
+
+/** The processor time of the children of this process that have ended, or 0 on a system without /proc. */
+export function childrenSeconds(): number {
+  return process.platform === 'linux' ? total(readStat('/proc/self/stat', 16).time) : 0;
 }
 
 export function sleep(ms: number): Promise<void> {

@@ -147,13 +147,17 @@ function start(
 export interface Tool {
   readonly command: string;
   readonly install: string;
+  /** The command that installs packages, if it is not Debian's. */
+  readonly installer?: string;
 }
 
-/** Ends the run with one line if a tool is missing. */
+/** Ends the run if tools are missing, with one line for each. */
 export function requireTools(tools: readonly Tool[]): void {
   const missing = tools.filter(({ command }) => spawnSync(command, ['--version']).error);
   if (missing.length === 0) return;
-  const names = missing.map(({ command }) => command).join(', ');
-  const packages = [...new Set(missing.map(({ install }) => install))].join(' ');
-  giveUp(`missing: ${names}. It comes with: apt-get install ${packages}`);
+  const lines = missing.map(
+    ({ command, install, installer = 'apt-get install' }) =>
+      `${command} is missing. It comes with: ${installer} ${install}`,
+  );
+  giveUp([...new Set(lines)].join('\n'));
 }

@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Plan } from './alternate.ts';
+import { loadsOf, type Plan } from './alternate.ts';
 import { type Profile, readProfiles, type Span, sharesOf } from './cpu-profile.ts';
 import { giveUp, stop } from './processes.ts';
 import type { Settings } from './settings.ts';
@@ -12,7 +12,7 @@ import { type FlotillaOptions, startFlotilla } from './systems/flotilla.ts';
 import type { System } from './systems/system.ts';
 import { printFigures, printHeader, row } from './tables.ts';
 import { MAIN, ROLES, spent } from './threads.ts';
-import { type Action, WORKS } from './work.ts';
+import { type Load, WORKS } from './work.ts';
 
 const WARM_UP_SECONDS = 2;
 const SAMPLE_MICROSECONDS = 500;
@@ -46,11 +46,7 @@ export async function profile(
   await system.fill();
   printHeader();
   const costs: Cost[] = [];
-  for (const connections of plan.connections) {
-    for (const action of plan.actions) {
-      costs.push(await measure(system, action, connections, plan.seconds));
-    }
-  }
+  for (const load of loadsOf(plan)) costs.push(await measure(system, load, plan.seconds));
   // The profiles are written when the processes end.
   await Promise.all(nodes.map((node) => stop(node)));
   const profiles = readProfiles(directory);
@@ -60,14 +56,13 @@ export async function profile(
 
 async function measure(
   system: System,
-  action: Action,
-  connections: number,
+  { action, connections, rate }: Load,
   seconds: number,
 ): Promise<Cost> {
-  await system.load(action, connections, WARM_UP_SECONDS);
+  await system.load(action, connections, WARM_UP_SECONDS, rate);
   const before = spent(system.pids);
   const from = monotonicMicroseconds();
-  const figures = await system.load(action, connections, seconds);
+  const figures = await system.load(action, connections, seconds, rate);
   const to = monotonicMicroseconds();
   const after = spent(system.pids);
   const perRequest = (spentSeconds: number) => (1e6 * spentSeconds) / figures.requests;

@@ -105,7 +105,7 @@ async function clusterOf(
   const settings = { table: TableName, keys: KEYS, valueBytes: VALUE_BYTES, directory };
   const cluster = await SoakCluster.start(settings, TREE, firstPort, secrets.masterFlags);
   const { access, nodes, ports } = cluster;
-  await new DynamoDbSystem(name, settings, ports, []).fill(25);
+  await new DynamoDbSystem(name, settings, ports, []).fill();
   access.credentials = await secrets.createKey(`http://127.0.0.1:${ports[0]}`, 'read-write');
   await cluster.kill(...nodes);
   cluster.nodeArguments = [

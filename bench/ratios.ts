@@ -6,6 +6,7 @@ export const MEASURES = {
   p50: ({ p50 }: Figures) => p50,
   p99: ({ p99 }: Figures) => p99,
   cpu: ({ cpu }: Measured) => cpu,
+  generator: ({ generator }: Measured) => generator,
 } as const;
 
 export type Measure = keyof typeof MEASURES;

@@ -67,7 +67,7 @@ for (const table of [streamed, probed]) await table.createTable([], BOTH_IMAGES)
 const pids = [...ours.system.pids, ...(theirs?.system.pids ?? [])];
 const tables = [...(theirs ? [theirs.system] : []), ours.system, streamed];
 for (const table of tables) {
-  await table.fill(25);
+  await table.fill();
   await table.load('put', CONNECTIONS, seconds);
 }
 await quiet(pids);

@@ -1,14 +1,7 @@
 import type { Measured } from './load/cost.ts';
 import { rate } from './load/figures.ts';
-import { medianRatio } from './ratios.ts';
-import { type Action, WORKS } from './work.ts';
-
-/** The figures of each system for one kind of request at one number of connections, one for each round. */
-export interface Result {
-  readonly action: Action;
-  readonly connections: number;
-  readonly figures: ReadonlyMap<string, readonly Measured[]>;
-}
+import { type Result, ratioTo } from './results.ts';
+import { WORKS } from './work.ts';
 
 const TEXT_COLUMN = 24;
 const NUMBER_COLUMN = 13;
@@ -33,24 +26,23 @@ export function printFigures(
   work: string,
   system: string,
   connections: number,
-  figures: Measured,
+  figures: Omit<Measured, 'generator'>,
 ): void {
-  const { p50, p99, cpu, errors } = figures;
+  const { p50, p99, cpu, errors, failure } = figures;
   row(
     [work, system],
     [connections, rate(figures).toFixed(0), p50.toFixed(2), p99.toFixed(2), cpu.toFixed(1), errors],
   );
+  if (failure) console.log(`  for example: ${failure}`);
 }
 
 /** Prints the ratios of the first system to each other one. */
-export function printRatios({ action, connections, figures }: Result): void {
-  const [first, ...others] = [...figures];
-  if (!first) return;
-  const [ours, oursFigures] = first;
-  for (const [theirs, theirsFigures] of others) {
+export function printRatios(result: Result): void {
+  const [ours, ...others] = result.systems.map(({ name }) => name);
+  for (const theirs of others) {
     const ratios = (['ops/s', 'p50', 'p99', 'cpu'] as const).map(
-      (measure) => `x ${medianRatio(oursFigures, theirsFigures, measure).toFixed(2)}`,
+      (measure) => `x ${ratioTo(result, theirs, measure)?.toFixed(2)}`,
     );
-    row([`  ${WORKS[action].name}`, `${ours} / ${theirs}`], [connections, ...ratios]);
+    row([`  ${WORKS[result.action].name}`, `${ours} / ${theirs}`], [result.connections, ...ratios]);
   }
 }

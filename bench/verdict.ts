@@ -1,90 +1,83 @@
-import { type Measure, medianRatio } from './ratios.ts';
-import type { Result } from './tables.ts';
+import { type Result, ratioTo } from './results.ts';
 import { row } from './tables.ts';
-import { type Action, WORKS } from './work.ts';
+import { type Action, connectionsText, roundUp, WORKS, YCSB } from './work.ts';
 
-/** A ratio that Flotilla must reach in comparison with a rival. */
+/** Fewer rounds than these give no verdict that can be trusted. */
+export const ROUNDS_MIN = 5;
+/** The name of the table with which the one that has a global index is compared. */
+export const NO_INDEX = 'no index';
+
+/** A ratio of Flotilla to a rival that it must reach, and a better one that it aims at. */
 interface Target {
   readonly rival: string;
   readonly action: Action;
-  readonly measure: Measure;
-  /** The numbers as they were requested. {@link roundUp} computes how many connections are opened. */
-  readonly connections: readonly number[];
-  readonly bound: 'at least' | 'at most';
-  readonly ratio: number;
+  /** Undefined for the target of an open loop, which is about p99. There, less is better. */
+  readonly connections?: number;
+  readonly must: number;
+  readonly aim: number;
 }
 
-const BOTH = [64, 256];
 const TARGETS: readonly Target[] = [
-  {
-    rival: 'etcd',
-    action: 'put',
-    measure: 'ops/s',
-    connections: BOTH,
-    bound: 'at least',
-    ratio: 1.2,
-  },
-  { rival: 'etcd', action: 'put', measure: 'p99', connections: [64], bound: 'at most', ratio: 2 },
-  { rival: 'etcd', action: 'put', measure: 'p99', connections: [256], bound: 'at most', ratio: 1 },
-  {
-    rival: 'etcd',
-    action: 'get',
-    measure: 'ops/s',
-    connections: BOTH,
-    bound: 'at least',
-    ratio: 2.5,
-  },
-  {
-    rival: 'probe, raw',
-    action: 'put',
-    measure: 'ops/s',
-    connections: BOTH,
-    bound: 'at least',
-    ratio: 0.5,
-  },
-  {
-    rival: 'probe, raw',
-    action: 'get',
-    measure: 'ops/s',
-    connections: BOTH,
-    bound: 'at least',
-    ratio: 0.5,
-  },
+  { rival: 'etcd', action: 'put', connections: 1, must: 1.1, aim: 1.5 },
+  { rival: 'etcd', action: 'put', connections: 64, must: 1.5, aim: 2 },
+  { rival: 'etcd', action: 'put', connections: 256, must: 1.35, aim: 1.8 },
+  { rival: 'etcd', action: 'get', connections: 64, must: 3.5, aim: 4 },
+  { rival: 'etcd', action: 'get', connections: 256, must: 3.5, aim: 4 },
+  { rival: 'etcd', action: 'put', must: 1, aim: 0.5 },
+  { rival: NO_INDEX, action: 'put', connections: 64, must: 0.6, aim: 0.7 },
+  ...YCSB.toSorted().map((action) => ({
+    rival: 'MongoDB',
+    action,
+    connections: 64,
+    must: 1,
+    aim: 2,
+  })),
 ];
 
-/** Rounds up to a multiple of the nodes, because wrk gives each node the same number of connections. A single connection stays one. */
-export function roundUp(connections: number, nodes: number): number {
-  return connections === 1 ? 1 : Math.ceil(connections / nodes) * nodes;
+export interface Verdict extends Pick<Target, 'must' | 'aim'> {
+  readonly title: string;
+  /** The median of the ratios of the rounds. */
+  readonly ratio: number;
+  readonly isLessBetter: boolean;
+  readonly reached: 'aim' | 'must' | 'neither';
 }
 
-/** Prints the targets that these results can judge, each with the median ratio of the rounds. */
-export function printVerdict(results: readonly Result[], nodes: number): void {
-  const lines = TARGETS.flatMap((target) =>
-    results.flatMap((result) => {
-      const [ours] = result.figures.values();
-      const theirs = result.figures.get(target.rival);
-      const asked = target.connections.some(
-        (count) => roundUp(count, nodes) === result.connections,
-      );
-      if (!ours || !theirs || !asked || result.action !== target.action) return [];
-      return [{ target, result, ratio: medianRatio(ours, theirs, target.measure) }];
+/** The verdicts on those targets that these results can judge. */
+export function verdictsOf(results: readonly Result[]): Verdict[] {
+  return TARGETS.flatMap(({ rival, action, connections, must, aim }) =>
+    results.flatMap((result): Verdict[] => {
+      const isOpen = connections === undefined;
+      const fits = isOpen
+        ? result.rate
+        : !result.rate && result.connections === roundUp(connections);
+      const ratio = ratioTo(result, rival, isOpen ? 'p99' : 'ops/s');
+      if (result.action !== action || !fits || ratio === undefined) return [];
+      const reaches = (bound: number) => (isOpen ? ratio < bound : ratio >= bound);
+      const reached = reaches(aim) ? 'aim' : reaches(must) ? 'must' : 'neither';
+      return [{ title: titleOf(result, rival), ratio, must, aim, isLessBetter: isOpen, reached }];
     }),
   );
-  if (lines.length === 0) return;
+}
+
+function titleOf({ action, connections, rate }: Result, rival: string): string {
+  const { name } = WORKS[action];
+  if (rate) return `p99 of ${name} ÷ ${rival}, at ${rate} a second`;
+  if (rival === NO_INDEX) return `${name} with one global index ÷ without`;
+  return `${name} ÷ ${rival}, ${connectionsText(connections)}`;
+}
+
+const COLUMN = 48;
+const WORDS = { aim: 'aim reached', must: 'holds', neither: 'MISSED' } as const;
+
+export function printVerdicts(results: readonly Result[]): void {
+  const verdicts = verdictsOf(results);
+  if (verdicts.length === 0) return;
   console.log();
-  row(['verdict', 'beside'], ['connections', 'of', 'median', 'target', '']);
-  for (const { target, result, ratio } of lines) {
-    const holds = target.bound === 'at least' ? ratio >= target.ratio : ratio <= target.ratio;
-    const sign = target.bound === 'at least' ? '>=' : '<=';
-    row(
-      [WORKS[target.action].name, target.rival],
-      [
-        result.connections,
-        target.measure,
-        `x ${ratio.toFixed(2)}`,
-        `${sign} ${target.ratio}`,
-        holds ? 'holds' : 'MISSED',
-      ],
-    );
+  row(['verdict'], ['median', 'must', 'aim', ''], COLUMN);
+  for (const { title, ratio, must, aim, isLessBetter, reached } of verdicts) {
+    const bounds = [must, aim].map((bound) => `${isLessBetter ? '<' : '>='} ${bound}`);
+    row([title], [ratio.toFixed(2), ...bounds, WORDS[reached]], COLUMN);
   }
+  if (results.some(({ systems }) => systems.some(({ rounds }) => rounds.length < ROUNDS_MIN)))
+    console.log(`Verdicts need at least ${ROUNDS_MIN} rounds.`);
 }

@@ -5,6 +5,10 @@ export interface Figures {
   readonly p50: number;
   readonly p99: number;
   readonly errors: number;
+  /** One of the errors, if the generator keeps any. */
+  readonly failure?: string;
+  /** The number of records that the load has added. */
+  readonly inserted?: number;
 }
 
 /** Finds the line `RESULT {…}` in the output of a load generator. Throws if there is none. */

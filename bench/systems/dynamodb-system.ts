@@ -1,14 +1,16 @@
 import type { ChildProcess } from 'node:child_process';
 import { Agent, request } from 'node:http';
+import { Driver, type Route } from '../load/driver.ts';
 import type { Figures } from '../load/figures.ts';
-import { sdkHeaders } from '../load/sdk-request.ts';
+import { headWithGaps, sdkHeaders } from '../load/sdk-request.ts';
 import { loadByWrk } from '../load/wrk.ts';
 import { sleep } from '../proc.ts';
 import type { Settings } from '../settings.ts';
-import type { Action } from '../work.ts';
-import { type System, until } from './system.ts';
+import { type Action, isYcsb } from '../work.ts';
+import { Servers, type System, until } from './system.ts';
 
 const FILL_CONNECTIONS = 64;
+const BATCH = 25;
 const THROTTLED_MS = 200;
 
 /** A global index that has only keys. */
@@ -43,13 +45,12 @@ function ask(agent: Agent, port: number, operation: string, content: unknown): P
   });
 }
 
-/** A system with the DynamoDB API and one port for each node. wrk loads it, with equally many connections to each node. */
-export class DynamoDbSystem implements System {
-  readonly name: string;
-  readonly pids: readonly number[];
-  readonly isFrozenBetween: boolean;
+/** A system with the DynamoDB API and one port for each node. Each node gets equally many connections. */
+export class DynamoDbSystem extends Servers implements System {
+  readonly ports: readonly number[];
   readonly #settings: Settings;
-  readonly #ports: readonly number[];
+  readonly #batch: number;
+  readonly #driver: Driver;
   readonly #agent = new Agent({ keepAlive: true });
 
   constructor(
@@ -57,18 +58,18 @@ export class DynamoDbSystem implements System {
     settings: Settings,
     ports: readonly number[],
     processes: readonly ChildProcess[],
-    { isFrozenBetween = false } = {},
+    { isFrozenBetween = false, hasBatches = true } = {},
   ) {
-    this.name = name;
+    super(name, processes, isFrozenBetween);
+    this.ports = ports;
     this.#settings = settings;
-    this.#ports = ports;
-    this.isFrozenBetween = isFrozenBetween;
-    this.pids = processes.map(({ pid }) => pid ?? 0);
+    this.#batch = hasBatches ? BATCH : 1;
+    this.#driver = new Driver('dynamodb', settings);
   }
 
   /** Waits until every node answers `operation`. */
   async ready(operation: string, content: unknown): Promise<void> {
-    for (const port of this.#ports) {
+    for (const port of this.ports) {
       await until(`${this.name} answers on port ${port}`, async () => {
         return (await this.#once(port, operation, content)).status === 200;
       });
@@ -77,7 +78,7 @@ export class DynamoDbSystem implements System {
 
   /** Creates the table of the settings, with a global index on each of these attributes, and waits until it can be used. */
   async createTable(indexed: readonly string[] = [], more: object = {}): Promise<void> {
-    const [port = 0] = this.#ports;
+    const [port = 0] = this.ports;
     const { table } = this.#settings;
     const made = await this.#once(port, 'CreateTable', {
       TableName: table,
@@ -97,8 +98,8 @@ export class DynamoDbSystem implements System {
     });
   }
 
-  /** `batch` items go in one request. Not every system has BatchWriteItem. */
-  async fill(batch = 1): Promise<void> {
+  async fill(): Promise<void> {
+    if (this.#settings.isYcsb) return this.#driver.fill(this.#route);
     const { table, keys, valueBytes, indexValues = 0 } = this.#settings;
     const agent = new Agent({ keepAlive: true, maxSockets: FILL_CONNECTIONS });
     const v = { S: 'x'.repeat(valueBytes) };
@@ -111,8 +112,8 @@ export class DynamoDbSystem implements System {
     const work = async (port: number) => {
       let left: { PutRequest: object }[] = [];
       while (next < keys || left.length > 0) {
-        while (next < keys && left.length < batch) left.push({ PutRequest: putOf(next++) });
-        const { status, text } = await (batch === 1
+        while (next < keys && left.length < this.#batch) left.push({ PutRequest: putOf(next++) });
+        const { status, text } = await (this.#batch === 1
           ? ask(agent, port, 'PutItem', { TableName: table, ...left[0]?.PutRequest })
           : ask(agent, port, 'BatchWriteItem', { RequestItems: { [table]: left } }));
         if (status === 200) left = JSON.parse(text).UnprocessedItems?.[table] ?? [];
@@ -121,7 +122,7 @@ export class DynamoDbSystem implements System {
         if (left.length > 0) await sleep(THROTTLED_MS);
       }
     };
-    const ports = this.#ports;
+    const ports = this.ports;
     const workers = Array.from({ length: FILL_CONNECTIONS }, (_, i) =>
       work(ports[i % ports.length] ?? 0),
     );
@@ -130,13 +131,20 @@ export class DynamoDbSystem implements System {
 
   /** One request to the node at this position, on a connection that stays open. Throws unless it succeeds. */
   async call<Body>(node: number, operation: string, content: unknown): Promise<Body> {
-    const { status, text } = await ask(this.#agent, this.#ports[node] ?? 0, operation, content);
+    const { status, text } = await ask(this.#agent, this.ports[node] ?? 0, operation, content);
     if (status !== 200) throw new Error(`${this.name} answered ${operation} with ${text}`);
     return JSON.parse(text) as Body;
   }
 
-  load(action: Action, connections: number, seconds: number): Promise<Figures> {
-    return loadByWrk(this.#settings, this.#ports, action, connections, seconds);
+  /** wrk has no open loop and does not know YCSB. */
+  load(action: Action, connections: number, seconds: number, rate?: number): Promise<Figures> {
+    if (rate || isYcsb(action))
+      return this.#driver.load(this.#route, action, connections, seconds, rate);
+    return loadByWrk(this.#settings, this.ports, action, connections, seconds);
+  }
+
+  get #route(): Route {
+    return { ports: this.ports, flags: ['-head', headWithGaps(this.ports[0] ?? 0)] };
   }
 
   async #once(port: number, operation: string, content: unknown): Promise<Answer> {

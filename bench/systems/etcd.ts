@@ -1,38 +1,25 @@
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import {
-  buildEtcdload,
-  type EtcdClients,
-  fillByEtcdload,
-  loadByEtcdload,
-} from '../load/etcdload.ts';
+import { Driver, type Route } from '../load/driver.ts';
 import { type Figures, rate } from '../load/figures.ts';
-import { launch, type Tool } from '../processes.ts';
+import { launch } from '../processes.ts';
 import type { Settings } from '../settings.ts';
-import { type Action, WORKS } from '../work.ts';
-import { type System, until } from './system.ts';
-
-const GO = 'golang-go golang-etcd-server-dev';
-export const ETCD_TOOLS: readonly Tool[] = [
-  { command: 'etcd', install: 'etcd-server' },
-  { command: 'go', install: GO },
-];
+import { type Action, type Load, WORKS } from '../work.ts';
+import { Servers, type System, until } from './system.ts';
 
 const NODES = [1, 2, 3];
 const PEER = 100;
 const QUOTA_BYTES = 8_000_000_000;
-/** The numbers of gRPC connections that are tried. Clients share them, and the best number depends on the machine. */
-const CONNECTIONS = [6, 12, 24];
-const TUNE_SECONDS = 2;
-const FILL: EtcdClients = { clients: 64, connections: 12 };
+/** Clients share gRPC connections, and the best number depends on the machine. The first of these is the usual one. */
+const CONNECTIONS = [12, 3, 24] as const;
 
 /** Starts three processes with the defaults of etcd, except for the quota. They use the ports firstPort + 1 to + 3 and + 101 to + 103. */
 export async function startEtcd(settings: Settings, firstPort: number): Promise<System> {
-  await buildEtcdload();
   const url = (i: number, offset = 0) => `http://127.0.0.1:${firstPort + offset + i}`;
   const cluster = NODES.map((i) => `n${i}=${url(i, PEER)}`).join(',');
   const nodes = NODES.map((i) =>
     launch(`etcd n${i}`, 'etcd', [
-      ...['--name', `n${i}`, '--data-dir', join(settings.directory, `etcd-n${i}`)],
+      ...['--name', `n${i}`, '--data-dir', join(settings.directory, `${firstPort}-etcd-n${i}`)],
       ...['--listen-client-urls', url(i), '--advertise-client-urls', url(i)],
       ...['--listen-peer-urls', url(i, PEER), '--initial-advertise-peer-urls', url(i, PEER)],
       ...['--initial-cluster', cluster, '--initial-cluster-state', 'new'],
@@ -45,65 +32,61 @@ export async function startEtcd(settings: Settings, firstPort: number): Promise<
       return health === 'true';
     });
   }
-  const ports = NODES.map((i) => firstPort + i);
   return new Etcd(
     settings,
-    ports,
-    nodes.map(({ pid }) => pid ?? 0),
+    NODES.map((i) => firstPort + i),
+    nodes,
   );
 }
 
-interface Clients {
-  readonly ports: readonly number[];
-  readonly load: EtcdClients;
+function routeOf(ports: readonly number[], connections: number): Route {
+  return { ports, flags: ['-connections', String(connections)] };
 }
 
-class Etcd implements System {
-  readonly name = 'etcd';
-  readonly isFrozenBetween = false;
-  readonly pids: readonly number[];
-  readonly #settings: Settings;
+class Etcd extends Servers implements System {
+  readonly #driver: Driver;
   readonly #ports: readonly number[];
-  readonly #best = new Map<string, Clients>();
+  #route: Route;
 
-  constructor(settings: Settings, ports: readonly number[], pids: readonly number[]) {
-    this.#settings = settings;
+  constructor(settings: Settings, ports: readonly number[], processes: readonly ChildProcess[]) {
+    super('etcd', processes);
+    this.#driver = new Driver('etcd', settings);
     this.#ports = ports;
-    this.pids = pids;
+    this.#route = routeOf(ports, CONNECTIONS[0]);
   }
 
   fill(): Promise<void> {
-    return fillByEtcdload(this.#settings, this.#ports, FILL);
+    return this.#driver.fill(this.#route);
   }
 
-  async tune(action: Action, clients: number): Promise<string> {
-    const leader = await findLeader(this.#ports);
-    let best: Clients | undefined;
-    let bestRate = -1;
-    for (const ports of [this.#ports, [leader]]) {
-      for (const connections of new Set(CONNECTIONS.map((count) => Math.min(count, clients)))) {
-        const tried = { ports, load: { clients, connections } };
-        const found = rate(await this.#load(action, tried, TUNE_SECONDS));
-        if (found <= bestRate) continue;
-        best = tried;
-        bestRate = found;
-      }
-    }
-    if (!best) throw new Error('nothing was tried');
-    this.#best.set(`${action} ${clients}`, best);
-    const where = best.ports.length > 1 ? 'all nodes' : 'the leader';
-    const { name } = WORKS[action];
-    return `${clients} clients do the most ${name} over ${best.load.connections} connections to ${where}`;
+  /** Chooses between all members and the leader, and then the number of connections. In an open loop, the lowest p50 wins. */
+  async tune(
+    { action, connections: clients, rate: offered }: Load,
+    seconds: number,
+  ): Promise<string> {
+    const [usual = 1, ...others] = new Set(CONNECTIONS.map((count) => Math.min(count, clients)));
+    let best = { ports: this.#ports, connections: usual, score: -Infinity };
+    const attempt = async (ports: readonly number[], connections: number) => {
+      const figures = await this.#driver.load(
+        routeOf(ports, connections),
+        action,
+        clients,
+        seconds,
+        offered,
+      );
+      const score = offered ? -figures.p50 : rate(figures);
+      if (score > best.score) best = { ports, connections, score };
+    };
+    await attempt(this.#ports, usual);
+    await attempt([await findLeader(this.#ports)], usual);
+    for (const connections of others) await attempt(best.ports, connections);
+    this.#route = routeOf(best.ports, best.connections);
+    const where = best.ports.length > 1 ? 'all members' : 'the leader';
+    return `${WORKS[action].name} of ${clients} clients go over ${best.connections} connections to ${where}`;
   }
 
-  load(action: Action, clients: number, seconds: number): Promise<Figures> {
-    const best = this.#best.get(`${action} ${clients}`);
-    if (!best) throw new Error(`not tuned for ${action} by ${clients} clients`);
-    return this.#load(action, best, seconds);
-  }
-
-  #load(action: Action, { ports, load }: Clients, seconds: number): Promise<Figures> {
-    return loadByEtcdload(this.#settings, ports, action, load, seconds);
+  load(action: Action, clients: number, seconds: number, offered?: number): Promise<Figures> {
+    return this.#driver.load(this.#route, action, clients, seconds, offered);
   }
 }
 

@@ -23,7 +23,10 @@ export async function startProbe(
   );
   const ports = NODES.map((i) => firstPort + i);
   // Its timers cost a tenth of a core even without requests. It has no elections, so it can be frozen.
-  const system = new DynamoDbSystem(name, settings, ports, nodes, { isFrozenBetween: true });
+  const system = new DynamoDbSystem(name, settings, ports, nodes, {
+    isFrozenBetween: true,
+    hasBatches: false,
+  });
   await system.ready('GetItem', { Key: { pk: { S: 'key-0' } } });
   return system;
 }

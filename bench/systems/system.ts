@@ -1,5 +1,7 @@
+import type { ChildProcess } from 'node:child_process';
 import type { Figures } from '../load/figures.ts';
-import type { Action } from '../work.ts';
+import { stop } from '../processes.ts';
+import type { Action, Load } from '../work.ts';
 
 /** A running system under test. */
 export interface System {
@@ -13,9 +15,31 @@ export interface System {
   readonly isFrozenBetween: boolean;
   /** Writes every key once. */
   fill(): Promise<void>;
-  /** Tries several settings for this kind of request, and keeps the best one for {@link load}. Returns a text that names it. */
-  tune?(action: Action, connections: number): Promise<string>;
-  load(action: Action, connections: number, seconds: number): Promise<Figures>;
+  /** Tries several settings for so many seconds each, and keeps the best one for the loads that follow. Returns a text that names it. */
+  tune?(load: Load, seconds: number): Promise<string>;
+  /** With a `rate`, so many requests a second are offered in an open loop. */
+  load(action: Action, connections: number, seconds: number, rate?: number): Promise<Figures>;
+  /** Kills its processes. */
+  stop(): Promise<void>;
+}
+
+/** The part of a system that does not depend on its protocol. */
+export class Servers {
+  readonly name: string;
+  readonly pids: readonly number[];
+  readonly isFrozenBetween: boolean;
+  readonly #processes: readonly ChildProcess[];
+
+  constructor(name: string, processes: readonly ChildProcess[], isFrozenBetween = false) {
+    this.name = name;
+    this.pids = processes.map(({ pid }) => pid ?? 0);
+    this.isFrozenBetween = isFrozenBetween;
+    this.#processes = processes;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#processes.map((child) => stop(child, 'SIGKILL')));
+  }
 }
 
 const TRIES = 600;

@@ -1,0 +1,195 @@
+/** The Markdown that a report becomes. */
+import { medianRatio } from '../ratios.ts';
+import { errorsOf, medianOf, type Result, type Rounds, ratioTo } from '../results.ts';
+import { NO_INDEX, ROUNDS_MIN, type Verdict, verdictsOf } from '../verdict.ts';
+import { isYcsb, roundUp, WORKS } from '../work.ts';
+import { figure, inOrder, type Report, resultsOf } from './report.ts';
+
+const WIDTH = 140;
+const CHART = 'Requests a second of Flotilla, etcd and MongoDB';
+const NOT_MEASURED = 'The run did not reach this section.';
+const FIGURES = ['a second', 'p50', 'p99', 'processor time'];
+
+/** The paragraph and the chart of the README. */
+export function headlineOf(report: Report): string {
+  const [writes, reads] = ['put', 'get'].map((action) =>
+    report.sections.requests.find(
+      (one) => one.action === action && one.connections === roundUp(64) && !one.rate,
+    ),
+  );
+  if (!writes || !reads) return NOT_MEASURED;
+  const rate = ({ systems: [ours] }: Result) => figure(ours ? medianOf(ours, 'ops/s') : 0, 2);
+  const times = (result: Result) => ratioTo(result, 'etcd', 'ops/s')?.toFixed(1);
+  return blocks(
+    prose(`**How fast it is.** Three nodes on one machine with ${report.machine.cores} cores take ${rate(writes)} durable writes or
+      ${rate(reads)} consistent reads a second from ${writes.connections} connections. That is ${times(writes)} and ${times(reads)} times
+      as many as etcd takes there. [More figures](docs/benchmarks.md).`),
+    `![${CHART}](docs/benchmarks.svg)`,
+  );
+}
+
+export function comparisonsOf(report: Report): string {
+  return blocks(overview(report), requests(report), ycsb(report));
+}
+
+function overview(report: Report): string {
+  const { command, machine, versions, rounds, seconds } = report;
+  const programs = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
+  const verdicts = verdictsOf(resultsOf(report));
+  const missed = verdicts.filter(({ reached }) => reached === 'neither').length;
+  return blocks(
+    '## Beside etcd and MongoDB',
+    `    ${command}`,
+    prose(`Each system has three members on one machine with ${machine.cores} cores (${machine.processor}), ${machine.memoryGib} GiB of
+      memory and one disk, which also runs the load generator. The versions are ${new Intl.ListFormat('en-GB').format(programs)}. A write
+      is acknowledged when two members have it on the disk, and consistent reads are linearizable.
+      [The method](../bench/README.md#what-each-system-gets) says what each system gets.`),
+    `![${CHART}](benchmarks.svg)`,
+    prose(`The systems take turns for ${seconds} s each. Figures are the medians of ${rounds} such rounds, and ratios are the medians of the
+      ratios within each round. [benchmarks.json](benchmarks.json) has every round.
+      ${rounds < ROUNDS_MIN ? `**These are too few rounds for a verdict, which needs ${ROUNDS_MIN}.**` : ''}
+      ${missed > 0 ? `Flotilla misses ${missed} of these ${verdicts.length} targets.` : 'Flotilla meets all of these targets.'}`),
+    table(['ratio'], ['measured', 'target', 'aim', 'verdict'], verdicts.map(verdictRow)),
+  );
+}
+
+function verdictRow({ title, ratio, must, aim, isLessBetter, reached }: Verdict): string[] {
+  const bounds = [must, aim].map((bound) => `${isLessBetter ? 'below ' : ''}${bound}`);
+  // Two decimals could make a ratio that misses its target look equal to it.
+  const shown = ratio.toFixed(Number(ratio.toFixed(2)) === must ? 3 : 2);
+  if (reached === 'neither') return [title, `**${shown}**`, ...bounds, '**missed**'];
+  return [title, shown, ...bounds, reached === 'aim' ? 'aim met' : 'target met'];
+}
+
+function requests({ sections, items, valueBytes }: Report): string {
+  const closed = inOrder(sections.requests.filter(({ rate }) => !rate));
+  const open = sections.requests.find(({ rate }) => rate);
+  if (!open) return blocks('### Requests', NOT_MEASURED);
+  const other = closed.flatMap(({ systems }) => systems.slice(2))[0]?.name;
+  return blocks(
+    '### Requests',
+    prose(`There are ${figure(items.requests)} items with values of ${valueBytes} bytes. Requests have the headers of an AWS SDK, and each
+      write changes its item. The processor time is that of all three servers for one request.
+      ${other ? `${other} is an earlier revision of Flotilla.` : ''}`),
+    table(
+      ['requests', 'connections', 'system'],
+      [...FIGURES, 'Flotilla ÷ it'],
+      closed.flatMap((result) =>
+        rowsOf(result, [WORKS[result.action].name, String(result.connections)]),
+      ),
+    ),
+    failures(closed),
+    prose(`In the next table, both systems are offered ${figure(open.rate ?? 0)} writes a second at even intervals, which is half of what the
+      slower one can take. Latency counts from the moment at which a write was due.`),
+    table(
+      ['system'],
+      FIGURES,
+      open.systems.map((system) => [system.name, ...cellsOf(system)]),
+    ),
+    failures([open]),
+  );
+}
+
+function ycsb({ sections, items }: Report): string {
+  const results = inOrder(sections.ycsb);
+  if (results.length === 0) return blocks('### YCSB', NOT_MEASURED);
+  const titleOf = ({ action }: Result) =>
+    isYcsb(action) ? `${action.slice(-1).toUpperCase()}: ${WORKS[action].mix}` : action;
+  const generator = (system: Rounds) => [`${figure(medianOf(system, 'generator'), 2)} µs`];
+  return blocks(
+    '### YCSB',
+    prose(`${results[0]?.connections} clients run the core workloads on ${figure(items.ycsb)} records with ten fields of 100 bytes. The load
+      generators differ and take processor time from the servers, so the table has the time of both for one operation. MongoDB
+      confirms each linearizable read with a replicated write. Its default reads do not, and may return stale data.`),
+    table(
+      ['workload', 'system'],
+      [...FIGURES, 'of the generator', 'Flotilla ÷ it'],
+      results.flatMap((result) => rowsOf(result, [titleOf(result)], generator)),
+    ),
+    failures(results),
+  );
+}
+
+export function indexesOf({ sections, items }: Report): string {
+  const [result] = sections.indexes;
+  const plain = result?.systems.find(({ name }) => name === NO_INDEX);
+  if (!result || !plain) return NOT_MEASURED;
+  const rows = [plain, ...result.systems.filter((system) => system !== plain)].map((system) => [
+    system.name,
+    ...cellsOf(system),
+    medianRatio(system.rounds, plain.rounds, 'ops/s').toFixed(2),
+  ]);
+  return blocks(
+    prose(`These figures are from [the same run](#beside-etcd-and-mongodb). ${result.connections} connections write to tables of
+      ${figure(items.indexes)} items, with new values for every indexed attribute. The indexes have only keys. The processor time includes
+      what they need to catch up after the load.`),
+    table(['table'], [...FIGURES, 'rate against no index'], rows),
+    failures([result]),
+    '`npx tsx bench/indexes.ts` also measures a table of a million items, and an index in which all items have one key.',
+  );
+}
+
+/** One row for each system. Only the first has the labels, and only the others have a ratio. */
+function rowsOf(
+  result: Result,
+  labels: readonly string[],
+  more = (_: Rounds): string[] => [],
+): string[][] {
+  return result.systems.map((system, i) => [
+    ...labels.map((label) => (i === 0 ? label : '')),
+    system.name,
+    ...cellsOf(system),
+    ...more(system),
+    ratioTo(result, system.name, 'ops/s')?.toFixed(2) ?? '',
+  ]);
+}
+
+function cellsOf(system: Rounds): string[] {
+  const latencies = (['p50', 'p99'] as const).map(
+    (measure) => `${figure(medianOf(system, measure), 2)} ms`,
+  );
+  return [figure(medianOf(system, 'ops/s')), ...latencies, `${figure(medianOf(system, 'cpu'))} µs`];
+}
+
+function failures(results: readonly Result[]): string {
+  const failed = results.flatMap(({ action, connections, systems }) =>
+    systems
+      .filter((system) => errorsOf(system) > 0)
+      .map(
+        (system) =>
+          `${errorsOf(system)} of ${system.name} (${WORKS[action].name}, ${connections} connections)`,
+      ),
+  );
+  if (failed.length === 0) return 'No request failed.';
+  return prose(`**Some requests failed**, and do not count for the rates: ${failed.join('; ')}.`);
+}
+
+/** The columns of `labels` are aligned to the left, and those of `numbers` to the right. */
+function table(
+  labels: readonly string[],
+  numbers: readonly string[],
+  rows: readonly (readonly string[])[],
+): string {
+  const rule = [...labels.map(() => '---'), ...numbers.map(() => '---:')];
+  return [[...labels, ...numbers], rule, ...rows]
+    .map((cells) => `| ${cells.join(' | ')} |`.replace(/ {2}/g, ' '))
+    .join('\n');
+}
+
+/** Wraps a paragraph, but not within a number. */
+function prose(text: string): string {
+  const lines = [''];
+  for (const word of text
+    .trim()
+    .replace(/\s+/g, ' ')
+    .split(/ (?!\d{3}\b)/)) {
+    const last = lines.pop() ?? '';
+    if (last.length + word.length < WIDTH) lines.push(last ? `${last} ${word}` : word);
+    else lines.push(last, word);
+  }
+  return lines.join('\n');
+}
+
+function blocks(...all: readonly string[]): string {
+  return all.join('\n\n');
+}
