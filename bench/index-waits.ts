@@ -3,6 +3,7 @@
  * of three nodes, one with the option and one without, get the same loads in turn. Each connection writes an item and queries it in a
  * global index, or does only one of the two.
  */
+import { randomUUID } from 'node:crypto';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -63,7 +64,7 @@ async function measure({ access, ports }: SoakCluster, load: (typeof LOADS)[numb
   const connect = async (_: unknown, i: number) => {
     const wire = new Wire(ports[i % ports.length] ?? 0, undefined);
     const timed = async (times: number[], operation: string, parameters: object) => {
-      const request = access.call(operation, { TableName, ...parameters }, `${writes}`);
+      const request = access.call(operation, { TableName, ...parameters }, randomUUID());
       const began = performance.now();
       const { status, body } = await wire.request(request);
       if (status !== 200) giveUp(`${operation}: ${body}`);

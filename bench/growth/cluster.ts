@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { ClusterStatus } from '../../src/node/index.ts';
+import { sdkHeaders } from '../load/sdk-request.ts';
 import { sleep } from '../proc.ts';
 import { stop } from '../processes.ts';
 import { argumentsOf, dataOf, launchNode, NODES } from '../systems/flotilla.ts';
@@ -94,11 +95,8 @@ export class Cluster {
   }
 
   ask<Answer>(operation: string, content: object): Promise<Answer> {
-    const headers = {
-      'content-type': 'application/x-amz-json-1.0',
-      'x-amz-target': `DynamoDB_20120810.${operation}`,
-      authorization: 'AWS4-HMAC-SHA256 Credential=bench/20260101/local/dynamodb/aws4_request',
-    };
+    const length = Buffer.byteLength(JSON.stringify(content));
+    const headers = sdkHeaders(operation, this.#port + 1, { length });
     return this.#send('/', headers, content);
   }
 

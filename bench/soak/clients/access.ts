@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { type Credentials, signedHeaders } from '../../../src/auth/index.ts';
 import type { ClusterStatus } from '../../../src/node/index.ts';
+import { AMZ_USER_AGENT, USER_AGENT } from '../../load/sdk-request.ts';
 import { type Reply, Wire } from './wire.ts';
 
 const PATIENCE_MS = 10_000;
-const USER_AGENT = 'aws-sdk-js/3.1164.0';
 
 /** How the clients of a cluster sign and connect. Both may change while they run. */
 export class Access {
@@ -18,7 +18,7 @@ export class Access {
     return this.#signed('POST', '/', body, {
       'content-type': 'application/x-amz-json-1.0',
       'x-amz-target': `DynamoDB_20120810.${operation}`,
-      'x-amz-user-agent': USER_AGENT,
+      'x-amz-user-agent': AMZ_USER_AGENT,
       'amz-sdk-invocation-id': invocationId,
       'amz-sdk-request': `attempt=${attempt}; max=3`,
       'x-amz-content-sha256': createHash('sha256').update(body).digest('hex'),
@@ -50,7 +50,11 @@ export class Access {
     const headers = { ...given, 'content-length': `${body.length}` };
     const url = new URL(path, 'http://127.0.0.1');
     const all = signedHeaders({ method, url, headers, body }, this.credentials, Date.now());
-    const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+    const lines = Object.entries({
+      ...all,
+      'user-agent': USER_AGENT,
+      Connection: 'keep-alive',
+    }).map(([name, value]) => `${name}: ${value}\r\n`);
     return Buffer.concat([
       Buffer.from(`${method} ${path} HTTP/1.1\r\n${lines.join('')}\r\n`),
       body,

@@ -38,7 +38,7 @@ export interface Load {
   readonly ports: readonly number[];
   readonly connections: number;
   readonly valueBytes: number;
-  /** Values are random, so that nothing can compress them, and writes have invocation ids, as those of SDKs do. */
+  /** Values are random, so that nothing can compress them. */
   readonly isRealistic?: boolean;
   readonly work: Work;
   readonly keys: Keys;

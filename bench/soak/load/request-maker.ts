@@ -1,11 +1,6 @@
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
+import { sdkHead } from '../../load/sdk-request.ts';
 import type { Work } from './load.ts';
-
-/** The headers that an SDK sends, without a real signature. */
-const HEADERS =
-  'Host: 127.0.0.1\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Date: 20260101T000000Z\r\n' +
-  'Authorization: AWS4-HMAC-SHA256 Credential=bench/20260101/local/dynamodb/aws4_request, ' +
-  `SignedHeaders=host;x-amz-date;x-amz-target, Signature=${'0'.repeat(64)}\r\n`;
 
 const DIGITS = 12;
 /** The placeholder of a key. Nothing else in a request looks like it. */
@@ -22,26 +17,23 @@ interface Template {
   readonly bytes: Buffer;
   /** The positions of the key of each item. A put has two, because the value of an item begins with its key. */
   readonly places: readonly (readonly number[])[];
-  /** The position of the number in the invocation id, if the request has one. */
-  readonly idAt: number | undefined;
+  /** The position of the number in the invocation id. */
+  readonly idAt: number;
 }
 
 /** An invocation id ends in a number that each request counts up. */
 const ID_HEADER = 'amz-sdk-invocation-id: ';
 const ID_PREFIX_LENGTH = 24;
+/** The port in the header Host, which no node looks at. */
+const ANY_PORT = 8000;
 
-function template(operation: string, body: string, placesOfItem: number, hasId = false): Template {
-  const id = hasId ? `${ID_HEADER}${randomUUID()}\r\namz-sdk-request: attempt=1; max=3\r\n` : '';
-  const bytes = Buffer.from(
-    `POST / HTTP/1.1\r\n${HEADERS}${id}X-Amz-Target: DynamoDB_20120810.${operation}\r\n` +
-      `Content-Length: ${body.length}\r\n\r\n${body}`,
-    'latin1',
-  );
+function template(operation: string, body: string, placesOfItem: number): Template {
+  const bytes = Buffer.from(sdkHead(operation, ANY_PORT, { length: body.length }) + body, 'latin1');
   const all: number[] = [];
   for (let at = bytes.indexOf(PLACE); at >= 0; at = bytes.indexOf(PLACE, at + DIGITS)) all.push(at);
   const places: number[][] = [];
   for (let i = 0; i < all.length; i += placesOfItem) places.push(all.slice(i, i + placesOfItem));
-  const idAt = hasId ? bytes.indexOf(ID_HEADER) + ID_HEADER.length + ID_PREFIX_LENGTH : undefined;
+  const idAt = bytes.indexOf(ID_HEADER) + ID_HEADER.length + ID_PREFIX_LENGTH;
   return { bytes, places, idAt };
 }
 
@@ -70,18 +62,13 @@ export class RequestMaker {
     const item = `{"pk":{"S":"key-${PLACE}"},"v":{"S":"${value}"}}`;
     const one = `{"PutRequest":{"Item":${item}}}`;
     const many = Array.from({ length: BATCH_ITEMS }, () => one).join(',');
-    this.#put = template('PutItem', `{"TableName":"${table}","Item":${item}}`, 2, isRealistic);
+    this.#put = template('PutItem', `{"TableName":"${table}","Item":${item}}`, 2);
     this.#get = template(
       'GetItem',
       `{"TableName":"${table}","Key":{"pk":{"S":"key-${PLACE}"}},"ConsistentRead":true}`,
       1,
     );
-    this.#batch = template(
-      'BatchWriteItem',
-      `{"RequestItems":{"${table}":[${many}]}}`,
-      2,
-      isRealistic,
-    );
+    this.#batch = template('BatchWriteItem', `{"RequestItems":{"${table}":[${many}]}}`, 2);
     const keys = Array.from({ length: BATCH_ITEMS }, () => `{"pk":{"S":"key-${PLACE}"}}`).join(',');
     this.#batchGet = template(
       'BatchGetItem',
@@ -104,7 +91,7 @@ export class RequestMaker {
   }
 
   get(into: Buffer, at: number, key: number): number {
-    return write(this.#get, into, at, key);
+    return this.#write(this.#get, into, at, key);
   }
 
   /** Writes the items from `key` to `key + BATCH_ITEMS - 1`. */
@@ -113,18 +100,26 @@ export class RequestMaker {
   }
 
   batchGet(into: Buffer, at: number, key: number): number {
-    return write(this.#batchGet, into, at, key);
+    return this.#write(this.#batchGet, into, at, key);
+  }
+
+  #write(request: Template, into: Buffer, at: number, key: number): number {
+    const end = write(request, into, at, key);
+    writeDigits(into, at + request.idAt, ++this.#written);
+    return end;
   }
 
   #writeItems(items: Template, into: Buffer, at: number, key: number): number {
-    const end = write(items, into, at, key);
-    if (items.idAt !== undefined) writeDigits(into, at + items.idAt, this.#written++);
-    if (!this.#noise) return end;
-    // The key and one letter stay, by which a value is checked.
+    const end = this.#write(items, into, at, key);
+    // The key and one letter stay, by which a value is checked. The rest changes with each write, if there is room for that.
     const kept = DIGITS + 1;
     for (const [, value = 0] of items.places) {
-      const from = Math.floor(Math.random() * NOISE_BYTES);
-      this.#noise.copy(into, at + value + kept, from, from + this.#valueBytes - kept);
+      if (this.#noise) {
+        const from = Math.floor(Math.random() * NOISE_BYTES);
+        this.#noise.copy(into, at + value + kept, from, from + this.#valueBytes - kept);
+      } else if (this.#valueBytes >= kept + DIGITS) {
+        writeDigits(into, at + value + kept, this.#written);
+      }
     }
     return end;
   }
