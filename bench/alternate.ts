@@ -18,6 +18,10 @@ export interface Plan extends Timing, Pick<Load, 'rate'> {
 
 const IDLE_MS = 3000;
 const WARM_UP_SECONDS_MAX = 2;
+/** The first warm-up of a system is so many times as long, since V8 needs tens of thousands of requests to compile their path. */
+const FIRST_WARM_UP = 5;
+/** The processes that have had their first warm-up. */
+const warm = new Set<string>();
 
 export function loadsOf({ actions, connections, rate }: Plan): Load[] {
   return actions.flatMap((action) =>
@@ -107,7 +111,9 @@ async function awake<T>(system: System, work: () => Promise<T>): Promise<T> {
 /** Tunes a system. One that cannot be tuned gets the same load for a moment, so that its code is compiled, too. */
 async function prepare(system: System, load: Load, seconds: number): Promise<string | undefined> {
   const tuned = await system.tune?.(load, seconds / 2);
-  if (tuned === undefined) await system.load(load.action, load.connections, seconds, load.rate);
+  const length = warm.has(system.pids.join()) ? seconds : FIRST_WARM_UP * seconds;
+  if (tuned === undefined) await system.load(load.action, load.connections, length, load.rate);
+  warm.add(system.pids.join());
   await quiet(system.pids);
   return tuned;
 }

@@ -14,7 +14,7 @@ import { printFigures, printHeader, row } from './tables.ts';
 import { MAIN, ROLES, spent } from './threads.ts';
 import { type Load, WORKS } from './work.ts';
 
-const WARM_UP_SECONDS = 2;
+const WARM_UP_SECONDS = 5;
 const SAMPLE_MICROSECONDS = 500;
 /** Parts that cost less than this in every column are shown together. */
 const SHOWN_MICROSECONDS = 0.2;

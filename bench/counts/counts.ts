@@ -11,7 +11,7 @@ import { printFigures, printHeader, row } from '../tables.ts';
 import { WORKS } from '../work.ts';
 import { countSystemCalls } from './system-calls.ts';
 
-const WARM_UP_SECONDS = 2;
+const WARM_UP_SECONDS = 5;
 const COLUMN = 32;
 /** The two meta pages at the beginning of LMDB's file have the numbers of its last two commits (engine/lmdb/page-format.ts). */
 const COMMIT_NUMBER_AT = [152, 8192 + 152];

@@ -18,7 +18,7 @@ const GROUP = 3 * LINE + 12;
 const TOP = 44;
 
 export function chartOf({ sections, machine }: Report): string {
-  const requests = sections.requests.filter(({ action, rate }) => !rate && action !== 'get-any');
+  const requests = sections.requests.filter(({ rate }) => !rate);
   const columns = [
     { heading: 'Requests a second', results: inOrder(requests) },
     { heading: 'YCSB, operations a second', results: inOrder(sections.ycsb) },

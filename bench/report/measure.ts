@@ -26,7 +26,6 @@ const LATER: readonly Load[] = [
   { action: 'get', connections: MANY },
   { action: 'put', connections: 1 },
   { action: 'get', connections: 1 },
-  { action: 'get-any', connections: SOME },
 ];
 /** The open loop offers this share of the writes that the slower of Flotilla and etcd has reached. */
 const OFFERED_SHARE = 0.5;

@@ -23,7 +23,7 @@ export function headlineOf(report: Report): string {
   return blocks(
     prose(`**How fast it is.** Three nodes on one machine with ${report.machine.cores} cores take ${rate(writes)} durable writes or
       ${rate(reads)} consistent reads a second from ${writes.connections} connections. That is ${times(writes)} and ${times(reads)} times
-      as many as etcd takes there. [More figures](docs/benchmarks.md).`),
+      what etcd does there. [More figures](docs/benchmarks.md).`),
     `![${CHART}](docs/benchmarks.svg)`,
   );
 }
