@@ -13,6 +13,12 @@ const FLUSH_AGAIN_TICKS = 20;
 /** The delay of a flush that the simulator makes late, in milliseconds. */
 const LATE_MS = 100;
 
+/**
+ * The entries that stay in memory although no follower lacks them, for the case that this replica is elected. More would outlive the young
+ * generation of the heap, so that garbage collection would copy every entry twice.
+ */
+const TAIL_BYTES = 16 * 1024;
+
 /** The key of the group's configuration, which is stored with the data of the state machine. */
 export const CONFIG_KEY = Uint8Array.of(0x0f);
 
@@ -191,10 +197,12 @@ export class Compaction {
   #evict(): void {
     const { raft, limits, host } = this.#options;
     const { logBytes, firstIndex, lastIndex, appliedIndex, durableIndex } = raft;
-    const logBytesKept = host.buggify('group: keep nothing in memory') ? 0 : limits.logBytesKept;
-    if (logBytes <= logBytesKept) return;
-    const entriesKept = Math.floor((logBytesKept / logBytes) * (lastIndex - firstIndex + 1));
-    const index = Math.min(lastIndex - entriesKept, appliedIndex, durableIndex);
+    const bytesMax = host.buggify('group: keep nothing in memory') ? 0 : limits.logBytesKept;
+    if (logBytes <= Math.min(bytesMax, 2 * TAIL_BYTES)) return;
+    const before = (bytes: number) =>
+      lastIndex - Math.floor((bytes / logBytes) * (lastIndex - firstIndex + 1));
+    const unneeded = Math.max(before(bytesMax), Math.min(before(TAIL_BYTES), raft.matchedByAll));
+    const index = Math.min(unneeded, appliedIndex, durableIndex);
     if (index >= firstIndex) raft.evict(index);
   }
 

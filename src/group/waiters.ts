@@ -1,3 +1,4 @@
+import { SequenceMap } from '../collections/index.ts';
 import type { Index, Term } from '../raft/index.ts';
 
 /**
@@ -22,7 +23,7 @@ interface Proposal {
 
 /** The proposals in flight, by the index that Raft gave them. */
 export class Proposals {
-  readonly #byIndex = new Map<Index, Proposal>();
+  readonly #byIndex = new SequenceMap<Proposal>();
   #ticks = 0;
 
   get isEmpty(): boolean {
@@ -31,8 +32,8 @@ export class Proposals {
 
   /** For how many ticks the oldest proposal has waited; 0 if there is none. */
   get waitedTicks(): number {
-    for (const { since } of this.#byIndex.values()) return this.#ticks - since;
-    return 0;
+    const oldest = this.#byIndex.lowest;
+    return oldest === undefined ? 0 : this.#ticks - (this.#byIndex.get(oldest) as Proposal).since;
   }
 
   add(index: Index, term: Term, settle: (result: ProposalResult) => void): void {
@@ -41,25 +42,21 @@ export class Proposals {
 
   tick(): void {
     this.#ticks++;
-    for (const [index, { since, settle }] of this.#byIndex) {
-      if (this.#ticks - since < PROPOSAL_TICKS_MAX) break; // the oldest come first
-      this.#byIndex.delete(index);
-      settle({ kind: 'unknown' });
+    while (this.waitedTicks >= PROPOSAL_TICKS_MAX) {
+      this.#byIndex.take(this.#byIndex.lowest as Index)?.settle({ kind: 'unknown' });
     }
   }
 
   /** The entry at `index` was applied. If it has another term, it has replaced the proposal, which is lost for good. */
   applied(index: Index, term: Term, result: Uint8Array): void {
-    const proposal = this.#byIndex.get(index);
-    if (!proposal) return;
-    this.#byIndex.delete(index);
-    proposal.settle(proposal.term === term ? { kind: 'applied', result } : { kind: 'not-leader' });
+    const proposal = this.#byIndex.take(index);
+    proposal?.settle(proposal.term === term ? { kind: 'applied', result } : { kind: 'not-leader' });
   }
 
   abandon(): void {
-    const all = [...this.#byIndex.values()];
-    this.#byIndex.clear();
-    for (const { settle } of all) settle({ kind: 'unknown' });
+    const all = this.#byIndex.entries();
+    for (const [index] of all) this.#byIndex.take(index);
+    for (const [, { settle }] of all) settle({ kind: 'unknown' });
   }
 }
 
@@ -83,7 +80,7 @@ interface Asked {
  */
 export class Reads {
   #gathering: SettleRead[] = [];
-  readonly #asked = new Map<number, Asked>();
+  readonly #asked = new SequenceMap<Asked>();
   #confirmed: { readonly index: Index; readonly since: number; readonly reads: SettleRead[] }[] =
     [];
   #nextContext: number;
@@ -127,17 +124,22 @@ export class Reads {
    * ignored.
    */
   onTerm(term: Term): void {
-    for (const [context, asked] of this.#asked) {
-      if (asked.term === term) break; // the oldest come first
-      this.#asked.delete(context);
+    if (this.#asked.size > 0) this.#rejectWhile((asked) => asked.term !== term);
+  }
+
+  /** Begins with the oldest. */
+  #rejectWhile(isLost: (asked: Asked) => boolean): void {
+    for (let context = this.#asked.lowest; context !== undefined; context = this.#asked.lowest) {
+      const asked = this.#asked.get(context) as Asked;
+      if (!isLost(asked)) return;
+      this.#asked.take(context);
       settleAll(asked.reads, false);
     }
   }
 
   onReadState(context: number, index: Index, rejected: boolean): void {
-    const asked = this.#asked.get(context);
+    const asked = this.#asked.take(context);
     if (!asked) return;
-    this.#asked.delete(context);
     if (rejected) settleAll(asked.reads, false);
     else this.#confirmed.push({ index, since: this.#ticks, reads: asked.reads });
   }
@@ -160,11 +162,7 @@ export class Reads {
 
   tick(): void {
     this.#ticks++;
-    for (const [context, { since, reads }] of this.#asked) {
-      if (this.#ticks - since < ROUND_TICKS_MAX) break; // the oldest come first
-      this.#asked.delete(context);
-      settleAll(reads, false);
-    }
+    this.#rejectWhile(({ since }) => this.#ticks - since >= ROUND_TICKS_MAX);
     const late = this.#confirmed.filter(({ since }) => this.#ticks - since >= APPLY_TICKS_MAX);
     if (late.length === 0) return;
     this.#confirmed = this.#confirmed.filter((read) => !late.includes(read));
@@ -175,13 +173,14 @@ export class Reads {
   }
 
   abandon(): void {
+    const asked = this.#asked.entries();
     const reads = [
       ...this.#gathering,
-      ...[...this.#asked.values()].flatMap((asked) => asked.reads),
+      ...asked.flatMap(([, { reads }]) => reads),
       ...this.#confirmed.flatMap((confirmed) => confirmed.reads),
     ];
     this.#gathering = [];
-    this.#asked.clear();
+    for (const [context] of asked) this.#asked.take(context);
     this.#confirmed = [];
     settleAll(reads, false);
   }

@@ -1,12 +1,18 @@
 import { setFlagsFromString } from 'node:v8';
 
-/**
- * Lets the heap grow to three times its live size between full collections, for a process that is nothing but a node. V8 chooses a factor
- * between 1.1 and 4 by the rate at which objects are allocated, but it also counts buffers against the limit. A node has a small heap and
- * many short-lived buffers, so that it would run a full collection twice a second, which takes a tenth of its processor time.
- */
+const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
+  // V8 lets the heap grow by a factor between 1.1 and 4 between full collections, but it also counts buffers against the limit. A node has a
+  // small heap and many short-lived buffers, so that it would run a full collection twice a second, in a tenth of its processor time.
+  ['--heap-growing-percent=200', /heap.growing.percent/],
+  // So little survives a young collection that waking other threads, and waiting for them on busy processors, takes longer than the work.
+  ['--no-parallel-scavenge', /parallel.scavenge/],
+];
+
+/** Tunes V8 for a process that is nothing but a node. Flags that the operator has given stay in force. */
 export function spaceOutCollections(): void {
-  const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''];
-  if (given.some((option) => /heap.growing.percent/.test(option))) return;
-  setFlagsFromString('--heap-growing-percent=200');
+  const options = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
+  for (const [flag, given] of FLAGS) if (!given.test(options)) setFlagsFromString(flag);
+  // The first buffer that goes to another thread makes V8 discard all optimised code that reads bytes. Now there is none yet.
+  const buffer = new ArrayBuffer(1);
+  structuredClone(buffer, { transfer: [buffer] });
 }

@@ -344,6 +344,15 @@ export class Raft {
     return this.#core.log.bytes;
   }
 
+  /** The last index that no follower of this replica lacks. */
+  get matchedByAll(): Index {
+    const { role, log } = this.#core;
+    let index = log.lastIndex;
+    if (role.name === 'leader')
+      for (const { match } of role.followers) index = Math.min(index, match);
+    return index;
+  }
+
   /** The size of the entries above the commit index, in bytes, with a fixed overhead for each. */
   get uncommittedBytes(): number {
     return this.#core.log.uncommittedBytes;

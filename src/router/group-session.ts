@@ -1,3 +1,4 @@
+import { SequenceMap } from '../collections/index.ts';
 import type { GroupId } from '../controller/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
 import type { RequestTime } from './request-time.ts';
@@ -35,8 +36,7 @@ export class GroupSession {
   readonly #time: RequestTime;
   #heard: Heard | undefined;
   #next = 1;
-  // Insertion order is ascending, so the first is the lowest.
-  readonly #inFlight = new Set<number>();
+  readonly #inFlight = new SequenceMap<true>();
 
   constructor(group: GroupId, id: number, clock: Clock, time: RequestTime) {
     this.group = group;
@@ -47,19 +47,18 @@ export class GroupSession {
 
   begin(): number {
     const sequence = this.#next++;
-    this.#inFlight.add(sequence);
+    this.#inFlight.set(sequence, true);
     return sequence;
   }
 
   /** Must be called when the command has its response or is given up, and is never sent again. */
   end(sequence: number): void {
-    this.#inFlight.delete(sequence);
+    this.#inFlight.take(sequence);
   }
 
   /** All commands with lower numbers have ended. */
   get lowestUnanswered(): number {
-    for (const sequence of this.#inFlight) return sequence;
-    return this.#next;
+    return this.#inFlight.lowest ?? this.#next;
   }
 
   /**

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, type Hash64 } from '../bytes/index.ts';
+import { SequenceMap } from '../collections/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
 import { invariant } from '../invariant/index.ts';
 import type { StoragePlace } from '../item/index.ts';
@@ -47,7 +48,7 @@ interface Session {
   lowestUnanswered: number;
   deadlineMax: number;
   /** The responses by sequence, from `lowestUnanswered` on. There are few, one for each command that is in flight. */
-  readonly answers: Map<number, Answer>;
+  readonly answers: SequenceMap<Answer>;
 }
 
 export type Admission =
@@ -93,7 +94,7 @@ export class Sessions {
     let bytes = 0;
     for (const session of this.#sessions.values()) {
       if (isExpired(session, time))
-        for (const one of session.answers.values()) bytes += costOf(one);
+        for (const [, one] of session.answers.entries()) bytes += costOf(one);
     }
     return bytes;
   }
@@ -109,7 +110,7 @@ export class Sessions {
       const router = new ByteReader(pair.key, 1).u64();
       const session = decodeSession(pair.value);
       this.#sessions.set(router, session);
-      for (const answer of session.answers.values()) this.#count(answer, 1);
+      for (const [, answer] of session.answers.entries()) this.#count(answer, 1);
     }
     cursor.close();
   }
@@ -150,7 +151,7 @@ export class Sessions {
     let session = this.#sessions.get(tag.router);
     if (!session) {
       this.dropExpired();
-      session = { lowestUnanswered: 0, deadlineMax: 0, answers: new Map() };
+      session = { lowestUnanswered: 0, deadlineMax: 0, answers: new SequenceMap() };
       this.#sessions.set(tag.router, session);
     }
     this.#forgetAnswered(session, tag.lowestUnanswered);
@@ -176,7 +177,7 @@ export class Sessions {
     const found: MovedAnswer[] = [];
     for (const [router, { answers }] of this.#sessions) {
       if (router < after.router) continue;
-      for (const [sequence, answer] of answers) {
+      for (const [sequence, answer] of answers.entries()) {
         const isPast = router === after.router && sequence <= after.sequence;
         if (!isPast && isWanted(answer)) found.push({ router, sequence, ...answer });
       }
@@ -217,25 +218,10 @@ export class Sessions {
   #forgetAnswered(session: Session, lowestUnanswered: number): void {
     if (lowestUnanswered <= session.lowestUnanswered) return;
     const { answers } = session;
-    const from = session.lowestUnanswered;
     session.lowestUnanswered = lowestUnanswered;
-    // Usually this is a small step and there are many more responses. But a router that is new here begins anywhere.
-    if (lowestUnanswered - from < answers.size) {
-      for (let sequence = from; sequence < lowestUnanswered; sequence++) {
-        this.#forget(session, sequence);
-      }
-    } else {
-      for (const sequence of answers.keys()) {
-        if (sequence < lowestUnanswered) this.#forget(session, sequence);
-      }
+    for (let at = answers.lowest; at !== undefined && at < lowestUnanswered; at = answers.lowest) {
+      this.#count(answers.take(at) as Answer, -1);
     }
-  }
-
-  #forget({ answers }: Session, sequence: number): void {
-    const answer = answers.get(sequence);
-    if (!answer) return;
-    answers.delete(sequence);
-    this.#count(answer, -1);
   }
 
   #count(answer: Answer, sign: 1 | -1): void {
@@ -253,7 +239,7 @@ export class Sessions {
     for (const [router, session] of this.#sessions) {
       if (!isExpired(session, this.#time)) continue;
       this.#sessions.delete(router);
-      for (const answer of session.answers.values()) this.#count(answer, -1);
+      for (const [, answer] of session.answers.entries()) this.#count(answer, -1);
     }
   }
 }
@@ -282,7 +268,7 @@ function encodeSession(session: Session): Uint8Array {
     .varint(session.lowestUnanswered)
     .varint(session.deadlineMax)
     .varint(session.answers.size);
-  for (const [sequence, { table, hash, result }] of session.answers) {
+  for (const [sequence, { table, hash, result }] of session.answers.entries()) {
     writer.varint(sequence).varint(table).u32(hash.high).u32(hash.low).bytes(result);
   }
   return writer.take();
@@ -293,7 +279,7 @@ function decodeSession(bytes: Uint8Array): Session {
   const session: Session = {
     lowestUnanswered: reader.varint(),
     deadlineMax: reader.varint(),
-    answers: new Map(),
+    answers: new SequenceMap(),
   };
   const count = reader.varint();
   for (let i = 0; i < count; i++) {

@@ -1,4 +1,5 @@
 import { type ByteReader, type ByteWriter, MalformedError, utf8 } from '../bytes/index.ts';
+import { SequenceMap } from '../collections/index.ts';
 import { type Buggify, type Clock, type Connection, NEVER } from '../ports/index.ts';
 import type { Heartbeat, HeartbeatResponse, Message, Quiesce, ReplicaId } from '../raft/index.ts';
 import { FrameReader, FrameWriter, NO_CLUSTER, OtherProtocolError } from './frame.ts';
@@ -91,7 +92,7 @@ export class Link {
   readonly #buggify: Buggify;
   readonly #reader = new FrameReader();
   readonly #writer = new FrameWriter();
-  readonly #requests = new Map<number, PendingRequest>();
+  readonly #requests = new SequenceMap<PendingRequest>();
   readonly #heartbeats: { group: number; message: Heartbeat | Quiesce }[] = [];
   readonly #heartbeatResponses: { group: number; message: HeartbeatResponse }[] = [];
   #queued = 0;
@@ -306,10 +307,8 @@ export class Link {
   }
 
   #failRequests(which: (request: PendingRequest) => boolean): void {
-    for (const [id, request] of this.#requests) {
-      if (!which(request)) continue;
-      this.#requests.delete(id);
-      request.settle(undefined);
+    for (const [id, request] of this.#requests.entries()) {
+      if (which(request)) this.#requests.take(id)?.settle(undefined);
     }
   }
 
@@ -395,9 +394,7 @@ export class Link {
         break;
       }
       case REPLY: {
-        const id = reader.varint();
-        const request = this.#requests.get(id);
-        this.#requests.delete(id);
+        const request = this.#requests.take(reader.varint());
         if (request) settleWith(request, reader);
         break;
       }
