@@ -14,6 +14,9 @@ import {
 } from './format.ts';
 import type { LogEntry, LogHardState, LogPosition } from './types.ts';
 
+/** The unit in which operating systems cache files. */
+const PAGE_BYTES = 4096;
+
 /** The position of an ENTRIES or CARRY record in the batch, including its header. */
 export interface Placed {
   readonly first: number;
@@ -40,7 +43,7 @@ export class BatchWriter {
 
   /** Starts a batch. `recordBytes` is the exact length of the records that follow. */
   begin(seed: number, recordBytes: number): void {
-    const capacity = aligned(BATCH_HEADER_BYTES + recordBytes);
+    const capacity = aligned(BATCH_HEADER_BYTES + recordBytes) + PAGE_BYTES;
     if (this.#bytes.length < capacity) {
       this.#bytes = new Uint8Array(Math.max(capacity, 2 * this.#bytes.length));
       this.#view = new DataView(this.#bytes.buffer);
@@ -101,8 +104,16 @@ export class BatchWriter {
     this.#finishRecord(header, kind, replica, index, term, 0);
   }
 
-  /** Returns the whole batch with its padding. The view is valid until the next `begin`. */
-  finish(generation: number, sequence: number, fileBytes: number): Uint8Array {
+  /** The length of the batch in its segment, with its padding. */
+  get length(): number {
+    return aligned(this.#length);
+  }
+
+  /**
+   * Returns what to write at `offset`: the batch, and zeros up to the end of its last page if no earlier batch has reached that page. To
+   * write only a part of a page that is not cached, the system would first read it from the disk. The view is valid until the next `begin`.
+   */
+  finish(generation: number, sequence: number, fileBytes: number, offset: number): Uint8Array {
     const view = this.#view;
     view.setUint32(0, BATCH_MAGIC);
     view.setUint32(4, generation);
@@ -112,7 +123,9 @@ export class BatchWriter {
     view.setUint32(24, fileBytes);
     view.setUint32(28, this.#headersChecksum);
     view.setUint32(32, crc32c(this.#bytes, this.#seed, 0, 32));
-    const end = aligned(this.#length);
+    const pageEnd = Math.ceil((offset + this.length) / PAGE_BYTES) * PAGE_BYTES;
+    const isNewPage = pageEnd - PAGE_BYTES >= offset && pageEnd <= fileBytes;
+    const end = isNewPage ? pageEnd - offset : this.length;
     this.#bytes.fill(0, this.#length, end);
     return this.#bytes.subarray(0, end);
   }

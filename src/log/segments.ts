@@ -57,7 +57,9 @@ export class SegmentFiles {
     needed: () => boolean,
     isUrgent: (done: number) => boolean = () => false,
   ): Promise<OpenSegment | undefined> {
-    const file = await this.disk.open(this.path(name), { create: true, durableWrites: true });
+    // Linux would cache the zeros in pieces of up to megabytes, and go through a whole piece for each batch.
+    const options = { create: true, durableWrites: true, uncached: true };
+    const file = await this.disk.open(this.path(name), options);
     try {
       const zeros = new Uint8Array(Math.min(URGENT_SLICE_BYTES, capacity));
       if (this.#isSparse) await file.truncate(capacity);
@@ -79,8 +81,9 @@ export class SegmentFiles {
       await this.remove(name);
       throw error;
     }
+    await file.close();
     await this.disk.syncDirectory(this.#directory);
-    return { name, seed: segmentSeed(name), file, capacity };
+    return this.open(name);
   }
 
   /** Gives a segment that is not needed any more a new name, which makes its content invalid. */

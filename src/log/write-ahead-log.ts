@@ -404,7 +404,7 @@ export class WriteAheadLog {
     for (const { replica, entries } of this.#carrying) writer.carry(replica, entries);
     for (const queued of this.#writing ?? []) encode(writer, queued);
     const { name, capacity } = this.#active;
-    this.#send(writer.finish(name.generation, this.#sequence, capacity));
+    this.#send(writer.finish(name.generation, this.#sequence, capacity, this.#offset));
   }
 
   /**
@@ -415,7 +415,7 @@ export class WriteAheadLog {
   #send(batch: Uint8Array): void {
     this.#options.writeTimes?.begin();
     this.#active.file.write(this.#offset, batch).then(
-      () => this.#written(batch.length),
+      () => this.#written(),
       (error: unknown) => {
         if (!(error instanceof DiskError) || error.code !== 'full') return this.#die(error);
         this.#options.writeTimes?.end();
@@ -432,16 +432,16 @@ export class WriteAheadLog {
     this.#send(batch);
   }
 
-  #written(length: number): void {
+  #written(): void {
     if (this.#state === 'dead') return;
     this.#options.writeTimes?.end();
     const written = this.#writing as readonly Queued[];
     const offset = this.#offset;
+    const { length, placed } = this.#writer;
     this.#writing = undefined;
     this.#sequence++;
     this.#offset += length;
     this.#writtenBytes += length;
-    const { placed } = this.#writer;
     const records = new WrittenRecords(placed, this.#active.name.generation, offset);
     for (const { replica, entries } of this.#carrying) {
       const live = this.#live.ensure(replica);

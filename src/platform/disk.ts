@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Disk, DiskError, type DiskErrorCode, type DiskFile } from '../ports/index.ts';
 import { codeOf } from './errors.ts';
+import { uncached } from './uncached-file.ts';
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -37,7 +38,7 @@ export function nodeDisk(root: string, system = HERE): Disk {
   return {
     open: (path, options = {}) =>
       attempt(path, async () => {
-        const { O_RDWR, O_CREAT, O_EXCL } = fs.constants;
+        const { O_RDWR, O_CREAT, O_EXCL, O_DIRECT } = fs.constants;
         const { create = false, durableWrites = false } = options;
         const durably = durableWrites ? (writeThrough ?? 0) : 0;
         const fd = await open(
@@ -46,7 +47,10 @@ export function nodeDisk(root: string, system = HERE): Disk {
           0o600,
         );
         const mustSync = durableWrites && writeThrough === undefined;
-        return new OpenFile(path, fd, mustSync ? system.fdatasync : undefined);
+        const file = new OpenFile(path, fd, mustSync ? system.fdatasync : undefined);
+        if (!options.uncached || O_DIRECT === undefined || mustSync) return file;
+        const direct = await open(full(path), O_RDWR | O_DIRECT | durably).catch(() => undefined);
+        return direct === undefined ? file : uncached(file, new OpenFile(path, direct, undefined));
       }),
     list: (directory) =>
       attempt(directory, async () => (await fs.promises.readdir(full(directory))).sort()),

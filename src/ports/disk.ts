@@ -15,6 +15,8 @@ export interface OpenOptions {
   readonly create?: boolean;
   /** Each write is durable when it resolves (O_DSYNC, or a sync after it). Otherwise only `sync` makes writes durable. */
   readonly durableWrites?: boolean;
+  /** A hint that writes should leave nothing in the system's cache. Only one write may be in flight, and the file must not be read. */
+  readonly uncached?: boolean;
 }
 
 export interface DiskFile {
