@@ -1,8 +1,9 @@
 /** The number of entries in a block. A full block is split into two. */
 const BLOCK = 256;
-/** The layout of a block: first the first four bytes of each key, then the next four bytes of each key, then the entries. */
-const LOW = BLOCK;
-const ENTRY = 2 * BLOCK;
+/** Each place in a block has three words: the first four bytes of the key, the next four, and the entry. */
+const WORDS = 3;
+const LOW = 1;
+const ENTRY = 2;
 
 /** The position before the first entry and after the last one. */
 export const NOWHERE = -1;
@@ -17,6 +18,8 @@ export const NOWHERE = -1;
 export class KeyOrder {
   readonly #compare: (entry: number, key: Uint8Array) => number;
   readonly #blocks: { readonly words: Uint32Array; count: number }[] = [];
+  /** The two words of each block's first key once more, so that the search for a block touches no block. */
+  readonly #firsts: number[] = [];
   #version = 0;
 
   /** `compare` compares the key of an entry with a key, in the order of `compareBytes`. */
@@ -35,20 +38,19 @@ export class KeyOrder {
     const high = prefix(key, 0);
     const low = prefix(key, 4);
     if (this.#blocks.length === 0) {
-      this.#blocks.push({ words: new Uint32Array(3 * BLOCK), count: 0 });
+      this.#blocks.push({ words: new Uint32Array(WORDS * BLOCK), count: 0 });
+      this.#firsts.push(0, 0);
     }
-    let index = Math.max(0, this.#blockAfter(key, high, low) - 1);
+    let index = this.#blockOf(key, high, low);
     let block = this.#blocks[index] as { words: Uint32Array; count: number };
     if (block.count === BLOCK) {
       this.#split(index);
-      index = Math.max(0, this.#blockAfter(key, high, low) - 1);
+      index = this.#blockOf(key, high, low);
       block = this.#blocks[index] as { words: Uint32Array; count: number };
     }
     const { words, count } = block;
-    const at = this.#search(words, count, key, high, low);
-    for (let column = 0; column <= ENTRY; column += BLOCK) {
-      words.copyWithin(column + at + 1, column + at, column + count);
-    }
+    const at = WORDS * this.#search(words, count, key, high, low);
+    words.copyWithin(at + WORDS, at, WORDS * count);
     words[at] = high;
     words[LOW + at] = low;
     words[ENTRY + at] = entry;
@@ -59,7 +61,7 @@ export class KeyOrder {
   seek(key: Uint8Array): number {
     const high = prefix(key, 0);
     const low = prefix(key, 4);
-    const index = Math.max(0, this.#blockAfter(key, high, low) - 1);
+    const index = this.#blockOf(key, high, low);
     const block = this.#blocks[index];
     if (!block) return NOWHERE;
     const at = this.#search(block.words, block.count, key, high, low);
@@ -92,20 +94,24 @@ export class KeyOrder {
 
   entryAt(position: number): number {
     const block = this.#blocks[Math.floor(position / BLOCK)] as { words: Uint32Array };
-    return block.words[ENTRY + (position % BLOCK)] as number;
+    return block.words[ENTRY + WORDS * (position % BLOCK)] as number;
   }
 
-  /** Returns the index of the first block whose first key is above `key`. */
-  #blockAfter(key: Uint8Array, high: number, low: number): number {
-    let from = 0;
+  /** Returns the index of the block to which a key belongs. */
+  #blockOf(key: Uint8Array, high: number, low: number): number {
+    const firsts = this.#firsts;
+    let from = 1;
     let to = this.#blocks.length;
     while (from < to) {
       const middle = (from + to) >>> 1;
-      const { words } = this.#blocks[middle] as { words: Uint32Array };
-      if (this.#order(words, 0, key, high, low) <= 0) from = middle + 1;
+      const order =
+        (firsts[2 * middle] as number) - high ||
+        (firsts[2 * middle + 1] as number) - low ||
+        this.#compare(this.entryAt(middle * BLOCK), key);
+      if (order <= 0) from = middle + 1;
       else to = middle;
     }
-    return from;
+    return from - 1;
   }
 
   /** Returns the index of the first entry of a block that is not below `key`. */
@@ -114,7 +120,7 @@ export class KeyOrder {
     let to = count;
     while (from < to) {
       const middle = (from + to) >>> 1;
-      if (this.#order(words, middle, key, high, low) < 0) from = middle + 1;
+      if (this.#order(words, WORDS * middle, key, high, low) < 0) from = middle + 1;
       else to = middle;
     }
     return from;
@@ -128,12 +134,11 @@ export class KeyOrder {
   #split(index: number): void {
     const block = this.#blocks[index] as { readonly words: Uint32Array; count: number };
     const half = BLOCK / 2;
-    const words = new Uint32Array(3 * BLOCK);
-    for (let column = 0; column <= ENTRY; column += BLOCK) {
-      words.set(block.words.subarray(column + half, column + BLOCK), column);
-    }
+    const words = new Uint32Array(WORDS * BLOCK);
+    words.set(block.words.subarray(WORDS * half));
     block.count = half;
     this.#blocks.splice(index + 1, 0, { words, count: half });
+    this.#firsts.splice(2 * index + 2, 0, words[0] as number, words[LOW] as number);
   }
 }
 

@@ -1,4 +1,4 @@
-import { hash32 } from '../bytes/index.ts';
+import { concatBytes, hash32 } from '../bytes/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import { Arena, type ChunkPool, doubled } from './arena.ts';
 import type { Write } from './engine.ts';
@@ -163,8 +163,8 @@ export class Memtable {
   }
 
   /**
-   * Returns all writes in the order of their keys, each key with `prefix` in front. The same object and key buffer are used for
-   * each write, and values are views. The table must not be changed meanwhile.
+   * Returns all writes in the order of their keys, each key with `prefix` in front. The object and the buffers of keys are used
+   * again, and values are views. The table must not be changed meanwhile.
    */
   *writes(prefix: Uint8Array): Generator<Write> {
     const order = this.#order;
@@ -172,13 +172,12 @@ export class Memtable {
       key: prefix,
       value: prefix,
     };
+    const keysByLength: Uint8Array[] = [];
     for (let place = order.first(); place !== NOWHERE; place = order.next(place)) {
       const at = order.entryAt(place) * ENTRY_WORDS;
       const length = this.#entries[at + KEY_LENGTH] as number;
-      if (write.key.length !== prefix.length + length) {
-        write.key = new Uint8Array(prefix.length + length);
-        write.key.set(prefix);
-      }
+      keysByLength[length] ??= concatBytes([prefix, new Uint8Array(length)]);
+      write.key = keysByLength[length];
       this.#arena.copyTo(this.#entries[at + KEY] as number, length, write.key, prefix.length);
       const valueLength = this.#entries[at + VALUE_LENGTH] as number;
       write.value =

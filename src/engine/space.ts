@@ -109,7 +109,7 @@ export function spacePrefix(space: number): Uint8Array {
 /** Returns `key` with the prefix of its space in front. */
 export function inSpace(prefix: Uint8Array, key: Uint8Array): Uint8Array {
   const whole = allocateBytes(SPACE_BYTES + key.length);
-  whole.set(prefix);
+  for (let i = 0; i < SPACE_BYTES; i++) whole[i] = prefix[i] as number;
   whole.set(key, SPACE_BYTES);
   return whole;
 }

@@ -118,6 +118,8 @@ export class LmdbEngine implements Engine {
   #onDamage: ((damage: EngineDamage) => void) | undefined;
   /** The error after which nothing can be written any more. */
   #failure: DiskError | undefined;
+  /** Single keys are read in one transaction until the next commit. lmdb-js would renew its own every millisecond, with a timer. */
+  #present: ReadOptions | undefined;
   #isDamaged = false;
   #isThreadAlive = true;
   #open = true;
@@ -165,7 +167,8 @@ export class LmdbEngine implements Engine {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#check();
-    return this.read(key, undefined);
+    this.#present ??= { transaction: this.#beginRead() };
+    return this.read(key, this.#present);
   }
 
   range(range: Range): Cursor {
@@ -183,13 +186,20 @@ export class LmdbEngine implements Engine {
 
   snapshot(): EngineSnapshot {
     this.#check();
-    let transaction: Transaction;
+    return new LmdbSnapshot(this, this.#beginRead());
+  }
+
+  #beginRead(): Transaction {
     try {
-      transaction = this.#records.useReadTransaction();
+      return this.#records.useReadTransaction();
     } catch (error) {
       throw this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
     }
-    return new LmdbSnapshot(this, transaction);
+  }
+
+  #endPresent(): void {
+    this.#present?.transaction.done();
+    this.#present = undefined;
   }
 
   /** A commit becomes visible and durable at the same moment. */
@@ -250,6 +260,7 @@ export class LmdbEngine implements Engine {
   async close(): Promise<void> {
     if (!this.#open) return;
     this.#open = false;
+    this.#endPresent();
     await Promise.all([this.#scrub.stop(), this.#readers.close()]);
     await this.#packed;
     if (this.#isThreadAlive) {
@@ -262,7 +273,7 @@ export class LmdbEngine implements Engine {
   }
 
   /** Reads a value. Snapshots use this as well. */
-  read(key: Uint8Array, options: ReadOptions | undefined): Uint8Array | undefined {
+  read(key: Uint8Array, options: ReadOptions): Uint8Array | undefined {
     let found: Uint8Array<ArrayBuffer> | undefined;
     try {
       found = this.#records.getBinaryFast(key, options);
@@ -458,6 +469,7 @@ export class LmdbEngine implements Engine {
         break;
       default:
         // An earlier read of this turn may have opened an older view.
+        this.#endPresent();
         this.#records.resetReadTxn();
         this.#readers.committed();
     }

@@ -64,6 +64,24 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     if (ms > SLOW_MS * Math.ceil(length / pageBytes)) slowReads++;
   };
 
+  /** Linux counts the bytes that each thread has read from devices. A system that has counted none for the whole process does not. */
+  const hasReadFromDevice = ((): (() => boolean) => {
+    const text = Buffer.allocUnsafeSlow(512);
+    const bytesIn = (counts: string) => Number(/read_bytes: (\d+)/.exec(counts)?.[1] ?? 0);
+    try {
+      if (bytesIn(fs.readFileSync('/proc/self/io', 'latin1')) === 0) return () => true;
+      const counts = fs.openSync('/proc/thread-self/io', 'r');
+      let bytes = 0;
+      return () => {
+        const before = bytes;
+        bytes = bytesIn(text.toString('latin1', 0, fs.readSync(counts, text, 0, text.length, 0)));
+        return bytes > before;
+      };
+    } catch {
+      return () => true;
+    }
+  })();
+
   const pageAt = (number: number, level: number, { depth }: Tree): Buffer => {
     levels[level] ??= { number: -1, page: Buffer.allocUnsafeSlow(pageBytes) };
     const held = levels[level];
@@ -162,8 +180,8 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
       // If the file is damaged, the read that follows or the scrub reports it.
       commits = undefined;
     }
-    // Among the many reads of a range, some are slow only because the thread was preempted.
-    const wasSlow = 8 * slowReads > reads;
+    // Some reads are slow only because the thread was preempted. On busy processors that would keep the engine cold, and them busy.
+    const wasSlow = 8 * slowReads > reads && hasReadFromDevice();
     if (slots.finish(slot, { wasSlow, readUs, leavesLeft })) parentPort.postMessage('done');
   }
 }
