@@ -1,12 +1,21 @@
 import net from 'node:net';
 import type { Connection, ConnectionHandler, Listener, Network } from '../ports/index.ts';
 
+/** All connections that this process has dialed read into one buffer. A stream would allocate one for each read. */
+const RECEIVED = new Uint8Array(256 * 1024);
+
+function receive(handler: ConnectionHandler, length: number): true {
+  handler.onData(RECEIVED.subarray(0, length));
+  return true;
+}
+
 export const nodeNetwork: Network = {
   listen: (address, accept) => listenOn(address, (socket) => serve(socket, accept)),
 
   connect(address, handler) {
     const { host, port } = splitAddress(address);
-    const socket = net.connect({ host, port, noDelay: true });
+    const onread = { buffer: RECEIVED, callback: (length: number) => receive(handler, length) };
+    const socket = net.connect({ host, port, noDelay: true, onread });
     attach(socket, handler);
     socket.on('connect', () => handler.onOpen());
     return connectionOver(socket);
@@ -64,7 +73,10 @@ export function splitAddress(address: string): { host: string; port: number } {
 
 export function attach(socket: net.Socket, handler: ConnectionHandler): void {
   let reason: 'closed' | 'refused' | 'failed' = 'closed';
-  socket.on('data', (chunk) => handler.onData(chunk));
+  // Views of a Buffer take longer to make, and would give all code that reads bytes a second kind of array.
+  socket.on('data', ({ buffer, byteOffset, length }: Buffer) =>
+    handler.onData(new Uint8Array(buffer, byteOffset, length)),
+  );
   socket.on('error', (error: NodeJS.ErrnoException) => {
     reason = error.code === 'ECONNREFUSED' ? 'refused' : 'failed';
   });

@@ -29,6 +29,7 @@ export class Turn {
   readonly #options: TurnOptions;
   readonly #due = new Set<Replica>();
   readonly #ends = () => this.#end();
+  readonly #endsHold = () => this.#endHold();
   #armed = false;
   #held = false;
   #limited = false;
@@ -58,10 +59,14 @@ export class Turn {
     this.#held = true;
     if (this.#limited) return;
     this.#limited = true;
-    this.#options.clock.after(HOLD_MS_MAX, () => {
-      this.#limited = false;
-      if (this.#held) this.#run();
-    });
+    // Timers run before the sockets are read. On a busy processor the write has usually ended by now, and more has arrived.
+    const { clock } = this.#options;
+    clock.after(HOLD_MS_MAX, () => clock.endOfTurn(this.#endsHold));
+  }
+
+  #endHold(): void {
+    this.#limited = false;
+    if (this.#held && !this.#armed) this.#run();
   }
 
   #apply(due: readonly Replica[]): void {
