@@ -3,8 +3,11 @@
 
 /** Eight tables of 256 numbers, one after the other. */
 const TABLES = makeTables();
-/** A view reads words much faster, and making it takes as long as about so many bytes do. */
-const VIEW_BYTES_MIN = 256;
+/** A view reads words much faster. Shorter arrays may lie in V8's heap, where asking for their buffer would move them out. */
+const VIEW_BYTES_MIN = 65;
+/** Making a view takes as long as some hundred bytes do, and most arrays share their buffer with the one before. */
+let lastBuffer: ArrayBufferLike = new ArrayBuffer(0);
+let lastView: DataView = new DataView(lastBuffer);
 
 function makeTables(): Int32Array {
   const tables = new Int32Array(8 * 256);
@@ -26,14 +29,14 @@ function makeTables(): Int32Array {
  */
 export function crc32c(bytes: Uint8Array, previous = 0, start = 0, end = bytes.length): number {
   const tables = TABLES;
-  const view =
-    end - start < VIEW_BYTES_MIN ? undefined : new DataView(bytes.buffer, bytes.byteOffset, end);
+  const view = end - start < VIEW_BYTES_MIN ? undefined : viewOf(bytes.buffer);
+  const offset = view ? bytes.byteOffset : 0;
   let crc = ~previous;
   let i = start;
   // The index arithmetic below stays inside the tables (& 0xff) and inside the bytes (i + 8 <= end).
   for (const last = end - 8; i <= last; i += 8) {
-    const low = crc ^ (view ? view.getInt32(i, true) : wordAt(bytes, i));
-    const high = view ? view.getInt32(i + 4, true) : wordAt(bytes, i + 4);
+    const low = crc ^ (view ? view.getInt32(offset + i, true) : wordAt(bytes, i));
+    const high = view ? view.getInt32(offset + i + 4, true) : wordAt(bytes, i + 4);
     crc =
       (tables[0x700 + (low & 0xff)] as number) ^
       (tables[0x600 + ((low >>> 8) & 0xff)] as number) ^
@@ -46,6 +49,14 @@ export function crc32c(bytes: Uint8Array, previous = 0, start = 0, end = bytes.l
   }
   for (; i < end; i++) crc = (crc >>> 8) ^ (tables[(crc ^ (bytes[i] as number)) & 0xff] as number);
   return ~crc >>> 0;
+}
+
+function viewOf(buffer: ArrayBufferLike): DataView {
+  if (buffer !== lastBuffer) {
+    lastBuffer = buffer;
+    lastView = new DataView(buffer);
+  }
+  return lastView;
 }
 
 function wordAt(bytes: Uint8Array, i: number): number {

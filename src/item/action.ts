@@ -43,6 +43,12 @@ export function runAction(
   return { outcome, effect: undefined };
 }
 
+/** Whether the action replaces or deletes the item without looking at it. */
+export function isBlind(action: Action): boolean {
+  if (action.kind !== 'put' && action.kind !== 'delete') return false;
+  return action.condition === undefined && action.returnValues === 'NONE';
+}
+
 const WRITE = 0;
 const CHECK = 1;
 const GET = 2;

@@ -142,10 +142,10 @@ export function readWriteOutcome(reader: ByteReader): WriteOutcome {
     case 'written': {
       const sizeBefore = reader.varint();
       const sizeAfter = reader.varint();
-      const written = { kind, sizeBefore, sizeAfter, attributes: readOptional(reader) } as const;
-      if (reader.remaining === 0) return written;
+      const attributes = readOptional(reader);
+      if (reader.remaining === 0) return { kind, attributes, sizeBefore, sizeAfter };
       const indexUnits = readList(reader, (): IndexUnits => [reader.varint(), reader.varint()]);
-      return { ...written, indexUnits };
+      return { kind, attributes, sizeBefore, sizeAfter, indexUnits };
     }
     case 'condition-failed': {
       const sizeBefore = reader.varint();

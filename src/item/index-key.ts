@@ -44,11 +44,10 @@ export function globalEntryKey(
   item: Item,
 ): Uint8Array | undefined {
   if (!isIndexed(index, item)) return undefined;
-  const place = indexPartition(globalPartition(encodeKeys(index.partition, item)));
-  const writer = new ByteWriter(64 + key.partition.length);
-  for (const value of encodeKeys(index.sort, item)) writer.raw(indexSortPrefix(value, true));
-  writer.raw(itemTail(key));
-  return storageKey(index.id, { ...place, sort: writer.take() });
+  const { partition, hash } = indexPartition(globalPartition(encodeKeys(index.partition, item)));
+  const prefixes = encodeKeys(index.sort, item).map((value) => indexSortPrefix(value, true));
+  const sort = prefixes.length === 0 ? itemTail(key) : concatBytes([...prefixes, itemTail(key)]);
+  return storageKey(index.id, { partition, sort, hash });
 }
 
 /** The partition key of a global index with these encoded values, one for each attribute. */
@@ -69,7 +68,7 @@ const ITEM_BYTES_MAX = 512;
 function itemTail({ partition, sort }: ItemKey): Uint8Array {
   const writer = new ByteWriter(partition.length + (sort?.length ?? 0) + 4).bytes(partition);
   if (sort) writer.raw(sort);
-  const bytes = writer.take();
+  const bytes = writer.view();
   return bytes.length <= ITEM_BYTES_MAX ? bytes : hashOf(bytes);
 }
 
@@ -78,13 +77,14 @@ export function indexEntryKey(index: number, key: ItemKey, sort: Uint8Array): Ui
   const writer = new ByteWriter(sort.length + (key.sort?.length ?? 0) + 8);
   writer.raw(indexSortPrefix(sort, true));
   if (key.sort) writer.raw(key.sort);
-  return storageKey(index, { ...indexPartition(key), sort: writer.take() });
+  const { partition, hash } = indexPartition(key);
+  return storageKey(index, { partition, sort: writer.take(), hash });
 }
 
 /** The partition key of the entries for items with this partition key. */
 export function indexPartition({ partition, hash }: ItemKey): ItemKey {
-  if (partition.length <= PARTITION_BYTES_MAX) return { partition, hash, sort: undefined };
-  return { partition: hashOf(partition), hash, sort: undefined };
+  if (partition.length <= PARTITION_BYTES_MAX) return { partition, sort: undefined, hash };
+  return { partition: hashOf(partition), sort: undefined, hash };
 }
 
 /** 16 bytes. */

@@ -14,7 +14,7 @@
  * codec and Error elsewhere.
  */
 
-export { type Action, decodeAction, encodeAction, runAction } from './action.ts';
+export { type Action, decodeAction, encodeAction, isBlind, runAction } from './action.ts';
 export { decodeBase64, encodeBase64 } from './base64.ts';
 export {
   readCondition,

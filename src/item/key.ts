@@ -92,11 +92,8 @@ export function partitionPrefix(tableId: number, key: ItemKey): Uint8Array {
 /** Decodes a storage key. Throws if {@link storageKey} did not make it. */
 export function splitStorageKey(key: Uint8Array): StorageKeyParts {
   const end = partitionEnd(key);
-  return {
-    ...storagePlace(key),
-    partition: key.subarray(PARTITION_OFFSET, end),
-    sort: key.subarray(end),
-  };
+  const { table, hash } = storagePlace(key);
+  return { table, hash, partition: key.subarray(PARTITION_OFFSET, end), sort: key.subarray(end) };
 }
 
 /** Returns the part of a storage key that determines its shard. Throws like {@link splitStorageKey}. */

@@ -2,9 +2,8 @@ import { byteLengthUtf8 } from '../bytes/index.ts';
 import { equalValues } from './compare.ts';
 import { encodeKeyValue } from './key.ts';
 import type { IndexUnits } from './operation.ts';
-import { project } from './project.ts';
 import { MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, sizeOfValue } from './size.ts';
-import type { Item, KeyType } from './value.ts';
+import type { AttributeValue, Item, KeyType } from './value.ts';
 
 /** A secondary index, as the shards of its table know it. */
 export interface SecondaryIndex {
@@ -60,7 +59,7 @@ function keyProblem(
     if (value.type !== type) {
       return `One or more parameter values were invalid: Type mismatch for Index Key ${key} Expected: ${type} Actual: ${value.type} IndexName: ${index.name}`;
     }
-    const { length } = encodeKeyValue(value);
+    const length = value.type === 'S' ? byteLengthUtf8(value.value) : encodeKeyValue(value).length;
     if (length === 0) {
       return (
         'One or more parameter values are not valid. A value specified for a secondary index key is not supported. ' +
@@ -100,9 +99,12 @@ export function indexUnits(
     const units = [unitsOf(old, sizeBefore), unitsOf(next, sizeAfter)] as const;
     return stays ? Math.max(...units) : units[0] + units[1];
   };
-  return indexes
-    .map((index): IndexUnits => [index.id, unitsIn(index)])
-    .filter(([, units]) => units > 0);
+  const changed: IndexUnits[] = [];
+  for (const index of indexes) {
+    const units = unitsIn(index);
+    if (units > 0) changed.push([index.id, units]);
+  }
+  return changed;
 }
 
 /** Returns a function that gives the size of an attribute of the item, with its name. */
@@ -127,20 +129,21 @@ function once<Result>(compute: (name: string) => Result): (name: string) => Resu
  * out.
  */
 export function isIndexed(index: SecondaryIndex, item: Item): boolean {
-  const hasKey = keysOf(index).every(({ name }) => item.has(name));
-  return hasKey && problemIn(index, item) === undefined;
+  for (const { name } of index.partition) if (!item.has(name)) return false;
+  for (const { name } of index.sort) if (!item.has(name)) return false;
+  return problemIn(index, item) === undefined;
 }
 
 /** The attributes of the item's entry. Undefined: the item is not in the index. */
 export function entryOf(index: SecondaryIndex, item: Item | undefined): Item | undefined {
   if (!item || !isIndexed(index, item)) return undefined;
-  const { projected } = index;
-  return projected
-    ? project(
-        projected.map((name) => [name] as const),
-        item,
-      )
-    : item;
+  if (!index.projected) return item;
+  const entry = new Map<string, AttributeValue>();
+  for (const name of index.projected) {
+    const value = item.get(name);
+    if (value) entry.set(name, value);
+  }
+  return entry;
 }
 
 export function keysOf({ partition, sort }: SecondaryIndex): readonly IndexKey[] {

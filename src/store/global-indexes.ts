@@ -28,7 +28,8 @@ export function changedIndex(
   after: Item | undefined,
 ): ChangedIndex {
   const parts = splitStorageKey(key);
-  const [from, to] = [before, after].map((item) => item && globalEntryKey(index, parts, item));
+  const from = before && globalEntryKey(index, parts, before);
+  const to = from && after && globalEntryKey(index, parts, after);
   const hasLeft = from && !(to && equalBytes(from, to));
   return { index: index.id, left: hasLeft ? from : undefined };
 }

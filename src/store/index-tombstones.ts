@@ -48,11 +48,12 @@ export class IndexTombstones {
   version(entry: Uint8Array, time: number, state: Reader): number {
     if (this.#first === undefined) return 0;
     const period = this.#periodOf(time);
-    const versions = [period, period - 1].map((one) => {
-      const value = one >= 0 ? state.get(removedKey(one, entry)) : undefined;
-      return value ? readU64(value, 0) : 0;
-    });
-    return Math.max(...versions);
+    let version = 0;
+    for (let one = Math.max(0, period - 1); one <= period; one++) {
+      const value = state.get(removedKey(one, entry));
+      if (value) version = Math.max(version, readU64(value, 0));
+    }
+    return version;
   }
 
   add(entry: Uint8Array, version: number, time: number, writes: Write[]): void {

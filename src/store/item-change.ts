@@ -6,6 +6,7 @@ import {
   type Item,
   indexProblem,
   indexUnits,
+  isBlind,
   type Meter,
   runAction,
   type SecondaryIndex,
@@ -28,7 +29,7 @@ import { itemKey } from './keys.ts';
 import { indexWrites, itemIn } from './local-indexes.ts';
 import type { StreamSettings } from './settings.ts';
 import { countersOf, type Shard } from './shards.ts';
-import { decodeStoredValue, encodeStoredValue } from './stored-value.ts';
+import { decodeStoredValue, encodeStoredValue, uncheckedItem } from './stored-value.ts';
 
 /** An item before and after a change, with the indexes of its table. */
 interface Indexed {
@@ -77,14 +78,16 @@ export class ItemChange {
 
   /** Runs the action on the item as it is now, and keeps its effect. Changes nothing. */
   evaluate(action: Action, { level }: GroupState, meter?: Meter): WriteOutcome {
-    const current = this.#value && decodeStoredValue(this.#value);
+    const decode = isBlind(action) ? uncheckedItem : decodeStoredValue;
+    const current = this.#value && decode(this.#value);
     const { outcome, effect } = runAction(action, current, level, meter);
     const indexed = effect && this.#indexedWith(effect);
     const message = indexed && newProblem(indexed);
     if (message !== undefined) return { kind: 'invalid', message };
     this.effect = effect;
     if (!indexed || outcome.kind !== 'written') return outcome;
-    return { ...outcome, indexUnits: this.#unitsOf(indexed) };
+    const { kind, attributes, sizeBefore, sizeAfter } = outcome;
+    return { kind, attributes, sizeBefore, sizeAfter, indexUnits: this.#unitsOf(indexed) };
   }
 
   /**

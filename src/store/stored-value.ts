@@ -25,7 +25,12 @@ export function decodeStoredValue(value: Uint8Array): StoredItem {
   if (value.length < HEADER_BYTES || checksumIn(value) !== crc32c(value, 0, 4)) {
     throw new InvariantError(`a stored item of ${value.length} bytes fails its checksum`);
   }
-  return { json: value.subarray(HEADER_BYTES), size: readU32(value, 4) };
+  return uncheckedItem(value);
+}
+
+/** The item of a value that is only replaced, and neither served nor evaluated. */
+export function uncheckedItem(value: Uint8Array): StoredItem {
+  return { json: value.subarray(HEADER_BYTES), size: sizeIn(value) };
 }
 
 /** The checksum in a stored value. It stands for the item when contents are compared. */

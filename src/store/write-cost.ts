@@ -1,6 +1,6 @@
 import { hash32 } from '../bytes/index.ts';
 import type { Reader } from '../engine/index.ts';
-import { type Action, decodeAction, storagePlace } from '../item/index.ts';
+import { type Action, decodeAction, isBlind, storagePlace } from '../item/index.ts';
 import type { DataCommand } from './commands/kinds.ts';
 import { READ_BYTES_MAX } from './commands/prepare.ts';
 import { itemKey } from './keys.ts';
@@ -93,12 +93,6 @@ export class WorkEstimator {
       else this.#growth.set(slot, growth);
     }
   }
-}
-
-/** Whether the action replaces or deletes the item without looking at it. */
-function isBlind(action: Action): boolean {
-  if (action.kind !== 'put' && action.kind !== 'delete') return false;
-  return action.condition === undefined && action.returnValues === 'NONE';
 }
 
 /** V8 keeps integers of 30 bits in a map without allocating them. */

@@ -15,13 +15,13 @@ export class JsonBody {
   /** A member from its JSON; undefined leaves it out. */
   raw(name: string, json: Uint8Array | undefined): this {
     if (json === undefined) return this;
-    this.#parts.push(opening(this.#parts.length === 0 ? '{' : ',', name), json);
+    this.#parts.push(this.#opening(name), json);
     return this;
   }
 
   /** An array of values that are JSON already. */
   rawList(name: string, values: readonly Uint8Array[]): this {
-    this.#parts.push(opening(this.#parts.length === 0 ? '{' : ',', name), LIST_OPEN);
+    this.#parts.push(this.#opening(name), LIST_OPEN);
     values.forEach((value, i) => {
       if (i > 0) this.#parts.push(COMMA);
       this.#parts.push(value);
@@ -35,6 +35,11 @@ export class JsonBody {
     this.#parts.push(CLOSE);
     return concatBytes(this.#parts);
   }
+
+  #opening(name: string): Uint8Array {
+    const { first, later } = openingsOf(name);
+    return this.#parts.length === 0 ? first : later;
+  }
 }
 
 const LIST_OPEN = utf8('[');
@@ -47,17 +52,22 @@ const EMPTY_BODY = utf8('{}');
  * The beginnings of members that were encoded before. Most members have one of a few names. Names
  * of tables are members, too, so that not all are kept.
  */
-const openings = new Map<string, Uint8Array>();
+const openings = new Map<string, Openings>();
 const OPENINGS_MAX = 128;
 
-function opening(separator: '{' | ',', name: string): Uint8Array {
-  const text = `${separator}${JSON.stringify(name)}:`;
-  let bytes = openings.get(text);
-  if (bytes === undefined) {
-    bytes = utf8(text);
-    if (openings.size < OPENINGS_MAX) openings.set(text, bytes);
+interface Openings {
+  readonly first: Uint8Array;
+  readonly later: Uint8Array;
+}
+
+function openingsOf(name: string): Openings {
+  let known = openings.get(name);
+  if (known === undefined) {
+    const text = `${JSON.stringify(name)}:`;
+    known = { first: utf8(`{${text}`), later: utf8(`,${text}`) };
+    if (openings.size < OPENINGS_MAX) openings.set(name, known);
   }
-  return bytes;
+  return known;
 }
 
 export function jsonBytes(value: unknown): Uint8Array {

@@ -69,13 +69,8 @@ export const updateItem = operation('UpdateItem', input, (parameters, call) => {
     refuseKeyUpdates(table, update.actions);
     refuseNestedKeys(table, update.nestedHeads);
     refuseNestedKeys(table, nestedHeads);
-    return write(
-      call,
-      { ...parameters, worded: (message) => worded(message, parameters, update.actions) },
-      table,
-      itemKey,
-      change,
-      retry,
+    return write(call, parameters, table, itemKey, change, retry, (message) =>
+      worded(message, parameters, update.actions),
     );
   });
 });

@@ -82,18 +82,19 @@ interface WriteParameters {
 /** Runs one write and makes its response. Rejects with an ApiError. */
 export function write(
   call: Call,
-  input: WriteParameters & { readonly worded?: (message: string) => string },
+  input: WriteParameters,
   table: Table,
   key: ItemKey,
   operation: WriteOperation,
   retry: ClientAttempt | undefined,
+  worded?: (message: string) => string,
 ): Promise<Uint8Array> {
   const written = call.database.write(table, key, operation, retry, call.onBackoff);
   if (!wantsCollections(input.ReturnItemCollectionMetrics, table)) {
-    return written.then((outcome) => answerOf(writtenOf(outcome, input.worded), input, table));
+    return written.then((outcome) => answerOf(writtenOf(outcome, worded), input, table));
   }
   return written.then(async (outcome) => {
-    const done = writtenOf(outcome, input.worded);
+    const done = writtenOf(outcome, worded);
     return answerOf(done, input, table, await itemCollection(call, table, key));
   });
 }
@@ -132,7 +133,7 @@ function answerOf(
   const { ReturnConsumedCapacity: asked, TableName: name } = input;
   return new JsonBody()
     .raw('Attributes', written.attributes)
-    .member('ConsumedCapacity', consumedCapacity(asked, name, writeCost(table, written)))
+    .member('ConsumedCapacity', asked && consumedCapacity(asked, name, writeCost(table, written)))
     .raw('ItemCollectionMetrics', collection)
     .finish();
 }

@@ -33,9 +33,11 @@ export interface Entry {
   readonly command: DataCommand;
 }
 
+const commandWriter = new ByteWriter(512);
+
 export function encodeCommand(command: DataCommand): Uint8Array {
   const kind = kindOf(command);
-  const writer = new ByteWriter(512).u8(APPLY_VERSION).u64(0).u8(kind.code);
+  const writer = commandWriter.reset().u8(APPLY_VERSION).u64(0).u8(kind.code);
   kind.write(writer, command);
   return writer.take();
 }

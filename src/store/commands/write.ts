@@ -1,4 +1,4 @@
-import { type ByteReader, type ByteWriter, MalformedError } from '../../bytes/index.ts';
+import { type ByteWriter, MalformedError } from '../../bytes/index.ts';
 import type { Write } from '../../engine/index.ts';
 import {
   readWriteOperation,
@@ -58,19 +58,31 @@ export const write: CommandKind<WriteCommand> = {
     if (command.after) writer.varint(command.after);
   },
 
-  read: (reader) => ({
-    kind: 'write',
-    router: reader.u64(),
-    sequence: reader.varint(),
-    lowestUnanswered: reader.varint(),
-    deadline: reader.varint(),
-    shard: reader.varint(),
-    epoch: reader.varint(),
-    ...readRetry(reader),
-    key: reader.bytes(),
-    operation: readWriteOperation(reader),
-    after: reader.remaining > 0 ? reader.varint() : undefined,
-  }),
+  read(reader) {
+    const router = reader.u64();
+    const sequence = reader.varint();
+    const lowestUnanswered = reader.varint();
+    const deadline = reader.varint();
+    const shard = reader.varint();
+    const epoch = reader.varint();
+    const attempt = reader.u8();
+    if (attempt > FIRST_ATTEMPT) throw new MalformedError(`retry token of kind ${attempt}`);
+    // After a spread, V8 would add each further member by a call into its runtime.
+    return {
+      kind: 'write',
+      router,
+      sequence,
+      lowestUnanswered,
+      deadline,
+      shard,
+      epoch,
+      retry: attempt === 0 ? undefined : reader.raw(RETRY_TOKEN_BYTES),
+      isFirst: attempt === FIRST_ATTEMPT || undefined,
+      key: reader.bytes(),
+      operation: readWriteOperation(reader),
+      after: reader.remaining > 0 ? reader.varint() : undefined,
+    };
+  },
 
   items: ({ key }) => [key],
 
@@ -118,12 +130,4 @@ function writeRetryToken(writer: ByteWriter, token: RetryToken): void {
     throw new RangeError(`a retry token of ${token.length} bytes`);
   }
   writer.raw(token);
-}
-
-function readRetry(reader: ByteReader): Pick<WriteCommand, 'retry' | 'isFirst'> {
-  const kind = reader.u8();
-  if (kind === 0) return { retry: undefined };
-  if (kind > FIRST_ATTEMPT) throw new MalformedError(`retry token of kind ${kind}`);
-  const retry = reader.raw(RETRY_TOKEN_BYTES);
-  return kind === FIRST_ATTEMPT ? { retry, isFirst: true } : { retry };
 }

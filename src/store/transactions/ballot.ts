@@ -78,7 +78,11 @@ export function ballot(
     const vote = obstacle(item, group) ?? evaluated(item, room, group);
     if (token && (vote.kind === 'failed' || vote.kind === 'conflict')) {
       const outcome = writeVote(new ByteWriter(32), vote).view();
-      retries.remember({ ...item.place, token, outcome }, extra, call?.isFirst);
+      retries.remember(
+        { token, table: item.place.table, hash: item.place.hash, outcome },
+        extra,
+        call?.isFirst,
+      );
     }
     return vote;
   });
