@@ -65,16 +65,26 @@ function answerIn<Answer>(text: string): Partial<Answer> {
   }
 }
 
+/** The process that is removed may be the one that has the connection. Another one of its host then confirms the removal. */
+function isRemoval(document: object | undefined): boolean {
+  return document !== undefined && 'kind' in document && document.kind === 'remove-node';
+}
+
 /** Sends a GET, or a POST with the document. If there is no response, the process exits with one line. */
 export async function ask(
   endpoint: string,
   path: string,
   document?: object,
 ): ReturnType<typeof send> {
-  const answer = await send(new URL(path, endpoint), document).catch(
-    (error: NodeJS.ErrnoException) =>
+  const attempt = () => send(new URL(path, endpoint), document);
+  const answer = await attempt()
+    .catch((error: NodeJS.ErrnoException) => {
+      if (isRemoval(document) && error.code === 'ECONNRESET') return attempt();
+      throw error;
+    })
+    .catch((error: NodeJS.ErrnoException) =>
       fail(`no node answers at ${endpoint}: ${error.message.trim() || error.code}`),
-  );
+    );
   if (answer.status === 403 && answer.text.includes('MissingAuthenticationToken')) {
     if (answer.origin !== new URL(endpoint).origin) {
       fail(

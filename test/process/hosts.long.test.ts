@@ -143,8 +143,9 @@ test('[O3] a released directory grows to two processes, survives the death of on
   expect(
     await new FlotillaProcess(['nodes', 'drain', 'n1.2', '--wait', ...endpoint]).finished,
   ).toMatchObject({ code: 0 });
-  // The process that is removed may be the one that was asked, and end before its response.
-  await new FlotillaProcess(['nodes', 'remove', 'n1.2', ...endpoint]).finished;
+  expect(
+    await new FlotillaProcess(['nodes', 'remove', 'n1.2', ...endpoint]).finished,
+  ).toMatchObject({ code: 0 });
   await until('n1.2 has left', () => again.stderr.includes('is not started again'), PATIENCE_MS);
   await untilStatus(host, ({ nodes }) => nodes.length === 1);
   expect(await again.end('SIGTERM')).toMatchObject({ code: 0 });

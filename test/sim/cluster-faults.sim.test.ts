@@ -14,6 +14,9 @@ describeFaults('hosts that fail', HOST_FAULTS, {
     drawn: {
       processes: [2, 2, 2],
       replaceAfterMs: 2_000,
+      operationsPerSecond: 10,
+      transactionsPerSecond: 1,
+      storeMoods: undefined,
       hasLargeItems: false,
       endsInDisaster: false,
     },

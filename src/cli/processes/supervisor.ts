@@ -109,12 +109,16 @@ class Supervisor {
       for (const child of this.#children) child.kill();
     });
     setInterval(() => this.#tick(), HEARTBEAT_MS);
-    // New processes wait until one has started, so that a mistake in the options leaves no folders behind.
     for (const slot of this.#slots) if (slot.number === 1 || slot.isMember) this.#launch(slot);
   }
 
   get #children(): Child[] {
     return this.#slots.flatMap(({ child }) => child ?? []);
+  }
+
+  /** New processes wait until the cluster has accepted the host. Otherwise one with a wrong name or wrong options would leave traces. */
+  #launchNew(): void {
+    for (const slot of this.#slots) if (slot.launches === 0) this.#launch(slot);
   }
 
   #launch(slot: Slot): void {
@@ -151,6 +155,7 @@ class Supervisor {
         slot.hasStarted = true;
         slot.isMember ||= message.state.hasMap;
         if (!this.#isListening && !this.#isStopping) void this.#listen();
+        if (message.state.hasMap) this.#launchNew();
         for (const port of Object.values(this.#ports)) port.distribute();
         break;
       case 'taken':
@@ -187,7 +192,6 @@ class Supervisor {
         return this.#refuse(cannotListen(address, error).message);
       }
     }
-    for (const slot of this.#slots) if (slot.launches === 0) this.#launch(slot);
     announce(this.#settings, this.#log);
   }
 
