@@ -125,7 +125,9 @@ describe('the shared port', () => {
     distributor.onWithdraw(taker(0));
     expect(taker(0).messages).toHaveLength(1);
     confirm(0);
-    expect(taker(0).messages.at(-1)).toEqual({ kind: 'withdrawn', port: 'api' });
+    const isTold = () =>
+      expect(taker(0).messages.at(-1)).toEqual({ kind: 'withdrawn', port: 'api' });
+    await vi.waitFor(isTold, { timeout: 15_000, interval: 2 });
     expect(await once(dial(), 'error')).toMatchObject([{ code: 'ECONNREFUSED' }]);
   });
 

@@ -1,4 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { BACKLOG } from '../../http/index.ts';
 import { splitAddress } from '../../platform/index.ts';
 import type { Child } from './child.ts';
@@ -6,6 +7,8 @@ import type { PortName } from './messages.ts';
 
 /** A connection that a process has not confirmed after so many heartbeats is given up. It may have had no file descriptor for it. */
 const CONFIRM_TICKS = 10;
+/** The present turn of the event loop may have read its sockets already. */
+const QUIET_TURNS = 2;
 
 export type Taker = Pick<Child, 'rank' | 'send'>;
 
@@ -30,9 +33,11 @@ export class Distributor {
   readonly #offers = new Map<Taker, Offer>();
   /** Processes that are closing their listeners, and whether they have been told that nothing more will come. */
   readonly #leaving = new Map<Taker, boolean>();
+  #accepted = 0;
   #offered = 0;
   #turn = 0;
   #isEnding = false;
+  #isClosing = false;
 
   /** `takers` returns the processes that run. */
   constructor(port: PortName, takers: () => readonly Taker[]) {
@@ -40,6 +45,7 @@ export class Distributor {
     this.#takers = takers;
     this.#server = createServer({ pauseOnConnect: true }, (socket) => {
       socket.on('error', () => {});
+      this.#accepted++;
       this.#waiting.push(socket);
       this.distribute();
     });
@@ -98,16 +104,30 @@ export class Distributor {
   distribute(): void {
     const open = this.#takers().filter((taker) => taker.rank > 0 && !this.#leaving.get(taker));
     const staying = open.filter((taker) => !this.#leaving.has(taker));
-    if (staying.length === 0 && this.#isEnding && this.#server.listening) this.#server.close();
+    const mustClose = staying.length === 0 && this.#isEnding && this.#server.listening;
+    if (mustClose) void this.#close();
     // The last processes answer the connections that were accepted already. Without any, clients should try another host at once.
     this.#offerTo(staying.length > 0 ? staying : open);
     if (open.length === 0) for (const socket of this.#waiting.splice(0)) socket.destroy();
-    if (staying.length === 0 && this.#waiting.length > 0) return;
+    if (mustClose || (staying.length === 0 && this.#waiting.length > 0)) return;
     for (const [taker, isTold] of this.#leaving) {
       if (isTold || this.#offers.has(taker)) continue;
       this.#leaving.set(taker, true);
       taker.send({ kind: 'withdrawn', port: this.#port });
     }
+  }
+
+  /** Connections that wait in the kernel would be reset, and a turn of the event loop may accept only one of them. */
+  async #close(): Promise<void> {
+    if (this.#isClosing) return;
+    this.#isClosing = true;
+    for (let turns = 0, quiet = 0; quiet < QUIET_TURNS && turns < BACKLOG; turns++) {
+      const before = this.#accepted;
+      await setImmediate();
+      quiet = this.#accepted === before ? quiet + 1 : 0;
+    }
+    this.#server.close();
+    this.distribute();
   }
 
   #offerTo(takers: readonly Taker[]): void {
