@@ -75,8 +75,9 @@ export class Folder {
     });
   }
 
-  async putCompressed(owner: string, bytes: Uint8Array): Promise<FileRef> {
-    return this.put(owner, await this.#access.store.codec.compress(bytes));
+  /** Several results may follow each other in one file. */
+  compress(bytes: Uint8Array): Promise<Uint8Array> {
+    return this.#access.store.codec.compress(bytes);
   }
 
   async getCompressed(file: FileRef): Promise<Uint8Array> {

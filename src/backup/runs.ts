@@ -3,6 +3,7 @@ import {
   ByteReader,
   ByteWriter,
   compareBytes,
+  concatBytes,
   MalformedError,
   toHex,
   writeU32,
@@ -35,6 +36,8 @@ const TABLE_ID_BYTES = 4;
 const HASH_BYTES = 8;
 /** A list of more files than this is a file of its own. */
 const INLINE_FILES_MAX = 1;
+/** A file is compressed in pieces of this size as it fills. All at once, it would take a processor from clients for a tenth of a second. */
+const PIECE_BYTES = 120 * 1024;
 
 export function withoutTable(storageKey: Uint8Array): Uint8Array {
   return storageKey.subarray(TABLE_ID_BYTES);
@@ -70,6 +73,9 @@ export class RunWriter {
   readonly #fileBytes: number;
   readonly #files: DataFile[] = [];
   #writer = new ByteWriter(4096);
+  /** The compressed pieces of the file that is being filled, and their size before. */
+  #pieces: Uint8Array[] = [];
+  #piecesBytes = 0;
   #records = 0;
   #firstHash = '';
   #last: KeyVersion | undefined;
@@ -96,7 +102,8 @@ export class RunWriter {
       totals.size += size;
       totals.firstStamp = Math.min(totals.firstStamp, stamp);
       totals.lastStamp = Math.max(totals.lastStamp, stamp);
-      if (this.#writer.length >= this.#fileBytes) await this.#close();
+      if (this.#piecesBytes + this.#writer.length >= this.#fileBytes) await this.#close();
+      else if (this.#writer.length >= PIECE_BYTES) await this.#compress();
     }
   }
 
@@ -115,19 +122,29 @@ export class RunWriter {
     return { owner: this.#owner, files, bytes, firstStamp, lastStamp };
   }
 
+  async #compress(): Promise<void> {
+    const bytes = this.#writer.view();
+    if (bytes.length === 0) return;
+    this.#writer = new ByteWriter(bytes.length);
+    this.#piecesBytes += bytes.length;
+    this.#pieces.push(await this.#folder.compress(bytes));
+  }
+
   async #close(): Promise<void> {
     if (this.#records === 0 || !this.#last) return;
-    const bytes = this.#writer.view();
+    await this.#compress();
+    const bytes = concatBytes(this.#pieces);
     const about = {
       records: this.#records,
       firstHash: this.#firstHash,
       lastHash: hashOf(this.#last),
     };
-    this.totals.bytes += bytes.length;
-    this.#writer = new ByteWriter(bytes.length);
+    this.totals.bytes += this.#piecesBytes;
+    this.#pieces = [];
+    this.#piecesBytes = 0;
     this.#records = 0;
     await this.#upload;
-    this.#upload = this.#folder.putCompressed(this.#owner, bytes).then((file) => {
+    this.#upload = this.#folder.put(this.#owner, bytes).then((file) => {
       this.#files.push({ ...file, ...about });
     });
     // The next call reports a failure. There may be none, if the work is given up.

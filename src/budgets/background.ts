@@ -5,24 +5,32 @@ import { ClientLatency, type Tolerance } from './client-latency.ts';
 /**
  * - `recovery` gives replicas what they lack: snapshots and entries from the log.
  * - `index` delivers changes to global indexes. It is part of the clients' writes, so it never waits, and leaves less for `bulk`.
- * - `bulk` is everything else: moves, splits, backfills, purges and the scrub. During a recovery it gets only its minimum.
+ * - `bulk` is everything else: moves, splits, backfills, purges and restores. During a recovery it gets only its minimum.
+ * - `deferrable` is bulk work that need not keep up with the writes of clients: backups and the scrub. It counts as `bulk` and waits in the
+ *   same queue, which yields to clients sooner and further while it has no other work.
  */
-export type Priority = 'recovery' | 'index' | 'bulk';
-type Paced = Exclude<Priority, 'index'>;
+export type Priority = 'recovery' | 'index' | 'bulk' | 'deferrable';
+type Counted = Exclude<Priority, 'deferrable'>;
+type Paced = Exclude<Counted, 'index'>;
+/** The most pressing work that a queue has. */
+type Pressing = Exclude<Priority, 'index'>;
 
 const MIB = 1024 * 1024;
 /** The rate with which work begins after a pause, in bytes per second. */
 const FIRST_RATE = 16 * MIB;
+/** The same for deferrable work on a node that has clients. */
+const FIRST_DEFERRABLE_RATE = MIB / 2;
 /**
  * Work must end however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has to gain on
  * the log, and moves have to keep up with a bulk load.
  */
-const MINIMUM_RATE = { recovery: 4 * MIB, bulk: 2 * MIB };
+const MINIMUM_RATE = { recovery: 4 * MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
 const PROPOSALS_FACTOR = 2;
 /** How much longer the requests of clients may take because of background work. */
-const TOLERANCE: Readonly<Record<Paced, Tolerance>> = {
+const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
   recovery: { factor: 2, slackMs: 10 },
   bulk: { factor: 1.5, slackMs: 2 },
+  deferrable: { factor: 1.2, slackMs: 0.5 },
 };
 /** The rate is adjusted once in so many milliseconds. */
 const WINDOW_MS = 250;
@@ -39,6 +47,7 @@ const LOOK_MS = 100;
 
 interface Waiter {
   readonly bytes: number;
+  readonly isDeferrable: boolean;
   readonly isUrgent: (() => boolean) | undefined;
   readonly resolve: () => void;
 }
@@ -61,11 +70,14 @@ export class BackgroundBudget {
   limit: number;
   readonly clients: ClientLatency;
   /** All bytes since the start. */
-  readonly spent: Record<Priority, number> = { recovery: 0, index: 0, bulk: 0 };
+  readonly spent: Record<Counted, number> = { recovery: 0, index: 0, bulk: 0 };
   readonly #clock: Clock;
   readonly #lanes: Readonly<Record<Paced, Lane>> = { recovery: newLane(), bulk: newLane() };
   #rate = FIRST_RATE;
   #delayedAt = Number.NEGATIVE_INFINITY;
+  /** When bulk work that is not deferrable last went on, and when clients last had requests. */
+  #pressedAt = Number.NEGATIVE_INFINITY;
+  #servedAt = Number.NEGATIVE_INFINITY;
   #windowAt: number;
   /** Bytes of the present window, and bytes per second of the one before. */
   #window = noTraffic();
@@ -82,8 +94,10 @@ export class BackgroundBudget {
    * Must be called after each piece of work, with its size. Resolves when the work may go on, in the order of the calls and never within
    * the same turn's work. Work that is or becomes urgent goes on without a pause.
    */
-  spend(priority: Priority, bytes: number, isUrgent?: () => boolean): Promise<void> {
+  spend(asked: Priority, bytes: number, isUrgent?: () => boolean): Promise<void> {
     invariant(bytes >= 0, 'background work has a negative size');
+    const isDeferrable = asked === 'deferrable';
+    const priority = isDeferrable ? 'bulk' : asked;
     const now = this.#clock.monotonic();
     this.#adjust(now);
     this.spent[priority] += bytes;
@@ -93,12 +107,17 @@ export class BackgroundBudget {
     }
     if (isUrgent?.()) return Promise.resolve();
     const lane = this.#lanes[priority];
+    if (isDeferrable && this.#isAtRest(now) && now - this.#servedAt < HOLD_MS) {
+      this.#rate = FIRST_DEFERRABLE_RATE;
+    } else if (!isDeferrable && this.#isSlowed(now)) {
+      this.#rate = Math.max(this.#rate, FIRST_RATE);
+    }
     return new Promise((resolve) => {
       if (lane.waiting.length === 0) {
         const rate = this.rateOf(priority);
         lane.tokens = Math.min(this.#filled(lane, rate, now), (rate * BURST_MS) / 1000);
       }
-      lane.waiting.push({ bytes, isUrgent, resolve });
+      lane.waiting.push({ bytes, isDeferrable, isUrgent, resolve });
       if (lane.isDue) return;
       lane.isDue = true;
       this.#clock.endOfTurn(() => this.#release(priority));
@@ -115,16 +134,35 @@ export class BackgroundBudget {
   rateOf(priority: Paced): number {
     const { limit } = this;
     const now = this.#clock.monotonic();
-    const besideRecovery = Math.min(this.#minimum('bulk'), limit / 4);
+    const minimum = this.#minimum(this.#ofBulk(now));
+    const besideRecovery = Math.min(minimum, limit / 4);
     if (priority === 'recovery') {
       const rest = this.#isActive('bulk', now) ? limit - besideRecovery : limit;
       return Math.min(Math.max(this.#rate, this.#minimum('recovery')), rest);
     }
     if (this.#isActive('recovery', now)) return besideRecovery;
-    return Math.min(Math.max(this.#rate - this.#last.index, this.#minimum('bulk')), limit);
+    return Math.min(Math.max(this.#rate - this.#last.index, minimum), limit);
   }
 
-  #minimum(priority: Paced): number {
+  #ofBulk(now: number): Pressing {
+    const isPressed =
+      now - this.#pressedAt < HOLD_MS || this.#lanes.bulk.waiting.some((one) => !one.isDeferrable);
+    return isPressed ? 'bulk' : 'deferrable';
+  }
+
+  /** Whether the rate is one that deferrable work has found, which says nothing about what other work may take. */
+  #isSlowed(now: number): boolean {
+    if (now - this.#pressedAt < FORGET_MS || this.#isActive('recovery', now, FORGET_MS))
+      return false;
+    return this.#ofBulk(now) === 'deferrable';
+  }
+
+  #isAtRest(now: number): boolean {
+    return !this.#isActive('recovery', now, FORGET_MS) && !this.#isActive('bulk', now, FORGET_MS);
+  }
+
+  #minimum(priority: Pressing): number {
+    if (priority === 'deferrable') return MINIMUM_RATE.deferrable;
     const { proposals, writes } = this.#last;
     return MINIMUM_RATE[priority] + (priority === 'bulk' ? writes : PROPOSALS_FACTOR * proposals);
   }
@@ -155,6 +193,7 @@ export class BackgroundBudget {
       }
       if (isPaid) lane.tokens -= waiter.bytes;
       lane.spentAt = now;
+      if (priority === 'bulk' && !waiter.isDeferrable) this.#pressedAt = now;
       this.#window.paced += waiter.bytes;
       waiter.resolve();
     }
@@ -178,18 +217,17 @@ export class BackgroundBudget {
     this.#last = last;
     this.#window = noTraffic();
     this.#windowAt = now;
-    const priority = this.#isActive('recovery', now) ? 'recovery' : 'bulk';
+    const priority = this.#isActive('recovery', now) ? 'recovery' : this.#ofBulk(now);
     const minimum = this.#minimum(priority);
     const isCalm = last.paced <= minimum || this.#rate <= minimum;
     const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now);
-    const used = last.paced + (priority === 'bulk' ? last.index : 0);
+    if (verdict !== 'idle') this.#servedAt = now;
+    const used = last.paced + (priority === 'recovery' ? 0 : last.index);
     if (verdict === 'delayed' && !isCalm) {
       this.#delayedAt = now;
-      this.#rate = Math.max(Math.min(this.#rate, used) / 2, MINIMUM_RATE.bulk);
-    } else if (
-      !this.#isActive('recovery', now, FORGET_MS) &&
-      !this.#isActive('bulk', now, FORGET_MS)
-    ) {
+      const lowest = Math.min(MINIMUM_RATE[priority], MINIMUM_RATE.bulk);
+      this.#rate = Math.max(Math.min(this.#rate, used) / 2, lowest);
+    } else if (this.#isAtRest(now)) {
       this.#rate = FIRST_RATE;
     } else if (now - this.#delayedAt >= HOLD_MS && 2 * used > this.#rate) {
       this.#rate *= verdict === 'idle' ? GROWTH_WITHOUT_CLIENTS : GROWTH;

@@ -68,8 +68,9 @@ export class IndexBackfill {
   /** Resolves with false if it has not come to the end of the range. */
   async #fillRange({ table, index, shard, range }: Work): Promise<boolean> {
     const { controller, client } = this.#context;
-    const verifier = new ScanVerifier(this.#context.runner);
+    const verifier = new ScanVerifier(this.#context.runner, 'bulk');
     const isDone = await scanRange(this.#node, this.#context, {
+      priority: 'bulk',
       table: table.id,
       shard,
       range,

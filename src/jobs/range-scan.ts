@@ -1,3 +1,4 @@
+import type { Priority } from '../budgets/index.ts';
 import { compareBytes } from '../bytes/index.ts';
 import type { HashRange, ShardId, TableId } from '../controller/index.ts';
 import { hashBound, hashFromHex, hashToHex, storagePlace } from '../item/index.ts';
@@ -15,6 +16,7 @@ export interface RangeScan {
   /** It holds the whole range. */
   readonly shard: ShardId;
   readonly range: HashRange;
+  readonly priority: Priority;
   /**
    * Does the work for some items, from a storage key on. Resolves with the key of the next item, which is undefined at the end of the shard,
    * and with the size of the work. Resolves with undefined if the scan cannot go on now.
@@ -52,17 +54,19 @@ export async function scanRange(
       checkpointAt = clock.monotonic() + CHECKPOINT_MS;
     }
     first = next;
-    await runner.spend('bulk', bytes);
+    await runner.spend(scan.priority, bytes);
   }
 }
 
 /** Makes sure that no item which a scan should have read has vanished from this node's disk. It would be missing in the result for good (E13). */
 export class ScanVerifier {
   readonly #runner: JobRunner;
+  readonly #priority: Priority;
   /** How far the scan is verified, as a key of the state. */
   #below: Uint8Array = new Uint8Array(0);
 
-  constructor(runner: JobRunner) {
+  constructor(runner: JobRunner, priority: Priority) {
+    this.#priority = priority;
     this.#runner = runner;
   }
 
@@ -77,7 +81,7 @@ export class ScanVerifier {
     if (!read) return false;
     if (compareBytes(read.to, this.#below) > 0) {
       const from = compareBytes(read.from, this.#below) > 0 ? read.from : this.#below;
-      const pace = (bytes: number) => this.#runner.spend('bulk', bytes);
+      const pace = (bytes: number) => this.#runner.spend(this.#priority, bytes);
       this.#below = await group.verify({ from, to: read.to }, pace);
     }
     return true;

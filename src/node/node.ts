@@ -247,7 +247,7 @@ export class Node {
       const whose = replica === undefined ? 'all replicas of this node' : `replica ${replica}`;
       options.fatal(new Error(`the state of ${whose} is damaged: ${damageText(damage)}`));
     });
-    engine.scrubPace = (bytes) => options.background.spend('bulk', bytes);
+    engine.scrubPace = (bytes) => options.background.spend('deferrable', bytes);
     engine.onFailure = options.fatal;
     this.#replicas = new Replicas({
       host: replicaHost(options, {

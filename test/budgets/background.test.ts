@@ -40,7 +40,8 @@ function machine() {
     const before = { ...budget.spent };
     latencies.length = 0;
     await time.run(time.now + 10_000);
-    const rate = (priority: Priority) => (budget.spent[priority] - before[priority]) / MIB / 10;
+    const rate = (priority: keyof typeof before) =>
+      (budget.spent[priority] - before[priority]) / MIB / 10;
     const meanMs = latencies.reduce((sum, ms) => sum + ms, 0) / latencies.length;
     return { recovery: rate('recovery'), bulk: rate('bulk'), index: rate('index'), meanMs };
   };
@@ -68,6 +69,32 @@ test.each([
     expect(measured.meanMs).toBeLessThan(ms);
   },
 );
+
+test('[Q2] deferrable work delays clients less, and does not hold back other work that follows it', async () => {
+  const { time, budget, work, client, measure } = machine();
+  client(() => 4);
+  await time.run(time.now + 2_000);
+  work('deferrable');
+  await time.run(time.now + 100);
+  expect(budget.rateOf('bulk')).toBeLessThan(MIB);
+  await measure();
+  const measured = await measure();
+  expect(measured.bulk).toBeGreaterThan(15);
+  expect(measured.meanMs).toBeLessThan(1.2 * 4 + 0.5);
+  work('bulk');
+  expect((await measure()).bulk).toBeGreaterThan(35);
+});
+
+test('[Q2] a recovery does not begin at the rate of a backup', async () => {
+  const { time, budget, work, client } = machine();
+  client(() => 4);
+  await time.run(time.now + 2_000);
+  work('deferrable');
+  await time.run(time.now + 100);
+  work('recovery');
+  await time.run(time.now + 10);
+  expect(budget.rateOf('recovery')).toBeGreaterThanOrEqual(16 * MIB);
+});
 
 test('[Q2] clients that become slow for other reasons stop the work only for a while', async () => {
   const { time, work, client, measure } = machine();

@@ -81,7 +81,7 @@ export class TableCopier {
     const { controller, backups, thresholds, runner } = this.#context;
     const folder = new Folder(backups.catalogue.access, copy.folder);
     const writer = new RunWriter(folder, ownerOfCopy(copy), thresholds.backupFileBytes);
-    const verifier = new ScanVerifier(runner);
+    const verifier = new ScanVerifier(runner, 'deferrable');
     const view = copy.kind === 'backup' ? { cut: copy.id } : { archive: table.archive?.id ?? 0 };
     let [stamp, lastHash, isRefused] = [0, '', false];
 
@@ -123,6 +123,7 @@ export class TableCopier {
       table: table.id,
       shard,
       range,
+      priority: 'deferrable',
       step,
       checkpoint,
     });

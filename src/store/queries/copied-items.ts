@@ -22,8 +22,9 @@ export interface CopiedSlice {
   readonly stamp: number;
 }
 
-const SLICE_KEYS = 500;
-const SLICE_BYTES = 256 * 1024;
+/** A slice is read and compressed at once, which should not take much longer than a request. */
+const SLICE_KEYS = 250;
+const SLICE_BYTES = 128 * 1024;
 
 /**
  * Reads some items of a shard from a storage key on.
