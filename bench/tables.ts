@@ -38,11 +38,11 @@ export function printFigures(
 
 /** Prints the ratios of the first system to each other one. */
 export function printRatios(result: Result): void {
-  const [ours, ...others] = result.systems.map(({ name }) => name);
+  const others = result.systems.slice(1).map(({ name }) => name);
   for (const theirs of others) {
     const ratios = (['ops/s', 'p50', 'p99', 'cpu'] as const).map(
       (measure) => `x ${ratioTo(result, theirs, measure)?.toFixed(2)}`,
     );
-    row([`  ${WORKS[result.action].name}`, `${ours} / ${theirs}`], [result.connections, ...ratios]);
+    row([`  ${WORKS[result.action].name}`, `against ${theirs}`], [result.connections, ...ratios]);
   }
 }
