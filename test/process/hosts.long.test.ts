@@ -28,9 +28,12 @@ async function hostsOf(count: number) {
 function get(port: number, path: string, ca?: string): Promise<{ status: number; text: string }> {
   return new Promise((resolve) => {
     const options = { host: '127.0.0.1', port, path, agent: false, ...(ca && { ca }) };
-    const request = (ca ? https : http).get(options, async (response) => {
-      const chunks = await response.toArray().catch(() => []);
-      resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() });
+    const request = (ca ? https : http).get(options, (response) => {
+      response.toArray().then(
+        (chunks) =>
+          resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() }),
+        () => resolve({ status: 0, text: '' }),
+      );
     });
     request.on('error', () => resolve({ status: 0, text: '' }));
   });
