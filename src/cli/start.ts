@@ -1,5 +1,5 @@
 import { isLoopback } from '../http/index.ts';
-import { availableResources, spaceOutCollections } from '../platform/index.ts';
+import { availableResources, tuneRuntime } from '../platform/index.ts';
 import {
   furtherProcessesIn,
   readProcessDirectories,
@@ -60,7 +60,7 @@ async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
   const notReady = tablesOfParent();
   const server = await startServer({ ...settings, notReady, notice, warn, refuse: fail, fatal });
   // This comes after the start, since V8 does not use its cache of compiled code once a flag has changed.
-  spaceOutCollections();
+  tuneRuntime();
   const stop = handleSignals(log, {
     stop: () => void server.stop().then(() => process.exit(0), fatal),
     reloadTls: settings.tls && (() => void server.reloadTls()),

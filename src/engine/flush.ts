@@ -69,7 +69,7 @@ export class PartedFlush {
   async run(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
     if (this.#sealed !== record) await this.#writeDown(record, writes, pace);
     let first = 0;
-    for (const sizes of this.#inCommits(this.#sizes)) {
+    for (const sizes of this.#inCommits(this.#sizes, () => true)) {
       const end = first + sumOf(sizes.map(piecesFor));
       await this.#engine.commitStored(pieceKeys(this.#replica, first, end)).durable;
       await pace(sumOf(sizes));
@@ -94,12 +94,13 @@ export class PartedFlush {
     this.#sealed = undefined;
   }
 
-  /** Groups the parts by the commits that take them. */
-  *#inCommits<T>(parts: Iterable<T>): Generator<T[]> {
+  /** Groups the parts by the commits that take them. `isEnough` decides unless the flush is urgent. */
+  *#inCommits<T>(parts: Iterable<T>, isEnough: (some: readonly T[]) => boolean): Generator<T[]> {
     const some: T[] = [];
     for (const part of parts) {
       some.push(part);
-      if (some.length === URGENT_PARTS || !this.#isUrgent()) yield some.splice(0);
+      if (some.length === URGENT_PARTS || (!this.#isUrgent() && isEnough(some)))
+        yield some.splice(0);
     }
     if (some.length > 0) yield some;
   }
@@ -107,7 +108,10 @@ export class PartedFlush {
   async #writeDown(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
     const sizes: number[] = [];
     let first = 0;
-    for (const parts of this.#inCommits(partsFrom(writes, this.#partBytes))) {
+    // Pieces fill their pages, so that their bytes count here and not their writes.
+    const isEnough = (some: readonly Uint8Array[]) =>
+      2 * sumOf(some.map(({ length }) => length)) > this.#partBytes;
+    for (const parts of this.#inCommits(partsFrom(writes, this.#partBytes), isEnough)) {
       const values = parts.flatMap(piecesIn);
       const end = first + values.length;
       const pieces = pieceKeys(this.#replica, first, end).map((key, i) => ({

@@ -4,7 +4,6 @@ export { nodeClock } from './clock.ts';
 export { isThere, makeDirectories } from './directory.ts';
 export { type DiskSystem, fileSystemRoom, nodeDisk } from './disk.ts';
 export { codeOf, isError } from './errors.ts';
-export { spaceOutCollections } from './heap.ts';
 export { nodeHost } from './host.ts';
 export { type DirectoryLock, lockDirectory } from './lock.ts';
 export { DirectoryLockedError } from './lock-within.ts';
@@ -12,6 +11,7 @@ export { nodeNetwork, splitAddress } from './network.ts';
 export { openFiles, openFilesMax } from './open-files.ts';
 export { nodeRandom } from './random.ts';
 export { availableResources, type Resources } from './resources.ts';
+export { tuneRuntime } from './runtime.ts';
 export {
   appendLineSync,
   readTextFile,

@@ -42,6 +42,33 @@ describe('the log keeps what was appended', () => {
     );
   });
 
+  it('writes each page whole when it first reaches it, so that the system never reads one', async () => {
+    const disk = new MemoryDisk();
+    const writes: [start: number, end: number][] = [];
+    const open = disk.open.bind(disk);
+    disk.open = async (path, options) => {
+      const file = await open(path, options);
+      const write = file.write.bind(file);
+      file.write = (position, bytes) => {
+        if (!options?.create) writes.push([position, position + bytes.length]);
+        return write(position, bytes);
+      };
+      return file;
+    };
+    const { log } = await opened(disk);
+    for (let index = 1; index <= 8; index++)
+      await written(log, 1, entries(index, index, 1, index === 5 ? 5_000 : 700));
+    await log.close();
+    let reached = 0;
+    for (const [, end] of writes) {
+      if (end > reached) expect(end % 4_096).toBe(0);
+      reached = Math.max(reached, end);
+    }
+    expect(reached).toBeGreaterThanOrEqual(3 * 4_096);
+    expect(writes.some(([, end]) => end % 4_096 !== 0)).toBe(true);
+    expect(places((await opened(disk)).replicas.get(1))).toHaveLength(8);
+  });
+
   it('an entry at an index that is there replaces it and everything after it', async () => {
     const disk = new MemoryDisk();
     const { log } = await opened(disk);

@@ -91,3 +91,13 @@ test('[F8] a file that cannot be looked at is not taken for one that is missing'
   await expect(disk.exists('circle')).rejects.toMatchObject({ name: 'DiskError', code: 'failed' });
   expect(await disk.exists('missing')).toBe(false);
 });
+
+test('an uncached file takes whole blocks and parts of them', async () => {
+  const file = await nodeDisk(root).open('uncached', { create: true, uncached: true });
+  const expected = new Uint8Array(3 * 4_096 + 3).map((_, i) => i % 251);
+  await file.write(0, expected.subarray(0, 4_096));
+  await file.write(4_096, expected.subarray(4_096, 3 * 4_096));
+  await file.write(3 * 4_096, expected.subarray(3 * 4_096));
+  await file.close();
+  expect(new Uint8Array(fs.readFileSync(join(root, 'uncached')))).toEqual(expected);
+});

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { ProcessReport, SharedPort } from '../../http/index.ts';
-import { spaceOutCollections } from '../../platform/index.ts';
+import { tuneRuntime } from '../../platform/index.ts';
 import { type Server, StartError, startServer } from '../../server/index.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
 import type { NodeSettings } from '../start-options.ts';
@@ -76,7 +76,7 @@ export class Supervised {
     const server = await startServer({ ...settings, shared, notice, warn, refuse, fatal }).catch(
       (error: unknown) => (error instanceof StartError ? refuse(error.message) : fatal(error)),
     );
-    spaceOutCollections();
+    tuneRuntime();
     this.#running = { server, log };
     // Ctrl-C and some service managers signal all processes. Only the supervisor counts signals.
     for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => this.#stop(false));

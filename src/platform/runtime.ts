@@ -9,7 +9,7 @@ const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
 ];
 
 /** Tunes V8 for a process that is nothing but a node. Flags that the operator has given stay in force. */
-export function spaceOutCollections(): void {
+export function tuneRuntime(): void {
   const options = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
   for (const [flag, given] of FLAGS) if (!given.test(options)) setFlagsFromString(flag);
   // The first buffer that goes to another thread makes V8 discard all optimised code that reads bytes. Now there is none yet.
