@@ -42,11 +42,14 @@ export interface MovedAnswer {
 /** A response, with the place of its item, by which the responses of a shard are found. */
 interface Answer extends StoragePlace {
   readonly result: Uint8Array;
+  /** Counts the session's responses. They are stored in this order, as released builds store them (V3). */
+  readonly rank: number;
 }
 
 interface Session {
   lowestUnanswered: number;
   deadlineMax: number;
+  nextRank: number;
   /** The responses by sequence, from `lowestUnanswered` on. There are few, one for each command that is in flight. */
   readonly answers: SequenceMap<Answer>;
 }
@@ -151,12 +154,12 @@ export class Sessions {
     let session = this.#sessions.get(tag.router);
     if (!session) {
       this.dropExpired();
-      session = { lowestUnanswered: 0, deadlineMax: 0, answers: new SequenceMap() };
+      session = { lowestUnanswered: 0, deadlineMax: 0, nextRank: 0, answers: new SequenceMap() };
       this.#sessions.set(tag.router, session);
     }
     this.#forgetAnswered(session, tag.lowestUnanswered);
     session.deadlineMax = Math.max(session.deadlineMax, tag.deadline);
-    const answer = { table, hash, result };
+    const answer = { table, hash, result, rank: session.nextRank++ };
     invariant(tag.sequence >= session.lowestUnanswered, 'an answer comes after its release');
     invariant(!session.answers.has(tag.sequence), 'a command was evaluated twice');
     session.answers.set(tag.sequence, answer);
@@ -179,7 +182,8 @@ export class Sessions {
       if (router < after.router) continue;
       for (const [sequence, answer] of answers.entries()) {
         const isPast = router === after.router && sequence <= after.sequence;
-        if (!isPast && isWanted(answer)) found.push({ router, sequence, ...answer });
+        const { table, hash, result } = answer;
+        if (!isPast && isWanted(answer)) found.push({ router, sequence, table, hash, result });
       }
     }
     return found.sort((a, b) => a.router - b.router || a.sequence - b.sequence);
@@ -268,7 +272,8 @@ function encodeSession(session: Session): Uint8Array {
     .varint(session.lowestUnanswered)
     .varint(session.deadlineMax)
     .varint(session.answers.size);
-  for (const [sequence, { table, hash, result }] of session.answers.entries()) {
+  const answers = session.answers.entries().sort(([, a], [, b]) => a.rank - b.rank);
+  for (const [sequence, { table, hash, result }] of answers) {
     writer.varint(sequence).varint(table).u32(hash.high).u32(hash.low).bytes(result);
   }
   return writer.take();
@@ -279,6 +284,7 @@ function decodeSession(bytes: Uint8Array): Session {
   const session: Session = {
     lowestUnanswered: reader.varint(),
     deadlineMax: reader.varint(),
+    nextRank: 0,
     answers: new SequenceMap(),
   };
   const count = reader.varint();
@@ -287,6 +293,7 @@ function decodeSession(bytes: Uint8Array): Session {
       table: reader.varint(),
       hash: { high: reader.u32(), low: reader.u32() },
       result: reader.bytes().slice(),
+      rank: session.nextRank++,
     });
   }
   reader.end();
