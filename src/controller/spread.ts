@@ -68,7 +68,11 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
     for (const find of evening) {
       for (let step = find(board); step; step = find(board)) board.take(step);
     }
-    if (board.hasSharedHosts) chainLeaders(board);
+    if (board.hasSharedHosts) {
+      chainLeaders(board);
+      const step = leadStep(board);
+      if (step) board.take(step);
+    }
   }
   // Moving shards to a new group copies them three times. It comes last, so that it is left out if a drain follows the join.
   const isQuiet = board.groups.every(({ changing }) => !changing);
@@ -85,6 +89,30 @@ function chainLeaders(board: Board): void {
     if (chain.length === 0) return;
     for (const handOver of chain) board.take({ kind: 'prefer', ...handOver });
   }
+}
+
+/**
+ * Returns a step that moves a leader with its replica, to a node that has fewer replicas and leads at least two groups fewer. On a single
+ * host, a node whose only replica is that of the controller would otherwise stay idle, since no hand-over can reach it.
+ */
+function leadStep(board: Board): Step | undefined {
+  // A hand-over may become possible when a change is complete, and it copies nothing.
+  if (!board.groups.every((group) => board.isWhole(group))) return undefined;
+  const fewest = Math.min(...board.takers.map(({ name }) => board.leads(name)));
+  for (const { id, nodes, leaving } of board.groups) {
+    const [from, ...others] = nodes;
+    if (id === CONTROLLER_GROUP || from === undefined || board.leads(from) - fewest < 2) continue;
+    const to = board.takers.find(
+      ({ name }) =>
+        board.leads(name) === fewest &&
+        board.load(name) < board.load(from) &&
+        board.isApart(name, others) &&
+        !leaving.includes(name) &&
+        board.zones([name, ...others]) >= board.zones(nodes),
+    );
+    if (to) return { kind: 'replace', group: id, from, to: to.name };
+  }
+  return undefined;
 }
 
 function addGroupsToLead(board: Board): void {

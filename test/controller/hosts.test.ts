@@ -20,10 +20,13 @@ function processOf(host: string, number: number): NodeRecord {
 }
 
 /** Forms a cluster as `--processes` does, with so many processes on each host. No replica has moved yet. */
-async function formedOn(processes: readonly number[], level = 4): Promise<TestController> {
+async function formedOn(
+  processes: readonly number[],
+  level = 4,
+  groups = processes.length * (processes[0] ?? 1),
+): Promise<TestController> {
   const controller = await TestController.open();
   const first = nodes(processes.length);
-  const groups = first.length * (processes[0] ?? 1);
   controller.apply({ kind: 'form', clusterId: 'aa', nodes: first, groups });
   const incarnations = first.map(({ incarnation }) => incarnation);
   controller.apply({ kind: 'raise-level', level, incarnations });
@@ -75,6 +78,26 @@ test.each([[[4]], [[2, 2]], [[2, 2, 2]], [[8, 8, 8]], [[3, 3, 3, 3, 3]]])(
     expect(leaders.toSorted()).toEqual(names.toSorted());
     const loads = names.map((name) => replicasOn(map, name));
     expect(Math.max(...loads) - Math.min(...loads)).toBeLessThanOrEqual(1);
+  },
+);
+
+test.each([[[3]], [[4]], [[8]], [[3, 3]]])(
+  '[C5] on hosts with %j processes, each node leads a group although replicas moved before the next process joined',
+  async (processes) => {
+    const controller = await formedOn(
+      processes.map(() => 1),
+      4,
+      processes.reduce((sum, count) => sum + count),
+    );
+    for (const [i, { name }] of nodes(processes.length).entries()) {
+      for (let number = 2; number <= (processes[i] ?? 1); number++) {
+        controller.apply({ kind: 'add-node', node: processOf(name, number) });
+        settle(controller);
+      }
+    }
+    const { nodes: all, groups } = controller.machine.map;
+    const leaders = groups.slice(1).map(({ replicas }) => replicas[0]?.node);
+    expect(leaders.toSorted()).toEqual(all.map(({ name }) => name).toSorted());
   },
 );
 
