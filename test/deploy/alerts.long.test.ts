@@ -102,6 +102,13 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     recording.expectAlerts('MemberDown n2', 'NoLeader n2', 'NoMajority');
   });
 
+  test('name the nodes of a host that is cut off, although they reach each other', async () => {
+    const { world, recording, pass } = await watchedWorld({ processes: [1, 2, 1] });
+    world.partition(['n2', 'n2.2'], ['n1', 'n3']);
+    await pass(2);
+    recording.expectAlerts('MemberDown n2', 'MemberDown n2.2', 'NoLeader n2', 'NoLeader n2.2');
+  });
+
   test('name a group that deletes the records of streams early', async () => {
     const { world, recording, pass } = await watchedWorld({
       groups: 1,

@@ -1,4 +1,10 @@
-import { type GroupRecord, holdersOf, type NodeName } from '../../controller/index.ts';
+import {
+  countHosts,
+  type GroupRecord,
+  holdersOf,
+  hostsIn,
+  type NodeName,
+} from '../../controller/index.ts';
 import type { Node } from '../../node/index.ts';
 import { expiryMetrics } from './expiry-metrics.ts';
 import { jobMetrics } from './job-metrics.ts';
@@ -18,8 +24,11 @@ export function healthMetrics(node: Node): readonly Metric[] {
 
 function clusterMetrics(node: Node): readonly Metric[] {
   const { map, replicas, self } = node;
+  const hostOf = hostsIn(map.nodes);
+  const isOnlyHost = countHosts(map.nodes) === 1;
+  // The nodes of a host reach each other even if it is cut off, so that they would hide this from the alert.
   const peers = map.nodes
-    .filter(({ name }) => name !== self)
+    .filter(({ name }) => (isOnlyHost ? name !== self : hostOf(name) !== hostOf(self)))
     .map(({ name }) => ({ labels: { peer: name }, value: Number(reaches(node, name)) }));
   const majorities = replicas.roster.groups.flatMap((group) => {
     const has = reachesMajority(node, group);
@@ -32,7 +41,7 @@ function clusterMetrics(node: Node): readonly Metric[] {
   return [
     gauge(
       'flotilla_peer_up',
-      'For each other member, the `peer`: 1 if this node is connected to it, otherwise 0.',
+      'For each other member, the `peer`: 1 if this node is connected to it, otherwise 0. The processes of a host report on each other only if there is no other host.',
       peers,
     ),
     gauge(
