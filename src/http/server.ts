@@ -124,8 +124,8 @@ export class HttpListener {
   readonly #server: Server;
   /** Listeners on further addresses. They give the connections that they accept to the server. */
   readonly #others: NetServer[] = [];
+  readonly #shared: SharedConnections | undefined;
   #admission: Admission<HttpRequest> | undefined;
-  #shared: SharedConnections | undefined;
   #fastPath: FastPath | undefined;
   #standardPath: StandardPath | undefined;
 
@@ -133,6 +133,7 @@ export class HttpListener {
     this.#options = options;
     const limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.#limits = limits;
+    this.#shared = options.shared && new SharedConnections(options.shared);
     this.#server = createServer({
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.headersTimeoutMs,
@@ -165,7 +166,7 @@ export class HttpListener {
     const admission = requestPipeline<HttpRequest>({
       front: { ...HTTP_CLASSIFIER, serve: serveApi },
       api: this.#options.handle,
-      loop: EVENT_LOOP,
+      loop: this.#shared?.loop ?? EVENT_LOOP,
       counters: this.#options.counters,
       budgets: this.#options.budgets ?? budgetsOf(),
     });
@@ -187,7 +188,7 @@ export class HttpListener {
     const acceptor = new ConnectionAcceptor({ ...parts, tls, serve });
     this.#server.on('connection', () => admission.accepted());
     this.#countConnections();
-    this.#shared = shared && new SharedConnections(shared, this.#server);
+    this.#shared?.open(this.#server);
     return {
       address,
       api,

@@ -8,6 +8,7 @@ import {
   openFilesMax,
 } from '../platform/index.ts';
 import type { Listener } from '../ports/index.ts';
+import { ADMINISTRATORS_MAX } from './listeners.ts';
 import type { ServerOptions } from './options.ts';
 import { notUsable } from './storage.ts';
 import { reasonOf } from './system-errors.ts';
@@ -85,6 +86,16 @@ export function connectionsMax({ notice }: ServerOptions): number {
     `clients may have ${left} connections at a time, and not ${connections}: this process may open ${files} files (ulimit -n)`,
   );
   return left;
+}
+
+/**
+ * The connections that may wait in a supervisor for its processes, at each port. It accepts them faster than those take them, so that it
+ * needs room for as many as they may have. It keeps the files with which it starts a process again.
+ */
+export function waitingConnectionsMax(processes: number): Record<'api' | 'admin', number> {
+  const files = Math.max(FILES_LEAST, openFilesMax()) - FILES_RESERVED;
+  const admin = Math.min(processes * ADMINISTRATORS_MAX, files >> 2);
+  return { api: Math.min(processes * DEFAULT_LIMITS.connections, files - admin), admin };
 }
 
 /**

@@ -8,7 +8,12 @@
  */
 export { StartError } from '../node/index.ts';
 export { storeInMemory } from './backup-store.ts';
-export { cannotListen, checkAddresses, checkClusterOptions } from './checks.ts';
+export {
+  cannotListen,
+  checkAddresses,
+  checkClusterOptions,
+  waitingConnectionsMax,
+} from './checks.ts';
 export { MemoryStorage } from './memory-storage.ts';
 export type { ServerOptions } from './options.ts';
 export {

@@ -24,7 +24,7 @@ import type { ServerOptions } from './options.ts';
 import { reasonOf } from './system-errors.ts';
 import type { ServerTls } from './tls.ts';
 
-const ADMINISTRATORS_MAX = 64;
+export const ADMINISTRATORS_MAX = 64;
 
 interface ListenerParts {
   readonly administration: Administration;

@@ -70,6 +70,8 @@ export interface SharedHost {
   readonly admin: SharedPort;
   /** The metrics of all of them. */
   reports(): Promise<readonly ProcessReport[]>;
+  /** Says that this node has answered its last request. Resolves when the others do not need it for theirs. */
+  drained(): Promise<void>;
 }
 
 export interface AuditOptions extends Omit<Audit, 'log'> {

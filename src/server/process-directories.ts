@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { NodeRecord } from '../controller/index.ts';
 import { folderOfProcess, processOfFolder, readIdentity, readRoster } from '../node/index.ts';
 import { nodeDisk } from '../platform/index.ts';
 import { isOfCluster } from './checks.ts';
@@ -11,6 +12,8 @@ export interface ProcessDirectory {
   readonly number: number;
   /** `new` until its node has formed or joined a cluster, and `removed` if any directory of the host knows that it has left for good. */
   readonly state: 'new' | 'member' | 'removed';
+  /** The nodes of its cluster, as its node has last stored them. */
+  readonly nodes?: readonly NodeRecord[] | undefined;
 }
 
 /** The first process has the directory itself, so that a node which has run alone keeps its place. The others have folders in it. */
@@ -45,8 +48,12 @@ export async function readProcessDirectories(directory: string): Promise<Process
     }),
   );
   const removed = found.flatMap(({ roster }) => roster?.removed ?? []);
-  return found.map(({ number, identity, isMember }) => {
+  return found.map(({ number, identity, roster, isMember }) => {
     const isRemoved = removed.some(({ incarnation }) => incarnation === identity?.incarnation);
-    return { number, state: isRemoved ? 'removed' : isMember ? 'member' : 'new' };
+    return {
+      number,
+      state: isRemoved ? 'removed' : isMember ? 'member' : 'new',
+      nodes: roster?.nodes,
+    };
   });
 }

@@ -101,6 +101,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const listeners = await startListeners(options, service, parts);
     opened.push(async () => {
       await Promise.all(listeners.map((listener) => listener.close()));
+      await shared?.drained();
     });
     opened.push(async () => {
       health.leave();

@@ -1,10 +1,14 @@
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { createServer } from 'node:http';
+import { connect, Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Distributor } from '../../src/cli/processes/distributor.ts';
 import type { ToProcess } from '../../src/cli/processes/messages.ts';
-import { planProcesses, settingsOfProcess } from '../../src/cli/processes/plan.ts';
+import { namesakeText, planProcesses, settingsOfProcess } from '../../src/cli/processes/plan.ts';
 import type { NodeSettings } from '../../src/cli/start-options.ts';
+import type { AcceptShared } from '../../src/http/index.ts';
+import { SharedConnections } from '../../src/http/shared-port.ts';
 import type { ProcessDirectory } from '../../src/server/index.ts';
 
 const MIB = 1024 ** 2;
@@ -77,6 +81,16 @@ describe('the plan of a host', () => {
       address: 'b:7001',
     });
   });
+
+  test('a node on another machine that has the name of a process is not taken for its lost directory', () => {
+    const second = { ...SETTINGS, name: 'a.2', processOf: 'a' };
+    const node = { name: 'a.2', incarnation: '1', http: 'b:8000', peer: 'b:7000', zone: 'default' };
+    const knowing = (host?: string): ProcessDirectory[] => [
+      { number: 1, state: 'member', nodes: [{ ...node, host }] },
+    ];
+    expect(namesakeText(second, knowing())).toMatch(/^the node at b:7000 has this name/);
+    expect(namesakeText(second, knowing('a'))).toBeUndefined();
+  });
 });
 
 describe('the shared port', () => {
@@ -85,7 +99,7 @@ describe('the shared port', () => {
       const messages: ToProcess[] = [];
       return { rank, messages, send: (message: ToProcess) => void messages.push(message) };
     });
-    const distributor = new Distributor('api', () => takers);
+    const distributor = new Distributor('api', () => takers, 16);
     const port = await distributor.listen('127.0.0.1:0', () => {});
     const sockets: Socket[] = [];
     onTestFinished(() => {
@@ -129,6 +143,29 @@ describe('the shared port', () => {
       expect(taker(0).messages.at(-1)).toEqual({ kind: 'withdrawn', port: 'api' });
     await vi.waitFor(isTold, { timeout: 15_000, interval: 2 });
     expect(await once(dial(), 'error')).toMatchObject([{ code: 'ECONNREFUSED' }]);
+  });
+
+  test('[H6] for admission, a turn lasts until the next connection of a crowd has come, or has failed to come', async () => {
+    let accept: AcceptShared = () => {};
+    const open = (given: AcceptShared) => {
+      accept = given;
+    };
+    const shared = new SharedConnections({ open, withdraw: async () => {} });
+    const server = createServer().removeAllListeners('connection');
+    onTestFinished(() => void server.close());
+    shared.open(server);
+    const endOfTurn = () => new Promise<void>((resolve) => shared.loop.endOfTurn(resolve));
+
+    const events: string[] = [];
+    accept(new Socket(), true);
+    const ended = endOfTurn().then(() => events.push('the turn ends'));
+    // Even if its time runs out meanwhile, a turn that was held ends after this.
+    await setImmediate();
+    events.push('the next connection');
+    accept(new Socket(), true);
+    await ended;
+    expect(events).toEqual(['the next connection', 'the turn ends']);
+    await endOfTurn();
   });
 
   test('a connection is closed at once while no process runs', async () => {

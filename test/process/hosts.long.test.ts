@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { crowding } from '../../src/controller/index.ts';
 import type { ClusterStatus } from '../../src/node/index.ts';
@@ -59,6 +61,23 @@ function holdAll({ nodes, groups }: ClusterStatus, count: number): boolean {
   return holders.length === count && groups.every(({ changing }) => !changing);
 }
 
+/** Sends the body of a request only after SIGTERM, when the process without a connection has nothing left to answer. */
+async function scanWhileStopping(host: ClusterNode, running: FlotillaProcess, table: string) {
+  const headers = { 'x-amz-target': 'DynamoDB_20120810.Scan', expect: '100-continue' };
+  const options = { host: '127.0.0.1', port: host.httpPort, method: 'POST', agent: false, headers };
+  const request = http.request(options);
+  const responded = once(request, 'response');
+  await once(request, 'continue');
+  running.child.kill('SIGTERM');
+  await until(
+    'the port is closed',
+    async () => (await get(host.httpPort, '/metrics')).status === 0,
+  );
+  request.end(JSON.stringify({ TableName: table, ConsistentRead: true }));
+  const [response] = await responded;
+  return json(response);
+}
+
 function pidOf({ stderr }: FlotillaProcess, name: string): number {
   const line = stderr.split('\n').findLast((one) => one.includes(`process ${name} starts`));
   return (JSON.parse(line ?? '') as { pid: number }).pid;
@@ -106,7 +125,7 @@ test('[C14] [O3] of three hosts with two processes, one is killed just after the
   expect(await cluster.lost(b, 'kept', acknowledged)).toEqual([]);
 }, 240_000);
 
-test('[O3] a released directory grows to two processes, survives the death of one, and shrinks only when that one is removed', async () => {
+test('[O3] [H5] a released directory grows to two processes, survives the death of one, and shrinks only when that one is removed', async () => {
   const { cluster, hosts, start } = await hostsOf(1);
   const [host] = hosts as [ClusterNode];
   const released = [process.execPath, join(releasedTree(RELEASED[3]), 'dist/cli/main.js')];
@@ -132,7 +151,10 @@ test('[O3] a released directory grows to two processes, survives the death of on
   };
   await until('n1.2 is restarted', isBack, PATIENCE_MS);
   expect(await cluster.lost(host, 'kept', items)).toEqual([]);
-  expect(await grown.end('SIGTERM')).toMatchObject({ code: 0 });
+  // A new table has a shard in each process.
+  await cluster.createTable('spread');
+  expect(await scanWhileStopping(host, grown, 'spread')).toMatchObject({ Count: 0 });
+  expect(await grown.finished).toMatchObject({ code: 0 });
 
   expect(await start(host, []).finished).toMatchObject({
     code: 1,

@@ -27,6 +27,8 @@ export class Child {
   state: ServerState | undefined;
   /** The reason with which it has ended itself. */
   refusal: string | undefined;
+  /** Whether it is stopping and has answered its last request. */
+  #isDrained = false;
   readonly #process: ChildProcess;
   readonly #measuring = new Map<number, (metrics?: readonly Metric[]) => void>();
   #measurements = 0;
@@ -62,6 +64,16 @@ export class Child {
     if (!this.state || !this.#process.connected) return 0;
     if (this.#silentTicks > SILENT_TICKS) return 1;
     return 2 + Number(this.state.hasMap) + Number(this.state.isReady);
+  }
+
+  /** Whether it may still have requests to answer. One that has fallen silent is not waited for. */
+  get isServing(): boolean {
+    return this.rank > 1 && !this.#isDrained;
+  }
+
+  /** Lets its node stop, if it waits for that. */
+  release(): void {
+    if (this.#isDrained) this.send({ kind: 'released' });
   }
 
   /** The socket stays open here, too. A message to a process that has ended is lost, and `onExit` follows. */
@@ -103,6 +115,7 @@ export class Child {
   #note(message: FromProcess): void {
     this.#silentTicks = 0;
     if (message.kind === 'state') this.state = message.state;
+    else if (message.kind === 'drained') this.#isDrained = true;
     else if (message.kind === 'refused') this.refusal = message.reason;
     else if (message.kind === 'measured') this.#measuring.get(message.id)?.(message.metrics);
   }

@@ -39,8 +39,8 @@ export class Distributor {
   #isEnding = false;
   #isClosing = false;
 
-  /** `takers` returns the processes that run. */
-  constructor(port: PortName, takers: () => readonly Taker[]) {
+  /** `takers` returns the processes that run. A connection is closed if `waitingMax` others have no process yet. */
+  constructor(port: PortName, takers: () => readonly Taker[], waitingMax: number) {
     this.#port = port;
     this.#takers = takers;
     this.#server = createServer({ pauseOnConnect: true }, (socket) => {
@@ -49,8 +49,7 @@ export class Distributor {
       this.#waiting.push(socket);
       this.distribute();
     });
-    // This counts only the connections that no process has yet.
-    this.#server.maxConnections = BACKLOG;
+    this.#server.maxConnections = waitingMax;
   }
 
   /** Resolves with the port that was taken. Later errors go to `onError`, and the listener goes on. */
@@ -138,7 +137,8 @@ export class Distributor {
       if (this.#offers.has(taker)) continue;
       const offer = { id: ++this.#offered, socket: this.#waiting.shift() as Socket, ticks: 0 };
       this.#offers.set(taker, offer);
-      taker.send({ kind: 'connection', port: this.#port, id: offer.id }, offer.socket);
+      const hasMore = this.#waiting.length >= best.length;
+      taker.send({ kind: 'connection', port: this.#port, id: offer.id, hasMore }, offer.socket);
     }
   }
 }

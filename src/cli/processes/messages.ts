@@ -13,12 +13,19 @@ export const HEARTBEAT_MS = 1_000;
 export type ToProcess =
   /** The first message. `processes` is their number on this host. */
   | { readonly kind: 'start'; readonly settings: NodeSettings; readonly processes: number }
-  /** Comes with a socket, and is answered with `taken`. */
-  | { readonly kind: 'connection'; readonly port: PortName; readonly id: number }
+  /** Comes with a socket, and is answered with `taken`. `hasMore`: the next connection will follow that answer at once. */
+  | {
+      readonly kind: 'connection';
+      readonly port: PortName;
+      readonly id: number;
+      readonly hasMore: boolean;
+    }
   /** Answers `withdraw`: no further connection will come. */
   | { readonly kind: 'withdrawn'; readonly port: PortName }
   /** `isWatched`: a load balancer has lately asked some process of the host for its health. */
   | { readonly kind: 'stop'; readonly isWatched: boolean }
+  /** Answers `drained`: the node may stop. */
+  | { readonly kind: 'released' }
   | { readonly kind: 'reload-tls' }
   /** Is answered with `state` and `measured`. */
   | { readonly kind: 'measure'; readonly id: number }
@@ -29,6 +36,8 @@ export type FromProcess =
   | { readonly kind: 'state'; readonly state: ServerState }
   | { readonly kind: 'taken'; readonly port: PortName; readonly id: number }
   | { readonly kind: 'withdraw'; readonly port: PortName }
+  /** The process is stopping, and has closed all connections of its clients. */
+  | { readonly kind: 'drained' }
   /** The process exits, for a reason that a node alone would print. */
   | { readonly kind: 'refused'; readonly reason: string }
   /** Asks for the metrics of all processes, and is answered with `gathered`. */

@@ -1,5 +1,5 @@
 import { DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from '../../budgets/index.ts';
-import { nodeOfProcess } from '../../controller/index.ts';
+import { hostOf, nodeOfProcess } from '../../controller/index.ts';
 import { levelFor, NEWEST_LEVEL, supports } from '../../levels/index.ts';
 import { type Resources, splitAddress } from '../../platform/index.ts';
 import { directoryOfProcess, type ProcessDirectory, StartError } from '../../server/index.ts';
@@ -73,6 +73,23 @@ function obstacleTo(count: number, settings: NodeSettings): string | undefined {
     return `process ${i + 1} is the node ${node} at ${address}, and --initial-cluster has ${other.name} at ${other.address}: list only the first process of each host, and leave ${count} ports for each`;
   }
   return undefined;
+}
+
+/**
+ * Returns why a further process cannot join, if a node on another machine has its name. The cluster would take the process for that node
+ * with an emptied directory, and tell the operator to remove it.
+ */
+export function namesakeText(
+  { name, processOf }: NodeSettings,
+  directories: readonly ProcessDirectory[],
+): string | undefined {
+  if (processOf === undefined) return undefined;
+  const known = directories.flatMap(({ state, nodes = [] }) => (state === 'member' ? nodes : []));
+  const other = known.find((node) => node.name === name && hostOf(node) !== processOf);
+  return (
+    other &&
+    `the node at ${other.peer} has this name and is no process of ${processOf}: replace that node or this host by one with another --node, or lower --processes`
+  );
 }
 
 /** The addresses of a host's processes for other nodes: the given one, and the ports that follow it. */

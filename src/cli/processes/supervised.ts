@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { ProcessReport, SharedPort } from '../../http/index.ts';
+import type { AcceptShared, ProcessReport, SharedPort } from '../../http/index.ts';
 import { tuneRuntime } from '../../platform/index.ts';
 import { type Server, StartError, startServer } from '../../server/index.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
@@ -11,7 +11,7 @@ const LOOK_MS = 200;
 
 /** A port of the supervisor, as the listener of this process sees it. */
 class Port implements SharedPort {
-  accept: (socket: Socket) => void = (socket) => socket.destroy();
+  accept: AcceptShared = (socket) => socket.destroy();
   onWithdrawn: () => void = () => {};
   readonly #name: PortName;
 
@@ -19,7 +19,7 @@ class Port implements SharedPort {
     this.#name = name;
   }
 
-  open(accept: (socket: Socket) => void): void {
+  open(accept: AcceptShared): void {
     this.accept = accept;
   }
 
@@ -38,6 +38,7 @@ export class Supervised {
   #gatherings = 0;
   #running: { readonly server: Server; readonly log: NodeLog } | undefined;
   #isStopping = false;
+  #onReleased: () => void = () => {};
 
   onMessage(message: ToProcess, socket: Socket | undefined): void {
     const server = this.#running?.server;
@@ -47,13 +48,16 @@ export class Supervised {
         break;
       case 'connection':
         tell({ kind: 'taken', port: message.port, id: message.id });
-        if (socket) this.#ports[message.port].accept(socket);
+        if (socket) this.#ports[message.port].accept(socket, message.hasMore);
         break;
       case 'withdrawn':
         this.#ports[message.port].onWithdrawn();
         break;
       case 'stop':
         this.#stop(message.isWatched);
+        break;
+      case 'released':
+        this.#onReleased();
         break;
       case 'reload-tls':
         void server?.reloadTls();
@@ -72,7 +76,12 @@ export class Supervised {
   async #start(settings: NodeSettings, processes: number): Promise<void> {
     const log = openLog({ node: settings.name });
     const { notice, warn, fatal } = log;
-    const shared = { ...this.#ports, processes, reports: () => this.#gather() };
+    const shared = {
+      ...this.#ports,
+      processes,
+      reports: () => this.#gather(),
+      drained: () => this.#drained(),
+    };
     const server = await startServer({ ...settings, shared, notice, warn, refuse, fatal }).catch(
       (error: unknown) => (error instanceof StartError ? refuse(error.message) : fatal(error)),
     );
@@ -88,6 +97,13 @@ export class Supervised {
       const id = ++this.#gatherings;
       this.#gathering.set(id, resolve);
       tell({ kind: 'gather', id });
+    });
+  }
+
+  #drained(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onReleased = resolve;
+      tell({ kind: 'drained' });
     });
   }
 

@@ -8,6 +8,7 @@ import {
   type ProcessDirectory,
   readProcessDirectories,
   StartError,
+  waitingConnectionsMax,
 } from '../../server/index.ts';
 import { fail } from '../fail.ts';
 import type { NodeLog } from '../node-log.ts';
@@ -16,7 +17,7 @@ import { announce, type NodeSettings } from '../start-options.ts';
 import { Child } from './child.ts';
 import { Distributor } from './distributor.ts';
 import { type FromProcess, HEARTBEAT_MS, type PortName } from './messages.ts';
-import { type Plan, peersOf, settingsOfProcess } from './plan.ts';
+import { namesakeText, type Plan, peersOf, settingsOfProcess } from './plan.ts';
 
 /** The pause before a restart doubles from the first value to the second one, in milliseconds. */
 const BACKOFF_MS = [100, 10_000] as const;
@@ -90,9 +91,10 @@ class Supervisor {
       failures: 0,
     }));
     const children = () => this.#children;
+    const waitingMax = waitingConnectionsMax(plan.count);
     this.#ports = {
-      api: new Distributor('api', children),
-      admin: new Distributor('admin', children),
+      api: new Distributor('api', children, waitingMax.api),
+      admin: new Distributor('admin', children, waitingMax.admin),
     };
   }
 
@@ -137,6 +139,11 @@ class Supervisor {
     if (this.#isStopping) return;
     const settings = settingsOfProcess(slot.number, this.#settings, this.#plan, directories);
     slot.isMember = directories.some((one) => one.number === slot.number && one.state !== 'new');
+    const obstacle = slot.isMember ? undefined : namesakeText(settings, directories);
+    if (obstacle !== undefined) {
+      this.#restart(slot, `cannot join (${obstacle})`);
+      return;
+    }
     const beganAt = performance.now();
     const child: Child = new Child(settings, this.#plan.count, {
       onMessage: (message) => this.#onMessage(slot, child, message),
@@ -163,6 +170,9 @@ class Supervisor {
         break;
       case 'withdraw':
         this.#ports[message.port].onWithdraw(child);
+        break;
+      case 'drained':
+        this.#release();
         break;
       case 'gather':
         void this.#gather().then((reports) =>
@@ -213,6 +223,13 @@ class Supervisor {
       child.kill();
     }
     for (const port of Object.values(this.#ports)) port.tick();
+    this.#release();
+  }
+
+  /** When the host stops, no node does so before all have answered their clients, since those requests may need its replicas (H5). */
+  #release(): void {
+    if (this.#isStopping && this.#children.some(({ isServing }) => isServing)) return;
+    for (const child of this.#children) child.release();
   }
 
   #onExit(slot: Slot, child: Child, how: string): void {
@@ -221,6 +238,7 @@ class Supervisor {
     if (this.#isStopping) {
       // A node that was still starting has ended by the signal.
       this.#hasFailed ||= child.state !== undefined && how !== '0';
+      this.#release();
       this.#exitIfStopped();
     } else if (child.refusal === undefined) {
       this.#restart(slot, `has ended with ${how}`);
