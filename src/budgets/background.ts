@@ -21,6 +21,11 @@ const FIRST_RATE = 16 * MIB;
 /** The same for deferrable work on a node that has clients. */
 const FIRST_DEFERRABLE_RATE = MIB / 2;
 /**
+ * A rate that deferrable work has found says nothing about what other work may take, so that work begins at the first rate once it has
+ * reached this size. Less of it, such as the expiry of a few items, would only make a backup run too fast again and again.
+ */
+const PRESSING_BYTES = MIB / 4;
+/**
  * Work must end however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has to gain on
  * the log, and moves have to keep up with a bulk load.
  */
@@ -78,6 +83,8 @@ export class BackgroundBudget {
   /** When bulk work that is not deferrable last went on, and when clients last had requests. */
   #pressedAt = Number.NEGATIVE_INFINITY;
   #servedAt = Number.NEGATIVE_INFINITY;
+  /** The size of other work since deferrable work has lowered the rate. Undefined if the rate is not one of deferrable work. */
+  #pressingBytes: number | undefined;
   #windowAt: number;
   /** Bytes of the present window, and bytes per second of the one before. */
   #window = noTraffic();
@@ -107,10 +114,10 @@ export class BackgroundBudget {
     }
     if (isUrgent?.()) return Promise.resolve();
     const lane = this.#lanes[priority];
-    if (isDeferrable && this.#isAtRest(now) && now - this.#servedAt < HOLD_MS) {
+    if (!isDeferrable) this.#press(bytes);
+    else if (this.#isAtRest(now) && now - this.#servedAt < HOLD_MS) {
       this.#rate = FIRST_DEFERRABLE_RATE;
-    } else if (!isDeferrable && this.#isSlowed(now)) {
-      this.#rate = Math.max(this.#rate, FIRST_RATE);
+      this.#pressingBytes = 0;
     }
     return new Promise((resolve) => {
       if (lane.waiting.length === 0) {
@@ -150,11 +157,12 @@ export class BackgroundBudget {
     return isPressed ? 'bulk' : 'deferrable';
   }
 
-  /** Whether the rate is one that deferrable work has found, which says nothing about what other work may take. */
-  #isSlowed(now: number): boolean {
-    if (now - this.#pressedAt < FORGET_MS || this.#isActive('recovery', now, FORGET_MS))
-      return false;
-    return this.#ofBulk(now) === 'deferrable';
+  #press(bytes: number): void {
+    if (this.#pressingBytes === undefined) return;
+    this.#pressingBytes += bytes;
+    if (this.#pressingBytes < PRESSING_BYTES) return;
+    this.#pressingBytes = undefined;
+    this.#rate = Math.max(this.#rate, FIRST_RATE);
   }
 
   #isAtRest(now: number): boolean {
@@ -193,7 +201,8 @@ export class BackgroundBudget {
       }
       if (isPaid) lane.tokens -= waiter.bytes;
       lane.spentAt = now;
-      if (priority === 'bulk' && !waiter.isDeferrable) this.#pressedAt = now;
+      const isPressing = !waiter.isDeferrable && this.#pressingBytes === undefined;
+      if (priority === 'bulk' && isPressing) this.#pressedAt = now;
       this.#window.paced += waiter.bytes;
       waiter.resolve();
     }
@@ -220,16 +229,17 @@ export class BackgroundBudget {
     const priority = this.#isActive('recovery', now) ? 'recovery' : this.#ofBulk(now);
     const minimum = this.#minimum(priority);
     const isCalm = last.paced <= minimum || this.#rate <= minimum;
-    const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now);
+    const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now, ms);
     if (verdict !== 'idle') this.#servedAt = now;
     const used = last.paced + (priority === 'recovery' ? 0 : last.index);
     if (verdict === 'delayed' && !isCalm) {
       this.#delayedAt = now;
       const lowest = Math.min(MINIMUM_RATE[priority], MINIMUM_RATE.bulk);
       this.#rate = Math.max(Math.min(this.#rate, used) / 2, lowest);
+      if (priority === 'deferrable') this.#pressingBytes = 0;
     } else if (this.#isAtRest(now)) {
       this.#rate = FIRST_RATE;
-    } else if (now - this.#delayedAt >= HOLD_MS && 2 * used > this.#rate) {
+    } else if (verdict !== 'unsure' && now - this.#delayedAt >= HOLD_MS && 2 * used > this.#rate) {
       this.#rate *= verdict === 'idle' ? GROWTH_WITHOUT_CLIENTS : GROWTH;
     }
   }

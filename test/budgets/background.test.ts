@@ -3,6 +3,7 @@ import { BackgroundBudget, type Priority } from '../../src/budgets/index.ts';
 import { nodeHost } from '../../src/platform/index.ts';
 import { wait } from '../../src/ports/index.ts';
 import { VirtualTime } from '../../src/sim/index.ts';
+import { SimRandom } from '../../src/sim/random.ts';
 
 const MIB = 1024 * 1024;
 const PIECE = MIB / 4;
@@ -94,6 +95,32 @@ test('[Q2] a recovery does not begin at the rate of a backup', async () => {
   work('recovery');
   await time.run(time.now + 10);
   expect(budget.rateOf('recovery')).toBeGreaterThanOrEqual(16 * MIB);
+});
+
+test.each(['deferrable', 'bulk'] as const)(
+  '[Q2] %s work is not slowed by a few requests whose times vary by themselves',
+  async (priority) => {
+    const { time, work, client, measure } = machine();
+    const random = new SimRandom(1, 'latencies');
+    client(() => 2 - 8 * Math.log((1 + random.uint32()) / 2 ** 32), 100, 140);
+    await time.run(time.now + 20_000);
+    work(priority);
+    await measure();
+    const measured = await measure();
+    expect(measured.bulk).toBeGreaterThan(10);
+    expect(measured.meanMs).toBeLessThan(30);
+  },
+);
+
+test('[Q2] a little other work does not make a backup run at full speed', async () => {
+  const { time, budget, work, client } = machine();
+  client(() => 4);
+  await time.run(time.now + 2_000);
+  work('deferrable');
+  await time.run(time.now + 100);
+  void budget.spend('bulk', 4_096);
+  await time.run(time.now + 500);
+  expect(budget.rateOf('bulk')).toBeLessThan(2 * MIB);
 });
 
 test('[Q2] clients that become slow for other reasons stop the work only for a while', async () => {
