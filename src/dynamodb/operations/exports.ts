@@ -161,7 +161,8 @@ function describe({ job, request }: Transfer): object {
     ExportStatus: statusOf(job),
     TableArn: tableArn(job.tableName),
     TableId: job.uuid,
-    ExportTime: plan && Math.floor(plan.stamp / 1000) / 1000,
+    // While stamps are ahead of the clocks, many changes share a millisecond.
+    ExportTime: plan && plan.stamp / 1e6,
     ...describeTimes(job),
     ...describeFailure(job),
     ...(isComplete && {

@@ -142,7 +142,7 @@ export class TransferClient {
     const items = [...this.#store.plain.files]
       .flatMap(([name, bytes]) => (name.startsWith(folder) ? utf8Text(bytes).split('\n') : []))
       .flatMap((line) => (line ? (JSON.parse(line) as { Item: LedgerItem }).Item : []));
-    const stamp = 1000 * Math.round(1000 * (found.ExportTime ?? 0));
+    const stamp = Math.round(1e6 * (found.ExportTime ?? 0));
     const expected = (await archived(found.TableArn.split('/')[1] ?? '', stamp)) ?? items;
     const [one, other] = [items, expected].map(itemsText);
     if (one !== other) return [`[P11] it has ${one} instead of ${other}`];
