@@ -60,6 +60,14 @@ export async function comeToRest(
   }, EVEN_MS_MAX);
 }
 
+/** Waits for the moves that the balancer has begun while clients read a world at rest. Indexes cannot be compared in the middle of one. */
+export async function endMoves(world: World): Promise<void> {
+  const until = world.time.now + REST_MS_MAX;
+  const isQuiet = () => areAtHome(world) && areCaughtUp(world);
+  if (areAtHome(world)) return;
+  while (!isQuiet() && world.time.now < until) await world.run(LOOK_MS);
+}
+
 /** Whether all nodes and all data groups have this level (V4). */
 function isAtLevel({ machines }: World, level: FeatureLevel): boolean {
   return machines.every(({ node }) => {

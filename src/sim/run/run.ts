@@ -20,7 +20,7 @@ import { type Drawn, draw, drawBackups, drawLarge, drawStreams, withHosts } from
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE } from './items.ts';
 import { LargeClient } from './large-client.ts';
 import { Neighbours } from './neighbours.ts';
-import { comeToRest } from './rest.ts';
+import { comeToRest, endMoves } from './rest.ts';
 
 export interface RunOptions {
   readonly seed: number;
@@ -190,7 +190,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     const answered = clients.successes;
     const restless = await comeToRest(world, clients, faults, operator);
     if (restless !== undefined) blame('liveness', `long after all was healed ${restless}`);
-    else await world.settle(clients.readAtRest());
+    else await world.settle(clients.readAtRest()).then(() => endMoves(world));
 
     if (answered === 0) blame('liveness', 'no operation was ever answered');
     blameContents(world, restless === undefined, blame);
