@@ -47,6 +47,11 @@ export class DiskReserve {
     return this.spareBytes - bytes < ROOM_PER_BYTE * this.#memtables.bytes + MARGIN * this.#bytes;
   }
 
+  /** Whether memtables claim half of the space that is left, so that a burst of large writes would make the disk count as full for all tables. */
+  get isCrowded(): boolean {
+    return this.spareBytes < ROOM_PER_BYTE * this.#memtables.bytes && !this.isReached;
+  }
+
   /** Finds out how much free space there is. Must be called regularly. */
   async look(): Promise<void> {
     if (this.#isLooking || this.#bytes === 0) return;

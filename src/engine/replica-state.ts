@@ -245,10 +245,11 @@ export class ReplicaState implements Reader {
     return budget.isFull || (!budget.isDiskFull && this.#countedBytes >= this.#hardBytes);
   }
 
-  /** See `MemtableBudget`. */
+  /** See `MemtableBudget`. The memtables may also be nearly as large as the disk allows. */
   get isNearlyFull(): boolean {
-    const { budget } = this.#states;
+    const { budget, reserve } = this.#states;
     return (
+      (reserve.isCrowded && !budget.isDiskFull) ||
       budget.isNearlyFull ||
       (!budget.isDiskFull && this.#countedBytes >= NEARLY_FULL * this.#hardBytes)
     );
