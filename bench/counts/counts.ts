@@ -71,7 +71,7 @@ function shown(count: number): string {
   return count.toFixed(count >= 100 ? 0 : count >= 0.1 ? 2 : 4);
 }
 
-/** What one node has done since its start. */
+/** The counters of one node since its start. */
 async function countsOf(node: ChildProcess, port: number, data: string): Promise<Counts> {
   const { frames, frameBytes, allocated } = await askPreload(node);
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();

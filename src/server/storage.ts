@@ -80,7 +80,7 @@ async function openDirectory(
   return { disk, lock, limits: {}, openEngine };
 }
 
-/** What the file system has put into a volume, such as root's lost+found, is never opened. Nor are the folders of other processes. */
+/** This skips the file system's own entries, such as root's lost+found, and the folders of other processes. The node opens neither. */
 function inaccessibleIn(directory: string): string | undefined {
   return inaccessible(directory, (name) => foreignNames([name]).length > 0);
 }
