@@ -3,7 +3,7 @@ import type { Engine } from './engine.ts';
 import type { MemtableBudget } from './memtable-budget.ts';
 
 const RESERVE_BYTES = 64 * 1024 * 1024;
-/** A flush stores its data twice, and pages may be half empty. So much free space is kept for each byte in memtables. */
+/** A flush stores its data twice, and pages may be half empty. So much free space is kept for each live byte in memtables. */
 const ROOM_PER_BYTE = 4;
 /** Writes begin again when there is this part more than the reserve, so that a node does not change its mind with each flush. */
 const MARGIN = 1 / 8;
@@ -14,7 +14,7 @@ const MARGIN = 1 / 8;
  */
 export class DiskReserve {
   readonly #engine: Pick<Engine, 'freeSpace'>;
-  readonly #memtables: Pick<MemtableBudget, 'bytes'>;
+  readonly #memtables: Pick<MemtableBudget, 'liveBytes'>;
   readonly #bytes: number;
   #room = Number.POSITIVE_INFINITY;
   /** A restart does not take away the margin. */
@@ -26,7 +26,7 @@ export class DiskReserve {
   /** If `bytes` is 0, nothing is kept, and a full disk is noticed only when it refuses a write. */
   constructor(
     engine: Pick<Engine, 'freeSpace'>,
-    memtables: Pick<MemtableBudget, 'bytes'>,
+    memtables: Pick<MemtableBudget, 'liveBytes'>,
     bytes = RESERVE_BYTES,
   ) {
     this.#engine = engine;
@@ -44,12 +44,14 @@ export class DiskReserve {
    * less space to be kept for them, and their deletes free space.
    */
   isNear(bytes = 0): boolean {
-    return this.spareBytes - bytes < ROOM_PER_BYTE * this.#memtables.bytes + MARGIN * this.#bytes;
+    return (
+      this.spareBytes - bytes < ROOM_PER_BYTE * this.#memtables.liveBytes + MARGIN * this.#bytes
+    );
   }
 
   /** Whether memtables claim half of the space that is left, so that a burst of large writes would make the disk count as full for all tables. */
   get isCrowded(): boolean {
-    return this.spareBytes < ROOM_PER_BYTE * this.#memtables.bytes && !this.isReached;
+    return this.spareBytes < ROOM_PER_BYTE * this.#memtables.liveBytes && !this.isReached;
   }
 
   /** Finds out how much free space there is. Must be called regularly. */
@@ -82,6 +84,6 @@ export class DiskReserve {
 
   /** The free space beyond the reserve and what the memtables need. */
   get spareBytes(): number {
-    return this.#room - this.#bytes - ROOM_PER_BYTE * this.#memtables.bytes;
+    return this.#room - this.#bytes - ROOM_PER_BYTE * this.#memtables.liveBytes;
   }
 }

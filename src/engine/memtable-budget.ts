@@ -30,6 +30,7 @@ export class MemtableBudget {
   readonly #limit: number;
   readonly #reserve: number;
   #bytes = 0;
+  #liveBytes = 0;
   #waitingBytes = 0;
   /** The states whose last flush found the disk full. */
   readonly #withoutRoom = new Set<object>();
@@ -44,14 +45,20 @@ export class MemtableBudget {
     return this.#bytes;
   }
 
+  /** The part of them that flushes would store. */
+  get liveBytes(): number {
+    return this.#liveBytes;
+  }
+
   /** The size of all entries that wait to be applied. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** Adds the bytes by which the memtables have grown. The number is negative if they have freed memory. */
-  grew(bytes: number): void {
+  /** Adds the bytes by which the memtables have grown. The numbers are negative if they have shrunk. */
+  grew(bytes: number, liveBytes: number): void {
     this.#bytes += bytes;
+    this.#liveBytes += liveBytes;
     if (this.#bytes < 0) throw belowZero('memtables', this.#bytes, bytes);
   }
 

@@ -58,6 +58,7 @@ export class Memtable {
   #pins: number[] = [];
   #newestPin = 0;
   #usedBytes = 0;
+  #liveBytes = 0;
   #deleted = 0;
   /** The number of users, which includes the owner. */
   #users = 1;
@@ -96,6 +97,11 @@ export class Memtable {
   /** The memory that the content takes, in bytes. If a value is replaced by a longer one, both count until the table is released. */
   get bytes(): number {
     return this.#usedBytes;
+  }
+
+  /** The part of {@link bytes} that a flush would store: without replaced and deleted values. */
+  get liveBytes(): number {
+    return this.#liveBytes;
   }
 
   /** The order of the keys, for the cursor. */
@@ -263,6 +269,7 @@ export class Memtable {
     this.#slots[slot] = hash;
     this.#slots[slot + 1] = entry;
     this.#usedBytes += key.length + capacity + ENTRY_OVERHEAD_BYTES;
+    this.#liveBytes += key.length + ENTRY_OVERHEAD_BYTES;
     // At least half of the slots stay empty. A slot has two words.
     if (4 * this.#entryCount > this.#slots.length) this.#rehash();
   }
@@ -282,8 +289,11 @@ export class Memtable {
 
   #setValue(at: number, value: Uint8Array | undefined): void {
     const entries = this.#entries;
-    if (entries[at + VALUE_LENGTH] === DELETED) this.#deleted--;
+    const lengthBefore = entries[at + VALUE_LENGTH] as number;
+    if (lengthBefore === DELETED) this.#deleted--;
+    else this.#liveBytes -= lengthBefore;
     if (value === undefined) this.#deleted++;
+    else this.#liveBytes += value.length;
     entries[at + EPOCH] = this.#epoch;
     entries[at + VALUE_LENGTH] = value?.length ?? DELETED;
     if (value === undefined || value.length === 0) return;

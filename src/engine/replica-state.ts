@@ -111,6 +111,7 @@ export class ReplicaState implements Reader {
   #deleted = new DeletedKeys();
   /** The size of both memtables after the last change, as the budget knows it. */
   #countedBytes = 0;
+  #countedLiveBytes = 0;
   #isLeft = false;
   #installing = false;
   #removed = false;
@@ -442,7 +443,7 @@ export class ReplicaState implements Reader {
    * do not count in the budget of all replicas any more.
    */
   leave(): void {
-    this.#count(0);
+    this.#count(0, 0);
     this.#found(true);
     this.#isLeft = true;
   }
@@ -454,7 +455,7 @@ export class ReplicaState implements Reader {
       throw new InvariantError(`replica ${this.replica}: remove during an install`);
     this.#removed = true;
     await this.#flushing?.catch(() => {});
-    this.#count(0);
+    this.#count(0, 0);
     this.#found(true);
     await this.#states.remove(this.replica, this.#durable.space, this.#parted.removal());
   }
@@ -505,10 +506,14 @@ export class ReplicaState implements Reader {
   }
 
   /** Reports to the budget of all replicas by how much the memtables have grown or shrunk. */
-  #count(bytes = this.memtableBytes): void {
+  #count(
+    bytes = this.memtableBytes,
+    liveBytes = this.#active.liveBytes + (this.#frozen?.table.liveBytes ?? 0),
+  ): void {
     if (this.#isLeft) return;
-    this.#states.budget.grew(bytes - this.#countedBytes);
+    this.#states.budget.grew(bytes - this.#countedBytes, liveBytes - this.#countedLiveBytes);
     this.#countedBytes = bytes;
+    this.#countedLiveBytes = liveBytes;
   }
 
   #found(hasRoom: boolean): void {

@@ -4,11 +4,11 @@ import { DiskReserve } from '../../src/engine/disk-reserve.ts';
 const MIB = 1024 * 1024;
 
 test('[Q1] [L4] growing memtables crowd a small disk well before it counts as full', async () => {
-  const memtables = { bytes: 0 };
+  const memtables = { liveBytes: 0 };
   const reserve = new DiskReserve({ freeSpace: async () => 17 * MIB }, memtables, MIB);
   await reserve.look();
   const stateAt = (mib: number) => {
-    memtables.bytes = mib * MIB;
+    memtables.liveBytes = mib * MIB;
     return { isCrowded: reserve.isCrowded, isReached: reserve.isReached };
   };
   expect(stateAt(1.9)).toEqual({ isCrowded: false, isReached: false });

@@ -3,9 +3,9 @@ import { MemtableBudget } from '../../src/engine/memtable-budget.ts';
 
 test('[S4] a budget refuses to free more than was taken', () => {
   const budget = new MemtableBudget(1000, 1000);
-  budget.grew(10);
-  budget.grew(-10);
-  expect(() => budget.grew(-1)).toThrow(
+  budget.grew(10, 10);
+  budget.grew(-10, -10);
+  expect(() => budget.grew(-1, -1)).toThrow(
     'memtables of all replicas take -1 bytes after a change by -1',
   );
   budget.waits(10);

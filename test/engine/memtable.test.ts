@@ -163,6 +163,20 @@ describe('a memtable', () => {
     }
   });
 
+  it('[L4] counts as live only what a flush would store', () => {
+    const [table, last] = [new Memtable(), new Memtable()];
+    for (let length = 1_000; length <= 1_010; length++) {
+      table.put(utf8('grows'), new Uint8Array(length));
+      table.pin();
+    }
+    table.put(utf8('deleted'), new Uint8Array(5_000));
+    table.put(utf8('deleted'), undefined);
+    last.put(utf8('grows'), new Uint8Array(1_010));
+    last.put(utf8('deleted'), undefined);
+    expect(table.bytes).toBeGreaterThan(16_000);
+    expect(table.liveBytes).toBe(last.bytes);
+  });
+
   it('counts its bytes: overwrites that fit cost nothing, pinned versions do', () => {
     const table = new Memtable();
     const value = new Uint8Array(1000);
