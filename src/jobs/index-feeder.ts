@@ -23,6 +23,12 @@ const ENTRIES_MAX = 2_000;
 const STEP_BYTES = 1024 * 1024;
 /** The steps that all tables of the node have in flight together. */
 const STEPS_MAX = 8;
+/**
+ * If a step has delivered at least so many entries and a small backlog has come meanwhile, the table is written steadily. The next step
+ * then waits for more changes, so that they share its four entries of the log. A reader cuts that short.
+ */
+const STEADY_ENTRIES = 16;
+const GATHER_MS = 40;
 /** The pause after a step in which some index has not applied everything, in milliseconds. */
 const PAUSE_MS = 50;
 /** The same while a reader waits for the changes (D3). */
@@ -78,11 +84,13 @@ export class IndexFeeder {
       const step = await this.#slots.run(() => this.#step(id, table, from));
       const items = this.#led(id)?.outbox.itemsOf(table) ?? 0;
       if (!step || items === 0) return;
-      const { left, isExpired, isDiskFull, readMs } = step;
+      const { sent, left, isExpired, isDiskFull, readMs } = step;
       // An index that does not apply its changes must not keep them from the others.
       if (!isOldest) skipped = skipped + left < items ? skipped + left : 0;
       else if (left === 0) skipped = 0;
       expiries = isExpired ? expiries + 1 : 0;
+      if (left === 0 && sent >= STEADY_ENTRIES && this.#mayGather(id, table))
+        await this.#pause(`${id} ${table}`, GATHER_MS);
       if (left === 0 || expiries % 2 === 1) continue;
       // The second message knew the time and came too late. More of them at once would keep a congested connection congested.
       if (isExpired) await this.#runner.pause(Math.min(PAUSE_MS * expiries, CONGESTED_MS_MAX));
@@ -92,6 +100,13 @@ export class IndexFeeder {
       await this.#runner.pause((isFull ? DISK_FULL_MS : AWAITED_PAUSE_MS) + PAUSE_SHARE * readMs);
       if (!isFull && !isAwaited()) await this.#pause(`${id} ${table}`, PAUSE_MS - AWAITED_PAUSE_MS);
     }
+  }
+
+  #mayGather(id: GroupId, table: TableId): boolean {
+    const outbox = this.#led(id)?.outbox;
+    if (!outbox || outbox.isAwaited(table)) return false;
+    const { changes, owedBytes } = outbox.sizeOf(table);
+    return 4 * changes < CHANGES_MAX && owedBytes < STEP_BYTES;
   }
 
   #pause(task: string, ms: number): Promise<void> {
@@ -118,7 +133,7 @@ export class IndexFeeder {
     const sending = this.#sender.begin();
     // Another leader may have newer items.
     if (!(await group.isCurrent()))
-      return { left: 1, isExpired: false, isDiskFull: false, readMs: 0 };
+      return { sent: 0, left: 1, isExpired: false, isDiskFull: false, readMs: 0 };
     const began = this.#clock.monotonic();
     const changes = changesOf(group.query(pendingEntries(table, skipped)));
     const readMs = this.#clock.monotonic() - began;
@@ -130,11 +145,14 @@ export class IndexFeeder {
     );
     // The responses of slow indexes count as well.
     late?.then(() => forget(group, changes, taken)).catch((error) => this.#runner.failed(error));
-    return { left: await forget(group, changes, taken), isExpired, isDiskFull, readMs };
+    const left = await forget(group, changes, taken);
+    return { sent: entries.length, left, isExpired, isDiskFull, readMs };
   }
 }
 
 interface Step {
+  /** The number of entries. */
+  readonly sent: number;
   /** The number of items with changes that some index has not applied. */
   readonly left: number;
   /** See `Sent`. */

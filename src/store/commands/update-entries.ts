@@ -88,8 +88,9 @@ function update(
   const { removed, sessions, changes } = group;
   const key = itemKey(storageKey);
   const old = state.get(key);
-  if (old && versionIn(old) >= version) return;
-  if (removed.version(storageKey, sessions.time, state) >= version) return;
+  // An entry that is there is newer than any removal of it.
+  const newest = old ? versionIn(old) : removed.version(storageKey, sessions.time, state);
+  if (newest >= version) return;
   if (!item) removed.add(storageKey, version, sessions.time, writes);
   if (!old && !item) return;
   shard.sequence += 1;
