@@ -93,7 +93,9 @@ export class ReaderPool {
       done();
     });
     const spare = (this.#crew?.slots.SLOTS ?? 0) - FETCHES_MAX - this.#stripes;
-    const stride = Math.min(STRIPES_MAX, leavesLeft - 1, spare);
+    // Each stripe walks all branches. One more job than there are threads is enough to show that another thread would help.
+    const threads = this.#crew?.threads.length ?? 0;
+    const stride = Math.min(STRIPES_MAX, threads, leavesLeft - 1, spare);
     for (let i = 0; i < stride; i++) {
       this.#stripes++;
       this.#submit({ wanted, leaves: 1 + leavesLeft, first: 2 + i, stride }, () => this.#stripes--);
