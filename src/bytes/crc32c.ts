@@ -9,6 +9,17 @@ const VIEW_BYTES_MIN = 65;
 let lastBuffer: ArrayBufferLike = new ArrayBuffer(0);
 let lastView: DataView = new DataView(lastBuffer);
 
+type Crc32c = (bytes: Uint8Array, previous: number) => number;
+
+/** A call of native code takes as long as some hundred bytes do here. */
+const NATIVE_BYTES_MIN = 768;
+let native: Crc32c | undefined;
+
+/** Gives long inputs to a function that uses the processor's instruction, which is about five times as fast. */
+export function useNativeCrc32c(crc: Crc32c | undefined): void {
+  native = crc;
+}
+
 function makeTables(): Int32Array {
   const tables = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
@@ -28,6 +39,8 @@ function makeTables(): Int32Array {
  * crc32c(b, crc32c(a)) is the checksum of a followed by b.
  */
 export function crc32c(bytes: Uint8Array, previous = 0, start = 0, end = bytes.length): number {
+  if (end - start >= NATIVE_BYTES_MIN && native)
+    return native(bytes.subarray(start, end), previous >>> 0);
   const tables = TABLES;
   const view = end - start < VIEW_BYTES_MIN ? undefined : viewOf(bytes.buffer);
   const offset = view ? bytes.byteOffset : 0;

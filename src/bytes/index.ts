@@ -15,7 +15,7 @@ export {
   startsWith,
   toHex,
 } from './compare.ts';
-export { crc32c } from './crc32c.ts';
+export { crc32c, useNativeCrc32c } from './crc32c.ts';
 export { type Encoding, encodingOf, nameOfCharacter, UNDECODABLE, unitAt } from './encodings.ts';
 export { type Hash64, hash32, hash64, mix128, state128 } from './hash.ts';
 export { ByteReader, MalformedError } from './reader.ts';

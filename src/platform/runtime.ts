@@ -1,4 +1,7 @@
+import { createRequire } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
+import type * as Crc32 from '@node-rs/crc32';
+import { useNativeCrc32c } from '../bytes/index.ts';
 
 const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
   // V8 lets the heap grow by a factor between 1.1 and 4 between full collections, but it also counts buffers against the limit. A node has a
@@ -15,4 +18,14 @@ export function tuneRuntime(): void {
   // The first buffer that goes to another thread makes V8 discard all optimised code that reads bytes. Now there is none yet.
   const buffer = new ArrayBuffer(1);
   structuredClone(buffer, { transfer: [buffer] });
+  useNativeCrc32c(nativeCrc32c());
+}
+
+/** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */
+export function nativeCrc32c(): typeof Crc32.crc32c | undefined {
+  try {
+    return (createRequire(import.meta.url)('@node-rs/crc32') as typeof Crc32).crc32c;
+  } catch {
+    return undefined;
+  }
 }
