@@ -9,46 +9,32 @@ import {
   type NodeRecord,
   type Thresholds,
 } from '../controller/index.ts';
-import { damageText, openReplicaStates, type ReplicaStates } from '../engine/index.ts';
+import { openReplicaStates, type ReplicaStates } from '../engine/index.ts';
 import type { Replica } from '../group/index.ts';
 import type { FeatureLevel } from '../levels/index.ts';
-import type { WriteAheadLog } from '../log/index.ts';
 import type { Monitor } from '../monitor/index.ts';
 import { NEVER, wait } from '../ports/index.ts';
-import type { Message } from '../raft/index.ts';
 import type { GroupReply, GroupRequest } from '../store/index.ts';
-import { newestLevelOf, Peers, PROTOCOL_VERSION, type Progress } from '../wire/index.ts';
+import { newestLevelOf } from '../wire/index.ts';
 import type { ClusterClock } from './cluster/cluster-clock.ts';
-import { Formation } from './cluster/formation.ts';
-import { Levels } from './cluster/levels.ts';
-import { Membership } from './cluster/membership.ts';
 import { newestMap } from './cluster/newest-map.ts';
-import { Placer } from './cluster/placer.ts';
 import { watchMap } from './cluster/watch-map.ts';
-import { DataService } from './data/data-service.ts';
+import type { DataService } from './data/data-service.ts';
 import { journalBytesOf, ledGroups, quarantinedMembers, settledGroups } from './data/led-groups.ts';
 import { giveUp } from './give-up.ts';
-import { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
-import { Leaders } from './hosting/leaders.ts';
-import { Replicas } from './hosting/replicas.ts';
+import type { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
+import type { Replicas } from './hosting/replicas.ts';
 import { Ticker } from './hosting/ticker.ts';
-import { Turn } from './hosting/turn.ts';
-import { Wakes } from './hosting/wakes.ts';
 import { Listeners } from './listeners.ts';
 import { type OpenedDirectory, openDirectory } from './opening.ts';
-import { type NodeOptions, type NodeWatcher, replicaLimits, stateSizes } from './options.ts';
+import { type NodeOptions, type NodeWatcher, stateSizes } from './options.ts';
 import { recordOf } from './own-record.ts';
-import { Readiness } from './readiness.ts';
+import { Parts } from './parts.ts';
 import type { ClusterRecord } from './records/identity.ts';
-import { clearWrongStates, type QuarantineRecord, withoutWrong } from './records/quarantine.ts';
-import type { RollbackDetector } from './records/rollback-detector.ts';
-import { firstRoster, persistCluster } from './records/roster.ts';
+import { clearWrongStates, type QuarantineRecord } from './records/quarantine.ts';
+import { firstRoster } from './records/roster.ts';
 import type { RescueHost } from './repair/forget.ts';
-import { Repair } from './repair/repair.ts';
 import { rescueHere } from './repair/rescue.ts';
-import { replicaHost } from './replica-host.ts';
-import { ControllerService } from './rpc/controller-service.ts';
-import { Services } from './rpc/services.ts';
 import { collectHistory } from './status/history.ts';
 import { collectStatus, collectWeights, type StatusPage } from './status/reports.ts';
 import type { ClusterStatus } from './status/status.ts';
@@ -81,27 +67,12 @@ export class Node {
   readonly clusterClock: ClusterClock;
   watcher: NodeWatcher | undefined;
   readonly #options: NodeOptions;
-  readonly #peers: Peers;
-  readonly #levels: Levels;
-  readonly #rollbacks: RollbackDetector;
-  readonly #lineage: number;
-  readonly #services: Services;
-  readonly #formation: Formation;
-  readonly #membership: Membership;
-  readonly #log: WriteAheadLog;
-  readonly #turn: Turn;
-  readonly #states: ReplicaStates;
+  readonly #parts: Parts;
   #quarantine: readonly QuarantineRecord[];
-  readonly #replicas: Replicas;
-  readonly #wakes: Wakes;
-  readonly #readiness: Readiness;
-  readonly #data: DataService;
-  readonly #controller: ControllerService;
-  readonly #repair: Repair;
   readonly #listeners: Listeners;
-  readonly #leaders: Leaders;
-  readonly #placer: Placer;
   readonly #ticker: Ticker;
+  /** For each replica that leads, the last plan that its group has carried out. */
+  readonly #arrived = new WeakMap<Replica, number>();
   #map: ClusterMap = EMPTY_MAP;
   #ticks = 0;
   /** Resolves when the replicas are open, if this process formed or joined the cluster. */
@@ -120,7 +91,7 @@ export class Node {
     const { cluster, roster, isRosterLost } = opened;
     const node = new Node(options, states, opened);
     options.onCreated?.(node);
-    if (cluster) node.#replicas.know(roster, isRosterLost);
+    if (cluster) node.replicas.know(roster, isRosterLost);
     try {
       await node.#begin(cluster !== undefined);
     } catch (error) {
@@ -133,203 +104,41 @@ export class Node {
   }
 
   async #begin(isMember: boolean): Promise<void> {
+    const { peers, membership, formation } = this.#parts;
     const { peer, initialCluster } = this.#options;
-    await this.#peers.start(peer);
+    await peers.start(peer);
     if (isMember) {
-      this.#membership.follow();
+      membership.follow();
       await this.#serve();
     } else if (initialCluster.length > 0) {
-      this.#peers.follow(initialCluster);
-      this.#formation.formAlone();
+      peers.follow(initialCluster);
+      formation.formAlone();
     } else {
-      this.#membership.join().catch((error) => giveUp(this.#options, error));
+      membership.join().catch((error) => giveUp(this.#options, error));
     }
     this.#startedAt = this.#options.clock.monotonic();
     this.#ticker.start();
   }
 
-  private constructor(
-    options: NodeOptions,
-    states: ReplicaStates,
-    { cluster, log, recovered, inQuarantine, lineage, rollbacks }: OpenedDirectory,
-  ) {
-    const { identity, clock, random, network, engine, limits = {}, buggify = NEVER } = options;
-    const budgets = budgetsOf(options.memoryLimit);
+  private constructor(options: NodeOptions, states: ReplicaStates, opened: OpenedDirectory) {
+    const { identity, clock, random } = options;
     this.self = identity.name;
     this.monitor = options.monitor;
     this.background = options.background;
     this.#options = options;
-    this.#log = log;
-    this.#rollbacks = rollbacks;
-    this.#lineage = lineage.number;
     this.#listeners = new Listeners(clock);
-    this.#levels = new Levels(options, (judge) => this.#peers.dropRefused(judge));
-    this.#quarantine = inQuarantine;
+    this.#quarantine = opened.inQuarantine;
     this.#ticker = new Ticker(clock, random, (lateMs) => this.#onTick(lateMs));
-    this.#peers = new Peers({
-      self: this.self,
-      clock,
-      random,
-      network,
-      hello: () => this.#formation.hello(),
-      given: options.initialCluster,
-      calls: options.join ?? [],
-      onQueued: () => this.#turn.arm(),
-      buggify,
-      handler: {
-        onHello: (hello) =>
-          this.#levels.judge(hello) ??
-          this.#rollbacks.judge(hello) ??
-          this.#formation.onHello(hello),
-        onRefusal: (name, refusal) => this.#repair.faults.onRefusal(name, refusal),
-        position: () => log.writes,
-        newestReplica: () => this.#replicas.newest,
-        onPosition: (hello, position, newest) => this.#rollbacks.note(hello, position, newest),
-        onOtherProtocol: (name, version) =>
-          options.notice(
-            `${name} speaks version ${version} of the protocol between nodes, and this one ${PROTOCOL_VERSION}: ` +
-              'they are of different builds, and do not talk to each other',
-          ),
-        onUp: (hello) => {
-          this.#formation.onUp(hello);
-          this.#repair.faults.onHello(hello);
-          this.#wakes.onChange(hello.name);
-        },
-        onSilent: (name) => this.#wakes.onChange(name),
-        onRaft: (group, message) => this.#replicas.get(group)?.step(message),
-        onRequest: (from, service, payload, respond) =>
-          this.#services.onRequest(from, service, payload, respond),
-        onDown: (name, refused) => this.#wakes.onDown(name, refused),
-      },
-    });
-    this.#services = new Services({
-      self: this.self,
-      peers: this.#peers,
-      clock,
+    this.#parts = new Parts(options, states, opened, {
       map: () => this.#map,
-      onRecord: (record) => this.#formation.onRecord(record),
-      level: this.#levels.supported[1],
-      recordedLevel: () => this.#levels.known,
-      monitor: this.monitor,
-      prepareLevel: (level) => this.#levels.prepare(level),
-      fatal: (error) => giveUp(options, error),
-      buggify,
-    });
-    this.clusterClock = this.#services.clusterClock;
-    this.#formation = new Formation(
-      {
-        self: this.record,
-        list: cluster ? [] : options.initialCluster,
-        groups: options.initialGroups,
-        levels: this.#levels.supported,
-        progress: () => this.#progress,
-        witnessed: () => this.#rollbacks.witnessed,
-        random,
-        roster: () => this.#replicas.roster,
-        persist: (record) => persistCluster(options.disk, this.#replicas.roster, record),
-        onFormed: (record) => this.#onFormed(record),
-        fatal: (error) => giveUp(options, error),
-        send: (name, record) => this.#services.sendRecord(name, record),
-        notice: options.notice,
-        refuse: options.refuse,
-      },
-      cluster,
-    );
-    this.#turn = new Turn({
-      clock,
-      log,
-      afterApply: (replicas) => this.#afterApply(replicas),
-      flushPeers: () => this.#peers.flush(),
-    });
-    this.#states = states;
-    // A node that cannot trust its disk ends, so that it never serves damaged data. The other nodes go on (F4).
-    this.#states.onDamage((replica, damage) => {
-      const whose = replica === undefined ? 'all replicas of this node' : `replica ${replica}`;
-      options.fatal(new Error(`the state of ${whose} is damaged: ${damageText(damage)}`));
-    });
-    engine.scrubPace = (bytes) => options.background.spend('deferrable', bytes);
-    engine.onFailure = options.fatal;
-    this.#replicas = new Replicas({
-      host: replicaHost(options, {
-        log,
-        askForPiece: (node, piece) => this.#services.askForPiece(node, piece),
-        nodeOf: (group, replica) => this.#replicas.nodeOf(group, replica),
-        send: (group, message) => this.#send(group, message),
-        onLeading: () => this.#onLeading(),
-      }),
-      schedule: (replica) => {
-        this.watcher?.onReplica(replica);
-        this.#wakes.add(replica);
-        this.#turn.schedule(replica);
-      },
-      onBroken: (replica, error) => this.#repair.onBroken(replica, error),
-      states: this.#states,
-      recovered: withoutWrong(recovered, inQuarantine),
-      quarantine: inQuarantine,
-      self: this.self,
-      incarnation: identity.incarnation,
-      limits: replicaLimits(limits, budgets),
-      machine: limits.machine,
-      lineage,
-      skipped: options.skippedEntries ?? [],
-    });
-    this.#readiness = new Readiness(this.self, clock, this.#peers, this.#replicas);
-    this.#wakes = new Wakes(this.#replicas);
-    this.#membership = new Membership({
-      node: options,
-      self: this.record,
-      peers: this.#peers,
-      services: this.#services,
-      formation: this.#formation,
-      replicas: this.#replicas,
-      log,
-    });
-    this.diskSpace = new DiskSpaceMonitor({
-      node: options,
-      log,
-      states,
-      replicas: this.#replicas,
-      peers: this.#peers,
+      watcher: () => this.watcher,
       isStopped: () => this.#stopped,
+      onFormed: (record) => this.#onFormed(record),
+      onLeading: () => this.#onLeading(),
+      afterApply: (replicas) => this.#afterApply(replicas),
     });
-    this.#data = new DataService(
-      this.#replicas,
-      clock,
-      buggify,
-      this.diskSpace,
-      budgets,
-      options.background,
-      () => this.clusterClock.now(),
-    );
-    this.#controller = new ControllerService(this.#replicas, clock);
-    this.#leaders = new Leaders({
-      self: this.self,
-      clock,
-      log,
-      states: this.#states,
-      replicas: this.#replicas,
-      peers: this.#peers,
-      nodes: () => this.#map.nodes.map(({ name }) => name),
-      notice: options.notice,
-      buggify,
-    });
-    this.#placer = new Placer({
-      node: options,
-      replicas: this.#replicas,
-      peers: this.#peers,
-      isHeard: (node) => this.#services.isHeard(node),
-    });
-    this.#repair = new Repair({
-      node: options,
-      self: this.self,
-      rollbacks,
-      peers: this.#peers,
-      formation: this.#formation,
-      replicas: this.#replicas,
-      leaders: this.#leaders,
-      services: this.#services,
-      progress: () => this.#progress,
-    });
+    this.diskSpace = this.#parts.diskSpace;
+    this.clusterClock = this.#parts.services.clusterClock;
   }
 
   /** The newest map that this node has seen. */
@@ -338,7 +147,7 @@ export class Node {
   }
 
   get replicas(): Replicas {
-    return this.#replicas;
+    return this.#parts.replicas;
   }
 
   /** The name, incarnation, addresses, zone and host of this node. */
@@ -347,7 +156,7 @@ export class Node {
   }
 
   get hasOldKeys(): boolean {
-    return this.#map.number < (this.#replicas.roster.confirmed ?? 0);
+    return this.#map.number < (this.#parts.replicas.roster.confirmed ?? 0);
   }
 
   learnMap(map: ClusterMap): void {
@@ -358,13 +167,14 @@ export class Node {
   }
 
   #takeMap(map: ClusterMap): void {
+    const { levels, replicas, membership, controller } = this.#parts;
     if (map.number <= this.#map.number) return;
     this.#map = map;
     this.background.limit = map.backgroundLimit ?? Number.POSITIVE_INFINITY;
     // A node that joins later learns the level from the map. If its disk has no free space, the next map tries again.
-    if (map.level > this.#levels.known) this.#levels.prepare(map.level).catch(() => {});
-    if (this.#replicas.onMap(map)) this.#membership.follow();
-    this.#controller.onMap(map);
+    if (map.level > levels.known) levels.prepare(map.level).catch(() => {});
+    if (replicas.onMap(map)) membership.follow();
+    controller.onMap(map);
     this.#listeners.tell();
   }
 
@@ -373,29 +183,33 @@ export class Node {
     this.#listeners.add(listener);
   }
 
-  onPendingChange = (listener: () => void): void => this.#replicas.onPendingChange(listener);
+  onPendingChange(listener: () => void): void {
+    this.#parts.replicas.onPendingChange(listener);
+  }
 
-  isFit = (node: NodeName): boolean => this.#peers.canLead(node);
+  isFit(node: NodeName): boolean {
+    return this.#parts.peers.canLead(node);
+  }
 
   get isStopped(): boolean {
     return this.#stopped;
   }
 
   get locks(): DataService['locks'] {
-    return this.#data.locks;
+    return this.#parts.data.locks;
   }
 
   leaderOf(group: GroupId): NodeName | undefined {
-    const replica = this.#replicas.get(group);
-    return replica && this.#replicas.nodeOf(group, replica.leader);
+    const replica = this.#parts.replicas.get(group);
+    return replica && this.#parts.replicas.nodeOf(group, replica.leader);
   }
 
   sessionTime(group: GroupId): number | undefined {
-    return this.#replicas.data(group)?.machine.sessionTime;
+    return this.#parts.replicas.data(group)?.machine.sessionTime;
   }
 
   askGroup(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply> {
-    return this.#services.askGroup(node, request, timeoutMs);
+    return this.#parts.services.askGroup(node, request, timeoutMs);
   }
 
   askController(
@@ -403,12 +217,12 @@ export class Node {
     request: ControllerRequest,
     timeoutMs: number,
   ): Promise<ControllerReply> {
-    return this.#services.askController(node, request, timeoutMs);
+    return this.#parts.services.askController(node, request, timeoutMs);
   }
 
   /** Resolves when the node can serve: it has a map, and every group with a replica on this node has a leader. */
   async whenReady(): Promise<void> {
-    const hasLeaders = () => [...this.#replicas.all()].every(({ leader }) => leader !== 0);
+    const hasLeaders = () => [...this.#parts.replicas.all()].every(({ leader }) => leader !== 0);
     const isDone = () => this.#stopping || (this.#map.number > 0 && hasLeaders());
     for (let ms = 1; !isDone(); ms++)
       await wait(this.#options.clock, Math.min(ms, READY_POLL_MS_MAX));
@@ -416,184 +230,193 @@ export class Node {
 
   /** Whether reads and writes would be answered through this node now, as far as it knows (O1). */
   get isReady(): boolean {
-    return this.#serving && this.#readiness.isReady(this.#map);
+    return this.#serving && this.#parts.readiness.isReady(this.#map);
   }
 
   /** Hands over the leadership of all groups, and serves on. */
   handOver = async (): Promise<void> => {
-    if (this.#options.handsOver?.() ?? true) await this.#leaders.stepAside();
+    if (this.#options.handsOver?.() ?? true) await this.#parts.leaders.stepAside();
   };
 
   led() {
-    const commandBytesMax = this.#log.segmentBytes / COMMANDS_PER_SEGMENT;
-    return ledGroups(this.#replicas, this.#data, commandBytesMax);
+    const { log, replicas, data } = this.#parts;
+    const commandBytesMax = log.segmentBytes / COMMANDS_PER_SEGMENT;
+    return ledGroups(replicas, data, commandBytesMax);
   }
 
   get journalBytes(): number {
-    return journalBytesOf(this.#replicas);
+    return journalBytesOf(this.#parts.replicas);
   }
 
   settled() {
-    return settledGroups(this.#replicas);
+    return settledGroups(this.#parts.replicas);
   }
 
   *quarantined() {
-    yield* quarantinedMembers(this.#replicas);
-    yield* this.#repair.broken.renewable();
+    yield* quarantinedMembers(this.#parts.replicas);
+    yield* this.#parts.repair.broken.renewable();
   }
 
   get leadsController(): boolean {
-    return this.#replicas.controller?.replica.isCurrent ?? false;
+    return this.#parts.replicas.controller?.replica.isCurrent ?? false;
   }
 
   levelOf(node: NodeName): FeatureLevel | undefined {
-    if (node === this.self) return this.#levels.supported[1];
-    const hello = this.#peers.hello(node);
+    if (node === this.self) return this.#parts.levels.supported[1];
+    const hello = this.#parts.peers.hello(node);
     return hello && newestLevelOf(hello);
   }
 
   prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean> {
-    return this.#services.askForLevel(node, level);
+    return this.#parts.services.askForLevel(node, level);
   }
 
   status(page: StatusPage = {}): Promise<ClusterStatus> {
-    return collectStatus(this.#map, this.#services, page, this.#options.clock);
+    return collectStatus(this.#map, this.#parts.services, page, this.#options.clock);
   }
 
-  history = (ms: number) => collectHistory(this, this.#services, ms);
+  history = (ms: number) => collectHistory(this, this.#parts.services, ms);
 
-  weights = (thresholds: Thresholds) => collectWeights(this.#map, this.#services, thresholds);
+  weights = (thresholds: Thresholds) => collectWeights(this.#map, this.#parts.services, thresholds);
 
   /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
   rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {
+    const { services, replicas, log } = this.#parts;
     return {
       ...own,
-      ...this.#services.rescuing(),
+      ...services.rescuing(),
       clock: this.#options.clock,
       startedAt: this.#startedAt,
-      roster: this.#replicas.roster,
-      commandBytesMax: this.#log.segmentBytes / COMMANDS_PER_SEGMENT,
+      roster: replicas.roster,
+      commandBytesMax: log.segmentBytes / COMMANDS_PER_SEGMENT,
     };
   }
 
   /** Hands over the leadership of all groups, makes everything durable, and ends (R8). */
   async stop(): Promise<void> {
+    const { membership, replicas, peers, rollbacks, log } = this.#parts;
     if (this.#stopping) return;
     this.#stopping = true;
-    this.#membership.stop();
+    membership.stop();
     await this.handOver();
     this.#stopped = true;
     this.#ticker.stop();
-    await Promise.all([...this.#replicas.all()].map((replica) => replica.flush()));
-    await this.#replicas.close();
+    await Promise.all([...replicas.all()].map((replica) => replica.flush()));
+    await replicas.close();
     await this.#opening;
-    await this.#peers.close();
-    await this.#rollbacks.write().catch(() => {});
-    await this.#log.close();
+    await peers.close();
+    await rollbacks.write().catch(() => {});
+    await log.close();
   }
 
   /** Closes what a start has opened that failed. */
   async #abandon(): Promise<void> {
+    const { replicas, peers, log } = this.#parts;
     this.#stopping = true;
     this.#stopped = true;
-    await this.#replicas.close();
-    await this.#peers.close();
-    await this.#log.close();
+    await replicas.close();
+    await peers.close();
+    await log.close();
   }
 
   #onFormed(record: ClusterRecord): void {
-    this.#peers.joinCluster(record.clusterId);
+    const { peers, replicas, membership } = this.#parts;
+    peers.joinCluster(record.clusterId);
     this.#options.notice(`cluster ${record.clusterId} is formed`);
-    if (this.#replicas.roster.nodes.length === 0) this.#membership.know(firstRoster(record));
+    if (replicas.roster.nodes.length === 0) membership.know(firstRoster(record));
     this.#opening = this.#serve().catch(this.#options.fatal);
   }
 
   async #serve(): Promise<void> {
+    const { states, log, replicas, services, data, controller, repair, peers } = this.#parts;
     const { clock, disk } = this.#options;
-    this.#quarantine = await clearWrongStates(this.#quarantine, this.#states, this.#log, disk);
-    await this.#replicas.open();
-    this.#services.serve({
-      replicas: this.#replicas,
-      data: this.#data,
+    this.#quarantine = await clearWrongStates(this.#quarantine, states, log, disk);
+    await replicas.open();
+    services.serve({
+      replicas,
+      data,
       diskSpace: this.diskSpace,
-      controller: this.#controller,
-      comparison: this.#repair.comparison,
-      rescue: (group, first) => rescueHere(this.#replicas, group, clock, first),
-      onDifference: (difference) => this.#repair.faults.onDifference(difference),
+      controller,
+      comparison: repair.comparison,
+      rescue: (group, first) => rescueHere(replicas, group, clock, first),
+      onDifference: (difference) => repair.faults.onDifference(difference),
     });
     this.#serving = true;
-    if (this.#replicas.isUnsettled) this.#settle().catch(this.#options.fatal);
+    if (replicas.isUnsettled) this.#settle().catch(this.#options.fatal);
     this.#afterApply([]);
     watchMap(
       this,
       clock,
       () => this.#stopping,
-      () => this.#peers.up(),
+      () => peers.up(),
     );
   }
 
   /** The roster here may not be the newest. Some decisions about replicas wait until the controller has sent the newest map. */
   async #settle(): Promise<void> {
+    const { peers, replicas, membership } = this.#parts;
     const map = await newestMap({
       self: this.self,
       clock: this.#options.clock,
-      peers: this.#peers,
+      peers,
       ask: (node, request, timeoutMs) => this.askController(node, request, timeoutMs),
       isStopped: () => this.#stopping,
       notice: this.#options.notice,
     });
     if (!map) return;
-    await this.#replicas.settle(map);
-    this.#membership.follow();
+    await replicas.settle(map);
+    membership.follow();
     this.learnMap(map);
   }
 
   #onLeading(): void {
-    const cluster = this.#formation.record;
-    if (cluster) this.#controller.tick(cluster);
+    const cluster = this.#parts.formation.record;
+    if (cluster) this.#parts.controller.tick(cluster);
     this.#listeners.tell();
   }
 
   #afterApply(replicas: readonly Replica[]): void {
     if (this.watcher) for (const replica of replicas) this.watcher.onApplied(replica);
-    const machine = this.#replicas.controller?.machine;
+    const machine = this.#parts.replicas.controller?.machine;
     if (machine && !machine.isRecovering) this.learnMap(machine.map);
   }
 
-  #onTick(lateMs: number): void {
-    this.#ticks++;
-    this.#leaders.tick(this.#ticker.at, lateMs);
-    this.diskSpace.tick();
-    this.#wakes.tick();
-    for (const { replica, plan } of this.#replicas.moving()) replica.moveTo(plan);
-    const cluster = this.#formation.record;
-    if (cluster && this.#serving) this.#controller.tick(cluster);
-    if (this.#serving && !this.#stopping) {
-      this.#readiness.tick();
-      this.#repair.tick();
-      this.#placer.tick();
-      this.#rollbacks.tick(() => this.#replicas.roster.nodes.map(({ incarnation }) => incarnation));
-    }
-    if (this.#ticks % CLOCK_TICKS === 0 || !this.clusterClock.isSet) this.clusterClock.tick();
-    if (this.#ticks % RATE_TICKS === 0) this.#data.measureRates(this.#replicas.allData());
-    if (this.#ticks % BALANCE_TICKS === 0) {
-      this.#leaders.balance();
+  /** The jobs hear at once of a group that has its new members, since the next move may wait for their report. */
+  #moveReplicas(): void {
+    for (const { replica, plan } of this.#parts.replicas.moving()) {
+      replica.moveTo(plan);
+      const { number } = plan;
+      if (replica.settledConfig?.plan !== number || this.#arrived.get(replica) === number) continue;
+      this.#arrived.set(replica, number);
       this.#listeners.tell();
     }
-    const waiting = this.#formation.waitingFor();
+  }
+
+  #onTick(lateMs: number): void {
+    const { leaders, wakes, replicas, formation, controller, data } = this.#parts;
+    const { readiness, repair, placer, rollbacks } = this.#parts;
+    this.#ticks++;
+    leaders.tick(this.#ticker.at, lateMs);
+    this.diskSpace.tick();
+    wakes.tick();
+    this.#moveReplicas();
+    const cluster = formation.record;
+    if (cluster && this.#serving) controller.tick(cluster);
+    if (this.#serving && !this.#stopping) {
+      readiness.tick();
+      repair.tick();
+      placer.tick();
+      rollbacks.tick(() => replicas.roster.nodes.map(({ incarnation }) => incarnation));
+    }
+    if (this.#ticks % CLOCK_TICKS === 0 || !this.clusterClock.isSet) this.clusterClock.tick();
+    if (this.#ticks % RATE_TICKS === 0) data.measureRates(replicas.allData());
+    if (this.#ticks % BALANCE_TICKS === 0) {
+      leaders.balance();
+      this.#listeners.tell();
+    }
+    const waiting = formation.waitingFor();
     if (waiting.length > 0 && this.#ticks % WAITING_NOTICE_TICKS === 10) {
       this.#options.notice(`waits for ${waiting.join(', ')} to form the cluster`);
     }
-  }
-
-  get #progress(): Progress {
-    const { newest } = this.#replicas;
-    return { lineage: this.#lineage, position: this.#log.writes, replica: newest };
-  }
-
-  #send(group: GroupId, message: Message): void {
-    this.watcher?.onMessage(group, message);
-    const node = this.#replicas.nodeOf(group, message.to);
-    if (node !== undefined) this.#peers.sendRaft(node, group, message);
   }
 }
