@@ -1,5 +1,5 @@
 import { isLoopback } from '../http/index.ts';
-import { availableResources, tuneRuntime } from '../platform/index.ts';
+import { availableResources, prepareRuntime, tuneRuntime } from '../platform/index.ts';
 import {
   furtherProcessesIn,
   readProcessDirectories,
@@ -58,8 +58,8 @@ async function runProcesses(
 async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
   const { notice, warn, fatal } = log;
   const notReady = tablesOfParent();
+  prepareRuntime();
   const server = await startServer({ ...settings, notReady, notice, warn, refuse: fail, fatal });
-  // This comes after the start, since V8 does not use its cache of compiled code once a flag has changed.
   tuneRuntime();
   const stop = handleSignals(log, {
     stop: () => void server.stop().then(() => process.exit(0), fatal),

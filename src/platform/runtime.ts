@@ -11,14 +11,21 @@ const FLAGS: readonly (readonly [flag: string, given: RegExp])[] = [
   ['--no-parallel-scavenge', /parallel.scavenge/],
 ];
 
-/** Tunes V8 for a process that is nothing but a node. Flags that the operator has given stay in force. */
-export function tuneRuntime(): void {
-  const options = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
-  for (const [flag, given] of FLAGS) if (!given.test(options)) setFlagsFromString(flag);
+/** Must be called before a node starts in a process of its own, so that its recovery gains, too. */
+export function prepareRuntime(): void {
   // The first buffer that goes to another thread makes V8 discard all optimised code that reads bytes. Now there is none yet.
   const buffer = new ArrayBuffer(1);
   structuredClone(buffer, { transfer: [buffer] });
   useNativeCrc32c(nativeCrc32c());
+}
+
+/**
+ * Tunes V8 for a process that is nothing but a node. Flags that the operator has given stay in force. It must be called after the start,
+ * since V8 does not use its cache of compiled code once a flag has changed.
+ */
+export function tuneRuntime(): void {
+  const options = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
+  for (const [flag, given] of FLAGS) if (!given.test(options)) setFlagsFromString(flag);
 }
 
 /** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */

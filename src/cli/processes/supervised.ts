@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { AcceptShared, ProcessReport, SharedPort } from '../../http/index.ts';
-import { tuneRuntime } from '../../platform/index.ts';
+import { prepareRuntime, tuneRuntime } from '../../platform/index.ts';
 import { type Server, StartError, startServer } from '../../server/index.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
 import type { NodeSettings } from '../start-options.ts';
@@ -82,6 +82,7 @@ export class Supervised {
       reports: () => this.#gather(),
       drained: () => this.#drained(),
     };
+    prepareRuntime();
     const server = await startServer({ ...settings, shared, notice, warn, refuse, fatal }).catch(
       (error: unknown) => (error instanceof StartError ? refuse(error.message) : fatal(error)),
     );
