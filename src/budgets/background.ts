@@ -37,6 +37,11 @@ const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
   bulk: { factor: 1.5, slackMs: 2 },
   deferrable: { factor: 1.2, slackMs: 0.5 },
 };
+/**
+ * The part of the rate that is left after each window in which clients were delayed. A flush delays them for a second or two, whatever the
+ * rate is, and a recovery should not have to begin again at its minimum after each one.
+ */
+const KEPT: Readonly<Record<Pressing, number>> = { recovery: 0.8, bulk: 0.5, deferrable: 0.5 };
 /** The rate is adjusted once in so many milliseconds. */
 const WINDOW_MS = 250;
 const GROWTH = 1.25;
@@ -68,7 +73,7 @@ interface Lane {
 
 /**
  * The one budget of a node for background work (Q2). Work takes what disk, network and processor have to spare: the rate grows as long as
- * the requests of clients are not delayed, and is halved when they are. The budget sets no timer while no work waits.
+ * the requests of clients are not delayed, and falls when they are. The budget sets no timer while no work waits.
  */
 export class BackgroundBudget {
   /** The operator's limit for `recovery` and `bulk` together, in bytes per second. */
@@ -235,7 +240,7 @@ export class BackgroundBudget {
     if (verdict === 'delayed' && !isCalm) {
       this.#delayedAt = now;
       const lowest = Math.min(MINIMUM_RATE[priority], MINIMUM_RATE.bulk);
-      this.#rate = Math.max(Math.min(this.#rate, used) / 2, lowest);
+      this.#rate = Math.max(KEPT[priority] * Math.min(this.#rate, used), lowest);
       if (priority === 'deferrable') this.#pressingBytes = 0;
     } else if (this.#isAtRest(now)) {
       this.#rate = FIRST_RATE;

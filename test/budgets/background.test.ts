@@ -71,6 +71,20 @@ test.each([
   },
 );
 
+test('[Q2] a recovery keeps much of its rate through a second of delays that it has not caused', async () => {
+  const { time, budget, work, client } = machine();
+  let usualMs = 4;
+  client(() => usualMs);
+  await time.run(time.now + 2_000);
+  work('recovery');
+  await time.run(time.now + 5_000);
+  usualMs = 30;
+  await time.run(time.now + 1_000);
+  usualMs = 4;
+  await time.run(time.now + 500);
+  expect(budget.rateOf('recovery')).toBeGreaterThan(12 * MIB);
+});
+
 test('[Q2] deferrable work delays clients less, and does not hold back other work that follows it', async () => {
   const { time, budget, work, client, measure } = machine();
   client(() => 4);
