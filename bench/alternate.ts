@@ -18,9 +18,12 @@ export interface Plan extends Timing, Pick<Load, 'rate'> {
 
 const IDLE_MS = 3000;
 const WARM_UP_SECONDS_MAX = 2;
-/** The first warm-up of a system is so many times as long, since V8 needs tens of thousands of requests to compile their path. */
-const FIRST_WARM_UP = 5;
-/** The processes that have had their first warm-up. */
+/**
+ * V8 compiles the path of a request during its first 100 000 or so. The first warm-up of a system's processes is therefore so many times as
+ * long, and so is the first one with each further kind of request.
+ */
+const FIRST_WARM_UP = { ofProcesses: 12, ofAction: 4 };
+/** The processes, and the systems with an action, that have had their first warm-up. */
 const warm = new Set<string>();
 
 export function loadsOf({ actions, connections, rate }: Plan): Load[] {
@@ -111,9 +114,12 @@ async function awake<T>(system: System, work: () => Promise<T>): Promise<T> {
 /** Tunes a system. One that cannot be tuned gets the same load for a moment, so that its code is compiled, too. */
 async function prepare(system: System, load: Load, seconds: number): Promise<string | undefined> {
   const tuned = await system.tune?.(load, seconds / 2);
-  const length = warm.has(system.pids.join()) ? seconds : FIRST_WARM_UP * seconds;
+  const processes = system.pids.join();
+  const action = `${processes} ${system.name} ${load.action}`;
+  const first = warm.has(processes) ? FIRST_WARM_UP.ofAction : FIRST_WARM_UP.ofProcesses;
+  const length = warm.has(action) ? seconds : first * seconds;
   if (tuned === undefined) await system.load(load.action, load.connections, length, load.rate);
-  warm.add(system.pids.join());
+  warm.add(processes).add(action);
   await quiet(system.pids);
   return tuned;
 }
