@@ -34,6 +34,22 @@ async function settled(world: World, group: number, names: readonly string[]): P
 }
 
 describe('a replica that moves', { timeout: 60_000 }, () => {
+  test('[C5] is reported to the controller as soon as its group has the new members', async () => {
+    const world = await formedWorld(1, { nodes: 4, limits: SMALL });
+    for (const [from, to] of [
+      ['n3', 'n4'],
+      ['n4', 'n3'],
+      ['n2', 'n4'],
+    ] as const) {
+      expect(await move(world, 1, from, to)).toEqual({ kind: 'done' });
+      const plan = Math.max(...recordsOf(world, 1).map((record) => record.plan));
+      await world.until(() => world.leader(1)?.node?.replicas.get(1)?.settledConfig?.plan === plan);
+      await world.run(300);
+      const records = recordsOf(world, 1);
+      expect(records.some((record) => record.plan >= plan && !record.changing)).toBe(true);
+    }
+  });
+
   test('[C5] [C6] [R7] to another node, while clients work; the old one is deleted', async () => {
     const world = await formedWorld(1, { nodes: 4, limits: SMALL });
     const table = await createTable(world, 't');
