@@ -131,6 +131,8 @@ export class Proposer {
     const full = fullNode(replica.group);
     if (full !== undefined && !usesReserve(command)) return overloaded(held, full);
     if (full === undefined && items.length > 0 && replica.isLate) return overloaded(held, full);
+    // A restore would fill the memtables until applying pauses for all tables. It tries again after a pause.
+    if (command.kind === 'load-items' && replica.state.isNearlyFull) return overloaded(held, full);
     return backlogs.refusal(held, items);
   }
 
