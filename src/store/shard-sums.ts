@@ -47,6 +47,12 @@ export class ShardSums {
     return writes;
   }
 
+  /** Leaves the shard's writes since the last look out of {@link takeWrites}. */
+  ignoreWrites(id: number): void {
+    const [old, shard] = [this.#counted.get(id), this.#shards.get(id)];
+    if (old && shard) this.#counted.set(id, { ...old, sequence: shard.sequence });
+  }
+
   #update(): void {
     const sums = this.#sums;
     for (const id of this.#changed) {

@@ -186,6 +186,25 @@ describe('restores', () => {
   const isIndexing = (one: BackupWorld) =>
     mapOf(one.world).tables.some(({ spec }) => spec.name === 'copy/by-v');
 
+  it('[C1] is no load for the balancer, and later writes are', async () => {
+    const { one, world } = await started(5, {});
+    await one.create('orders', 60);
+    const BackupArn = await one.backUp('orders');
+    await world.settle(one.backups.command({ kind: 'limit-background', bytesPerSecond: 50_000 }));
+    void one.ask('RestoreTableFromBackup', { BackupArn, TargetTableName: 'copy' });
+    const loadOfCopy = async () => {
+      await world.run(6_000);
+      const status = await world.settle(world.machine('n1').node?.status() ?? Promise.reject());
+      const shards = status.tables.find(({ name }) => name === 'copy')?.shards ?? [];
+      return shards.reduce((sum, { perSecond }) => sum + perSecond, 0);
+    };
+    expect(await loadOfCopy()).toBe(0);
+    await one.untilIdle();
+    expect(await loadOfCopy()).toBe(0);
+    await one.fill('copy', 60, 'x');
+    expect(await loadOfCopy()).toBeGreaterThan(0);
+  });
+
   it.each(['items', 'indexes'])(
     '[P7] loads a table again if a majority is lost while it gets its %s',
     async (phase) => {

@@ -113,7 +113,7 @@ export class DataService {
     });
   }
 
-  /** Measures the load of all shards that this node leads. Must be called regularly. */
+  /** Measures the load of all shards on this node. Must be called regularly. */
   measureRates(groups: Iterable<DataReplica>): void {
     const now = this.#clock.monotonic();
     this.rates.measure(groups, now);
@@ -133,7 +133,6 @@ export class DataService {
       reply({ kind: 'overloaded', reason: 'unknown-command' });
       return;
     }
-    if (decoded.kind === 'load-items') this.rates.ignoreWrites(decoded.shard);
     const isOfClient = decoded.kind === 'write' || decoded.kind === 'prepare';
     this.#background.proposed(command.length, isOfClient);
     const settle = isOfClient ? this.#background.clients.timed('write', reply) : reply;

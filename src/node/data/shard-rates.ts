@@ -8,14 +8,22 @@ const RATE_MIN = 0.01;
 
 type ByShard = Map<ShardId, number>;
 
+interface Seen {
+  readonly sessionTime: number;
+  readonly leads: boolean;
+}
+
 const NONE: ReadonlyMap<ShardId, number> = new Map();
 
-/** Measures how many reads and writes per second the shards have that this node leads: all writes, and the reads that this node answers. */
+/**
+ * Measures how many reads and writes per second the shards on this node have: all writes, and the reads that this node answers. Followers
+ * measure, too. A group would otherwise look idle after each election, and the balancer would move shards to it.
+ */
 export class ShardRates {
   #rates = new Map<GroupId, ByShard>();
   readonly #reads = new Map<GroupId, ByShard>();
-  /** The shards that a restore has filled since the last measurement, and between the two before. */
-  #loading: readonly [Set<ShardId>, Set<ShardId>] = [new Set(), new Set()];
+  /** The groups at the last measurement. */
+  #last = new Map<GroupId, Seen>();
   #measuredAt: number;
 
   constructor(now: number) {
@@ -28,26 +36,27 @@ export class ShardRates {
     else this.#reads.set(group, new Map([[shard, 1]]));
   }
 
-  /** The items of a restore are no load that will last. Moving or splitting shards because of them would only slow the restore down. */
-  ignoreWrites(shard: ShardId): void {
-    this.#loading[0].add(shard);
-  }
-
   /** Must be called regularly, with all data groups on this node. `now` is in milliseconds. */
   measure(groups: Iterable<DataReplica>, now: number): void {
     const seconds = (now - this.#measuredAt) / 1000;
     if (seconds <= 0) return;
     const all = new Map<GroupId, ByShard>();
+    const seen = new Map<GroupId, Seen>();
     for (const { replica, machine } of groups) {
       const writes = machine.summed.takeWrites();
-      if (!replica.isCurrent) continue;
-      const written = (id: ShardId) =>
-        this.#loading.some((shards) => shards.has(id)) ? 0 : (writes.get(id) ?? 0);
+      const { sessionTime } = machine;
+      const leads = replica.isCurrent;
+      seen.set(replica.group, { sessionTime, leads });
+      const last = this.#last.get(replica.group);
+      if (!last && !leads) continue;
+      // A replica that catches up applies the writes of a longer time.
+      const appliedMs = !last || last.leads ? 0 : sessionTime - last.sessionTime;
+      const writeSeconds = Math.max(seconds, appliedMs / 1000);
       const before = this.of(replica.group);
       const reads = this.#reads.get(replica.group) ?? NONE;
       const rates: ByShard = new Map();
       for (const id of [...before.keys(), ...writes.keys(), ...reads.keys()]) {
-        const newest = (written(id) + (reads.get(id) ?? 0)) / seconds;
+        const newest = (writes.get(id) ?? 0) / writeSeconds + (reads.get(id) ?? 0) / seconds;
         const rate = (1 - NEWEST) * (before.get(id) ?? 0) + NEWEST * newest;
         if (rate >= RATE_MIN && machine.shard(id)) rates.set(id, rate);
       }
@@ -55,7 +64,7 @@ export class ShardRates {
     }
     this.#rates = all;
     this.#reads.clear();
-    this.#loading = [new Set(), this.#loading[0]];
+    this.#last = seen;
     this.#measuredAt = now;
   }
 
