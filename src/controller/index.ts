@@ -166,6 +166,7 @@ export {
   THRESHOLDS,
   type Thresholds,
   tablesToWeigh,
+  type Weighing,
   type Weights,
   withGroupBytes,
 } from './weights.ts';

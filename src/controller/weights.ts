@@ -18,6 +18,16 @@ export interface ShardWeight {
 
 export type Weights = ReadonlyMap<ShardId, ShardWeight>;
 
+/** The reports of the groups' leaders, for the balance. */
+export interface Weighing {
+  /** The size of each group whose leader answered. */
+  readonly groupBytes: readonly number[];
+  /** Only as far as they may lead to a move or a merge. */
+  readonly shards: Weights;
+  /** The groups whose leaders are too new to know their rates. */
+  readonly unmeasured?: ReadonlySet<GroupId>;
+}
+
 /** The limits at which shards are split and merged, and groups are added. */
 export interface Thresholds {
   /** The bound for the items of a group, which is the unit of repair. */
@@ -164,19 +174,22 @@ export function tablesToWeigh(
 
 /**
  * Returns the next moves that improve the balance of the load, in addition to those in progress. There are none if the loads are about the
- * same or if a weight is not known. Groups that change their members neither give nor take.
+ * same or if a weight is not known. Groups that change their members or are `unmeasured` neither give nor take.
  */
 export function eveningMoves(
   { nodes, groups, tables }: ClusterMap,
   weights: Weights,
   thresholds: Thresholds,
+  unmeasured?: Weighing['unmeasured'],
 ): Command<'move-shard'>[] {
   const joined = groups.filter((group) => group.joined).map(({ id }) => id);
   const lookup = lookupOf(tables);
   if (weights.size < joined.reduce((sum, id) => sum + lookup.shardsAt(id), 0)) return [];
   const living = livingShards(tables);
   if (living.some(({ shard }) => !weights.has(shard.id) || !joined.includes(shard.home))) return [];
-  const steady = groups.filter((group) => group.joined && !group.changing).map(({ id }) => id);
+  const steady = groups
+    .filter((group) => group.joined && !group.changing && !unmeasured?.has(group.id))
+    .map(({ id }) => id);
   if (steady.length === 0) return [];
   const movable = living.filter(({ shard }) => steady.includes(shard.home));
   const shards = movable.map(({ table, shard }) => {

@@ -7,7 +7,7 @@ import type {
   ShardId,
   TableId,
   Thresholds,
-  Weights,
+  Weighing,
 } from '../controller/index.ts';
 import type { Range } from '../engine/index.ts';
 import type { FeatureLevel } from '../levels/index.ts';
@@ -71,10 +71,7 @@ export interface LocalNode {
   };
   /** The size of the journals in all replicas of this node. */
   readonly journalBytes: number;
-  /** The size of each group whose leader answered, and the weights of shards as far as they may lead to a move or a merge. */
-  weights(
-    thresholds: Thresholds,
-  ): Promise<{ readonly groupBytes: readonly number[]; readonly shards: Weights }>;
+  weights(thresholds: Thresholds): Promise<Weighing>;
   /** The highest level that a node supports; undefined if there is no connection to it. */
   levelOf(node: NodeName): FeatureLevel | undefined;
   /** Resolves with true once the node has recorded the level on its disk. */

@@ -66,7 +66,7 @@ export class ShardBalancer {
   async #look(): Promise<void> {
     const node = this.#node;
     if (this.#isRepairing()) return;
-    const { groupBytes, shards } = await node.weights(this.#thresholds);
+    const { groupBytes, shards, unmeasured } = await node.weights(this.#thresholds);
     const now = this.#clock.monotonic();
     if (groupBytes.some((bytes) => bytes > this.#thresholds.groupBytes)) {
       this.#looksAt = Math.min(this.#looksAt, now + HURRIED_LOOK_MS);
@@ -75,7 +75,7 @@ export class ShardBalancer {
     const { map } = node;
     const groups = map.groups.filter(({ id }) => !this.#changingSince.has(id));
     const merging = isAtRest({ ...map, groups }) ? this.#merging(map, shards, now) : undefined;
-    const commands = merging ? [merging] : eveningMoves(map, shards, this.#thresholds);
+    const commands = merging ? [merging] : eveningMoves(map, shards, this.#thresholds, unmeasured);
     for (const command of commands) await this.#controller.command(command);
   }
 

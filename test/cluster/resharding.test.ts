@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { ShardRecord } from '../../src/controller/index.ts';
+import { eveningMoves, type ShardRecord, THRESHOLDS } from '../../src/controller/index.ts';
+import type { Node } from '../../src/node/index.ts';
 import { areAtHome, areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import type { World } from '../../src/sim/index.ts';
 import { SMALL } from '../support/scenario.ts';
@@ -62,6 +63,30 @@ describe('shards by themselves', { timeout: 60_000 }, () => {
     expect(shards(world).length).toBeLessThanOrEqual(14);
     await workload.stop();
     expect(await workload.faults()).toEqual([]);
+    expect(world.failures).toEqual([]);
+  });
+
+  test('[C1] stay where they are when a busy node restarts and leads again', async () => {
+    const resharding = { ...NEVER, splitPerSecond: 60, splitAfterMs: 1e12 };
+    const world = await formedWorld(4, { limits: SMALL, resharding });
+    const router = routerOf(world, 'n1');
+    const tables = [];
+    for (const name of ['aaa', 'bbb', 'ccc', 'ddd']) tables.push(await createTable(world, name));
+    const thresholds = { ...THRESHOLDS, ...resharding };
+    const n1 = world.machine('n1').node as Node;
+    for (let round = 0; round < 400; round++) {
+      if (round === 200) {
+        await world.stop('n3');
+        await world.start('n3');
+      }
+      for (const table of tables)
+        for (let i = 0; i < 3; i++) void put(router, table, `${table.id} ${round} ${i}`, 'v');
+      await world.run(100);
+      if (round < 200 || round % 5 !== 0) continue;
+      const { shards, unmeasured } = await world.settle(n1.weights(thresholds));
+      expect(eveningMoves(n1.map, shards, thresholds, unmeasured)).toEqual([]);
+    }
+    expect(world.leader(3)?.name).toBe('n3');
     expect(world.failures).toEqual([]);
   });
 

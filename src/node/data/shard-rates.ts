@@ -11,6 +11,8 @@ type ByShard = Map<ShardId, number>;
 interface Seen {
   readonly sessionTime: number;
   readonly leads: boolean;
+  /** Whether it led at the measurement before, too. */
+  readonly isMeasured: boolean;
 }
 
 const NONE: ReadonlyMap<ShardId, number> = new Map();
@@ -46,8 +48,9 @@ export class ShardRates {
       const writes = machine.summed.takeWrites();
       const { sessionTime } = machine;
       const leads = replica.isCurrent;
-      seen.set(replica.group, { sessionTime, leads });
       const last = this.#last.get(replica.group);
+      const isMeasured = leads && last?.leads === true;
+      seen.set(replica.group, { sessionTime, leads, isMeasured });
       if (!last && !leads) continue;
       // A replica that catches up applies the writes of a longer time.
       const appliedMs = !last || last.leads ? 0 : sessionTime - last.sessionTime;
@@ -57,7 +60,9 @@ export class ShardRates {
       const rates: ByShard = new Map();
       for (const id of [...before.keys(), ...writes.keys(), ...reads.keys()]) {
         const newest = (writes.get(id) ?? 0) / writeSeconds + (reads.get(id) ?? 0) / seconds;
-        const rate = (1 - NEWEST) * (before.get(id) ?? 0) + NEWEST * newest;
+        const average = (1 - NEWEST) * (before.get(id) ?? 0) + NEWEST * newest;
+        // The average of a new leader lacks the time before its start, and the reads that went to the old one.
+        const rate = isMeasured && !last?.isMeasured ? Math.max(average, newest) : average;
         if (rate >= RATE_MIN && machine.shard(id)) rates.set(id, rate);
       }
       all.set(replica.group, rates);
@@ -66,6 +71,11 @@ export class ShardRates {
     this.#reads.clear();
     this.#last = seen;
     this.#measuredAt = now;
+  }
+
+  /** Whether this node has led the group for a whole interval. Until then, its rates may be far too low. */
+  isMeasured(group: GroupId): boolean {
+    return this.#last.get(group)?.isMeasured ?? false;
   }
 
   /** The rates per second of those shards of a group that have any load. */

@@ -5,12 +5,19 @@ import {
   type Table,
   type Thresholds,
   tablesToWeigh,
-  type Weights,
+  type Weighing,
 } from '../../controller/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { Services } from '../rpc/services.ts';
 import { holesIn, type MissingShards } from './holes.ts';
-import { type ClusterStatus, clusterStatus, type NodeStatus, sumsIn, weightsIn } from './status.ts';
+import {
+  type ClusterStatus,
+  clusterStatus,
+  type NodeStatus,
+  sumsIn,
+  unmeasuredIn,
+  weightsIn,
+} from './status.ts';
 import type { RoundTrip } from './vitals.ts';
 
 // These functions collect the reports of all nodes, each with the shards of only those tables that are needed.
@@ -81,20 +88,18 @@ function tablesFrom(
   return lookupOf(tables).after(after ?? '', (limit ?? tables.length) + 1);
 }
 
-/** The size of each group whose leader answered, and the weights of shards as far as they may lead to a move or a merge. */
 export async function collectWeights(
   map: ClusterMap,
   services: Asking,
   thresholds: Thresholds,
-): Promise<{ readonly groupBytes: readonly number[]; readonly shards: Weights }> {
+): Promise<Weighing> {
   const sums = sumsIn(map, await reports(map, services, []));
   const groupBytes = Array.from(sums.values(), ({ bytes, journalBytes }) => bytes + journalBytes);
   const tables = tablesToWeigh(map, sums, thresholds);
   if (tables?.length === 0) return { groupBytes, shards: new Map() };
-  return {
-    groupBytes,
-    shards: weightsIn(tables ?? map.tables, await reports(map, services, tables)),
-  };
+  const said = await reports(map, services, tables);
+  const shards = weightsIn(tables ?? map.tables, said);
+  return { groupBytes, shards, unmeasured: unmeasuredIn(map, said) };
 }
 
 /** `undefined` stands for a node that did not answer. */

@@ -60,6 +60,8 @@ export interface NodeStatus {
     readonly needSnapshots?: readonly NodeName[];
     /** The sums of all shards that the group serves. Only leaders of data groups report them, and not those of the first released build. */
     readonly sums?: ShardWeight & { readonly items: number };
+    /** Set by a leader of a group with items that has yet to measure its rates. */
+    readonly isUnmeasured?: true;
     /** The size of the records of streams. Only leaders that have any report it. */
     readonly journalBytes?: number;
     /** Those of the tables that were asked for. Only the report of the leader counts. */
@@ -252,7 +254,7 @@ function shardsIn(
   held: DataReplica | undefined,
   data: DataService,
   tables: readonly TableId[] | undefined,
-): Pick<GroupStatus, 'shards' | 'sums' | 'journalBytes' | 'indexLagMs'> {
+): Pick<GroupStatus, 'shards' | 'sums' | 'isUnmeasured' | 'journalBytes' | 'indexLagMs'> {
   if (!held?.replica.isLeader) return { shards: [] };
   const { machine, replica } = held;
   const loads = data.rates.of(replica.group);
@@ -267,6 +269,7 @@ function shardsIn(
   return {
     shards,
     sums: { items, bytes, perSecond: sum([...loads.values()]) },
+    ...(items > 0 && !data.rates.isMeasured(replica.group) && { isUnmeasured: true }),
     ...(machine.journal.bytes > 0 && { journalBytes: machine.journal.bytes }),
     indexLagMs: replica.isCurrent ? data.indexLagMs(held) : undefined,
   };
@@ -295,6 +298,15 @@ export function sumsIn(
       return sums ? [[id, { ...sums, journalBytes }]] : [];
     }),
   );
+}
+
+/** The groups whose leaders are too new to know their rates. */
+export function unmeasuredIn(
+  { groups }: ClusterMap,
+  reports: ReadonlyMap<NodeName, NodeStatus | undefined>,
+): ReadonlySet<GroupId> {
+  const said = new Said(reports);
+  return new Set(groups.flatMap(({ id }) => (said.leaderOf(id)?.report.isUnmeasured ? id : [])));
 }
 
 /** The sizes and rates of the shards of these tables, as reported by the leaders of their groups. */
