@@ -32,6 +32,31 @@ describe('LMDB', () => {
     expect(used).toBeLessThan(keys.length / 4);
     await rm(directory, { recursive: true });
   });
+
+  it('stores a long value during a snapshot, although all free pages are single ones from before a restart', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
+    let engine = await openLmdb(directory);
+    const write = (keys: readonly Uint8Array[], value: Uint8Array | undefined) =>
+      engine.commit(keys.map((key) => ({ key, value }))).durable;
+    const keys = Array.from({ length: 5_000 }, (_, i) => Uint8Array.of(i >> 8, i & 255));
+    const everyFourth = (first: number) => keys.filter((_, i) => i % 4 === first);
+    const page = new Uint8Array(8_000);
+    await write(keys, page);
+    // The list of these pages needs two records.
+    await write(everyFourth(0), undefined);
+    // This uses up the pages that were free before.
+    await write(everyFourth(1).slice(0, 50), page);
+    await engine.close();
+    engine = await openLmdb(directory);
+    const snapshot = engine.snapshot();
+    const key = Uint8Array.of(0, 1);
+    await write([key], page);
+    await write([key], new Uint8Array(400_000));
+    expect([snapshot.get(key)?.length, engine.get(key)?.length]).toEqual([8_000, 400_000]);
+    snapshot.close();
+    await engine.close();
+    await rm(directory, { recursive: true });
+  });
 });
 
 describe('LMDB keeps the contract', () => {

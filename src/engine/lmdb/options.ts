@@ -7,6 +7,9 @@
  * number. With the default of 50,000, a commit takes tenths of a second after large deletions. With 1,000, the file grows if there
  * are values of several pages, since these find no adjacent pages among so few.
  *
+ * No commit takes over the free pages that the one before has loaded. lmdb-js would save only the changed part of such a list, even if
+ * the list has moved to other keys, and then abort the process in `mdb_freelist_save` (3.5.6; that code is the same in 3.5.9).
+ *
  * Read-ahead is off. Keys are in the order of hashes, so adjacent pages are not needed together. If the file is larger than the
  * memory, each read would replace pages that are still needed. `bench/larger-than-memory.ts` prints the cost.
  */
@@ -18,7 +21,7 @@ export const ENVIRONMENT = {
   noReadAhead: true,
   maxReaders: 1024,
   maxFreeSpaceToLoad: 5_000,
-  maxFreeSpaceToRetain: 7_500,
+  maxFreeSpaceToRetain: 0,
 } as const;
 
 /** The database of the committed records. Each value is followed by the checksum of the record. */
