@@ -4,8 +4,8 @@ import type { Wanted, WantedRange } from '../engine.ts';
 export interface FetchJob {
   readonly wanted: Wanted;
   /**
-   * For a range: the number of leaves to read at most. A job with a `stride` reads only every so many of them, from the leaf with the
-   * index `first` on, and no values outside them. It runs ahead of the job that reads everything.
+   * A job with a `stride` reads only every so many of the first `leaves` leaves of a range, from the one with the index `first` on, and no
+   * values outside them. It runs ahead of the job that reads everything. That job may give up after `leaves` leaves, if they were slow.
    */
   readonly leaves: number;
   readonly first: number;
@@ -17,7 +17,8 @@ export interface FetchResult {
   readonly wasSlow: boolean;
   /** The time of all reads, in microseconds. */
   readonly readUs: number;
-  /** For a range that does not end within the job's leaves: an estimate of how many more it has. */
+  /** If the job has given up a range: the number of leaves that it has read, and an estimate of how many more there are. */
+  readonly leavesRead: number;
   readonly leavesLeft: number;
 }
 
@@ -27,17 +28,23 @@ export type FetchSlots = ReturnType<typeof fetchSlots>;
  * The shared memory through which the main thread hands jobs to the reader threads. Whichever thread is free takes the next job, without
  * waiting for a turn of the event loop. Each job has a slot until the main thread has collected its result.
  *
+ * The sleeping thread with the lowest number is woken first. A few threads then do most of the work, and only these need their code
+ * compiled and in the processor's caches.
+ *
  * Threads get the source text of this function, so that it must not refer to anything outside. Without `shared`, it allocates the memory.
  */
 export function fetchSlots(shared?: SharedArrayBuffer) {
   const SLOTS = 256;
+  /** Each thread has a bit of one word. */
+  const THREADS = 31;
   /** Longer than any key of a record. A bound of a range is cut to this. */
   const KEY_BYTES = 4_000;
-  // The words at the beginning. The ring has the numbers of the slots, in the order of their jobs.
-  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, RING] = [0, 1, 2, 3, 4];
+  // The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
+  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, SLEEPING, BELLS] = [0, 1, 2, 3, 4, 5];
+  const RING = BELLS + THREADS;
   // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
   const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
-  const [LEAVES, FIRST, STRIDE, READ_US, SLOT_WORDS] = [6, 7, 8, 9, 10];
+  const [LEAVES, FIRST, STRIDE, READ_US, LEAVES_READ, SLOT_WORDS] = [6, 7, 8, 9, 10, 11];
   const WORD_MAX = 2 ** 29 - 1;
   const WORDS = RING + SLOTS + SLOTS * SLOT_WORDS;
 
@@ -54,9 +61,13 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const keyAt = (place: number, length: number) =>
     keys.subarray(place * KEY_BYTES, place * KEY_BYTES + length);
 
+  const waiting = (): number => (Atomics.load(words, SUBMITTED) - Atomics.load(words, TAKEN)) | 0;
+
   return {
     memory,
     SLOTS,
+    /** The number of jobs that no thread has taken. */
+    waiting,
 
     /** Tells the threads that the trees have new roots. */
     committed: (): void => void Atomics.add(words, COMMITS, 1),
@@ -82,19 +93,36 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
       Atomics.add(words, SUBMITTED, 1);
     },
 
-    /** Must be called after jobs were submitted. It wakes one thread, which wakes the next. */
-    wake: (): void => void Atomics.notify(words, SUBMITTED, 1),
+    /** Wakes one thread. It must be called after jobs were submitted, and by a thread that leaves more jobs than it can do soon. */
+    wake: (): void => {
+      for (;;) {
+        const sleeping = Atomics.load(words, SLEEPING);
+        if (sleeping === 0) return;
+        const bit = sleeping & -sleeping;
+        if (Atomics.compareExchange(words, SLEEPING, sleeping, sleeping ^ bit) !== sleeping)
+          continue;
+        const bell = BELLS + 31 - Math.clz32(bit);
+        Atomics.add(words, bell, 1);
+        Atomics.notify(words, bell);
+        return;
+      }
+    },
 
-    /** Blocks until there is a job, and returns its slot. */
-    take: (): number => {
+    /** Blocks the thread with this number until it is woken, unless there is a job. */
+    sleep: (thread: number): void => {
+      const rung = Atomics.load(words, BELLS + thread);
+      Atomics.or(words, SLEEPING, 1 << thread);
+      if (waiting() === 0) Atomics.wait(words, BELLS + thread, rung);
+      Atomics.and(words, SLEEPING, ~(1 << thread));
+    },
+
+    /** Returns the slot of the next job, if there is one. */
+    take: (): number | undefined => {
       for (;;) {
         const taken = Atomics.load(words, TAKEN);
-        if (Atomics.wait(words, SUBMITTED, taken) !== 'not-equal') continue;
+        if (Atomics.load(words, SUBMITTED) === taken) return undefined;
         const slot = Atomics.load(words, inRing(taken));
-        const next = (taken + 1) | 0;
-        if (Atomics.compareExchange(words, TAKEN, taken, next) !== taken) continue;
-        if (Atomics.load(words, SUBMITTED) !== next) Atomics.notify(words, SUBMITTED, 1);
-        return slot;
+        if (Atomics.compareExchange(words, TAKEN, taken, (taken + 1) | 0) === taken) return slot;
       }
     },
 
@@ -108,13 +136,15 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
       return { wanted, leaves: word(LEAVES), first: word(FIRST), stride: word(STRIDE) };
     },
 
-    /** Returns whether the main thread must be told. One message covers all results until it calls `listen`. */
-    finish: (slot: number, { wasSlow, readUs, leavesLeft }: FetchResult): boolean => {
+    finish: (slot: number, { wasSlow, readUs, leavesRead, leavesLeft }: FetchResult): void => {
       words[wordsOf(slot) + READ_US] = Math.min(readUs, WORD_MAX);
+      words[wordsOf(slot) + LEAVES_READ] = leavesRead;
       const result = 1 + (wasSlow ? 2 : 0) + 4 * Math.min(leavesLeft, WORD_MAX);
       Atomics.store(words, wordsOf(slot) + RESULT, result);
-      return Atomics.exchange(words, IS_SIGNALLED, 1) === 0;
     },
+
+    /** Returns whether the main thread must be told of results. One message covers all of them until it calls `listen`. */
+    signal: (): boolean => Atomics.exchange(words, IS_SIGNALLED, 1) === 0,
 
     /** Must be called before the results are collected. */
     listen: (): void => void Atomics.store(words, IS_SIGNALLED, 0),
@@ -124,7 +154,8 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
       const result = Atomics.load(words, wordsOf(slot) + RESULT);
       if (result === 0) return undefined;
       const readUs = words[wordsOf(slot) + READ_US] as number;
-      return { wasSlow: (result & 2) !== 0, readUs, leavesLeft: result >> 2 };
+      const leavesRead = words[wordsOf(slot) + LEAVES_READ] as number;
+      return { wasSlow: (result & 2) !== 0, readUs, leavesRead, leavesLeft: result >> 2 };
     },
   };
 }

@@ -16,15 +16,21 @@ const STRIPES_MAX = 7;
 /** The threads end after one to two of these times without a job, in milliseconds. */
 const IDLE_MS = 30_000;
 
-const NO_RESULT: FetchResult = { wasSlow: false, readUs: 0, leavesLeft: 0 };
+const NO_RESULT: FetchResult = { wasSlow: false, readUs: 0, leavesRead: 0, leavesLeft: 0 };
+
+interface Job {
+  readonly slot: number;
+  readonly done: (result: FetchResult) => void;
+  result: FetchResult | undefined;
+}
 
 /** Threads that share their slots. They end together, since a thread that is terminated may have taken a job. */
 interface Crew {
   readonly slots: FetchSlots;
   readonly threads: Worker[];
   readonly free: number[];
-  /** By their slots. */
-  readonly jobs: Map<number, (result: FetchResult) => void>;
+  /** In the order of their submission. A Map that changes so often would keep ended requests alive until a full garbage collection. */
+  jobs: Job[];
   readonly idleTimer: NodeJS.Timeout;
   readonly demand: ReaderDemand;
   isStarting: boolean;
@@ -71,10 +77,10 @@ export class ReaderPool {
 
   /** See `Engine.fetch`. */
   fetch(wanted: Wanted, done: () => void): void {
-    this.#submit({ wanted, leaves: 1, first: 0, stride: 0 }, ({ wasSlow, leavesLeft }) => {
-      this.#detector.fetched(wasSlow);
-      if (leavesLeft === 0 || wanted instanceof Uint8Array) done();
-      else this.#fetchRest(wanted, leavesLeft, done);
+    this.#submit({ wanted, leaves: 1, first: 0, stride: 0 }, (result) => {
+      this.#detector.fetched(result.wasSlow);
+      if (result.leavesLeft === 0 || wanted instanceof Uint8Array) done();
+      else this.#fetchRest(wanted, result, done);
     });
   }
 
@@ -85,8 +91,8 @@ export class ReaderPool {
     await this.#ended;
   }
 
-  /** Most ranges end in their first leaf. The leaves of a longer one are anywhere in the file, so several threads read them. */
-  #fetchRest(wanted: WantedRange, leavesLeft: number, done: () => void): void {
+  /** Most ranges are short or in memory, and one job is enough. The leaves of the others are anywhere in the file, so several threads read them. */
+  #fetchRest(wanted: WantedRange, { leavesRead, leavesLeft }: FetchResult, done: () => void): void {
     const all = { wanted, leaves: Number.POSITIVE_INFINITY, first: 0, stride: 0 };
     this.#submit(all, ({ wasSlow }) => {
       this.#detector.fetched(wasSlow);
@@ -98,7 +104,10 @@ export class ReaderPool {
     const stride = Math.min(STRIPES_MAX, threads, leavesLeft - 1, spare);
     for (let i = 0; i < stride; i++) {
       this.#stripes++;
-      this.#submit({ wanted, leaves: 1 + leavesLeft, first: 2 + i, stride }, () => this.#stripes--);
+      this.#submit(
+        { wanted, leaves: leavesRead + leavesLeft, first: leavesRead + 1 + i, stride },
+        () => this.#stripes--,
+      );
     }
   }
 
@@ -113,13 +122,13 @@ export class ReaderPool {
     const slot = crew.free.pop();
     if (slot === undefined) throw new InvariantError(`more than ${FETCHES_MAX} fetches at a time`);
     crew.wasUsed = true;
-    crew.jobs.set(slot, done);
+    crew.jobs.push({ slot, done, result: undefined });
     crew.slots.submit(slot, job);
     // A thread that is woken may take the processor from this one. That should not happen for each job of a batch.
     if (!this.#wakes) void Promise.resolve().then(this.#wake);
     this.#wakes = true;
     // The process stays alive while it waits for a job.
-    if (crew.jobs.size === 1) {
+    if (crew.jobs.length === 1) {
       crew.threads[0]?.ref();
       crew.demand.resume(performance.now());
     }
@@ -129,14 +138,14 @@ export class ReaderPool {
   #newCrew(): Crew {
     const slots = fetchSlots();
     const idleTimer = setInterval(() => {
-      if (!crew.wasUsed && crew.jobs.size === 0) this.#dismiss();
+      if (!crew.wasUsed && crew.jobs.length === 0) this.#dismiss();
       crew.wasUsed = false;
     }, IDLE_MS).unref();
     const crew: Crew = {
       slots,
       threads: [],
       free: Array.from({ length: slots.SLOTS }, (_, i) => slots.SLOTS - 1 - i),
-      jobs: new Map(),
+      jobs: [],
       idleTimer,
       demand: new ReaderDemand(),
       isStarting: false,
@@ -149,7 +158,7 @@ export class ReaderPool {
     crew.isStarting = true;
     let thread: Worker;
     try {
-      thread = startReaderThread(this.#file, crew.slots.memory);
+      thread = startReaderThread(this.#file, crew.slots.memory, crew.threads.length);
     } catch (error) {
       this.#onError(crew, error);
       return;
@@ -165,22 +174,19 @@ export class ReaderPool {
 
   #collect(crew: Crew): void {
     const { slots, jobs, free, threads, demand } = crew;
-    const outstanding = jobs.size;
     slots.listen();
-    // The callbacks submit further jobs, which belong to a later turn.
-    const results: [(result: FetchResult) => void, FetchResult][] = [];
-    for (const [slot, done] of jobs) {
-      const result = slots.result(slot);
-      if (!result) continue;
-      jobs.delete(slot);
-      free.push(slot);
-      if (result.wasSlow) demand.count(result.readUs / 1000);
-      results.push([done, result]);
+    crew.jobs = [];
+    for (const job of jobs) {
+      job.result = slots.result(job.slot);
+      if (job.result) free.push(job.slot);
+      else crew.jobs.push(job);
+      if (job.result?.wasSlow) demand.count(job.result.readUs / 1000);
     }
-    if (jobs.size === 0) threads[0]?.unref();
-    const needsMore = demand.exceeds(threads.length, outstanding, performance.now());
+    if (crew.jobs.length === 0) threads[0]?.unref();
+    const needsMore = demand.exceeds(threads.length, jobs.length, performance.now());
     if (needsMore && !crew.isStarting && threads.length < this.#threadsMax) this.#addThread(crew);
-    for (const [done, result] of results) done(result);
+    // The callbacks come last, since they submit further jobs.
+    for (const { done, result } of jobs) if (result) done(result);
   }
 
   /** The system may allow no more threads or files. The node goes on with fewer, and without any if need be. */
@@ -189,7 +195,7 @@ export class ReaderPool {
     this.#threadsMax = crew.threads.length >> 1;
     this.#notice(`${this.#threadsMax} threads are left to read ${this.#file}: ${reasonOf(error)}`);
     this.#dismiss();
-    this.#skip([...crew.jobs.values()]);
+    this.#skip(crew.jobs.map(({ done }) => done));
   }
 
   #skip(jobs: readonly ((result: FetchResult) => void)[]): void {

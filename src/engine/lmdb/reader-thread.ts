@@ -12,14 +12,15 @@ interface ThreadData {
   readonly pageBytes: number;
   readonly records: string;
   readonly memory: SharedArrayBuffer;
+  readonly thread: number;
 }
 
 const PARTS = { fetchSlots, pageFormat, treeReader };
 
 /** Starts a thread that takes jobs from the slots until it is terminated. It sends `ready` first, and `done` when there are results. */
-export function startReaderThread(file: string, memory: SharedArrayBuffer): Worker {
+export function startReaderThread(file: string, memory: SharedArrayBuffer, thread: number): Worker {
   const pageBytes = ENVIRONMENT.pageSize;
-  const workerData: ThreadData = { file, pageBytes, records: RECORDS.name, memory };
+  const workerData: ThreadData = { file, pageBytes, records: RECORDS.name, memory, thread };
   // The options of the process may load code into each thread, which this one does not need.
   const options = { workerData, execArgv: [], env: {} };
   const resourceLimits = { maxYoungGenerationSizeMb: 1 };
@@ -36,6 +37,14 @@ export function startReaderThread(file: string, memory: SharedArrayBuffer): Work
 function runReaderThread(require: Require, parts: typeof PARTS): void {
   /** A read from the page cache takes a few microseconds. */
   const SLOW_MS = 0.04;
+  /** A range that has taken so long is shared with other threads. */
+  const PATIENCE_MS = 0.5;
+  /** Another thread is woken for the jobs that wait if they would take this one so long. */
+  const WAKE_MS = 0.5;
+  /** While jobs wait, results are gathered for up to so long. A turn of the main thread for a single result costs more than its read. */
+  const GATHER_MS = 2;
+  /** A check whether the thread has read from a device costs as much as a job, so that one holds for up to so many jobs. */
+  const TRUSTED_MAX = 16;
   const VALUE_BYTES = 64 * 1024;
   const { parentPort, workerData } = require('node:worker_threads') as {
     parentPort: MessagePort;
@@ -43,6 +52,7 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   };
   const fs = require('node:fs') as typeof Fs;
   const { pageBytes } = workerData;
+  const { performance } = globalThis;
   const fd = fs.openSync(workerData.file, 'r');
   const slots = parts.fetchSlots(workerData.memory);
   const format = parts.pageFormat(pageBytes);
@@ -53,13 +63,15 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   let tree: Tree = { root: undefined, depth: 0 };
   let reads = 0;
   let slowReads = 0;
-  let readUs = 0;
+  let readMs = 0;
+  let leavesRead = 0;
+  const isMostlySlow = () => 8 * slowReads > reads;
 
   const read = (into: Buffer, length: number, position: number): void => {
     const began = performance.now();
     if (fs.readSync(fd, into, 0, length, position) === 0) throw new RangeError('no such page');
     const ms = performance.now() - began;
-    readUs += 1000 * ms;
+    readMs += ms;
     reads++;
     if (ms > SLOW_MS * Math.ceil(length / pageBytes)) slowReads++;
   };
@@ -72,9 +84,12 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
       if (bytesIn(fs.readFileSync('/proc/self/io', 'latin1')) === 0) return () => true;
       const counts = fs.openSync('/proc/thread-self/io', 'r');
       let bytes = 0;
+      let trusted = 0;
       return () => {
+        if (trusted-- > 0) return true;
         const before = bytes;
         bytes = bytesIn(text.toString('latin1', 0, fs.readSync(counts, text, 0, text.length, 0)));
+        trusted = Math.min(TRUSTED_MAX, Math.floor((bytes - before) / pageBytes));
         return bytes > before;
       };
     } catch {
@@ -122,56 +137,67 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   };
 
   /** Returns `leavesLeft`. Like a cursor, it reads one record more than is asked for. */
-  const fetchRange = (range: WantedRange, leavesMax: number): number => {
+  const fetchRange = (range: WantedRange, leavesMin: number): number => {
     const { from, to, reverse = false } = range;
     let { keys, bytes } = range;
-    let leaves = 0;
-    for (const { number } of reader.leaves(tree, { start: reverse ? to : from, reverse })) {
+    let leavesLeft = 0;
+    reader.eachLeaf(tree, { start: reverse ? to : from, reverse }, (number) => {
       const leaf = pageAt(number, tree.depth, tree);
       const count = format.count(leaf);
-      const [low, high] = [reader.indexOf(leaf, from), reader.indexOf(leaf, to)];
+      const low = reader.indexOf(leaf, from);
+      const high = reader.indexOf(leaf, to);
       for (let n = 0; n < high - low; n++) {
         const i = reverse ? high - 1 - n : low + n;
         fetchValue(leaf, i);
-        if (keys-- <= 0 || bytes <= 0) return 0;
+        if (keys-- <= 0 || bytes <= 0) return false;
         bytes -= format.valueBytes(leaf, i);
       }
-      if (reverse ? low > 0 : high < count) return 0;
-      if (++leaves < leavesMax) continue;
+      if (reverse ? low > 0 : high < count) return false;
+      if (++leavesRead < leavesMin || readMs < PATIENCE_MS || !isMostlySlow()) return true;
       let leafBytes = 1;
       for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
-      return Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
-    }
-    return 0;
+      leavesLeft = Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
+      return false;
+    });
+    return leavesLeft;
   };
 
   const fetchStripe = ({ from, to, reverse = false }: WantedRange, job: FetchJob): void => {
     let index = 0;
-    for (const { number, low, high } of reader.leaves(tree, {
-      start: reverse ? to : from,
-      reverse,
-    })) {
-      const isBeyond = reverse
-        ? high && Buffer.compare(high, from) <= 0
-        : low && Buffer.compare(low, to) >= 0;
-      if (isBeyond || index === job.leaves) return;
+    const span = reverse ? { start: to, end: from, reverse } : { start: from, end: to, reverse };
+    reader.eachLeaf(tree, span, (number) => {
       if (index >= job.first && (index - job.first) % job.stride === 0) {
         pageAt(number, tree.depth, tree);
       }
-      index++;
-    }
+      return ++index < job.leaves;
+    });
   };
 
-  parentPort.postMessage('ready');
-  for (;;) {
-    const slot = slots.take();
+  /** How long a job for one key takes if it goes to the disk. It follows the fast ones, since the others have also waited for a processor. */
+  let keyMs = Number.POSITIVE_INFINITY;
+  /** The time of the jobs whose results the main thread has not been told of. Undefined if there are none. */
+  let gatheredMs: number | undefined;
+
+  const tell = (): void => {
+    if (gatheredMs !== undefined && slots.signal()) parentPort.postMessage('done');
+    gatheredMs = undefined;
+  };
+
+  /** A function of its own is compiled sooner than the endless loop would be. */
+  const work = (slot: number): void => {
     let leavesLeft = 0;
+    let isKey = false;
     reads = 0;
     slowReads = 0;
-    readUs = 0;
+    readMs = 0;
+    leavesRead = 0;
     try {
       const job = slots.job(slot);
       const { wanted } = job;
+      isKey = wanted instanceof Uint8Array;
+      const waiting = slots.waiting();
+      if (waiting > 0 && (!isKey || waiting * keyMs > WAKE_MS)) slots.wake();
+      if (!isKey) tell();
       findTree();
       if (wanted instanceof Uint8Array) fetchKey(wanted);
       else if (job.stride > 0) fetchStripe(wanted, job);
@@ -181,7 +207,17 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
       commits = undefined;
     }
     // Some reads are slow only because the thread was preempted. On busy processors that would keep the engine cold, and them busy.
-    const wasSlow = 8 * slowReads > reads && hasReadFromDevice();
-    if (slots.finish(slot, { wasSlow, readUs, leavesLeft })) parentPort.postMessage('done');
+    const wasSlow = isMostlySlow() && hasReadFromDevice();
+    if (wasSlow && isKey) keyMs = Math.min(readMs, keyMs * 1.05);
+    slots.finish(slot, { wasSlow, readUs: 1000 * readMs, leavesRead, leavesLeft });
+    gatheredMs = (gatheredMs ?? 0) + readMs;
+    if (gatheredMs + keyMs >= GATHER_MS) tell();
+  };
+
+  parentPort.postMessage('ready');
+  for (;;) {
+    for (let slot = slots.take(); slot !== undefined; slot = slots.take()) work(slot);
+    tell();
+    slots.sleep(workerData.thread);
   }
 }

@@ -6,9 +6,14 @@ export type PageAt = (number: number, level: number, tree: Tree) => Buffer;
 export interface Walk {
   /** The walk begins at the leaf to which a search for this key leads. Undefined: at the first one. */
   readonly start: Uint8Array | undefined;
-  readonly reverse?: boolean;
   /** Whether the keys are numbers, as in the tree of the free pages. */
   readonly hasNumbers?: boolean;
+}
+
+export interface Span {
+  readonly start: Uint8Array;
+  readonly end?: Uint8Array;
+  readonly reverse: boolean;
 }
 
 /** Searches lead to this leaf for the keys from `low` on and below `high`. Undefined: there is no such bound. */
@@ -54,9 +59,9 @@ export function treeReader(format: PageFormat, pageAt: PageAt) {
     }
     const branch = pageAt(place.number, level, tree);
     const last = format.count(branch) - 1;
-    const { start, reverse = false, hasNumbers } = walk;
-    const first = start ? childFor(branch, start, hasNumbers) : reverse ? last : 0;
-    for (let i = first; i >= 0 && i <= last; i += reverse ? -1 : 1) {
+    const { start, hasNumbers } = walk;
+    const first = start ? childFor(branch, start, hasNumbers) : 0;
+    for (let i = first; i <= last; i++) {
       const child = {
         number: format.child(branch, i),
         low: i > 0 ? format.key(branch, i) : place.low,
@@ -72,8 +77,28 @@ export function treeReader(format: PageFormat, pageAt: PageAt) {
     yield* below(tree, { number: tree.root, low: undefined, high: undefined }, 1, walk);
   }
 
+  /** The same for the numbers alone, which is several times faster. It ends at the leaf of `end`, or when `visit` returns false. */
+  const eachLeaf = (
+    tree: Tree,
+    { start, end, reverse }: Span,
+    visit: (number: number) => boolean,
+  ): void => {
+    const descend = (number: number, level: number): boolean => {
+      if (level >= tree.depth) return visit(number);
+      const branch = pageAt(number, level, tree);
+      const step = reverse ? -1 : 1;
+      const last = end ? childFor(branch, end) : reverse ? 0 : format.count(branch) - 1;
+      for (let i = childFor(branch, start); step * i <= step * last; i += step) {
+        if (!descend(format.child(branch, i), level + 1)) return false;
+      }
+      return true;
+    };
+    if (tree.root !== undefined) descend(tree.root, 1);
+  };
+
   return {
     leaves,
+    eachLeaf,
 
     /** Reads the leaf that has the key, if any has. */
     leafFor: (tree: Tree, key: Uint8Array): Buffer | undefined => {
