@@ -75,5 +75,6 @@ export function membersSettled(
     wanted.length === command.replicas.length &&
     wanted.every((id) => command.replicas.includes(id));
   if (!group?.changing || command.plan !== group.plan || !isIt) return DONE;
-  return { ...DONE, head: { map: withGroup(map, { ...group, leaving: [], changing: false }) } };
+  const { isRedirected: _, ...settled } = group;
+  return { ...DONE, head: { map: withGroup(map, { ...settled, leaving: [], changing: false }) } };
 }

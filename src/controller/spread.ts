@@ -31,6 +31,13 @@ export type Step =
       readonly from: NodeName;
       readonly to: NodeName;
     }
+  /** The same while the replica on `to` is being moved away: it stays, and the new replica takes the place of the one on `from` instead. */
+  | {
+      readonly kind: 'redirect';
+      readonly group: GroupId;
+      readonly from: NodeName;
+      readonly to: NodeName;
+    }
   | { readonly kind: 'add'; readonly group: GroupId; readonly to: NodeName }
   | { readonly kind: 'take-away'; readonly group: GroupId; readonly from: NodeName }
   /** Makes the replica on this node the preferred leader. */
@@ -291,10 +298,12 @@ class Board {
 /**
  * Returns the replicas that may not be members of the group yet. Usually, this is only the newest one. If the newest one is being
  * removed again, and another one that was to be removed stays in its place, it can be any: the one that stays may have been removed
- * from the group already and have to be added again.
+ * from the group already and have to be added again. The same holds if the change was redirected.
  */
-export function arrivingOf({ replicas, leaving, changing }: GroupRecord): readonly ReplicaRecord[] {
+export function arrivingOf(group: GroupRecord): readonly ReplicaRecord[] {
+  const { replicas, leaving, changing, isRedirected } = group;
   if (!changing) return [];
+  if (isRedirected) return replicas;
   const last = [...replicas, ...leaving].reduce((a, b) => (b.replica > a.replica ? b : a));
   return replicas.includes(last) ? [last] : replicas;
 }
@@ -313,6 +322,7 @@ function seatsOf(group: GroupRecord): Seats {
 function nodesAfter(nodes: readonly NodeName[], step: Step): readonly NodeName[] {
   switch (step.kind) {
     case 'replace':
+    case 'redirect':
       return nodes.map((node) => (node === step.from ? step.to : node));
     case 'add':
       return [...nodes, step.to];
@@ -343,7 +353,7 @@ function neededStep(board: Board, group: Seats): Step | undefined {
     // The new replica is on a node that is dead or being drained. In the first case, the change would never end. In the second
     // case, the replica may never have been added.
     const lost = arriving.find((name) => !board.isTaker(name));
-    if (lost === undefined) return undefined;
+    if (lost === undefined) return redirectStep(board, group);
     const others = [...nodes.filter((name) => name !== lost), ...leaving];
     return others.filter(lives).length >= quorum ? replace(lost) : undefined;
   }
@@ -363,6 +373,21 @@ function neededStep(board: Board, group: Seats): Step | undefined {
   if (nodes.length >= Math.min(REPLICAS, board.hosts)) return undefined;
   const to = board.target(nodes, leaving);
   return to === undefined ? undefined : { kind: 'add', group: id, to };
+}
+
+/**
+ * Returns a step for a group that moves a replica away from a node, and would then have to copy one back there, because another of its nodes
+ * is being drained. That happens if a drain follows a join.
+ */
+function redirectStep(board: Board, { id, nodes, leaving, arriving }: Seats): Step | undefined {
+  if (!board.followsData || leaving.length !== 1 || arriving.length !== 1) return undefined;
+  const from = nodes.find((name) => board.isDraining(name));
+  const others = nodes.filter((name) => name !== from);
+  if (from === undefined || !others.every((name) => board.isTaker(name))) return undefined;
+  const to = board.target(others, [from]);
+  return to !== undefined && to === leaving[0]
+    ? { kind: 'redirect', group: id, from, to }
+    : undefined;
 }
 
 /** The nodes of a new group, beginning with this one. */

@@ -84,6 +84,8 @@ function taken(state: ControllerState, step: Step): Change {
   switch (step.kind) {
     case 'replace':
       return replaced(state, group, step.from, step.to);
+    case 'redirect':
+      return replaced(state, { ...group, isRedirected: true }, step.from, step.to);
     case 'add':
       return replaced(state, group, undefined, step.to);
     case 'take-away':

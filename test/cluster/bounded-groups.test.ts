@@ -103,6 +103,23 @@ test('[C13] [Q2] a join and a drain move no shard, copy the data once, keep the 
   await world.until(() => world.machine('n3').node?.background.limit === Number.POSITIVE_INFINITY);
 });
 
+test('[C5] [C13] a drain that comes when a replica is on its way to the new node redirects that move', async () => {
+  const { world, table } = await loadedWorld(200, {});
+  const bytes = 200 * VALUE.length;
+  await ask(world, { kind: 'limit-background', bytesPerSecond: MIB });
+  const workload = new Workload(world, table, { seed: 1, thinkMs: [100, 300], keys: 20 });
+  await world.join('n4');
+  await world.until(() => received(world) > bytes / 10);
+  const moving = mapOf(world).groups.find(({ changing }) => changing);
+  const node = ['n1', 'n2', 'n3'].find((name) => name !== moving?.leaving[0]?.node) as string;
+  await ask(world, { kind: 'drain-node', node });
+  await world.until(() => mapOf(world).groups.some(({ isRedirected }) => isRedirected));
+  await world.until(() => !holds(world, node) && isEven(world));
+  expect(received(world)).toBeLessThan(1.1 * bytes);
+  expect(mapOf(world).groups.filter((group) => 'isRedirected' in group)).toEqual([]);
+  await expectNothingLost(world, workload);
+});
+
 test('[R8] a node that replaces another leads no group until all its replicas have caught up', async () => {
   const { world } = await loadedWorld(400, { groups: 8 });
   await ask(world, { kind: 'limit-background', bytesPerSecond: MIB });

@@ -215,6 +215,27 @@ describe('the steps of the placement', () => {
     expect(now?.leaving.map(({ node }) => node)).toEqual(['n4', 'n2']);
   });
 
+  test('[C5] [V3] from level 4 on a move is redirected if its source would get a replica back, and that source may then die', () => {
+    for (const level of [3, 4]) {
+      const cluster = new Cluster(Array(4).fill(''));
+      const incarnations = cluster.map.nodes.map(({ incarnation }) => incarnation);
+      for (let next = 2; next <= level; next++)
+        cluster.apply({ kind: 'raise-level', level: next, incarnations });
+      const nodesOf = (list: 'replicas' | 'leaving') =>
+        cluster.map.groups.find(({ id }) => id === 1)?.[list].map(({ node }) => node);
+      cluster.apply({ kind: 'move-replica', group: 1, from: 'n2', to: 'n4' });
+      cluster.apply({ kind: 'drain-node', node: 'n3' });
+      cluster.apply({ kind: 'place', down: [], dead: [] });
+      expect(nodesOf('leaving')).toEqual([level === 4 ? 'n3' : 'n2']);
+      if (level === 3) continue;
+      expect(nodesOf('replicas')).toEqual(['n1', 'n4', 'n2']);
+      // The group may have removed the replica on n2 already, and would wait for it.
+      cluster.apply({ kind: 'add-node', node: nodeOf(5) });
+      cluster.apply({ kind: 'place', down: [], dead: ['n2'] });
+      expect(nodesOf('replicas')).toEqual(['n1', 'n4', 'n5']);
+    }
+  });
+
   test('[L2] [R7] a replica in quarantine begins anew on its node, one change after the other', () => {
     const cluster = new Cluster(Array(4).fill(''));
     const group = () => cluster.map.groups.find(({ id }) => id === 1);

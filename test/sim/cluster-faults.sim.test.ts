@@ -25,6 +25,7 @@ describeFaults('hosts that fail', HOST_FAULTS, {
 describeFaults('replicas, shards and nodes that come and go', MEMBER_FAULTS, {
   'move-replica': { nodes: 5 },
   'cut-at-change': { nodes: 5 },
+  'drain-at-change': { nodes: 5, seed: 12 },
   'stop-at-change': { nodes: 5, seed: 12 },
   'drain-node': { nodes: 5 },
   // An operator splits nothing if shards that split by themselves are many already.

@@ -97,6 +97,18 @@ export const MEMBER_FAULTS = {
     look(0);
     return false;
   },
+  /** Like `move-replica`, and another node of the group is drained during the change, which may redirect it. */
+  'drain-at-change': (scene) => {
+    const { world, random, later, operator, damaged, happened } = scene;
+    const move = moveReplica(scene);
+    if (!move) return false;
+    later(random.between(...CUT_AFTER_MS), () => {
+      const { replicas = [] } = world.map?.groups.find(({ id }) => id === move.group) ?? {};
+      const others = replicas.filter(({ node }) => node !== move.from && node !== move.to);
+      if (others.length > 0 && operator.drain(random.pick(others).node, damaged)) happened();
+    });
+    return false;
+  },
   ...RESHARDING,
   /** Groups leave, so that their shards move away, and join again. */
   'leave-and-join': ({ machine, random, later, operator }) => {
