@@ -46,8 +46,14 @@ const KEPT: Readonly<Record<Pressing, number>> = { recovery: 0.8, bulk: 0.5, def
 const WINDOW_MS = 250;
 const GROWTH = 1.25;
 const GROWTH_WITHOUT_CLIENTS = 2;
+/**
+ * The rate of a recovery grows by at least so much in a window. Senders that delay the same clients then converge to the same rate (Chiu and
+ * Jain, 1989), and the slowest one decides when the recovery ends.
+ */
+const RECOVERY_STEP = 3 * MIB;
 /** The rate does not grow for so long after clients were delayed, since those with few requests show it only now and then. */
 const HOLD_MS = 1_000;
+const RECOVERY_HOLD_MS = 500;
 /** After this time without work, what was learned about the rate no longer holds. */
 const FORGET_MS = 5_000;
 /** Unused rate is saved up for this long, so that the time that a piece of work takes counts as part of its pause. */
@@ -237,6 +243,7 @@ export class BackgroundBudget {
     const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now, ms);
     if (verdict !== 'idle') this.#servedAt = now;
     const used = last.paced + (priority === 'recovery' ? 0 : last.index);
+    const holdMs = priority === 'recovery' ? RECOVERY_HOLD_MS : HOLD_MS;
     if (verdict === 'delayed' && !isCalm) {
       this.#delayedAt = now;
       const lowest = Math.min(MINIMUM_RATE[priority], MINIMUM_RATE.bulk);
@@ -244,8 +251,9 @@ export class BackgroundBudget {
       if (priority === 'deferrable') this.#pressingBytes = 0;
     } else if (this.#isAtRest(now)) {
       this.#rate = FIRST_RATE;
-    } else if (verdict !== 'unsure' && now - this.#delayedAt >= HOLD_MS && 2 * used > this.#rate) {
-      this.#rate *= verdict === 'idle' ? GROWTH_WITHOUT_CLIENTS : GROWTH;
+    } else if (verdict !== 'unsure' && now - this.#delayedAt >= holdMs && 2 * used > this.#rate) {
+      const grown = this.#rate * (verdict === 'idle' ? GROWTH_WITHOUT_CLIENTS : GROWTH);
+      this.#rate = Math.max(grown, priority === 'recovery' ? this.#rate + RECOVERY_STEP : 0);
     }
   }
 }

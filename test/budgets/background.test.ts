@@ -71,6 +71,20 @@ test.each([
   },
 );
 
+test('[Q2] a recovery that has fallen to a low rate gains 10 MiB/s within two seconds', async () => {
+  const { time, budget, work, client } = machine();
+  let usualMs = 4;
+  client(() => usualMs);
+  await time.run(time.now + 2_000);
+  work('recovery');
+  await time.run(time.now + 2_000);
+  usualMs = 40;
+  while (budget.rateOf('recovery') > 6 * MIB) await time.run(time.now + 50);
+  usualMs = 4;
+  await time.run(time.now + 2_000);
+  expect(budget.rateOf('recovery') / MIB).toBeGreaterThan(16);
+});
+
 test('[Q2] a recovery keeps much of its rate through a second of delays that it has not caused', async () => {
   const { time, budget, work, client } = machine();
   let usualMs = 4;
