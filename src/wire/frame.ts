@@ -99,7 +99,7 @@ export class OtherProtocolError extends MalformedError {
 
 export interface Frame {
   readonly clusterId: string;
-  /** A reader for each message. Their memory is valid until the next chunk. */
+  /** A reader for each message. Their memory is valid only within the call. */
   readonly messages: readonly ByteReader[];
 }
 
@@ -115,6 +115,8 @@ export class FrameReader {
   /** A body that arrives in several chunks. */
   #body: Uint8Array | undefined;
   #bodyFilled = 0;
+  /** Keeps the memory of that body for the next one. Snapshots would otherwise cause full garbage collections, twice a second. */
+  keepsMemory = false;
 
   read(chunk: Uint8Array, onFrame: (frame: Frame) => void): void {
     let at = 0;
@@ -138,7 +140,8 @@ export class FrameReader {
       }
       const part = chunk.subarray(at, end);
       at += part.length;
-      this.#body ??= new Uint8Array(this.#length);
+      if (!this.#body || this.#body.length < this.#length)
+        this.#body = new Uint8Array(this.#length);
       this.#body.set(part, this.#bodyFilled);
       this.#bodyFilled += part.length;
       if (this.#bodyFilled === this.#length) this.#emit(this.#body, 0, this.#length, onFrame);
@@ -173,7 +176,7 @@ export class FrameReader {
   #emit(bytes: Uint8Array, start: number, end: number, onFrame: (frame: Frame) => void): void {
     this.#headerFilled = 0;
     this.#bodyFilled = 0;
-    this.#body = undefined;
+    if (!this.keepsMemory) this.#body = undefined;
     if (crc32c(bytes, 0, start, end) !== this.#checksum) {
       throw new MalformedError('frame fails its checksum');
     }

@@ -183,6 +183,7 @@ export class Link {
 
   sendHello(hello: Hello): void {
     if (hello.stream === 'bulk') this.#idleMs = BULK_IDLE_MS;
+    this.#reader.keepsMemory = hello.stream === 'bulk';
     this.#add(HELLO, (writer) => writer.raw(utf8(JSON.stringify(hello))));
     this.flush();
   }

@@ -23,8 +23,9 @@ function frameOf(bodies: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Reads the bytes in chunks of the given sizes, which repeat. Returns the messages of all frames. */
-function readAll(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
+function readAll(bytes: Uint8Array, sizes: readonly number[], keepsMemory = false): Uint8Array[] {
   const reader = new FrameReader();
+  reader.keepsMemory = keepsMemory;
   const read: Uint8Array[] = [];
   let at = 0;
   for (let i = 0; at < bytes.length; i++) {
@@ -46,7 +47,9 @@ describe('frames', () => {
         const parts = frames.map(frameOf);
         const stream = new ByteWriter();
         for (const part of parts) stream.raw(part);
-        expect(readAll(stream.take(), chunks)).toEqual(frames.flat());
+        for (const keepsMemory of [false, true]) {
+          expect(readAll(stream.take(), chunks, keepsMemory)).toEqual(frames.flat());
+        }
       }),
       RUNS,
     );
