@@ -11,6 +11,8 @@ import { type Clock, wait } from '../../ports/index.ts';
 import type { Peers } from '../../wire/index.ts';
 
 const TIMEOUT_MS = 4_000;
+/** The pauses grow by the first one. A connection, or the leader that another node has named, is usually there at once. */
+const FIRST_PAUSE_MS = 25;
 const PAUSE_MS = 200;
 /** After this many turns, the node calls the given addresses again and forgets what it knows about the controller. */
 const TURNS_OF_A_ROUND = 15;
@@ -50,8 +52,10 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
   let leader: NodeName | undefined;
   let isAdded = false;
   let tooLow: string | undefined;
-  const pause = () => wait(clock, PAUSE_MS);
+  let waits = 0;
+  const pause = () => wait(clock, Math.min(PAUSE_MS, FIRST_PAUSE_MS * ++waits));
   while (!isPrepared() && !isStopped()) await pause();
+  waits = 0;
   for (let turn = 0; !isStopped(); turn++) {
     if (turn % TURNS_OF_A_ROUND === 0) {
       const missed = addresses.map((address) => {
