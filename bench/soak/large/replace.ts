@@ -1,5 +1,4 @@
-import { execFileSync } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../../proc.ts';
 import { giveUp, run } from '../../processes.ts';
@@ -13,6 +12,7 @@ const WRITTEN_PER_SECOND = 335 * 3_000;
 /** The engines' files grow in the first seconds of any load, until freed pages are used again. */
 const CALM_SECONDS = 10;
 const POLL_MS = 500;
+const BLOCK_BYTES = 512;
 const GIVE_UP_MS = 1_200_000;
 const MB_PER_SECOND_MIN = 30;
 const COPIED_MAX = 1.3;
@@ -97,11 +97,11 @@ export const replace: Row = async ({ stage, items, itemBytes }) => {
 };
 
 function sizeOf({ directory }: SoakNode): number {
-  // A file may be deleted meanwhile, which du reports with its exit code.
-  const script = 'du -sk "$0" 2>/dev/null; true';
-  return (
-    1024 * Number.parseInt(execFileSync('sh', ['-c', script, directory], { encoding: 'utf8' }), 10)
-  );
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  // A file may be deleted meanwhile.
+  const blocksOf = (name: string) =>
+    statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0;
+  return BLOCK_BYTES * names.reduce((sum, name) => sum + blocksOf(name), 0);
 }
 
 async function snapshotBytes(nodes: readonly SoakNode[]): Promise<number> {
