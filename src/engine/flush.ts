@@ -147,6 +147,12 @@ export function sealedRecord(engine: Engine, replica: number): StateRecord | und
   return sealed && decodeSeal(sealed).record;
 }
 
+/** The keys of the pieces that `sealedFlush` will read. */
+export function sealedPieces(engine: Engine, replica: number): Uint8Array[] {
+  const sealed = engine.get(flushSealKey(replica));
+  return sealed ? pieceKeys(replica, 0, sumOf(decodeSeal(sealed).parts)) : [];
+}
+
 /** A sealed flush that is not complete. */
 export interface SealedFlush {
   readonly seal: FlushSeal;

@@ -9,7 +9,7 @@ import {
   type Range,
   type Write,
 } from './engine.ts';
-import { sealedFlush, sealedRecord } from './flush.ts';
+import { sealedFlush, sealedPieces, sealedRecord } from './flush.ts';
 import { MemtableBudget } from './memtable-budget.ts';
 import { Prefetcher } from './prefetcher.ts';
 import { ReplicaState, type ReplicaStateOptions, type SharedStates } from './replica-state.ts';
@@ -112,6 +112,9 @@ export class ReplicaStates implements SharedStates {
     } finally {
       snapshot.close();
     }
+    // The node reads its log meanwhile. Opening a replica would otherwise wait for thousands of page faults, one after the other.
+    const pieces = this.replicas().flatMap((replica) => sealedPieces(engine, replica));
+    if (pieces.length > 0) this.prefetcher.prefetch(pieces, 'log', () => {});
   }
 
   /** The ids of the replicas with a state in this engine, in ascending order. */
