@@ -8,6 +8,8 @@ import { type Clock, type Pace, wait } from '../ports/index.ts';
 export const PIECE_BYTES = 64 * 1024;
 /** A follower asks for so many pieces at a time, and the leader keeps as many for requests that are repeated. */
 export const PIECES_IN_FLIGHT = 16;
+/** Both sides pause only after so many pieces, which then share a turn and a frame. A turn for each would cost more than its piece. */
+export const PIECES_OF_A_TURN = 4;
 /** How often a piece is requested without a response before the transfer fails. There is a pause after each time. */
 const TRIES = 40;
 const PAUSE_MS = 250;
@@ -34,6 +36,7 @@ export function fetchPieces(
 ): SnapshotSource {
   const inFlight: Promise<PieceReply>[] = [];
   let offset = 0;
+  let pacedUntil = 0;
   let isEnded = false;
   return async () => {
     if (isEnded) return undefined;
@@ -51,7 +54,11 @@ export function fetchPieces(
     if (typeof reply !== 'object') throw new SnapshotUnavailableError();
     offset += reply.length;
     isEnded = reply.length < PIECE_BYTES;
-    await pace(reply.length);
+    const unpaced = offset - pacedUntil;
+    if (isEnded || unpaced >= PIECES_OF_A_TURN * PIECE_BYTES) {
+      pacedUntil = offset;
+      await pace(unpaced);
+    }
     return reply;
   };
 }

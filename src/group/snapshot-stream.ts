@@ -1,9 +1,11 @@
 import { type ReplicaView, snapshotBytes } from '../engine/index.ts';
 import type { Buggify, Pace } from '../ports/index.ts';
-import { PIECE_BYTES, PIECES_IN_FLIGHT } from './snapshot-pieces.ts';
+import { PIECE_BYTES, PIECES_IN_FLIGHT, PIECES_OF_A_TURN } from './snapshot-pieces.ts';
 
 /** For the pace, a slice of deleted keys counts as so many bytes, which take about as long. */
 const DELETED_SLICE_BYTES = 256 * 1024;
+/** Small records take longer for their size, so that a turn also ends with the piece that reaches so many. */
+const KEYS_OF_A_TURN = 400;
 /** So many pieces are fetched from the disk at a time. The source reads a little further than they go. */
 const FETCHED_PIECES = 16;
 const FETCHED_BYTES = (FETCHED_PIECES + 1) * PIECE_BYTES;
@@ -34,6 +36,8 @@ export class SnapshotStream {
   #count = 0;
   #bytes = 0;
   #fetchedUntil = 0;
+  /** The pieces and keys since the last pause. */
+  #unpaced = { pieces: 0, keys: 0 };
   #making: Promise<void> | undefined;
   #isClosed = false;
   #isReadToEnd = false;
@@ -42,6 +46,7 @@ export class SnapshotStream {
     this.#options = options;
     const onKey = (key: Uint8Array) => {
       this.#key = key;
+      this.#unpaced.keys++;
     };
     this.#source = { view, bytes: snapshotBytes(view, onKey) };
   }
@@ -95,7 +100,11 @@ export class SnapshotStream {
     const isDue = this.#count >= this.#fetchedUntil;
     const fetching = isDue ? this.#source?.view.prefetch(this.#key, FETCHED_BYTES) : undefined;
     if (fetching) this.#fetchedUntil = this.#count + FETCHED_PIECES;
-    if (this.#count > 0) await pace(PIECE_BYTES);
+    const { pieces, keys } = this.#unpaced;
+    if (pieces >= PIECES_OF_A_TURN || keys >= KEYS_OF_A_TURN) {
+      this.#unpaced = { pieces: 0, keys: 0 };
+      await pace(pieces * PIECE_BYTES);
+    }
     if (fetching) await fetching;
     if (this.#isClosed) return;
     const piece = this.#bufferOf(this.#count);
@@ -117,6 +126,7 @@ export class SnapshotStream {
       piece[length >> 1] = (piece[length >> 1] as number) ^ 1;
     }
     this.#count++;
+    this.#unpaced.pieces++;
     this.#bytes += length;
     onPiece(length);
     if (length < PIECE_BYTES) this.#end();
