@@ -37,10 +37,14 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const SLOTS = 256;
   /** Each thread has a bit of one word. */
   const THREADS = 31;
+  /** Jobs are left to the threads that are awake if these will need less than so many microseconds. Each further thread costs processor time. */
+  const WAKE_US = 1_000;
   /** Longer than any key of a record. A bound of a range is cut to this. */
   const KEY_BYTES = 4_000;
   // The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
-  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, SLEEPING, BELLS] = [0, 1, 2, 3, 4, 5];
+  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, SLEEPING] = [0, 1, 2, 3, 4];
+  // The number of threads that fetch a single key, and how long that takes if it goes to the disk, in microseconds.
+  const [ON_KEYS, KEY_US, BELLS] = [5, 6, 7];
   const RING = BELLS + THREADS;
   // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
   const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
@@ -52,6 +56,7 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const words = new Int32Array(memory, 0, WORDS);
   const keys = new Uint8Array(memory, 4 * WORDS);
   const wordsOf = (slot: number) => RING + SLOTS + slot * SLOT_WORDS;
+  if (!shared) words[KEY_US] = WORD_MAX;
   const inRing = (count: number) => RING + ((count >>> 0) % SLOTS);
 
   const writeKey = (place: number, key: Uint8Array): number => {
@@ -61,13 +66,12 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const keyAt = (place: number, length: number) =>
     keys.subarray(place * KEY_BYTES, place * KEY_BYTES + length);
 
+  /** The number of jobs that no thread has taken. */
   const waiting = (): number => (Atomics.load(words, SUBMITTED) - Atomics.load(words, TAKEN)) | 0;
 
   return {
     memory,
     SLOTS,
-    /** The number of jobs that no thread has taken. */
-    waiting,
 
     /** Tells the threads that the trees have new roots. */
     committed: (): void => void Atomics.add(words, COMMITS, 1),
@@ -93,8 +97,20 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
       Atomics.add(words, SUBMITTED, 1);
     },
 
-    /** Wakes one thread. It must be called after jobs were submitted, and by a thread that leaves more jobs than it can do soon. */
+    /** A thread begins or ends a job for a single key. After the end it must look for the next job. */
+    countKey: (change: 1 | -1): void => void Atomics.add(words, ON_KEYS, change),
+
+    keyUs: (): number => Atomics.load(words, KEY_US),
+    /** Takes the time of a key that went to the disk. The estimate follows the fast ones, since the others have also waited for a processor. */
+    timeKey: (us: number): void => {
+      const grown = 1.05 * Atomics.load(words, KEY_US);
+      Atomics.store(words, KEY_US, Math.ceil(Math.min(us, grown, WORD_MAX)));
+    },
+
+    /** Wakes one thread if the jobs that wait need it. It must be called after jobs were submitted, and by each thread that begins one. */
     wake: (): void => {
+      const workUs = waiting() * Atomics.load(words, KEY_US);
+      if (workUs <= WAKE_US * Atomics.load(words, ON_KEYS)) return;
       for (;;) {
         const sleeping = Atomics.load(words, SLEEPING);
         if (sleeping === 0) return;

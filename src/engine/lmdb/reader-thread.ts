@@ -15,6 +15,9 @@ interface ThreadData {
   readonly thread: number;
 }
 
+/** Requests wait for these threads. At a lower priority their reads would also seem slower, and more threads would be started. */
+const NICENESS = 1;
+
 const PARTS = { fetchSlots, pageFormat, treeReader };
 
 /** Starts a thread that takes jobs from the slots until it is terminated. It sends `ready` first, and `done` when there are results. */
@@ -24,7 +27,7 @@ export function startReaderThread(file: string, memory: SharedArrayBuffer, threa
   // The options of the process may load code into each thread, which this one does not need.
   const options = { workerData, execArgv: [], env: {} };
   const resourceLimits = { maxYoungGenerationSizeMb: 1 };
-  return startThread(runReaderThread, PARTS, { ...options, resourceLimits });
+  return startThread(runReaderThread, PARTS, { ...options, resourceLimits }, NICENESS);
 }
 
 /**
@@ -39,8 +42,6 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   const SLOW_MS = 0.04;
   /** A range that has taken so long is shared with other threads. */
   const PATIENCE_MS = 0.5;
-  /** Another thread is woken for the jobs that wait if they would take this one so long. */
-  const WAKE_MS = 0.5;
   /** While jobs wait, results are gathered for up to so long. A turn of the main thread for a single result costs more than its read. */
   const GATHER_MS = 2;
   /** A check whether the thread has read from a device costs as much as a job, so that one holds for up to so many jobs. */
@@ -173,8 +174,6 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     });
   };
 
-  /** How long a job for one key takes if it goes to the disk. It follows the fast ones, since the others have also waited for a processor. */
-  let keyMs = Number.POSITIVE_INFINITY;
   /** The time of the jobs whose results the main thread has not been told of. Undefined if there are none. */
   let gatheredMs: number | undefined;
 
@@ -186,20 +185,19 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   /** A function of its own is compiled sooner than the endless loop would be. */
   const work = (slot: number): void => {
     let leavesLeft = 0;
-    let isKey = false;
     reads = 0;
     slowReads = 0;
     readMs = 0;
     leavesRead = 0;
+    const job = slots.job(slot);
+    const { wanted } = job;
+    const isKey = wanted instanceof Uint8Array;
+    if (isKey) slots.countKey(1);
+    else tell();
+    slots.wake();
     try {
-      const job = slots.job(slot);
-      const { wanted } = job;
-      isKey = wanted instanceof Uint8Array;
-      const waiting = slots.waiting();
-      if (waiting > 0 && (!isKey || waiting * keyMs > WAKE_MS)) slots.wake();
-      if (!isKey) tell();
       findTree();
-      if (wanted instanceof Uint8Array) fetchKey(wanted);
+      if (isKey) fetchKey(wanted);
       else if (job.stride > 0) fetchStripe(wanted, job);
       else leavesLeft = fetchRange(wanted, job.leaves);
     } catch {
@@ -208,10 +206,11 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     }
     // Some reads are slow only because the thread was preempted. On busy processors that would keep the engine cold, and them busy.
     const wasSlow = isMostlySlow() && hasReadFromDevice();
-    if (wasSlow && isKey) keyMs = Math.min(readMs, keyMs * 1.05);
+    if (wasSlow && isKey) slots.timeKey(1000 * readMs);
+    if (isKey) slots.countKey(-1);
     slots.finish(slot, { wasSlow, readUs: 1000 * readMs, leavesRead, leavesLeft });
     gatheredMs = (gatheredMs ?? 0) + readMs;
-    if (gatheredMs + keyMs >= GATHER_MS) tell();
+    if (gatheredMs + slots.keyUs() / 1000 >= GATHER_MS) tell();
   };
 
   parentPort.postMessage('ready');

@@ -10,10 +10,11 @@ export function startThread<Parts extends Record<string, (...values: never[]) =>
   main: (require: Require, parts: Parts) => void,
   parts: Parts,
   options: WorkerOptions,
+  niceness: number,
 ): Worker {
   const members = Object.entries(parts).map(([name, part]) => `${name}: ${part}`);
   // esbuild wraps inner functions in `__name`.
-  const source = `const __name = (f) => f; (${yieldToMainThread})(require); (${main})(require, { ${members.join(', ')} });`;
+  const source = `const __name = (f) => f; (${yieldToMainThread})(require, ${niceness}); (${main})(require, { ${members.join(', ')} });`;
   return new Worker(source, { ...options, eval: true });
 }
 
@@ -21,11 +22,11 @@ export function startThread<Parts extends Record<string, (...values: never[]) =>
  * If there are few processors, the main thread, which answers clients, goes first. On Linux, each thread has a priority of its own, which
  * begins as that of the process.
  */
-function yieldToMainThread(require: Require): void {
+function yieldToMainThread(require: Require, niceness: number): void {
   const { platform } = require('node:process') as { platform: string };
   const os = require('node:os') as {
     getPriority(): number;
     setPriority(pid: number, priority: number): void;
   };
-  if (platform === 'linux') os.setPriority(0, Math.min(19, os.getPriority() + 5));
+  if (platform === 'linux') os.setPriority(0, Math.min(19, os.getPriority() + niceness));
 }

@@ -54,6 +54,8 @@ export interface WriterThread {
   send(order: Order, transfer: readonly ArrayBuffer[]): void;
 }
 
+const NICENESS = 5;
+
 const PARTS = { checksum, directFile, openDigests, openScrubber, pageFormat, treeReader };
 
 /** Starts the thread that writes. Its first response is `ready`. */
@@ -75,7 +77,7 @@ export function startWriterThread(directory: string): WriterThread {
     // LMDB writes the meta page of a commit with O_DSYNC. On macOS, this leaves the data in the memory of the drive.
     syncs: process.platform === 'darwin',
   };
-  const worker = startThread(runWriterThread, PARTS, { workerData });
+  const worker = startThread(runWriterThread, PARTS, { workerData }, NICENESS);
   return {
     worker,
     send: (order, transfer) => {
