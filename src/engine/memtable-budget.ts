@@ -60,6 +60,7 @@ export class MemtableBudget {
     this.#bytes += bytes;
     this.#liveBytes += liveBytes;
     if (this.#bytes < 0) throw belowZero('memtables', this.#bytes, bytes);
+    if (this.#liveBytes < 0) throw belowZero('live values', this.#liveBytes, liveBytes);
   }
 
   /** Adds the size of entries that wait to be applied. The number is negative when they have been applied. */
