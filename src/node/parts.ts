@@ -202,6 +202,7 @@ export class Parts {
       states,
       replicas: this.replicas,
       peers: this.peers,
+      map: owner.map,
       isStopped: owner.isStopped,
     });
     this.data = new DataService(

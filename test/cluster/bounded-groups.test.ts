@@ -120,6 +120,21 @@ test('[C5] [C13] a drain that comes when a replica is on its way to the new node
   await expectNothingLost(world, workload);
 });
 
+test('[Q2] a drained node deletes its replicas only when the last one has left', async () => {
+  const { world } = await loadedWorld(200, { groups: 8 });
+  await ask(world, { kind: 'limit-background', bytesPerSecond: MIB });
+  await world.join('n4');
+  await ask(world, { kind: 'drain-node', node: 'n3' });
+  const { node } = world.machine('n3');
+  const deleted = () => node?.background.spent.bulk ?? 0;
+  const before = deleted();
+  await world.until(() => [...(node?.replicas.allData() ?? [])].length <= 2);
+  expect(deleted()).toBe(before);
+  await world.until(() => !holds(world, 'n3'));
+  await world.run(10_000);
+  expect(deleted() - before).toBeGreaterThan(2 * MIB);
+});
+
 test('[R8] a node that replaces another leads no group until all its replicas have caught up', async () => {
   const { world } = await loadedWorld(400, { groups: 8 });
   await ask(world, { kind: 'limit-background', bytesPerSecond: MIB });

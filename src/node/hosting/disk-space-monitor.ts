@@ -1,4 +1,4 @@
-import type { GroupId, NodeName } from '../../controller/index.ts';
+import { type ClusterMap, type GroupId, holdersOf, type NodeName } from '../../controller/index.ts';
 import type { ReplicaStates } from '../../engine/index.ts';
 import type { WriteAheadLog } from '../../log/index.ts';
 import { DiskError } from '../../ports/index.ts';
@@ -15,6 +15,7 @@ export interface DiskSpaceMonitorOptions {
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
   readonly peers: Pick<Peers, 'isUp' | 'isDiskFull' | 'sendDiskFull'>;
+  readonly map: () => ClusterMap;
   readonly isStopped: () => boolean;
 }
 
@@ -62,7 +63,24 @@ export class DiskSpaceMonitor {
     log.tick(states.reserve.isNear(log.segmentBytes));
     this.#isAnyPeerFull = replicas.roster.nodes.some(({ name }) => peers.isDiskFull(name));
     this.#announce();
-    if (!this.#isDeleting && states.hasDeletedSpaces) this.#deleteSpaces();
+    if (this.#isDeleting || !states.hasDeletedSpaces) return;
+    if (!this.#isBeingDrained || this.#needsSpace) this.#deleteSpaces();
+  }
+
+  /**
+   * Such a node deletes its replicas when the last one has left. It soon leads no groups, and its budget would then not see how it delays
+   * those that it still follows. It is usually removed anyway.
+   */
+  get #isBeingDrained(): boolean {
+    const self = this.#options.node.identity.name;
+    const { nodes, groups } = this.#options.map();
+    const isDraining = nodes.some(({ name, draining }) => draining && name === self);
+    return isDraining && groups.some((group) => holdersOf(group).includes(self));
+  }
+
+  get #needsSpace(): boolean {
+    const { log, states } = this.#options;
+    return this.isFull || states.reserve.isNear(log.segmentBytes);
   }
 
   /** A node with a full disk, if the nodes that have free space are no majority of the group. */
@@ -87,8 +105,8 @@ export class DiskSpaceMonitor {
 
   /** Deletes the states of replicas that were replaced or removed. If the disk is full, a later tick tries again. */
   #deleteSpaces(): void {
-    const { node, log, states, isStopped } = this.#options;
-    const needsSpace = () => this.isFull || states.reserve.isNear(log.segmentBytes);
+    const { node, states, isStopped } = this.#options;
+    const needsSpace = () => this.#needsSpace;
     this.#isDeleting = true;
     states
       .deleteSpaces((bytes) => node.background.spend('bulk', bytes, needsSpace))
