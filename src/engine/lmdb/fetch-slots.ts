@@ -37,14 +37,10 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const SLOTS = 256;
   /** Each thread has a bit of one word. */
   const THREADS = 31;
-  /** Jobs are left to the threads that are awake if these will need less than so many microseconds. Each further thread costs processor time. */
-  const WAKE_US = 1_000;
   /** Longer than any key of a record. A bound of a range is cut to this. */
   const KEY_BYTES = 4_000;
   // The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
-  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, SLEEPING] = [0, 1, 2, 3, 4];
-  // The number of threads that fetch a single key, and how long that takes if it goes to the disk, in microseconds.
-  const [ON_KEYS, KEY_US, BELLS] = [5, 6, 7];
+  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING, BELLS] = [0, 1, 2, 3, 4, 5, 6];
   const RING = BELLS + THREADS;
   // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
   const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
@@ -56,7 +52,6 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const words = new Int32Array(memory, 0, WORDS);
   const keys = new Uint8Array(memory, 4 * WORDS);
   const wordsOf = (slot: number) => RING + SLOTS + slot * SLOT_WORDS;
-  if (!shared) words[KEY_US] = WORD_MAX;
   const inRing = (count: number) => RING + ((count >>> 0) % SLOTS);
 
   const writeKey = (place: number, key: Uint8Array): number => {
@@ -66,8 +61,7 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const keyAt = (place: number, length: number) =>
     keys.subarray(place * KEY_BYTES, place * KEY_BYTES + length);
 
-  /** The number of jobs that no thread has taken. */
-  const waiting = (): number => (Atomics.load(words, SUBMITTED) - Atomics.load(words, TAKEN)) | 0;
+  const hasJobs = (): boolean => Atomics.load(words, SUBMITTED) !== Atomics.load(words, TAKEN);
 
   return {
     memory,
@@ -97,20 +91,16 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
       Atomics.add(words, SUBMITTED, 1);
     },
 
-    /** A thread begins or ends a job for a single key. After the end it must look for the next job. */
-    countKey: (change: 1 | -1): void => void Atomics.add(words, ON_KEYS, change),
+    /** Must be called once by each thread when it starts. */
+    join: (): void => void Atomics.add(words, JOINED, 1),
+    threads: (): number => Atomics.load(words, JOINED),
 
-    keyUs: (): number => Atomics.load(words, KEY_US),
-    /** Takes the time of a key that went to the disk. The estimate follows the fast ones, since the others have also waited for a processor. */
-    timeKey: (us: number): void => {
-      const grown = 1.05 * Atomics.load(words, KEY_US);
-      Atomics.store(words, KEY_US, Math.ceil(Math.min(us, grown, WORD_MAX)));
-    },
-
-    /** Wakes one thread if the jobs that wait need it. It must be called after jobs were submitted, and by each thread that begins one. */
+    /**
+     * Wakes one thread if a job waits. It must be called after jobs were submitted, and by each thread that takes one. No job is left to a
+     * thread that is busy, since even a fast disk may stall its read, as one with a quota does.
+     */
     wake: (): void => {
-      const workUs = waiting() * Atomics.load(words, KEY_US);
-      if (workUs <= WAKE_US * Atomics.load(words, ON_KEYS)) return;
+      if (!hasJobs()) return;
       for (;;) {
         const sleeping = Atomics.load(words, SLEEPING);
         if (sleeping === 0) return;
@@ -128,7 +118,7 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
     sleep: (thread: number): void => {
       const rung = Atomics.load(words, BELLS + thread);
       Atomics.or(words, SLEEPING, 1 << thread);
-      if (waiting() === 0) Atomics.wait(words, BELLS + thread, rung);
+      if (!hasJobs()) Atomics.wait(words, BELLS + thread, rung);
       Atomics.and(words, SLEEPING, ~(1 << thread));
     },
 

@@ -42,7 +42,10 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   const SLOW_MS = 0.04;
   /** A range that has taken so long is shared with other threads. */
   const PATIENCE_MS = 0.5;
-  /** While jobs wait, results are gathered for up to so long. A turn of the main thread for a single result costs more than its read. */
+  /**
+   * While keys wait, the results of so much reading are gathered, since a turn of the main thread for a single result costs more than its
+   * read. Only a thread that is alone does so. A disk that has needed more threads may stall the next read, and the results with it.
+   */
   const GATHER_MS = 2;
   /** A check whether the thread has read from a device costs as much as a job, so that one holds for up to so many jobs. */
   const TRUSTED_MAX = 16;
@@ -192,8 +195,7 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     const job = slots.job(slot);
     const { wanted } = job;
     const isKey = wanted instanceof Uint8Array;
-    if (isKey) slots.countKey(1);
-    else tell();
+    if (!isKey) tell();
     slots.wake();
     try {
       findTree();
@@ -206,13 +208,12 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     }
     // Some reads are slow only because the thread was preempted. On busy processors that would keep the engine cold, and them busy.
     const wasSlow = isMostlySlow() && hasReadFromDevice();
-    if (wasSlow && isKey) slots.timeKey(1000 * readMs);
-    if (isKey) slots.countKey(-1);
     slots.finish(slot, { wasSlow, readUs: 1000 * readMs, leavesRead, leavesLeft });
     gatheredMs = (gatheredMs ?? 0) + readMs;
-    if (gatheredMs + slots.keyUs() / 1000 >= GATHER_MS) tell();
+    if (gatheredMs >= GATHER_MS || slots.threads() > 1) tell();
   };
 
+  slots.join();
   parentPort.postMessage('ready');
   for (;;) {
     for (let slot = slots.take(); slot !== undefined; slot = slots.take()) work(slot);
