@@ -89,3 +89,15 @@ test('[E12] a reader thread is added if the others wait for the disk, and not if
   expect(exceeds([...Array(30).fill(0.1), ...Array(25).fill(3)], 100)).toBe(false);
   expect(exceeds([], 100)).toBe(false);
 });
+
+test('[E12] a disk with a quota gets more threads although most of its reads are fast, and a single stall gets none', () => {
+  const demand = new ReaderDemand();
+  const period = (now: number) => {
+    for (let i = 0; i < 20; i++) demand.count(0.05);
+    demand.count(95);
+    return demand.exceeds(1, 4, now);
+  };
+  expect([100, 200, 300].map(period)).toEqual([false, true, true]);
+  demand.resume(5_000);
+  expect(period(5_100)).toBe(false);
+});

@@ -1,6 +1,12 @@
 /** The share of the time that the threads must have waited for the disk, while there were jobs for at least so many milliseconds. */
 const BUSY_SHARE = 0.6;
 const WINDOW_MS = 20;
+/**
+ * A disk with a quota serves a burst of fast reads, and then stalls the next ones. Reads of this length count in full if others did
+ * within the last half second. A single stall is no reason for another thread.
+ */
+const STALL_MS = 20;
+const RECURRING_MS = 500;
 
 /**
  * Decides whether another reader thread would help. A thread costs memory, and tens of milliseconds to start. If the jobs wait for a
@@ -12,6 +18,7 @@ export class ReaderDemand {
   #jobs = 0;
   #readsMs: number[] = [];
   #countedAt = 0;
+  #stalledAt = Number.NEGATIVE_INFINITY;
 
   /** Must be called when there is a job after there were none. */
   resume(now: number): void {
@@ -31,7 +38,11 @@ export class ReaderDemand {
     if (this.#activeMs < WINDOW_MS) return false;
     // The time of a read includes the wait for a processor after it. The fast ones show what the disk takes.
     const reads = this.#readsMs.sort((a, b) => a - b);
-    const diskMs = reads.length * (reads[reads.length >> 2] ?? 0);
+    const stalledMs = reads.reduce((sum, ms) => (ms < STALL_MS ? sum : sum + ms), 0);
+    const isRecurring = now - this.#stalledAt < RECURRING_MS;
+    if (stalledMs > 0) this.#stalledAt = now;
+    const usualMs = reads.length * (reads[reads.length >> 2] ?? 0);
+    const diskMs = Math.max(usualMs, isRecurring ? stalledMs : 0);
     const isBusy = this.#jobs > threads && diskMs > BUSY_SHARE * threads * this.#activeMs;
     this.#activeMs = 0;
     this.#jobs = 0;
