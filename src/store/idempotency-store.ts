@@ -1,4 +1,11 @@
-import { ByteReader, ByteWriter, equalBytes, MalformedError, readU32 } from '../bytes/index.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  equalBytes,
+  MalformedError,
+  readU32,
+  toHex,
+} from '../bytes/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
 import type { StoragePlace } from '../item/index.ts';
 import { type FeatureLevel, FIRST_LEVEL, supports } from '../levels/index.ts';
@@ -169,13 +176,28 @@ export class IdempotencyStore {
     state: Reader,
     writes: Write[],
   ): (Uint8Array | undefined)[] {
-    const found = tokens.map((one) => this.#find(one.token, state, WITHOUT_KIND, one));
+    const found = this.#findEach(tokens, state, WITHOUT_KIND);
     return found.map((one) => this.#renew(one, isFirst, writes));
   }
 
   /** Finds the outcomes for later attempts without extending the time for which they are kept. */
   findAll(tokens: readonly PlacedToken[], state: Reader): (Uint8Array | undefined)[] {
-    return tokens.map((one) => this.#find(one.token, state, WITHOUT_KIND, one)?.entry.outcome);
+    return this.#findEach(tokens, state, WITHOUT_KIND).map((one) => one?.entry.outcome);
+  }
+
+  /** Tokens that come together are mostly in the same few blocks, and each block is read once (E9). */
+  #findEach(tokens: readonly PlacedToken[], state: Reader, last: number): (Found | undefined)[] {
+    let blocks: Map<string, Uint8Array | undefined> | undefined;
+    const once: Reader = {
+      get: (key) => {
+        const name = toHex(key);
+        blocks ??= new Map();
+        if (!blocks.has(name)) blocks.set(name, state.get(key));
+        return blocks.get(name);
+      },
+      range: (range) => state.range(range),
+    };
+    return tokens.map((one) => this.#find(one.token, once, last, one));
   }
 
   #renew(
@@ -204,8 +226,8 @@ export class IdempotencyStore {
   /** Takes in answers of another group, except those that are known here. Answers that come together must be passed together. */
   adopt(entries: readonly RetryEntry[], state: Reader, writes: Write[]): void {
     // All are looked for first, because remembering one may close a block, which is not in the state before this entry is applied.
-    const unknown = entries.filter((entry) => !this.#find(entry.token, state, 0xff, entry));
-    for (const entry of unknown) this.#add(entry, writes);
+    const found = this.#findEach(entries, state, 0xff);
+    for (const [i, entry] of entries.entries()) if (!found[i]) this.#add(entry, writes);
   }
 
   /** To be called before each entry, with its session time, which never goes back. Forgets the responses that are past the window. */

@@ -1,5 +1,7 @@
 // Tokens are no cryptographic hashes, so that requests of two callers for different items can have the same one.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { equalBytes } from '../../src/bytes/index.ts';
+import type { Write } from '../../src/engine/index.ts';
 import { IdempotencyStore } from '../../src/store/idempotency-store.ts';
 import { counted, install, TestReplica, write } from './machine.ts';
 
@@ -33,4 +35,26 @@ test('[Z3] tables and partitions keep their own outcomes of transactions, also a
   const outcomes = entries.map(({ outcome }) => outcome);
   expect(retries.findAll(entries, state)).toEqual(outcomes);
   expect(retries.againAll(entries, false, state, [])).toEqual(outcomes);
+});
+
+// World 358: a part of a move that was copied again read a block of 32 KB for each of its responses.
+test('[E9] responses that come together read each block of the state once', () => {
+  const entries = Array.from({ length: 3_000 }, (_, i) => ({
+    table: 1,
+    hash: { high: 1, low: i },
+    token: Uint8Array.of(0, 0, i >> 8, i, ...token.subarray(4)),
+    outcome: Uint8Array.of(i),
+  }));
+  const writes: Write[] = [];
+  const get = vi.fn((key: Uint8Array) => writes.find((one) => equalBytes(one.key, key))?.value);
+  const state = { get, range: () => expect.unreachable() };
+  const retries = new IdempotencyStore();
+  retries.advance(0, 3, []);
+  retries.adopt(entries, state, writes);
+  expect(writes.length).toBeGreaterThan(1);
+  retries.adopt(entries, state, writes);
+  expect(retries.count).toBe(entries.length);
+  expect(get).toHaveBeenCalledTimes(writes.length);
+  expect(retries.findAll(entries, state)).toEqual(entries.map(({ outcome }) => outcome));
+  expect(get).toHaveBeenCalledTimes(2 * writes.length);
 });
