@@ -30,8 +30,8 @@ export interface MissingShards {
 }
 
 /**
- * The shards that the map gives to a group, and that its state lacks. The state must be that of a leader which has applied everything.
- * It goes through all tables, so that it is done only on request (C9).
+ * The shards that the map gives or moves to a group, and that its state lacks. The state must be that of a leader which has applied
+ * everything. It goes through all tables, so that it is done only on request (C9).
  */
 export function missingShards(
   { number, tables }: ClusterMap,
@@ -39,7 +39,7 @@ export function missingShards(
   machine: DataMachine,
 ): readonly ShardId[] {
   if (machine.config > number) return [];
-  const isHeld = ({ id, epoch }: ShardRecord) => {
+  const isHeld = ({ id, epoch }: Pick<ShardRecord, 'id' | 'epoch'>) => {
     const shard = machine.shard(id);
     return shard?.epoch === epoch && (shard.state === 'serving' || shard.state === 'fenced');
   };
@@ -47,9 +47,11 @@ export function missingShards(
   for (const { status, shards } of tables) {
     if (status === 'DELETING') continue;
     for (const record of shards) {
+      const { id, epoch, movingTo } = record;
+      if (movingTo === group && !isHeld({ id, epoch: epoch + 1 })) missing.push(id);
       if (record.group !== group || record.state !== 'serving' || isHeld(record)) continue;
-      const made = successors(shards).filter(({ parents }) => parents.includes(record.id));
-      if (made.length === 0 || !made.every(isHeld)) missing.push(record.id);
+      const made = successors(shards).filter(({ parents }) => parents.includes(id));
+      if (made.length === 0 || !made.every(isHeld)) missing.push(id);
     }
   }
   return missing;
@@ -73,7 +75,14 @@ export function holesIn(map: ClusterMap, missing: readonly MissingShards[]): rea
   const unmarked = missing.flatMap(({ group, shards }) =>
     shards.flatMap((shard) => {
       const found = findShard(map, shard);
-      return found?.record.group === group ? holeOf(found.table, found.record, 'missing') : [];
+      if (found?.record.group !== group) return [];
+      // After a recovery, the map may have yet to learn that a move has ended.
+      const { movingTo } = found.record;
+      const lacks = (other: MissingShards) =>
+        other.group === movingTo && other.shards.includes(shard);
+      return movingTo === 0 || missing.some(lacks)
+        ? holeOf(found.table, found.record, 'missing')
+        : [];
     }),
   );
   return [...marked, ...unmarked];
