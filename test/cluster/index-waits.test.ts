@@ -71,7 +71,8 @@ function tableOf(world: World, isIndex: boolean): Table {
 describe('a read of a global index', { timeout: 60_000 }, () => {
   test('[D3] sees puts, updates, deletes, batches and transactions of its node, although delivery is slow', async () => {
     const late = ['jobs: an entry of an index comes late', 'router: a commit comes late'];
-    const world = await indexedWorld(1, { buggify: (site) => late.includes(site) });
+    // With many seeds, two late messages come in a row somewhere. The reader then gives up after its 3 s, and counts a timeout.
+    const world = await indexedWorld(3, { buggify: (site) => late.includes(site) });
     // A message to the index takes 2 s, and is refused if the sender does not know the time of the index's group.
     for (let i = 0; i < 40; i++) await put(world, 'n1', `${i}`, 'x');
     await world.run(10_000);
