@@ -1,9 +1,10 @@
-import { type ClusterMap, type GroupId, holdersOf, type NodeName } from '../../controller/index.ts';
+import type { ClusterMap, GroupId, NodeName } from '../../controller/index.ts';
 import type { ReplicaStates } from '../../engine/index.ts';
 import type { WriteAheadLog } from '../../log/index.ts';
 import { DiskError } from '../../ports/index.ts';
 import type { Peers } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
+import { replicasOn } from '../records/roster.ts';
 import type { Replicas } from './replicas.ts';
 
 /** A node that writes nothing asks for the free space once in this many ticks. */
@@ -73,9 +74,9 @@ export class DiskSpaceMonitor {
    */
   get #isBeingDrained(): boolean {
     const self = this.#options.node.identity.name;
-    const { nodes, groups } = this.#options.map();
-    const isDraining = nodes.some(({ name, draining }) => draining && name === self);
-    return isDraining && groups.some((group) => holdersOf(group).includes(self));
+    const map = this.#options.map();
+    const isDraining = map.nodes.some(({ name, draining }) => draining && name === self);
+    return isDraining && replicasOn(map, self).length > 0;
   }
 
   get #needsSpace(): boolean {
