@@ -115,7 +115,7 @@ export class FrameReader {
   /** A body that arrives in several chunks. */
   #body: Uint8Array | undefined;
   #bodyFilled = 0;
-  /** Keeps the memory of that body for the next one. Snapshots would otherwise cause full garbage collections, twice a second. */
+  /** Keeps the memory of that body for the next one. New memory for each frame of a snapshot keeps the garbage collector busy. */
   keepsMemory = false;
 
   read(chunk: Uint8Array, onFrame: (frame: Frame) => void): void {
