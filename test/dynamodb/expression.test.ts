@@ -8,6 +8,7 @@ import { tokenize } from '../../src/dynamodb/expression/tokens.ts';
 import { parseUpdate } from '../../src/dynamodb/expression/update.ts';
 import { ApiError } from '../../src/dynamodb/index.ts';
 import { parseAttributeValue } from '../../src/item/index.ts';
+import { expectFastestRunWithin } from '../support/fastest.ts';
 
 const NAMES = { '#a': 'a', '#b': 'b', '#dotted': 'x.y[0]' };
 const VALUES = {
@@ -332,7 +333,7 @@ describe('[B4] [DB5] bounds', () => {
     expect(() => update(`SET a = ${'('.repeat(4000)}`)).toThrow(ApiError);
   });
 
-  test('[J2] no text takes more than linear time', () => {
+  test('[J2] no text takes more than linear time', async () => {
     const worst = ['#a.', 'a,', 'a.', '(', '[', '<', '::', '##', 'NOT ', 'a[0]', '1', 'a '].map(
       (part) => part.repeat(Math.floor(4096 / part.length)),
     );
@@ -341,18 +342,13 @@ describe('[B4] [DB5] bounds', () => {
       .slice(0, 4090);
     for (const text of [...worst, many]) {
       for (const parse of [condition, update, projection]) {
-        // Other work on the machine lengthens most runs, but not all; what is not linear is never fast.
-        let fastest = Infinity;
-        for (let run = 0; run < 50 && fastest > 5; run++) {
-          const start = performance.now();
+        await expectFastestRunWithin(5, () => {
           try {
             parse(text);
           } catch (error) {
             if (!(error instanceof ApiError)) throw error;
           }
-          fastest = Math.min(fastest, performance.now() - start);
-        }
-        expect(fastest).toBeLessThanOrEqual(5);
+        });
       }
     }
   });

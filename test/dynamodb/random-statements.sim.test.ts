@@ -1,25 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { handle } from '../../src/dynamodb/index.ts';
+import { expectFastestRunWithin } from '../support/fastest.ts';
 import { type Json, N, S, tableOf } from './helpers.ts';
 import { Statements } from './partiql-helpers.ts';
 import { randomStatement, randomWhere } from './partiql-random.ts';
 
 const MILLISECONDS_MAX = 50;
-
-/**
- * The processor time of a call in milliseconds: the least of a few, so that neither the compiler nor
- * the garbage collector counts.
- */
-async function timeOf(call: () => Promise<unknown>): Promise<number> {
-  let least = Number.POSITIVE_INFINITY;
-  for (let tries = 0; tries < 5 && least > MILLISECONDS_MAX / 2; tries++) {
-    const started = process.cpuUsage();
-    await call();
-    least = Math.min(least, process.cpuUsage(started).user / 1000);
-  }
-  return least;
-}
 
 test.each([
   ['SELECT v FROM tab WHERE m', '[v]'],
@@ -42,8 +29,8 @@ test.each([
   for (const tail of ['', ' FROM tab', ']', '}', " WHERE pk = 'a'"]) {
     const times = Math.floor((8192 - head.length - tail.length) / unit.length);
     const Statement = head + unit.repeat(times) + tail;
-    const time = await timeOf(() => api.call('ExecuteStatement', { Statement }));
-    expect(time, tail).toBeLessThan(MILLISECONDS_MAX);
+    const execute = () => api.call('ExecuteStatement', { Statement });
+    await expectFastestRunWithin(MILLISECONDS_MAX, execute, tail);
   }
 });
 
@@ -60,9 +47,9 @@ test('[DB50] [DB5] [J1] [J2] any statement is answered, at once and without a fa
   const statuses = new Map<number, number>();
   await fc.assert(
     fc.asyncProperty(randomStatement, async (body) => {
-      const response = await answer('ExecuteStatement', body);
-      const time = await timeOf(() => answer('ExecuteStatement', body));
-      expect(time, JSON.stringify(body)).toBeLessThan(MILLISECONDS_MAX);
+      const execute = () => answer('ExecuteStatement', body);
+      const response = await execute();
+      await expectFastestRunWithin(MILLISECONDS_MAX, execute, JSON.stringify(body));
       expect([200, 400], JSON.stringify(body)).toContain(response.status);
       JSON.parse(new TextDecoder().decode(response.body));
       statuses.set(response.status, (statuses.get(response.status) ?? 0) + 1);

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
+import { expectFastestRunWithin } from '../support/fastest.ts';
 import { S, TestApi } from './helpers.ts';
 
 let api: TestApi;
@@ -40,14 +41,12 @@ test.each([
 
 test('[S7] the bounds of a BETWEEN are compared once, however often they are used', async () => {
   const bound = (last: string) => ({ B: btoa('a'.repeat(1_000_000) + last) });
-  const processorTime = async (times: number) => {
-    const before = process.cpuUsage();
-    await api.ok('Scan', {
-      TableName: 'tab',
-      FilterExpression: Array(times).fill('a BETWEEN :low AND :high').join(' OR '),
-      ExpressionAttributeValues: { ':low': bound('a'), ':high': bound('b') },
-    });
-    return process.cpuUsage(before).user / 1000;
+  const ExpressionAttributeValues = { ':low': bound('a'), ':high': bound('b') };
+  const scan = (times: number) => {
+    const FilterExpression = Array(times).fill('a BETWEEN :low AND :high').join(' OR ');
+    return api.ok('Scan', { TableName: 'tab', FilterExpression, ExpressionAttributeValues });
   };
-  expect((await processorTime(140)) - (await processorTime(1))).toBeLessThan(150);
+  const started = performance.now();
+  await scan(1);
+  await expectFastestRunWithin(performance.now() - started + 150, () => scan(140));
 });

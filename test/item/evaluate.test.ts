@@ -8,6 +8,7 @@ import {
   type Operand,
 } from '../../src/item/index.ts';
 import { includesEach, includesText, textOfBytes } from '../../src/item/search.ts';
+import { expectFastestRunWithin } from '../support/fastest.ts';
 import {
   condition as anyCondition,
   item as anyItem,
@@ -263,16 +264,15 @@ describe('search', () => {
   const includesBytes = (bytes: Uint8Array, part: Uint8Array) =>
     includesEach(textOfBytes(bytes), [textOfBytes(part)])[0];
 
-  test('[J2] a search in 400 KB takes linear time whatever is searched', () => {
+  test('[J2] a search in 400 KB takes linear time whatever is searched', async () => {
     const long = 'a'.repeat(400_000);
     for (const part of [
       `${'a'.repeat(200_000)}b`,
       `b${'a'.repeat(200_000)}`,
       'ab'.repeat(100_000),
     ]) {
-      const started = performance.now();
       expect(includesText(long, part)).toBe(false);
-      expect(performance.now() - started).toBeLessThan(500);
+      await expectFastestRunWithin(500, () => includesText(long, part));
     }
     expect(includesText(`${long}é${long}`, `a${'a'.repeat(1000)}é`)).toBe(true);
     const one = value({ S: long });

@@ -11,6 +11,7 @@ import {
   parseNumber,
   subtractNumbers,
 } from '../../src/item/index.ts';
+import { expectFastestRunWithin } from '../support/fastest.ts';
 import { number, numberText, runs } from './arbitraries.ts';
 
 // The reference has enough digits to be exact for any two numbers in the range.
@@ -146,7 +147,7 @@ describe('limits', () => {
     }
   });
 
-  test('[J2] worst-case texts take linear time', () => {
+  test('[J2] worst-case texts take linear time', async () => {
     const long = 400_000;
     for (const written of [
       '0'.repeat(long),
@@ -156,9 +157,7 @@ describe('limits', () => {
       `1e${'9'.repeat(long)}`,
       '1'.repeat(long),
     ]) {
-      const started = performance.now();
-      parseNumber(written);
-      expect(performance.now() - started).toBeLessThan(250);
+      await expectFastestRunWithin(250, () => parseNumber(written));
     }
   });
 });
@@ -218,12 +217,12 @@ describe('arithmetic', () => {
     expect(subtractNumbers(fine, tiny)).toEqual({ ok: false, message: UNDERFLOW });
   });
 
-  test('[DB8] numbers 255 powers of ten apart cost nothing', () => {
+  test('[DB8] numbers 255 powers of ten apart cost nothing', async () => {
     const large = canonical(parseNumber('1E125'));
     const small = canonical(parseNumber('1E-130'));
-    const started = performance.now();
-    for (let i = 0; i < 1000; i++) expect(addNumbers(large, small).ok).toBe(false);
-    expect(performance.now() - started).toBeLessThan(500);
+    await expectFastestRunWithin(500, () => {
+      for (let i = 0; i < 1000; i++) addNumbers(large, small);
+    });
     expect(addNumbers(large, small)).toEqual({ ok: false, message: TOO_PRECISE });
   });
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/bytes/index.ts';
 import { decodeStoredItem, encodeStoredItem, type Item } from '../../src/item/index.ts';
+import { expectFastestRunWithin } from '../support/fastest.ts';
 import { AWKWARD_NAMES, item as anyItem, runs } from './arbitraries.ts';
 import { item, nested, textOf } from './build.ts';
 
@@ -62,12 +63,11 @@ describe('stored items', () => {
     expect(stored.size).toBe(1 + 1 + 3);
   });
 
-  test('[J2] texts of nothing but backslashes and quotes take linear time', () => {
+  test('[J2] texts of nothing but backslashes and quotes take linear time', async () => {
     for (const unit of ['\\', '"', '\\"', '\\\\"']) {
       const one = item({ a: { S: unit.repeat(200_000 / unit.length) } });
-      const started = performance.now();
       expect(decodeStoredItem(encodeStoredItem(one).json)).toEqual(one);
-      expect(performance.now() - started).toBeLessThan(500);
+      await expectFastestRunWithin(500, () => decodeStoredItem(encodeStoredItem(one).json));
     }
   });
 

@@ -67,11 +67,36 @@ function encoded(condition: Condition, refersBack: boolean): Uint8Array {
   return writer.take();
 }
 
-/** Processor time, which other processes do not change, in milliseconds. */
-function processorMs(work: () => void): number {
-  const before = process.cpuUsage();
-  work();
-  return process.cpuUsage(before).user / 1000;
+/** Counts how often the code under test looks at an element of the arrays and maps that it is given. */
+class Visits {
+  count = 0;
+
+  array<T>(elements: T[]): T[] {
+    return new Proxy(elements, {
+      get: (target, key) => {
+        this.count++;
+        return Reflect.get(target, key);
+      },
+    });
+  }
+
+  value(one: AttributeValue): AttributeValue {
+    return new Proxy(one, {
+      get: (target, key) => {
+        if (key === 'type') this.count++;
+        return Reflect.get(target, key);
+      },
+    });
+  }
+
+  item(attributes: Item): Item {
+    const counted = new Map(attributes);
+    counted.get = (name) => {
+      this.count++;
+      return attributes.get(name);
+    };
+    return counted;
+  }
 }
 
 const LONG = 'a'.repeat(390_000);
@@ -266,40 +291,42 @@ describe('the work of updates and projections is bounded by the item', () => {
     for (let i = 0; i < 280; i++) list = { kind: 'list_append', first: list, second };
     return [{ kind: 'set', path: ['x'], value: list }];
   };
-  const set = given({ type: 'NS', value: times(60_000, String) });
-  const sets = times(400, (i) => [`s${i}`, value({ NS: ['59999', '70000'] })] as const);
 
-  test.each<[string, Item, Update, object]>([
-    [
-      '280 appends to a long list',
-      itemOf({ a: L(times(90_000, () => ({ type: 'NULL' }))) }),
-      appended(at('a'), given(L([N(1)]))),
-      { ok: true },
-    ],
-    [
-      '280 appends of a large map',
-      itemOf({ a: L([largeMap()]) }),
-      appended(at('a'), at('a')),
-      TOO_LARGE,
-    ],
-    [
-      'the deletion of a large set from 400 sets',
-      new Map(sets),
-      sets.map(([name]) => ({
-        kind: 'delete',
-        path: [name],
-        value: (set as { value: AttributeValue }).value,
-      })),
-      { ok: true },
-    ],
-  ])('[S7] %s', (_, item, update, result) => {
-    const ms = processorMs(() =>
-      expect(applyUpdate(update, item, new Map())).toMatchObject(result),
-    );
-    expect(ms).toBeLessThan(200);
+  // Work that is repeated for each action would visit more than five million elements in each of these tests.
+  const VISITS_MAX = 500_000;
+
+  test('[S7] 280 appends to a long list', () => {
+    const visits = new Visits();
+    const item = itemOf({ a: L(visits.array(times(90_000, () => ({ type: 'NULL' })))) });
+    const result = applyUpdate(appended(at('a'), given(L([N(1)]))), item, new Map());
+    expect(result.ok).toBe(true);
+    expect(visits.count).toBeLessThan(VISITS_MAX);
   });
 
-  test('[S7] 2 000 paths in 20 000 small items', () => {
+  test('[S7] 280 appends of a large map', () => {
+    const visits = new Visits();
+    const element = visits.value(N(1));
+    const map = new Map(times(20_000, (i) => [`k${i}`, element] as const));
+    const item = itemOf({ a: L([{ type: 'M', value: map }]) });
+    expect(applyUpdate(appended(at('a'), at('a')), item, new Map())).toMatchObject(TOO_LARGE);
+    expect(visits.count).toBeLessThan(VISITS_MAX);
+  });
+
+  test('[S7] the deletion of a large set from 400 sets', () => {
+    const visits = new Visits();
+    const set: AttributeValue = { type: 'NS', value: visits.array(times(60_000, String)) };
+    const item = new Map(times(400, (i) => [`s${i}`, value({ NS: ['59999', '70000'] })] as const));
+    const update: Update = [...item.keys()].map((name) => ({
+      kind: 'delete',
+      path: [name],
+      value: set,
+    }));
+    expect(applyUpdate(update, item, new Map()).ok).toBe(true);
+    expect(visits.count).toBeLessThan(VISITS_MAX);
+  });
+
+  test('[S7] 2 000 paths in a small item', () => {
+    const visits = new Visits();
     const paths = times(2_000, (i): Path => (i % 2 ? [`a${i}`] : ['l', i]));
     const item = itemOf({ a7: N(7), l: L([N(0), N(1)]), a3: N(3) });
     const [project, valuesIn] = [projector(paths), valuesAt(paths)];
@@ -308,8 +335,9 @@ describe('the work of updates and projections is bounded by the item', () => {
       ['a3', N(3)],
       ['a7', N(7)],
     ]);
-    const ms = processorMs(() => times(20_000, () => [project(item).size, valuesIn(item).length]));
-    expect(ms).toBeLessThan(500);
+    const counted = visits.item(new Map([...item, ['l', L(visits.array([N(0), N(1)]))]]));
+    expect([project(counted).size, valuesIn(counted).length]).toEqual([3, 3]);
+    expect(visits.count).toBeLessThan(50);
   });
 
   test('[S7] the values at many paths are those at each of them', () => {
