@@ -2,6 +2,7 @@ import type { ReplicaState } from '../engine/index.ts';
 import type { WriteAheadLog } from '../log/index.ts';
 import type { Buggify, Clock, Disk, Pace, Random } from '../ports/index.ts';
 import type { Config, Index, Message, ReplicaId, Term } from '../raft/index.ts';
+import type { Priorities } from './priorities.ts';
 import type { RecoveredLog } from './recovered-log.ts';
 import type { PieceReply, PieceRequest } from './snapshot-pieces.ts';
 import type { SnapshotWork } from './snapshot-work.ts';
@@ -44,6 +45,7 @@ export interface ReplicaHost {
   readonly random: Random;
   readonly disk: Disk;
   readonly log: WriteAheadLog;
+  readonly priorities: Priorities;
   readonly snapshotWork: SnapshotWork;
   /** For the snapshots that are sent and those that arrive. */
   readonly paceSnapshot: Pace;
@@ -87,8 +89,10 @@ export interface ReplicaOptions {
   readonly initialConfig: Config;
   /** See `RaftOptions`. */
   readonly contacts?: readonly ReplicaId[];
-  /** Whether this replica campaigns at once while the group is new, so that a new cluster does not wait for election timeouts. */
+  /** Whether this replica campaigns at once in a new group and after a start, so that the cluster does not wait for election timeouts. */
   readonly isPreferredLeader: boolean;
+  /** Whether the node needs the state of this replica also if it follows. It then never gives way to others (`Priorities`). */
+  readonly isUrgent?: boolean;
   /**
    * Whether the group sleeps when there is nothing to do. The node must then report lost and returned connections (raft/index.ts,
    * duty 8).

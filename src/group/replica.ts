@@ -4,7 +4,6 @@ import type { LogHardState } from '../log/index.ts';
 import { DiskError } from '../ports/index.ts';
 import {
   type Config,
-  type Entry,
   type Index,
   type Message,
   Raft,
@@ -15,11 +14,11 @@ import {
   type Term,
 } from '../raft/index.ts';
 import { Admission } from './admission.ts';
+import { Applier } from './applier.ts';
 import type { ApplySlice } from './apply-slice.ts';
 import { Backlog } from './backlog.ts';
 import { CatchUp } from './catch-up.ts';
 import { CONFIG_KEY, Compaction } from './compaction.ts';
-import { EntryPrefetch } from './entry-prefetch.ts';
 import { FollowerFlowControl } from './follower-flow-control.ts';
 import { electionCalls, type MemberPlan, nextMembership } from './membership.ts';
 import {
@@ -33,9 +32,9 @@ import { reconcile } from './reconcile.ts';
 import { isSnapshotAwaited } from './retention.ts';
 import type { PieceRequest } from './snapshot-pieces.ts';
 import { Snapshots } from './snapshots.ts';
-import type { StateMachine } from './state-machine.ts';
 import {
   APPEND_BYTES_MAX,
+  EARLY_CAMPAIGN_TICKS,
   ELECTION_TICKS,
   HEARTBEAT_TICKS,
   INFLIGHT_BYTES_MAX,
@@ -57,7 +56,6 @@ export class Replica {
   readonly #host: ReplicaHost;
   readonly #schedule: () => void;
   readonly #onBroken: (error: unknown) => void;
-  readonly #machine: StateMachine;
   readonly #state: ReplicaState;
   readonly #raft: Raft;
   readonly #proposals = new Proposals();
@@ -69,10 +67,10 @@ export class Replica {
   readonly #limits: ReplicaLimits;
   readonly #admission: Admission;
   readonly #backlog: Backlog;
-  readonly #prefetch: EntryPrefetch;
+  readonly #applier: Applier;
   readonly #flowControl: FollowerFlowControl;
-  readonly #skipped: readonly EntryName[];
-  #applying: Entry | undefined;
+  readonly #firstTerm: Term;
+  #earlyTicks = EARLY_CAMPAIGN_TICKS;
   #leads = false;
   #wasCurrent = false;
   #closed = false;
@@ -84,13 +82,10 @@ export class Replica {
     this.#host = host;
     this.#schedule = options.schedule;
     this.#onBroken = options.onBroken;
-    this.#machine = machine;
     this.#state = state;
     this.#limits = { ...LIMITS, ...options.limits };
     const { unappliedBytesMax } = this.#limits;
-    this.#skipped = options.skipped ?? [];
     this.#backlog = new Backlog(state);
-    this.#prefetch = new EntryPrefetch(state, machine, this.#backlog, options.schedule);
     this.#flowControl = new FollowerFlowControl(host.clock, ELECTION_TICKS);
     const backlog = this.#backlog;
     this.#admission = new Admission({ log: host.log, state, backlog, unappliedBytesMax });
@@ -127,7 +122,10 @@ export class Replica {
       canVote: config.incoming.length > 0,
       quarantine: options.quarantine,
       contacts: options.contacts,
+      isBusy: options.isUrgent ? undefined : () => host.priorities.isBusy,
     });
+    this.#firstTerm = this.#raft.term;
+    this.#applier = new Applier(options, this.#raft, backlog, this.#proposals);
     this.#reads = new Reads(1 + host.random.uint32());
     this.#isPreferredLeader = options.isPreferredLeader;
     this.#snapshots = new Snapshots(host, group, state);
@@ -211,6 +209,11 @@ export class Replica {
     return this.#closed;
   }
 
+  /** Whether the state lacks entries from before the start, and is about to get them. */
+  get isReplaying(): boolean {
+    return this.#applier.isReplaying;
+  }
+
   get hasPeers(): boolean {
     return this.#raft.config.incoming.length > 1;
   }
@@ -288,8 +291,10 @@ export class Replica {
   #step(message: Message): void {
     const taken = message.type === 'append-request' ? this.#admission.takes(message) : message;
     if (!taken) return;
+    const isAwakeLeader = this.isLeader && !this.#raft.isQuiesced;
     this.#raft.step(taken);
-    this.#schedule();
+    // The slower follower's acknowledgement usually leaves nothing to do.
+    if (!isAwakeLeader || !this.isLeader || this.#raft.hasReady()) this.#schedule();
   }
 
   tick(): void {
@@ -302,12 +307,13 @@ export class Replica {
   }
 
   #tick(): void {
-    this.campaignIfNew();
+    this.campaignEarly();
     if (this.#host.buggify('group: stand out of turn')) this.#raft.campaign();
     this.#raft.tick();
     this.#admission.tick(this.#raft.commit, this.#raft.lastIndex);
     this.#proposals.tick();
     this.#reads.tick();
+    this.#applier.tick();
     this.tickCompaction();
     this.#schedule();
   }
@@ -340,11 +346,18 @@ export class Replica {
     this.#schedule();
   }
 
-  /** Lets the preferred leader of a new group campaign at once, and at each tick until there is a leader. An only voter does when it opens. */
-  campaignIfNew(isOpening = false): void {
-    const { lastIndex, config } = this.#raft;
+  /**
+   * Lets the preferred leader campaign at once and at each tick, instead of waiting for an election timeout: in a new group until there is
+   * a leader, and for a short time after a start. Replicas that have a leader ignore it. An only voter campaigns when it opens.
+   */
+  campaignEarly(isOpening = false): void {
+    const { lastIndex, config, term, leader } = this.#raft;
+    // Another campaign would end an election that is still waiting for a slow disk.
+    if (leader !== 0 || term !== this.#firstTerm) this.#earlyTicks = 0;
+    const isEarly = this.#earlyTicks-- > 0 || lastIndex === 0;
     const isAlone = isOpening && config.incoming.length + config.outgoing.length === 1;
-    if (!(lastIndex === 0 ? this.#isPreferredLeader : isAlone) || this.leader !== 0) return;
+    if (leader !== 0 || !((isEarly && this.#isPreferredLeader) || (isAlone && lastIndex > 0)))
+      return;
     this.#raft.campaign();
     this.#schedule();
   }
@@ -456,7 +469,7 @@ export class Replica {
       try {
         for (const message of ready.messagesAfterWrite) this.#host.send(this.group, message);
         this.#raft.persisted(ready.writeNumber);
-        this.#schedule();
+        if (this.#raft.hasReady()) this.#schedule();
       } catch (error) {
         this.#break(error);
       }
@@ -468,35 +481,26 @@ export class Replica {
 
   /** The second half of a turn: applies committed entries, and answers proposals and reads. */
   applyCommitted(slice: ApplySlice): void {
-    if (this.#closed || this.#catchUp.isInstalling) return;
+    if (this.#closed) return;
     try {
-      this.#applyCommitted(slice);
+      if (!this.#catchUp.isInstalling) this.#applyCommitted(slice);
+      this.#applier.report();
     } catch (error) {
       this.#break(error);
     }
   }
 
   #applyCommitted(slice: ApplySlice): void {
-    let count = 0;
-    // If the memtables are full, applying continues after the next flush.
-    while (!this.#state.isFull && !slice.isOver) {
-      const entry = this.#backlog.first;
-      if (!entry || this.#prefetch.holds(entry)) break;
-      if (!this.#prepares(entry)) {
-        this.#backlog.take();
-        this.#applyEntry(entry);
-        count++;
-      }
-      slice.count();
-      if (this.#host.buggify('group: apply one entry a turn')) break;
+    let goesOn = false;
+    if (!this.#applier.givesWay || !this.#reads.isEmpty) {
+      this.#applier.apply(slice);
+      this.#reads.onApplied(this.#state.appliedIndex);
+      this.#compaction.afterApply();
+      goesOn = !this.#backlog.isEmpty && !this.#state.isFull;
+      if (!goesOn && !this.#admission.takesEntries) this.#reads.stopWaiting();
     }
-    if (count > 0) this.#raft.applied(this.#state.appliedIndex);
-    this.#reads.onApplied(this.#state.appliedIndex);
-    this.#compaction.afterApply();
     this.#announceLeading();
-    const goesOn = !this.#backlog.isEmpty && !this.#state.isFull;
-    if (!goesOn && !this.#admission.takesEntries) this.#reads.stopWaiting();
-    if ((goesOn && !this.#prefetch.isWaiting) || this.#raft.hasReady()) this.#schedule();
+    if ((goesOn && !this.#applier.waitsForDisk) || this.#raft.hasReady()) this.#schedule();
   }
 
   /** Makes everything that is applied durable in the engine, so that a restart has nothing to replay. */
@@ -511,7 +515,7 @@ export class Replica {
 
   /** The entry that the replica could not apply. Undefined if it works, or stopped for another reason. */
   get unappliable(): EntryName | undefined {
-    const entry = this.#applying;
+    const entry = this.#applier.failed;
     return entry && { group: this.group, index: entry.index, term: entry.term };
   }
 
@@ -551,6 +555,7 @@ export class Replica {
   close(): void {
     this.#closed = true;
     this.#backlog.clear();
+    this.#applier.report();
     this.#proposals.abandon();
     this.#reads.abandon();
     this.#snapshots.close();
@@ -558,41 +563,14 @@ export class Replica {
 
   /** Whether this replica has the committed entries or will have them in a moment. False if it needs a snapshot or is far behind. */
   get #isNearby(): boolean {
-    const isBorn = this.#raft.config.incoming.length > 0;
-    return (
-      isBorn && !this.#catchUp.awaitsSnapshot && !this.#reads.isBehind(this.#state.appliedIndex)
-    );
+    if (this.#raft.config.incoming.length === 0 || this.#catchUp.awaitsSnapshot) return false;
+    if (this.isReplaying && !this.isLeader) return false;
+    return !this.#reads.isBehind(this.#state.appliedIndex);
   }
 
   #announceLeading(): void {
     const isCurrent = this.isCurrent;
     if (isCurrent && !this.#wasCurrent) this.#host.onLeading();
     this.#wasCurrent = isCurrent;
-  }
-
-  #prepares(entry: Entry): boolean {
-    if (entry.kind !== 'normal' || this.#isSkipped(entry.index, entry.term)) return false;
-    this.#applying = entry;
-    const hasRead = this.#machine.prepare?.(entry.data, this.#state) ?? false;
-    this.#applying = undefined;
-    return hasRead;
-  }
-
-  #applyEntry(entry: Entry): void {
-    const { index, term } = entry;
-    if (entry.kind !== 'normal' || this.#isSkipped(index, term)) {
-      this.#state.apply(index, term, []);
-      return;
-    }
-    this.#applying = entry;
-    const { writes, result } = this.#machine.apply(entry.data, this.#state);
-    this.#applying = undefined;
-    this.#state.apply(index, term, writes);
-    this.#proposals.applied(index, term, result);
-  }
-
-  #isSkipped(index: Index, term: Term): boolean {
-    if (this.#skipped.length === 0) return false;
-    return this.#skipped.some((entry) => entry.index === index && entry.term === term);
   }
 }

@@ -4,6 +4,8 @@
 export const TICK_MS = 100;
 export const ELECTION_TICKS = 10;
 export const HEARTBEAT_TICKS = 2;
+/** For so long after a start, a preferred leader does not wait for its election timeout. Its peers may start a little later. */
+export const EARLY_CAMPAIGN_TICKS = 3 * ELECTION_TICKS;
 /** A group that has had nothing to do for a second sleeps. Waking it costs a few messages. */
 export const QUIESCE_TICKS = 10;
 

@@ -1,7 +1,7 @@
 import { budgetsOf } from '../budgets/index.ts';
 import type { ClusterMap } from '../controller/index.ts';
 import { damageText, type ReplicaStates } from '../engine/index.ts';
-import type { Replica } from '../group/index.ts';
+import { Priorities, type Replica } from '../group/index.ts';
 import type { WriteAheadLog } from '../log/index.ts';
 import { NEVER } from '../ports/index.ts';
 import { Peers, PROTOCOL_VERSION, type Progress } from '../wire/index.ts';
@@ -144,9 +144,11 @@ export class Parts {
       },
       cluster,
     );
+    const priorities = new Priorities(states.budget, buggify);
     this.turn = new Turn({
       clock,
       log,
+      priorities,
       afterApply: owner.afterApply,
       flushPeers: () => this.peers.flush(),
     });
@@ -160,6 +162,7 @@ export class Parts {
     this.replicas = new Replicas({
       host: replicaHost(options, {
         log,
+        priorities,
         askForPiece: (node, piece) => this.services.askForPiece(node, piece),
         nodeOf: (group, replica) => this.replicas.nodeOf(group, replica),
         send: (group, message) => {

@@ -4,7 +4,10 @@ import { type ReplicaHost, SnapshotWork } from '../group/index.ts';
 import { NEVER } from '../ports/index.ts';
 import type { NodeOptions } from './options.ts';
 
-type NodeParts = Pick<ReplicaHost, 'log' | 'send' | 'onLeading' | 'nodeOf' | 'askForPiece'>;
+type NodeParts = Pick<
+  ReplicaHost,
+  'log' | 'priorities' | 'send' | 'onLeading' | 'nodeOf' | 'askForPiece'
+>;
 
 /** Everything that the replicas of a node share. */
 export function replicaHost(options: NodeOptions, parts: NodeParts): ReplicaHost {

@@ -42,6 +42,7 @@ export const BUGGIFY_SITES = [
   'router: a commit comes late',
   'node: a read waits long for its turn',
   'router: items are prepared singly',
+  'group: the node is busy',
 ] as const;
 
 export type BuggifySite = (typeof BUGGIFY_SITES)[number];

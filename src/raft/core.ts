@@ -241,6 +241,11 @@ export class Core {
     return index;
   }
 
+  /** See `RaftOptions.isBusy`. */
+  get isBusy(): boolean {
+    return this.options.isBusy?.() ?? false;
+  }
+
   /** The leader of the current term as far as this replica knows, or 0. */
   get leader(): ReplicaId {
     if (this.#role.name === 'leader') return this.id;
@@ -295,6 +300,8 @@ export class Core {
     if (from === 0) {
       this.readStates.push({ context, index, rejected });
     } else {
+      const progress = this.#role.name === 'leader' && this.#role.progressOf.get(from);
+      if (progress) progress.readIndex = Math.max(progress.readIndex, index);
       this.send({
         type: 'read-index-response',
         from: this.id,

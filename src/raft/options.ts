@@ -69,6 +69,11 @@ export interface RaftOptions {
    * its group may sleep. By default there are none.
    */
   readonly contacts?: readonly ReplicaId[] | undefined;
+  /**
+   * While it returns true, the replica saves the host work that no proposal or read waits for. Followers learn a new commit index with
+   * the next append or heartbeat, and the commit index in the hard state lags. By default the host is never busy.
+   */
+  readonly isBusy?: (() => boolean) | undefined;
 }
 
 interface Rule {

@@ -36,6 +36,8 @@ export class Progress {
   moved = false;
   /** The highest commit index that the follower was told. */
   commitSent: Index = 0;
+  /** The highest read index that the follower was told. Its reads wait until it knows that this is committed. */
+  readIndex: Index = 0;
   /** Ticks since the last message from the follower. */
   silentTicks = 0;
   /** The last read round that the follower has confirmed by a response to a heartbeat (R6). */

@@ -15,6 +15,8 @@ export function confirmRound(core: Core, role: LeaderRole): boolean {
   if (reached < current) return false;
   const { index, reads } = role.reads.confirm();
   for (const read of reads) core.answerRead(read.from, read.context, index, false);
+  // A busy leader has not told its followers of the commit index yet.
+  if (core.isBusy) role.sendDue = true;
   return true;
 }
 

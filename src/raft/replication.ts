@@ -60,10 +60,14 @@ function replicate(core: Core, progress: Progress): void {
     sent = true;
   }
   if (!sent && progress.poke) sendAppend(core, progress, progress.next);
-  // Usually, a new commit index is sent with the next append or heartbeat. If everything is committed, there may be no append for a
-  // long time. The index is then sent alone, so that followers can serve reads early.
-  else if (!sent && log.commit === log.lastIndex) noticeCommit(core, progress);
+  else if (!sent && needsNotice(core, progress)) noticeCommit(core, progress);
   progress.poke = false;
+}
+
+// Usually, a new commit index is sent with the next append or heartbeat. If everything is committed, there may be no append for a
+// long time. The index is then sent alone, so that followers can serve reads early. A busy leader does so only for a read that waits.
+function needsNotice(core: Core, { commitSent, readIndex }: Progress): boolean {
+  return core.log.commit === core.log.lastIndex && (commitSent < readIndex || !core.isBusy);
 }
 
 /** Tells a follower how far it may commit, unless it knows already. */
@@ -237,7 +241,8 @@ function handleAcknowledgement(
     });
   }
   const moved = progress.acknowledged(index);
-  role.sendDue = true;
+  const hasAll = progress.state === 'replicate' && progress.next > log.lastIndex;
+  if (!hasAll || needsNotice(core, progress)) role.sendDue = true;
   if (progress.state === 'probe') {
     if (progress.match === index) progress.becomeReplicate();
   } else if (progress.state === 'snapshot') {

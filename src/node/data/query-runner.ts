@@ -201,6 +201,7 @@ export class QueryRunner {
    * there is.
    */
   #isLeftAlone(replica: Replica): boolean {
+    if (replica.isReplaying) return false;
     const now = this.#clock.monotonic();
     const since = this.#caughtUp.get(replica) ?? now;
     if (since !== true) this.#caughtUp.set(replica, since);

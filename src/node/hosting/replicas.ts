@@ -235,8 +235,10 @@ export class Replicas {
     if (this.#closed) return;
     await this.#clearOthers();
     // The members of all groups are known before the first replica runs. The controller's replica comes last, because it brings maps, which
-    // must find the others open.
-    const groups = [...this.#roster.groups].sort((a, b) => (b.id > 0 ? 1 : 0) - (a.id > 0 ? 1 : 0));
+    // must find the others open. The preferred leaders come first, so that the followers give way to their replay.
+    const rankOf = ({ id, replicas }: GroupRecord) =>
+      id === CONTROLLER_GROUP ? 2 : Number(replicas[0]?.node !== this.#options.self);
+    const groups = [...this.#roster.groups].sort((a, b) => rankOf(a) - rankOf(b));
     for (const group of groups) await this.#whenRoom(() => this.#openGroup(group));
   }
 
@@ -423,6 +425,7 @@ export class Replicas {
       contacts: group.replicas.map(({ replica }) => replica),
       quiesces: true,
       isPreferredLeader: group.replicas[0] === mine,
+      isUrgent: group.id === CONTROLLER_GROUP,
       machine,
       state,
       quarantine: quarantined?.times ?? 0,
@@ -432,7 +435,7 @@ export class Replicas {
     if (machine instanceof ControllerMachine) this.#controller = { replica, machine };
     else this.#data.set(group.id, { replica, machine });
     schedule(replica);
-    replica.campaignIfNew(true);
+    replica.campaignEarly(true);
   }
 }
 

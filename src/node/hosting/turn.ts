@@ -1,4 +1,4 @@
-import { ApplySlice, type Replica } from '../../group/index.ts';
+import { ApplySlice, type Priorities, type Replica } from '../../group/index.ts';
 import type { WriteAheadLog } from '../../log/index.ts';
 import type { Clock } from '../../ports/index.ts';
 
@@ -11,6 +11,7 @@ const HOLD_MS_MAX = 1;
 export interface TurnOptions {
   readonly clock: Clock;
   readonly log: WriteAheadLog;
+  readonly priorities: Priorities;
   /** Called with replicas that may have applied entries. */
   readonly afterApply: (replicas: readonly Replica[]) => void;
   /** Sends the messages that were collected for the other nodes. */
@@ -91,8 +92,15 @@ export class Turn {
     this.#armed = true;
     const due = [...this.#due];
     this.#due.clear();
-    for (const replica of due) replica.collect();
-    this.#options.log.flush();
+    const { log, priorities } = this.#options;
+    let writers = 0;
+    for (const replica of due) {
+      const { queuedBytes } = log;
+      replica.collect();
+      if (log.queuedBytes > queuedBytes) writers++;
+    }
+    priorities.countTurn(writers);
+    log.flush();
     this.#apply(due);
     if (due.length > 0) this.#options.afterApply(due);
     this.#options.flushPeers();

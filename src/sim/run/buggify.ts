@@ -45,6 +45,7 @@ const ONCE_IN: Readonly<Record<BuggifySite, number>> = {
   'router: a commit comes late': 4,
   'node: a read waits long for its turn': 4,
   'router: items are prepared singly': 10,
+  'group: the node is busy': 40,
 };
 
 /** The places that a world has switched on, and how often each had its effect. */

@@ -1,6 +1,7 @@
 import { BackgroundBudget } from '../../../src/budgets/index.ts';
 import { type MemoryEngine, openReplicaStates } from '../../../src/engine/index.ts';
 import {
+  Priorities,
   Replica,
   type ReplicaHost,
   readRecovered,
@@ -66,9 +67,14 @@ export class GroupServer {
     const state = await states.open(id);
     const found = replicas.get(id);
     const { clock } = process;
-    const turn = new Turn({ clock, log, afterApply: () => {}, flushPeers: () => {} });
+    const priorities = new Priorities(states.budget, NEVER);
+    const turn = new Turn({ clock, log, priorities, afterApply: () => {}, flushPeers: () => {} });
     const replica: Replica = new Replica({
-      host: { ...hostOf(options, log, random), onLeading: () => options.onLeading(replica) },
+      host: {
+        ...hostOf(options, log, random),
+        priorities,
+        onLeading: () => options.onLeading(replica),
+      },
       schedule: () => turn.schedule(replica),
       onBroken: (error) => process.fail(error),
       group: GROUP,
@@ -137,7 +143,7 @@ function hostOf(
   options: GroupServerOptions,
   log: WriteAheadLog,
   random: SimRandom,
-): Omit<ReplicaHost, 'onLeading'> {
+): Omit<ReplicaHost, 'onLeading' | 'priorities'> {
   const { process, disk } = options;
   const { clock } = process;
   const budget = new BackgroundBudget(clock);
