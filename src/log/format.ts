@@ -33,6 +33,9 @@ import type { LogEntry } from './types.ts';
  *
  * The first batch of a segment begins with a RANGE and a HARD_STATE for every replica. The segments before it can therefore be
  * deleted, and entries that were lost with a missing segment are noticed.
+ *
+ * A spare segment begins with a mark, which the first batch overwrites: another magic u32 · the seed u32. A start need not search such
+ * a segment for batches. The mark is optional, and builds that do not know it take it for old data.
  */
 
 /**
@@ -41,6 +44,7 @@ import type { LogEntry } from './types.ts';
  */
 export const ALIGNMENT = 512;
 export const BATCH_MAGIC = 0x464c_5432;
+const SPARE_MAGIC = 0x464c_5453;
 export const BATCH_HEADER_BYTES = 36;
 export const RECORD_HEADER_BYTES = 40;
 export const ENTRY_HEADER_BYTES = 5;
@@ -88,6 +92,15 @@ export function segmentSeed({ generation, salt }: SegmentName): number {
   view.setUint32(0, generation);
   view.setUint32(4, salt);
   return crc32c(bytes);
+}
+
+/** Returns the first sector of a spare segment. */
+export function spareMark(name: SegmentName): Uint8Array {
+  const bytes = new Uint8Array(ALIGNMENT);
+  const view = new DataView(bytes.buffer);
+  view.setUint32(0, SPARE_MAGIC);
+  view.setUint32(4, segmentSeed(name));
+  return bytes;
 }
 
 export function setUint64(view: DataView, at: number, value: number): void {

@@ -1,3 +1,4 @@
+import { compareBytes } from '../bytes/index.ts';
 import type { Disk, DiskFile } from '../ports/index.ts';
 import { Chunk, type LogRecord } from './chunk.ts';
 import {
@@ -7,6 +8,7 @@ import {
   type SegmentName,
   segmentFile,
   segmentSeed,
+  spareMark,
 } from './format.ts';
 
 /** A batch whose checksums are all valid. */
@@ -28,6 +30,8 @@ export interface DamagedBatch extends Batch {
 }
 
 const CHUNK_BYTES = 2 * 1024 * 1024;
+/** A spare segment is searched this far. If the disk has lost the write of a first batch of the usual size, the second one is found. */
+const SPARE_SEARCH_BYTES = 3 * CHUNK_BYTES;
 
 /** Reads a segment from the disk in chunks, so that a log is never in memory as a whole. */
 export class SegmentReader {
@@ -36,11 +40,19 @@ export class SegmentReader {
   readonly #file: DiskFile;
   readonly #generation: number;
   readonly #seed: number;
+  readonly #isSpare: boolean;
   /** Each chunk overwrites the one before. New memory for each would cost page faults and full garbage collections. */
   #buffer = new Uint8Array(0);
   #chunk: Chunk;
 
-  private constructor(path: string, file: DiskFile, size: number, name: SegmentName) {
+  private constructor(
+    path: string,
+    file: DiskFile,
+    size: number,
+    name: SegmentName,
+    isSpare: boolean,
+  ) {
+    this.#isSpare = isSpare;
     this.path = path;
     this.size = size;
     this.#file = file;
@@ -52,7 +64,8 @@ export class SegmentReader {
   static async open(disk: Disk, directory: string, name: SegmentName): Promise<SegmentReader> {
     const path = `${directory}/${segmentFile(name)}`;
     const file = await disk.open(path);
-    return new SegmentReader(path, file, await file.size(), name);
+    const isSpare = compareBytes(await file.read(0, ALIGNMENT), spareMark(name)) === 0;
+    return new SegmentReader(path, file, await file.size(), name, isSpare);
   }
 
   close(): Promise<void> {
@@ -88,7 +101,8 @@ export class SegmentReader {
 
   /** Returns the first intact batch at or after `offset`. */
   async find(offset: number): Promise<Batch | undefined> {
-    for (let at = aligned(offset); at + BATCH_HEADER_BYTES <= this.size; at += ALIGNMENT) {
+    const end = this.#isSpare && offset === 0 ? Math.min(this.size, SPARE_SEARCH_BYTES) : this.size;
+    for (let at = aligned(offset); at + BATCH_HEADER_BYTES <= end; at += ALIGNMENT) {
       if (!this.#chunk.covers(at, at + BATCH_HEADER_BYTES)) {
         await this.#cover(at, at + BATCH_HEADER_BYTES);
       }

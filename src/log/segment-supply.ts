@@ -68,7 +68,7 @@ export class SegmentSupply {
       return;
     }
     if (segment.capacity === segmentBytes) {
-      this.#accept(segment);
+      await this.#accept(segment);
       return;
     }
     // The first segment is short and is not reused.
@@ -82,7 +82,7 @@ export class SegmentSupply {
     const { files, segmentBytes } = this.#options;
     try {
       const made = await files.create(this.#newName(), segmentBytes, needed, isUrgent);
-      if (made) this.#accept(made);
+      if (made) await this.#accept(made);
     } catch (error) {
       if (!isFull(error)) throw error;
       this.#isDiskFull = true;
@@ -106,7 +106,8 @@ export class SegmentSupply {
     for (const { file } of this.#spares) await file.close();
   }
 
-  #accept(segment: OpenSegment): void {
+  async #accept(segment: OpenSegment): Promise<void> {
+    await this.#options.files.markSpare(segment);
     this.#spares.push(segment);
     this.#isDiskFull = false;
     this.#nextGeneration++;

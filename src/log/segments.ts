@@ -1,5 +1,5 @@
-import type { Disk, DiskFile } from '../ports/index.ts';
-import { type SegmentName, segmentFile, segmentSeed } from './format.ts';
+import { type Disk, DiskError, type DiskFile } from '../ports/index.ts';
+import { type SegmentName, segmentFile, segmentSeed, spareMark } from './format.ts';
 
 /** A segment that is open for writing. */
 export interface OpenSegment {
@@ -84,6 +84,15 @@ export class SegmentFiles {
     await file.close();
     await this.disk.syncDirectory(this.#directory);
     return this.open(name);
+  }
+
+  /** Marks a segment without batches as such. A file system that never writes in place may have no room for that. */
+  async markSpare({ name, file }: OpenSegment): Promise<void> {
+    try {
+      await file.write(0, spareMark(name));
+    } catch (error) {
+      if (!(error instanceof DiskError && error.code === 'full')) throw error;
+    }
   }
 
   /** Gives a segment that is not needed any more a new name, which makes its content invalid. */

@@ -125,3 +125,46 @@ describe('the end of the log after a crash', () => {
     expect(found).toBeGreaterThan(3);
   });
 });
+
+describe('a spare segment', () => {
+  const segmentBytes = 16 * 1024 * 1024;
+
+  async function withSpare() {
+    const disk = new MemoryDisk();
+    const { log } = await opened(disk, { segmentBytes });
+    await written(log, 1, entries(1, 1, 1));
+    while (!log.isPrepared) await settle();
+    return { disk, log, spare: (await segmentsOf(disk))[1] as string };
+  }
+
+  it('is not read to its end by a start, unless it has no mark', async () => {
+    const { disk, log, spare } = await withSpare();
+    await log.close();
+    const readsOf = async (copy: MemoryDisk) => {
+      let reads = 0;
+      copy.fault = ({ kind, path }) => {
+        if (kind === 'read' && path === spare) reads++;
+        return undefined;
+      };
+      expect((await opened(copy, { segmentBytes })).damage).toEqual([]);
+      return reads;
+    };
+    const unmarked = await copied(disk, (bytes, path) => (path === spare ? bytes.fill(0) : bytes));
+    // Each read has 2 MiB.
+    expect((await readsOf(unmarked)) - (await readsOf(disk))).toBe((16 - 6) / 2);
+  });
+
+  it('[L2] shows damage if the disk has lost the write that replaced its mark', async () => {
+    const { disk, log, spare } = await withSpare();
+    const mark = disk.content(spare).slice(0, 512);
+    let index = 2;
+    for (; log.liveSegments < 2; index++) await written(log, 1, entries(index, index, 1, 500_000));
+    await written(log, 1, entries(index, index, 1));
+    await log.close();
+    const lost = await copied(disk, (bytes, path) => {
+      if (path === spare) bytes.set(mark);
+      return bytes;
+    });
+    expect((await opened(lost, { segmentBytes })).damage).not.toEqual([]);
+  });
+});
