@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest';
+import type { Replica } from '../../src/group/index.ts';
+import type { World } from '../../src/sim/index.ts';
+import { createTable, formedWorld, get, nodeOf, put, routerOf } from '../support/world.ts';
+
+const NODES = ['n1', 'n2', 'n3'];
+
+const dataReplicas = (world: World, name: string): Replica[] =>
+  [...(world.machine(name).node?.replicas.allData() ?? [])].map(({ replica }) => replica);
+
+test('[R6] [D2] on busy nodes, reads do not wait for a tick, and followers lag for less than half a second', async () => {
+  const world = await formedWorld(1, { buggify: (site) => site === 'group: the node is busy' });
+  const table = await createTable(world, 'tab');
+  const read = (via: string, key: string, consistent: boolean) =>
+    world.settle(get(routerOf(world, via), table, key, consistent));
+  const write = (key: string) => world.settle(put(routerOf(world, 'n1'), table, key, key));
+  await world.run(500);
+  for (let i = 0; i < 20; i++) {
+    const began = world.time.now;
+    await write(`a${i}`);
+    expect(await read('n1', `a${i}`, false)).toBe(`a${i}`);
+    for (const via of NODES) expect(await read(via, `a${i}`, true)).toBe(`a${i}`);
+    expect(world.time.now - began).toBeLessThan(30);
+  }
+  let stale = 0;
+  for (let i = 0; i < 20; i++) {
+    await write(`b${i}`);
+    await world.run(20);
+    if ((await read('n2', `b${i}`, false)) === undefined) stale++;
+    await world.run(450);
+    for (const via of NODES) expect(await read(via, `b${i}`, false)).toBe(`b${i}`);
+  }
+  expect(stale).toBeGreaterThan(0);
+});
+
+test('[F2] after a crash of all nodes, the preferred leaders are elected at once and replay their logs first', async () => {
+  const world = await formedWorld(2);
+  const table = await createTable(world, 'tab');
+  const keys = Array.from({ length: 1_500 }, (_, i) => `i${i}`);
+  await world.settle(Promise.all(keys.map((key) => put(routerOf(world, 'n1'), table, key, key))));
+  // A log has the commit index of the write before its last one.
+  for (const key of keys.slice(0, 30))
+    await world.settle(put(routerOf(world, 'n1'), table, key, key));
+  await world.run(500);
+  world.powerOff(...NODES);
+  const began = world.time.now;
+  world.launch(...NODES);
+  for (const name of NODES) world.machine(name).limitCache(10_000, 5);
+  await world.until(() => world.isReady, 10_000);
+  expect(world.time.now - began).toBeLessThan(500);
+  for (const name of NODES) {
+    const { replicas } = nodeOf(world, name);
+    const isPreferred = ({ group, id }: Replica) => replicas.preferredLeader(group) === id;
+    expect(dataReplicas(world, name).every((one) => one.isLeader === isPreferred(one))).toBe(true);
+  }
+  await world.until(() => dataReplicas(world, 'n1').some((one) => one.isCurrent), 10_000);
+  for (const { isLeader, state } of dataReplicas(world, 'n1')) {
+    if (!isLeader) expect(state.appliedIndex).toBeLessThan(100);
+  }
+  // The followers send these reads to their leaders.
+  for (const key of keys.slice(-10)) {
+    expect(await world.settle(get(routerOf(world, 'n1'), table, key, false))).toBe(key);
+  }
+  await world.until(
+    () => NODES.every((name) => dataReplicas(world, name).every((one) => !one.isReplaying)),
+    10_000,
+  );
+}, 60_000);
+
+test('[R3] a preferred leader that restarts does not depose the leader of its time away', async () => {
+  const world = await formedWorld(3);
+  await createTable(world, 'tab');
+  world.kill('n1');
+  await world.run(5_000);
+  const terms = () => dataReplicas(world, 'n2').map(({ term }) => term);
+  const before = terms();
+  await world.start('n1');
+  await world.until(() => dataReplicas(world, 'n1').every(({ leader }) => leader !== 0), 10_000);
+  expect(terms()).toEqual(before);
+});
