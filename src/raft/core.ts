@@ -102,6 +102,8 @@ export class Core {
   logReset: LogPosition | undefined;
   /** The hard state that was last returned by a ready. */
   hardStateOut: HardState;
+  /** Whether there was a tick since then. A busy host gets a new commit index to write only once a tick. */
+  isCommitDue = true;
 
   #role: RoleState = { name: 'follower', leader: 0 };
   #canVote: boolean;

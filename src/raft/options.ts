@@ -71,7 +71,7 @@ export interface RaftOptions {
   readonly contacts?: readonly ReplicaId[] | undefined;
   /**
    * While it returns true, the replica saves the host work that no proposal or read waits for. Followers learn a new commit index with
-   * the next append or heartbeat, and the commit index in the hard state lags. By default the host is never busy.
+   * the next append or heartbeat, and the hard state gets it once a tick. By default the host is never busy.
    */
   readonly isBusy?: (() => boolean) | undefined;
 }

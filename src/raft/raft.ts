@@ -73,6 +73,7 @@ export class Raft {
   tick(): void {
     const { role, quiesced } = this.#core;
     if (quiesced) return;
+    this.#core.isCommitDue = true;
     if (role.name === 'leader') tickLeader(this.#core, role);
     else tickElection(this.#core);
   }

@@ -5,8 +5,6 @@ import { sendAppends } from './replication.ts';
 import type { Entry, Message, Ready } from './types.ts';
 
 const NOTHING: readonly never[] = [];
-/** On a busy host, a write has the commit index once in so many entries. */
-const BUSY_COMMIT_STEP = 32;
 
 export function hasReady(core: Core): boolean {
   const { log, role } = core;
@@ -54,10 +52,11 @@ export function takeReady(core: Core): Ready {
     if (
       term !== hardStateOut.term ||
       vote !== hardStateOut.vote ||
-      log.commit - hardStateOut.commit >= (core.isBusy ? BUSY_COMMIT_STEP : 1)
+      (log.commit !== hardStateOut.commit && (core.isCommitDue || !core.isBusy))
     ) {
       hardState = { term, vote, commit: log.commit };
       core.hardStateOut = hardState;
+      core.isCommitDue = false;
     }
     entries = log.takeUnwritten();
     core.logReset = undefined;

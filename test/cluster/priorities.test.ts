@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { utf8 } from '../../src/bytes/index.ts';
+import { handle } from '../../src/dynamodb/index.ts';
 import type { Replica } from '../../src/group/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { createTable, formedWorld, get, nodeOf, put, routerOf } from '../support/world.ts';
@@ -31,6 +33,26 @@ test('[R6] [D2] on busy nodes, reads do not wait for a tick, and followers lag f
     for (const via of NODES) expect(await read(via, `b${i}`, false)).toBe(`b${i}`);
   }
   expect(stale).toBeGreaterThan(0);
+});
+
+test('[T4] on busy nodes, a read that waits for a lock on a follower does not wait for a tick', async () => {
+  const world = await formedWorld(4, { buggify: (site) => site === 'group: the node is busy' });
+  const table = await createTable(world, 'tab');
+  const context = { database: routerOf(world, 'n1'), address: 'a:1' };
+  await world.run(500);
+  for (let i = 0; i < 10; i++) {
+    const keys = ['a', 'b', 'c', 'd'].map((key) => `${key}${i}`);
+    const TransactItems = keys.map((key) => ({
+      Put: { TableName: 'tab', Item: { pk: { S: key }, v: { S: key } } },
+    }));
+    const body = utf8(JSON.stringify({ TransactItems }));
+    await world.settle(handle({ target: 'DynamoDB_20120810.TransactWriteItems', body }, context));
+    const began = world.time.now;
+    const reads = keys.map((key) => get(context.database, table, key, i % 2 === 0));
+    expect(await world.settle(Promise.all(reads))).toEqual(keys);
+    expect(world.time.now - began).toBeLessThan(30);
+  }
+  expect(nodeOf(world, 'n1').locks.counts.waits).toBeGreaterThan(0);
 });
 
 test('[F2] after a crash of all nodes, the preferred leaders are elected at once and replay their logs first', async () => {

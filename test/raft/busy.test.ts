@@ -39,16 +39,17 @@ test.each([[[1, 2, 3]], [[1, 2, 3, 4, 5]]])(
   },
 );
 
-test('[R1] a busy replica writes its commit index now and then, and its vote always', () => {
+test('[R1] a busy replica writes its commit index once a tick, and its vote always', () => {
   const { cluster, leader } = busyCluster();
   const written = new Set<number>();
   for (let i = 0; i < 100; i++) {
     cluster.propose(1, `${i}`);
     cluster.settle();
-    written.add(cluster.replica(1).disk.hardState.commit);
+    if (i % 25 === 23) cluster.pass(1);
+    if (i >= 24) written.add(cluster.replica(1).disk.hardState.commit);
   }
   expect(written.size).toBe(4);
-  expect(leader.commit - Math.max(...written)).toBeLessThanOrEqual(32);
+  expect(Math.max(...written)).toBe(leader.commit - 1);
   leader.transferLeader(2);
   cluster.settle();
   expect(cluster.replica(3).disk.hardState).toMatchObject({ term: 2, vote: 2 });

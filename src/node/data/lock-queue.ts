@@ -1,4 +1,5 @@
 import { nameOf } from '../../bytes/index.ts';
+import type { Replica } from '../../group/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import type { Buggify, Clock, Timer } from '../../ports/index.ts';
 import {
@@ -24,6 +25,8 @@ const WAIT_MS = 1_000;
  */
 const YOUNGER_MS = 10;
 const PATIENCE_MS = 500;
+/** A follower asks its leader for new entries so often while reads wait, in milliseconds. */
+const ASK_MS = 5;
 /** A waiting request counts as at least this large. */
 const WAITER_BYTES = 16 * 1024;
 
@@ -40,7 +43,7 @@ export interface LockCounts {
 export interface LockQueueOptions {
   readonly ledger: LedgerView;
   readonly answersFor: (place: StoragePlace) => boolean;
-  readonly replica: { readonly isLeader: boolean; readonly isClosed: boolean };
+  readonly replica: Pick<Replica, 'isLeader' | 'isClosed' | 'confirmRead'>;
   readonly clock: Clock;
   readonly buggify: Buggify;
   readonly counts: LockCounts;
@@ -89,6 +92,7 @@ export class LockQueue {
   /** The highest age of a transaction that came here. */
   #age = 0;
   #isDue = false;
+  #isAsking = false;
   #timer: Timer | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
 
@@ -228,6 +232,7 @@ export class LockQueue {
       for (const holder of holders) this.#press(holder, undefined);
       if (this.#stays(waiter, holders.length === 0, waiter.read)) this.#reads.push(waiter);
     }
+    if (this.#reads.length > 0 && !replica.isLeader) this.#askLeader();
     const wanted = new Set<string>();
     for (const waiter of this.#writes.splice(0)) {
       const isNext = this.#isFree(waiter) && !waiter.names.some((name) => wanted.has(name));
@@ -237,6 +242,18 @@ export class LockQueue {
       this.#writes.push(waiter);
       for (const name of waiter.names) wanted.add(name);
     }
+  }
+
+  /** On a busy node, only a read index makes a follower apply the entry that frees a lock at once (`Priorities`). */
+  #askLeader(): void {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    const { clock, replica } = this.#options;
+    const done = () => {
+      this.#isAsking = false;
+      this.#wake();
+    };
+    clock.after(ASK_MS, () => (this.#reads.length > 0 ? replica.confirmRead(done) : done()));
   }
 
   /** Lets a waiter go or answers it, unless it has to stay. */
