@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { sleep } from '../../proc.ts';
 import { giveUp, run } from '../../processes.ts';
@@ -84,17 +85,29 @@ export async function restartCold({ stage }: Scene, by: 'SIGKILL' | 'SIGTERM'): 
   for (const node of cluster.nodes) cluster.startNode(node);
   await Promise.all(
     cluster.nodes.map(async ({ name, port }) => {
+      const pause = () => {
+        if (performance.now() - began > GIVE_UP_MS) giveUp(`${name} does not serve again`);
+        return sleep(POLL_MS);
+      };
+      // Requests that are refused would take a tenth of the processors from the nodes.
+      while (!(await listens(port))) await pause();
       for (const key of keys) {
         const read = { TableName: settings.table, Key: { pk: { S: key } }, ConsistentRead: true };
-        while ((await ask(port, 'GetItem', read).catch(() => undefined))?.status !== 200) {
-          if (performance.now() - began > GIVE_UP_MS) giveUp(`${name} does not serve again`);
-          await sleep(POLL_MS);
-        }
+        while ((await ask(port, 'GetItem', read).catch(() => undefined))?.status !== 200)
+          await pause();
       }
       progress(`${name} serves all ${keys.length} shards`);
     }),
   );
   return (performance.now() - began) / 1000;
+}
+
+function listens(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1');
+    socket.once('connect', () => socket.destroy()).once('close', (hadError) => resolve(!hadError));
+    socket.on('error', () => {});
+  });
 }
 
 export function print(what: string, ...figures: readonly string[]): void {
