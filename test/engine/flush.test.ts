@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { utf8, utf8Text } from '../../src/bytes/index.ts';
+import { sealedRecord } from '../../src/engine/flush.ts';
 import {
+  CacheModel,
   MemoryEngine,
   openReplicaStates,
   type Reader,
@@ -46,6 +48,12 @@ function heldEngine() {
     return promise;
   };
   return { engine, step, settled };
+}
+
+/** Refuses one commit, when the seal of replica 1 exists and a part of the sealed writes was applied. */
+function failAfterSeal(engine: MemoryEngine): void {
+  let commits = 0;
+  engine.fault = () => (sealedRecord(engine, 1) && ++commits === 2 ? 'full' : undefined);
 }
 
 /** Twenty keys at index 1. At index 2, all of them are changed and one is deleted. One value takes several pieces. */
@@ -174,9 +182,7 @@ describe('a flush that takes its time', () => {
       const states = openReplicaStates(engine, SMALL);
       const state = await settled(states.open(1));
       state.apply(1, 1, BEFORE);
-      let commits = 0;
-      // The seal exists, and a part of the sealed writes was applied.
-      engine.fault = () => (++commits === 7 ? 'full' : undefined);
+      failAfterSeal(engine);
       await settled(state.flush({ pace: settle }).catch(() => {}));
       expect(state.isDiskFull).toBe(true);
       if (then === 'install') await settled(state.installSnapshot(sourceOf(snapshot)));
@@ -185,6 +191,25 @@ describe('a flush that takes its time', () => {
       expect(texts(found)).toEqual(then === 'install' ? ['new=5'] : []);
       expect(found.appliedIndex).toBe(then === 'install' ? 5 : 0);
     }
+  });
+
+  it('[E12] the pieces of a sealed flush are fetched before its replica is opened', async () => {
+    const { engine, settled } = heldEngine();
+    const state = await settled(openReplicaStates(engine, SMALL).open(1));
+    state.apply(1, 1, BEFORE);
+    failAfterSeal(engine);
+    await settled(state.flush({ pace: settle }).catch(() => {}));
+    const crashed = engine.crash();
+    const reads: (() => void)[] = [];
+    let blocked = 0;
+    const onBlocked = () => blocked++;
+    crashed.cache = new CacheModel({ records: 100, read: (done) => reads.push(done), onBlocked });
+    const states = openReplicaStates(crashed, SMALL);
+    expect(reads.length).toBeGreaterThan(1);
+    for (const done of reads) done();
+    blocked = 0;
+    expect((await settled(states.open(1))).appliedIndex).toBe(1);
+    expect(blocked).toBe(0);
   });
 
   // World 1 with large items: a quiet table waited for 4.8 s behind one transaction, while the flush paused most of the time.

@@ -28,11 +28,15 @@ async function offering(bytes: number) {
     writes.push({ key, value: random.bytes(Math.min(left, 10_000)) });
   }
   state.apply(1, 1, writes);
+  const paced: number[] = [];
   const host = {
     clock,
     snapshotWork,
     buggify: NEVER,
-    paceSnapshot: () => drain(),
+    paceSnapshot: (size: number) => {
+      paced.push(size);
+      return drain();
+    },
     nodeOf: (_: number, id: number) => `n${id}`,
   };
   const leader = new Snapshots(host as never as ReplicaHost, 1, state);
@@ -47,7 +51,7 @@ async function offering(bytes: number) {
     const follower = new Snapshots({ ...host, askForPiece } as never as ReplicaHost, 1, copy);
     return (await follower.install(1, 1)) ? copy : undefined;
   };
-  return { leader, state, snapshotWork, read, install, pass };
+  return { leader, state, snapshotWork, read, install, pass, paced };
 }
 
 test('[E3] a snapshot arrives whole at every length around the end of a piece', async () => {
@@ -73,6 +77,12 @@ test('[E3] several pieces are in flight, and those that are lost are asked for a
   });
   expect(copy && isSame(copy, state)).toBe(true);
   expect(most).toBeGreaterThanOrEqual(PIECES_IN_FLIGHT / 2);
+});
+
+test('[E3] [Q2] sender and receiver pause once in four pieces', async () => {
+  const { install, paced } = await offering(16.5 * PIECE_BYTES);
+  expect(await install()).toBeDefined();
+  expect(paced.slice(0, -1)).toEqual(Array(2 * 4).fill(4 * PIECE_BYTES));
 });
 
 test('[E3] [V2] a follower of an older build gets the bytes of a file, one piece at a time', async () => {
