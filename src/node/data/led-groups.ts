@@ -35,7 +35,9 @@ export function* ledGroups(replicas: Replicas, data: DataService, commandBytesMa
       haveResponsesExpired: () => data.haveResponsesExpired(held),
       indexLagMs: () => data.indexLagMs(held),
       transactions: () => machine.transactions(),
-      propose: (command: Uint8Array) => isDone(data, group, command),
+      // The node may have a newer replica of the group by now, whose state the job does not see.
+      propose: (command: Uint8Array) =>
+        replica.isClosed ? Promise.resolve(false) : isDone(data, group, command),
     };
   }
 }
