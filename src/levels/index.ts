@@ -63,6 +63,10 @@ export const FEATURES = {
   streams: [4, 'tables that have a StreamSpecification record their changes in a stream'],
   history: [4, "the console's charts include the other nodes"],
   'background-limit': [4, '`nodes limit`'],
+  'crowded-disks': [
+    4,
+    'leaders admit large writes slowly while the disk of a follower is nearly full',
+  ],
   'wide-tables': [4, 'a new table has a shard for each node, also in a cluster of more than 8'],
   hosts: [4, '`--processes` above 1'],
   backups: [4, 'backups, point-in-time recovery and restores'],

@@ -18,6 +18,6 @@ export {
   type Refusal,
   type Witnessed,
 } from './hello.ts';
-export type { Responder } from './link.ts';
+export type { DiskState, Responder } from './link.ts';
 export { type PeerReply, Peers } from './peers.ts';
 export { Relay } from './relay.ts';

@@ -1,9 +1,10 @@
 import { type ByteReader, type ByteWriter, MalformedError, utf8 } from '../bytes/index.ts';
 import { SequenceMap } from '../collections/index.ts';
+import { supports } from '../levels/index.ts';
 import { type Buggify, type Clock, type Connection, NEVER } from '../ports/index.ts';
 import type { Heartbeat, HeartbeatResponse, Message, Quiesce, ReplicaId } from '../raft/index.ts';
 import { FrameReader, FrameWriter, NO_CLUSTER, OtherProtocolError } from './frame.ts';
-import { type Hello, type Refusal, readHello, readRefusal } from './hello.ts';
+import { type Hello, newestLevelOf, type Refusal, readHello, readRefusal } from './hello.ts';
 import { readRaftMessage, writeRaftMessage } from './raft-codec.ts';
 
 /** The interval at which links check the time, in milliseconds. */
@@ -43,8 +44,12 @@ const REPLY = 7;
 const HEALTH = 8;
 /** The progress of the sender's log. It is sent only to peers whose hello has `progress`. Older builds would take it for damage. */
 const POSITION = 9;
-/** Whether the sender's disk is full. It is sent only to peers whose hello has `levels`, for the same reason. */
-const DISK_FULL = 10;
+/** The state of the sender's disk. It is sent only to peers whose hello has `levels`, for the same reason. */
+const DISK_STATE = 10;
+
+/** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
+const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
+export type DiskState = (typeof DISK_STATES)[number];
 
 /** Writes the response to a request. Must be called once, within the request handler or later. */
 export type Responder = (write: (writer: ByteWriter) => void) => void;
@@ -107,10 +112,10 @@ export class Link {
   #silent = false;
   #closed = false;
   #canLead = true;
-  #isDiskFull = false;
+  #diskState: DiskState = 'roomy';
   #toldPosition = -1;
-  /** Undefined until the disk of this node has been full. */
-  #toldDiskFull: boolean | undefined;
+  /** Undefined until the disk of this node has lacked room. */
+  #toldDiskState: DiskState | undefined;
   /** The idle time after which a bulk stream is closed, in milliseconds. Undefined for a main stream. */
   #idleMs: number | undefined;
 
@@ -165,15 +170,16 @@ export class Link {
     if (this.#peer) this.#add(HEALTH, (writer) => writer.boolean(canLead));
   }
 
-  /** Whether the peer has reported that its disk is full (L4). */
-  get isDiskFull(): boolean {
-    return this.#isDiskFull;
+  /** The peer's last report about its disk (L4). */
+  get diskState(): DiskState {
+    return this.#diskState;
   }
 
-  sendDiskFull(isFull: boolean): void {
+  sendDiskState(state: DiskState): void {
     if (!this.#peer?.levels) return;
-    this.#toldDiskFull = isFull;
-    this.#add(DISK_FULL, (writer) => writer.boolean(isFull));
+    this.#toldDiskState = state;
+    const isKnown = state !== 'crowded' || supports(newestLevelOf(this.#peer), 'crowded-disks');
+    this.#add(DISK_STATE, (writer) => writer.u8(DISK_STATES.indexOf(isKnown ? state : 'roomy')));
   }
 
   /** The node has joined a cluster. From now on, frames have the cluster's id. */
@@ -271,7 +277,7 @@ export class Link {
       return;
     }
     // The peer would refuse writes for ever if it missed that there is room again.
-    if (this.#toldDiskFull !== undefined) this.sendDiskFull(this.#toldDiskFull);
+    if (this.#toldDiskState !== undefined) this.sendDiskState(this.#toldDiskState);
     if (!this.#sentSinceTick && this.#peer) this.#send();
     this.#sentSinceTick = false;
     if (silentMs > GIVE_UP_MS) {
@@ -402,9 +408,12 @@ export class Link {
       case HEALTH:
         this.#canLead = reader.boolean();
         break;
-      case DISK_FULL:
-        this.#isDiskFull = reader.boolean();
+      case DISK_STATE: {
+        const state = DISK_STATES[reader.u8()];
+        if (state === undefined) throw new MalformedError('unknown state of a disk');
+        this.#diskState = state;
         break;
+      }
       case POSITION:
         this.#handler.onPosition(reader.varint(), reader.varint());
         break;

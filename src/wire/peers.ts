@@ -14,7 +14,7 @@ import { AddressBook, type PeerAddress } from './address-book.ts';
 import { dialBulk } from './bulk.ts';
 import { NO_CLUSTER } from './frame.ts';
 import type { Hello, Refusal, Stream } from './hello.ts';
-import { LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
+import { type DiskState, LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
 import { SendQueue } from './send-queue.ts';
 
 const MISSED = {
@@ -112,7 +112,7 @@ export class Peers {
   #ticks = 0;
   #closed = false;
   #fit = true;
-  #isDiskFull = false;
+  #diskState: DiskState = 'roomy';
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -206,16 +206,16 @@ export class Peers {
     for (const link of this.#links.values()) link.sendHealth(canLead);
   }
 
-  /** Whether the peer is connected and has reported that its disk is full. */
-  isDiskFull(name: string): boolean {
+  /** The peer's last report about its disk. Undefined if it is not connected. */
+  diskState(name: string): DiskState | undefined {
     const link = this.#links.get(name);
-    return link?.isUp === true && link.isDiskFull;
+    return link?.isUp ? link.diskState : undefined;
   }
 
-  /** Tells all peers whether the disk of this node is full, including those that connect later. */
-  sendDiskFull(isFull: boolean): void {
-    this.#isDiskFull = isFull;
-    for (const link of this.#links.values()) link.sendDiskFull(isFull);
+  /** Tells all peers the state of this node's disk, including those that connect later. */
+  sendDiskState(state: DiskState): void {
+    this.#diskState = state;
+    for (const link of this.#links.values()) link.sendDiskState(state);
   }
 
   sendRaft(name: string, group: number, message: Message): void {
@@ -366,7 +366,7 @@ export class Peers {
         clock.endOfTurn(() => {
           if (this.#links.get(greeting.name) !== link) return;
           if (!this.#fit) link.sendHealth(false);
-          if (this.#isDiskFull) link.sendDiskFull(true);
+          if (this.#diskState !== 'roomy') link.sendDiskState(this.#diskState);
           handler.onUp(greeting);
         });
         return undefined;

@@ -5,6 +5,7 @@ import { handle } from '../../src/dynamodb/index.ts';
 import { areCaughtUp } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
+import { tableOf } from '../dynamodb/helpers.ts';
 import { SMALL } from '../support/scenario.ts';
 import { formedWorld, routerOf, statusOf } from '../support/world.ts';
 
@@ -149,3 +150,42 @@ test('[L4] [E3] a snapshot that does not fit leaves the reserve alone, backs off
   expect(world.time.now - enlargedAt).toBeLessThan(15_000);
   expect(world.failures).toEqual([]);
 }, 30_000);
+
+test('[Q1] while the disk of a follower is crowded, its leader proposes one large write at a time', async () => {
+  const world = await formedWorld(5, { groups: 1, limits: { diskReserveBytes: 256 * KB } });
+  await call(world, 'CreateTable', tableOf('large', 'id:S'));
+  await world.run(1_000);
+  const leader = world.leader(1)?.node?.replicas.get(1);
+  const follower = world.machines.find((machine) => machine !== world.leader(1));
+  if (!leader || !follower) throw new Error('the group has no leader');
+  const context = { database: routerOf(world, follower.name), address: 'a:1' };
+  /** Returns the most entries that were in flight. */
+  const burst = async () => {
+    const writes = Array.from({ length: 20 }, (_, i) => {
+      const Item = { id: { S: `${i}` }, text: { S: 'x'.repeat(10 * KB) } };
+      const body = utf8(JSON.stringify({ TableName: 'large', Item }));
+      return handle({ target: 'DynamoDB_20120810.PutItem', body }, context);
+    });
+    let [most, isDone] = [0, false];
+    const all = Promise.all(writes).finally(() => {
+      isDone = true;
+    });
+    await world.until(() => {
+      most = Math.max(most, leader.raft.lastIndex - leader.raft.commit);
+      return isDone;
+    });
+    expect((await all).map(({ status }) => status)).toEqual(Array(20).fill(200));
+    await world.run(1_500);
+    return most;
+  };
+  expect(await burst()).toBeGreaterThan(4);
+  // The memtable cannot be flushed, and claims more than half of the free space.
+  follower.holdEngine = () => {};
+  follower.engine.capacityBytes = follower.engine.bytes + 1_500 * KB;
+  await world.run(1_500);
+  expect(await burst()).toBe(1);
+  expect(await fullNodes(world)).toEqual([]);
+  follower.engine.capacityBytes = Number.POSITIVE_INFINITY;
+  await world.run(1_500);
+  expect(await burst()).toBeGreaterThan(4);
+});

@@ -15,7 +15,7 @@ function group(freeBytes = 32 * MIB, workPerMs = WORK_PER_MS) {
   const work = new Work();
   const budget = { freeBytes };
   const replica = { isCongested: false, state: { isNearlyFull: false, work } };
-  const scheduler = new WriteScheduler(clock, replica, budget);
+  const scheduler = new WriteScheduler(clock, replica, budget, () => false);
   const outcomes: { table: number; isDone: boolean; ms: number }[] = [];
   let appliedAt = 0;
   let estimates = 0;

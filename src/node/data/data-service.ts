@@ -44,7 +44,7 @@ export class DataService {
     replicas: HeldGroups,
     clock: Clock,
     buggify: Buggify = NEVER,
-    diskSpace?: Pick<DiskSpaceMonitor, 'fullNode' | 'spareBytes'>,
+    diskSpace?: Pick<DiskSpaceMonitor, 'fullNode' | 'hasCrowdedMember' | 'spareBytes'>,
     budgets = budgetsOf(),
     background = new BackgroundBudget(clock),
     wallTime = () => Math.floor(clock.wall()),
@@ -65,6 +65,7 @@ export class DataService {
       }),
       waitingBytes: budgets.waitingWrites,
       fullNode: (group) => diskSpace?.fullNode(group),
+      hasCrowdedMember: (group) => diskSpace?.hasCrowdedMember(group) ?? false,
       notLeader: (replica) => this.#notLeader(replica),
     });
     this.locks = new LockQueues(clock, buggify, this.#proposer, budgets.lockQueue);

@@ -45,6 +45,8 @@ export interface ProposerOptions {
   readonly waitingBytes: number;
   /** See `DiskSpaceMonitor.fullNode`. */
   readonly fullNode: (group: GroupId) => NodeName | undefined;
+  /** See `DiskSpaceMonitor.hasCrowdedMember`. */
+  readonly hasCrowdedMember: (group: GroupId) => boolean;
   readonly notLeader: (replica: Replica) => GroupReply;
 }
 
@@ -184,7 +186,10 @@ export class Proposer {
   #schedulerOf(replica: Replica): WriteScheduler {
     let scheduler = this.#schedulers.get(replica);
     if (!scheduler) {
-      scheduler = new WriteScheduler(this.#options.clock, replica, this.#budget);
+      const { clock, hasCrowdedMember } = this.#options;
+      scheduler = new WriteScheduler(clock, replica, this.#budget, () =>
+        hasCrowdedMember(replica.group),
+      );
       this.#schedulers.set(replica, scheduler);
     }
     return scheduler;

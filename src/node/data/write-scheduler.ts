@@ -57,6 +57,7 @@ export class WriteScheduler {
   readonly #clock: Clock;
   readonly #replica: Capacity;
   readonly #budget: WaitingBudget;
+  readonly #hasCrowdedMember: () => boolean;
   readonly #waiting = new FairQueue<Waiting>();
   readonly #window = new WorkWindow();
   /** The work in flight of each table that has some, and of all. */
@@ -65,7 +66,13 @@ export class WriteScheduler {
   #isDue = false;
   #timerAt = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, replica: Capacity, budget: WaitingBudget) {
+  constructor(
+    clock: Clock,
+    replica: Capacity,
+    budget: WaitingBudget,
+    hasCrowdedMember: () => boolean,
+  ) {
+    this.#hasCrowdedMember = hasCrowdedMember;
     this.#clock = clock;
     this.#replica = replica;
     this.#budget = budget;
@@ -92,8 +99,8 @@ export class WriteScheduler {
   /** `hasTurn` says that no other table waits for the window before this one. */
   #mayBegin(table: number, work: number, hasTurn: boolean): boolean {
     const own = this.#ofTable.get(table) ?? 0;
-    // While flushes fall behind, the memtables that are left go to a few small writes of each table at a time.
-    if (this.#replica.state.isNearlyFull)
+    // While flushes fall behind or a disk is nearly full, the room that is left goes to a few small writes of each table at a time.
+    if (this.#replica.state.isNearlyFull || this.#hasCrowdedMember())
       return own + work <= (own === 0 ? TABLE_SHARE : 2 * EXPENSIVE);
     if (own + work <= TABLE_SHARE) return true;
     if (!hasTurn || (work > EXPENSIVE && this.#restMs > 0)) return false;

@@ -2,7 +2,7 @@ import type { ClusterMap, GroupId, NodeName } from '../../controller/index.ts';
 import type { ReplicaStates } from '../../engine/index.ts';
 import type { WriteAheadLog } from '../../log/index.ts';
 import { DiskError } from '../../ports/index.ts';
-import type { Peers } from '../../wire/index.ts';
+import type { DiskState, Peers } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { replicasOn } from '../records/roster.ts';
 import type { Replicas } from './replicas.ts';
@@ -15,7 +15,7 @@ export interface DiskSpaceMonitorOptions {
   readonly log: WriteAheadLog;
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
-  readonly peers: Pick<Peers, 'isUp' | 'isDiskFull' | 'sendDiskFull'>;
+  readonly peers: Pick<Peers, 'isUp' | 'diskState' | 'sendDiskState'>;
   readonly map: () => ClusterMap;
   readonly isStopped: () => boolean;
 }
@@ -25,9 +25,10 @@ export class DiskSpaceMonitor {
   readonly #options: DiskSpaceMonitorOptions;
   #ticks = 0;
   #writes = -1;
-  #wasFull = false;
+  #announced: DiskState = 'roomy';
   #isDeleting = false;
   #isAnyPeerFull = false;
+  #crowdedPeers: readonly NodeName[] = [];
 
   constructor(options: DiskSpaceMonitorOptions) {
     this.#options = options;
@@ -55,6 +56,14 @@ export class DiskSpaceMonitor {
     return this.#isAnyPeerFull ? this.#missedBy(group) : undefined;
   }
 
+  /** Whether a burst of writes to the group would fill the disk of another member, which would then refuse those of all tables (Q1). */
+  hasCrowdedMember(group: GroupId): boolean {
+    if (this.#crowdedPeers.length === 0) return false;
+    return this.#crowdedPeers.some(
+      (name) => this.#options.replicas.replicaOn(group, name) !== undefined,
+    );
+  }
+
   tick(): void {
     const { node, log, states, replicas, peers } = this.#options;
     if (++this.#ticks % IDLE_TICKS === 0 || log.writes !== this.#writes) {
@@ -62,7 +71,9 @@ export class DiskSpaceMonitor {
       states.reserve.look().catch(node.fatal);
     }
     log.tick(states.reserve.isNear(log.segmentBytes));
-    this.#isAnyPeerFull = replicas.roster.nodes.some(({ name }) => peers.isDiskFull(name));
+    const names = replicas.roster.nodes.map(({ name }) => name);
+    this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
+    this.#crowdedPeers = names.filter((name) => peers.diskState(name) === 'crowded');
     this.#announce();
     if (this.#isDeleting || !states.hasDeletedSpaces) return;
     if (!this.#isBeingDrained || this.#needsSpace) this.#deleteSpaces();
@@ -89,16 +100,22 @@ export class DiskSpaceMonitor {
     const { node, replicas, peers } = this.#options;
     const self = node.identity.name;
     const nodes = replicas.members(group).flatMap((id) => replicas.nodeOf(group, id) ?? []);
-    const isFull = (name: NodeName) => (name === self ? this.isFull : peers.isDiskFull(name));
+    const isFull = (name: NodeName) =>
+      name === self ? this.isFull : peers.diskState(name) === 'full';
     const withRoom = nodes.filter((name) => !isFull(name) && (name === self || peers.isUp(name)));
     return 2 * withRoom.length > nodes.length ? undefined : nodes.find(isFull);
   }
 
   #announce(): void {
     const { isFull } = this;
-    if (isFull === this.#wasFull) return;
-    this.#wasFull = isFull;
-    this.#options.peers.sendDiskFull(isFull);
+    const { states, peers } = this.#options;
+    const [before, otherwise] = [
+      this.#announced,
+      states.reserve.isCrowded ? 'crowded' : 'roomy',
+    ] as const;
+    this.#announced = isFull ? 'full' : otherwise;
+    if (this.#announced !== before) peers.sendDiskState(this.#announced);
+    if (isFull === (before === 'full')) return;
     const { identity, notice, warn = notice } = this.#options.node;
     if (isFull) warn(`disk full on node ${identity.name}: delete items or tables, or enlarge it`);
     else notice(`the disk of node ${identity.name} has room again`);
