@@ -3,7 +3,9 @@ import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, type TestContext } from 'vitest';
+import type { WriteAheadLog } from '../../src/log/index.ts';
 import { nodeDisk } from '../../src/platform/index.ts';
+import { until } from '../process/processes.ts';
 import { entries, opened, places, written } from './support.ts';
 
 const MB = 1024 * 1024;
@@ -40,16 +42,18 @@ function smallDisk(context: TestContext): string {
   return root;
 }
 
+/** The log also has no room while its next segment is being made. This waits until it has one, or has found the disk full. */
+async function prepared(log: WriteAheadLog): Promise<void> {
+  await until('the next segment is made or refused', () => log.isPrepared);
+}
+
 /** Leaves less free space than a segment needs. */
-function fillDisk(root: string): string {
+async function fillDisk(root: string, log: WriteAheadLog): Promise<string> {
+  await prepared(log);
   const path = join(root, 'ballast');
   const { bavail, bsize } = statfsSync(root);
   writeFileSync(path, new Uint8Array(bavail * bsize - MB));
   return path;
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 describe('a small file system', () => {
@@ -58,14 +62,15 @@ describe('a small file system', () => {
     const disk = nodeDisk(root);
     const { log, fatal } = await opened(disk, OPTIONS);
     await written(log, 2, entries(1, 3, 1));
-    const ballast = fillDisk(root);
+    const ballast = await fillDisk(root, log);
     let last = 0;
     while (log.hasRoom && last < 100_000) {
       await written(log, 1, entries(last + 1, last + 50, 1, 2000));
       last += 50;
       log.tick();
+      await prepared(log);
     }
-    expect(log.hasRoom).toBe(false);
+    expect(log.isFull).toBe(true);
     expect(last).toBeLessThan(100_000);
     for (let term = 2; term <= 40; term++) {
       await new Promise<void>((resolve) => {
@@ -77,15 +82,13 @@ describe('a small file system', () => {
     // Everything that was written can be read.
     const read = await log.read(1, last - 1, last + 1, 10_000);
     expect(read.map(({ index }) => index)).toEqual([last - 1, last]);
-    await pause(50);
     expect([log.hasRoom, fatal]).toEqual([false, []]);
 
     rmSync(ballast);
-    for (let i = 0; i < 100 && !log.hasRoom; i++) {
+    await until('the log has found the free space', () => {
       log.tick();
-      await pause(20);
-    }
-    expect(log.hasRoom).toBe(true);
+      return log.hasRoom;
+    });
     for (let i = 0; i < 60; i++) {
       await written(log, 1, entries(last + 1, last + 50, 1, 2000));
       last += 50;
@@ -110,12 +113,11 @@ describe('a small file system', () => {
         last += 50;
         log.trim(1, last, 1);
         log.tick();
-        for (let i = 0; i < 1000 && !log.hasRoom; i++) await pause(5);
-        expect(log.hasRoom).toBe(true);
+        await until('a segment is used again', () => log.hasRoom);
       }
     };
     await more(20);
-    fillDisk(root);
+    await fillDisk(root, log);
     await more(60);
     expect(fatal).toEqual([]);
     await log.close();
