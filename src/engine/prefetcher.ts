@@ -89,9 +89,13 @@ export class Prefetcher {
 
   /** For background work: resolves when the range is in memory. Returns undefined if the engine is warm. */
   forJob(range: WantedRange): Promise<void> | undefined {
-    if (!this.#engine.isCold) return undefined;
+    return this.#engine.isCold ? this.fetched([range], 'job') : undefined;
+  }
+
+  /** Resolves when all of this is in memory. */
+  fetched(all: readonly Wanted[], purpose: Exclude<FetchFor, 'request'>): Promise<void> {
     return new Promise((resolve) => {
-      if (this.prefetch([range], 'job', resolve) !== 'fetching') resolve();
+      if (this.prefetch(all, purpose, resolve) !== 'fetching') resolve();
     });
   }
 

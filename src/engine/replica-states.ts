@@ -7,6 +7,7 @@ import {
   type EngineDamage,
   EngineDamagedError,
   type Range,
+  type Wanted,
   type Write,
 } from './engine.ts';
 import { sealedFlush, sealedPieces, sealedRecord } from './flush.ts';
@@ -20,6 +21,7 @@ import {
   deletedSpaceKey,
   encodeSpace,
   idOf,
+  inSpace,
   NEXT_SPACE_KEY,
   REPLICA_RANGE,
   recordWrite,
@@ -46,6 +48,8 @@ export interface ReplicaStatesOptions extends ReplicaStateOptions {
   readonly memtablesReserveBytes?: number;
   /** See `DiskReserve`. The default is 64 MiB. */
   readonly diskReserveBytes?: number;
+  /** The parts of a state that its state machine reads when the replica is opened. */
+  readonly restoredRanges?: readonly Range[];
 }
 
 /**
@@ -81,6 +85,8 @@ export class ReplicaStates implements SharedStates {
   /** The spaces that are listed for deletion. Those in `#filling` are kept, since an install is filling them. */
   readonly #deleted = new Set<number>();
   readonly #filling = new Set<number>();
+  /** For the replicas that the start has found: resolves when what their opening reads is in memory. */
+  readonly #fetches = new Map<number, Promise<void>>();
   #nextSpace = 1;
   #deleting: Promise<void> | undefined;
 
@@ -112,9 +118,20 @@ export class ReplicaStates implements SharedStates {
     } finally {
       snapshot.close();
     }
-    // The node reads its log meanwhile. Opening a replica would otherwise wait for thousands of page faults, one after the other.
-    const pieces = this.replicas().flatMap((replica) => sealedPieces(engine, replica));
-    if (pieces.length > 0) this.prefetcher.prefetch(pieces, 'log', () => {});
+    this.#fetchForOpening(options.restoredRanges ?? []);
+  }
+
+  /** The node reads its log meanwhile. Opening a replica would otherwise wait for thousands of page faults, one after the other (E12). */
+  #fetchForOpening(ranges: readonly Range[]): void {
+    const whole = { keys: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
+    for (const [replica, { space }] of this.#records) {
+      const wanted: Wanted[] = sealedPieces(this.engine, replica);
+      const prefix = spacePrefix(space);
+      for (const { from, to } of this.engine.isCold ? ranges : []) {
+        wanted.push({ from: inSpace(prefix, from), to: inSpace(prefix, to), ...whole });
+      }
+      if (wanted.length > 0) this.#fetches.set(replica, this.prefetcher.fetched(wanted, 'log'));
+    }
   }
 
   /** The ids of the replicas with a state in this engine, in ascending order. */
@@ -124,9 +141,12 @@ export class ReplicaStates implements SharedStates {
 
   /** The index up to which the state of each replica is durable. */
   durableIndexes(): ReadonlyMap<number, number> {
-    const indexOf = ([replica, record]: readonly [number, StateRecord]) =>
-      [replica, (sealedRecord(this.engine, replica) ?? record).index] as const;
-    return new Map([...this.#records].map(indexOf));
+    return new Map(this.replicas().map((replica) => [replica, this.durableIndex(replica)]));
+  }
+
+  /** The same for one replica, or 0 if it has no state. */
+  durableIndex(replica: number): number {
+    return (sealedRecord(this.engine, replica) ?? this.#records.get(replica))?.index ?? 0;
   }
 
   /**
@@ -139,6 +159,7 @@ export class ReplicaStates implements SharedStates {
     if (this.#opened.has(replica)) throw new InvariantError(`replica ${replica} is open already`);
     this.#opened.set(replica, undefined);
     try {
+      await this.#fetches.get(replica);
       const sizes = { ...this.#options, ...options };
       const interrupted = sealedFlush(this.engine, replica);
       if (interrupted) this.#records.set(replica, interrupted.seal.record);

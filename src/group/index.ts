@@ -17,7 +17,7 @@ export { ApplySlice } from './apply-slice.ts';
 export { type MemberPlan, nextMembership } from './membership.ts';
 export type { EntryName, ReplicaHost, ReplicaLimits, ReplicaOptions } from './options.ts';
 export { Priorities } from './priorities.ts';
-export { readRecovered } from './recovered-log.ts';
+export { type RecoveredLog, readRecovered } from './recovered-log.ts';
 export { Replica } from './replica.ts';
 export type { PieceReply, PieceRequest } from './snapshot-pieces.ts';
 export { SnapshotWork } from './snapshot-work.ts';

@@ -21,25 +21,34 @@ export interface RecoveredLog {
   readonly entries: readonly LogEntry[];
 }
 
-const READ_BYTES = 4 * 1024 * 1024;
-
-/** Reads the entries that are missing in an engine whose state ends at `applied`. */
+/** Reads the entries that the engine lacks, for all these replicas together. `appliedOf` says where the state of each ends. */
 export async function readRecovered(
-  log: WriteAheadLog,
-  replica: ReplicaId,
-  { hardState, compacted, last, terms }: RecoveredReplica,
-  applied: Index,
-): Promise<RecoveredLog> {
-  const index = Math.min(Math.max(applied, compacted.index), last);
-  const start = terms.findLast((first) => first.index <= index);
-  const base = index === compacted.index ? compacted : { index, term: start?.term ?? 0 };
-  const entries: LogEntry[] = [];
-  for (let next = index + 1; next <= last; ) {
-    const read = await log.read(replica, next, last + 1, READ_BYTES);
-    if (read.length === 0)
-      throw new InvariantError(`replica ${replica}: the log does not hold ${next}`);
-    for (const entry of read) entries.push(entry);
-    next += read.length;
+  log: Pick<WriteAheadLog, 'readToEnd'>,
+  replicas: Iterable<readonly [ReplicaId, RecoveredReplica]>,
+  appliedOf: (replica: ReplicaId) => Index,
+): Promise<Map<ReplicaId, RecoveredLog>> {
+  const all = [...replicas].map(([id, found]) => ({
+    id,
+    found,
+    base: baseOf(found, appliedOf(id)),
+  }));
+  const read = await log.readToEnd(new Map(all.map(({ id, base }) => [id, base.index + 1])));
+  const logs = new Map<ReplicaId, RecoveredLog>();
+  for (const { id, found, base } of all) {
+    const { hardState, compacted, last, terms } = found;
+    const entries = read.get(id) ?? [];
+    if (base.index + entries.length !== last) {
+      throw new InvariantError(
+        `replica ${id}: the log holds ${entries.length} entries from ${base.index + 1} to ${last}`,
+      );
+    }
+    logs.set(id, { hardState, compacted, terms, base, entries });
   }
-  return { hardState, compacted, terms, base, entries };
+  return logs;
+}
+
+function baseOf({ compacted, last, terms }: RecoveredReplica, applied: Index): LogPosition {
+  const index = Math.min(Math.max(applied, compacted.index), last);
+  if (index === compacted.index) return compacted;
+  return { index, term: terms.findLast((first) => first.index <= index)?.term ?? 0 };
 }

@@ -1,16 +1,23 @@
 import { Chunk } from './chunk.ts';
-import { CARRY, ENTRIES, type SegmentName, segmentSeed } from './format.ts';
-import type { LiveIndex, LiveReplica } from './live-index.ts';
+import { CARRY, ENTRIES, type RecordPlace, type SegmentName, segmentSeed } from './format.ts';
+import type { LiveIndex } from './live-index.ts';
 import type { SegmentFiles } from './segments.ts';
 import { LogDamagedError, type LogEntry } from './types.ts';
 
-/** Records that are near each other in one segment. */
+/** A record, of which the entries of [from, to) are wanted. */
+interface WantedRecord extends RecordPlace {
+  readonly replica: number;
+  readonly from: number;
+  readonly to: number;
+  entries: readonly LogEntry[];
+}
+
+/** Records that one read of a segment includes. Those of other replicas in between are read as well, which is faster than a read for each. */
 interface Span {
   readonly segment: number;
   readonly start: number;
-  readonly end: number;
-  /** The entries of the record at `offset` are valid up to `last`. */
-  readonly records: readonly { readonly offset: number; readonly last: number }[];
+  end: number;
+  readonly records: WantedRecord[];
 }
 
 /**
@@ -18,13 +25,16 @@ interface Span {
  * were copied.
  */
 const MEMORY_BYTES = 256 * 1024;
+/** The length of one read of a pass over the log. */
+const PASS_BYTES = 2 * 1024 * 1024;
+const UNREAD: readonly LogEntry[] = [];
 
 /** Reads entries back from the disk. Segments that are being read are not reused meanwhile. */
 export class EntryReader {
   readonly #files: SegmentFiles;
   readonly #live: LiveIndex;
   readonly #nameOf: (segment: number) => SegmentName;
-  readonly #reading = new Map<number, number>();
+  readonly #reading = new Set<Span>();
   /** The reusable buffer; undefined while it is in use. */
   #memory: Uint8Array | undefined;
 
@@ -35,84 +45,107 @@ export class EntryReader {
   }
 
   isReading(segment: number): boolean {
-    return this.#reading.has(segment);
+    for (const span of this.#reading) if (span.segment === segment) return true;
+    return false;
   }
 
   /** See `WriteAheadLog.read`. */
   async read(replica: number, from: number, to: number, bytesMax: number): Promise<LogEntry[]> {
-    const live = this.#live.get(replica);
-    if (!live || from <= live.compacted.index || from > live.last || from >= to) return [];
-    const span = spanFrom(live, from, to, bytesMax);
-    const name = this.#nameOf(span.segment);
-    const memory = span.end - span.start > MEMORY_BYTES ? undefined : this.#takeMemory();
-    const chunk = await this.#readSpan(name, span, memory);
-    // The entries are copied in this turn, before another read can use the buffer.
-    this.#memory ??= memory;
-    const entries: LogEntry[] = [];
-    let bytes = 0;
-    for (const { offset, last } of span.records) {
-      const record = chunk.record(offset, span.end);
-      const isIt =
-        record?.replica === replica && (record.kind === ENTRIES || record.kind === CARRY);
-      if (!record || !isIt || !chunk.payloadHolds(record)) {
-        throw new LogDamagedError({
-          file: this.#files.path(name),
-          offset,
-          reason: `a record of replica ${replica} cannot be read any more`,
-          replicas: [replica],
-        });
-      }
-      for (const entry of chunk.entries(record, from + entries.length, Math.min(to, last + 1))) {
-        bytes += entry.data.length;
-        if (bytes > bytesMax && entries.length > 0) return entries;
-        entries.push(entry);
-      }
-    }
-    return entries;
-  }
-
-  #takeMemory(): Uint8Array {
+    const [span] = spansOf(this.#recordsOf(replica, from, to), bytesMax);
+    if (!span) return [];
     const memory = this.#memory ?? new Uint8Array(MEMORY_BYTES);
     this.#memory = undefined;
-    return memory;
+    await this.#readSpans([span], memory);
+    this.#memory = memory;
+    let bytes = 0;
+    return entriesIn(span.records).filter(({ data }, i) => {
+      bytes += data.length;
+      return i === 0 || bytes <= bytesMax;
+    });
   }
 
-  async #readSpan(
-    name: SegmentName,
-    { segment, start, end }: Span,
-    memory: Uint8Array | undefined,
-  ): Promise<Chunk> {
-    this.#reading.set(segment, (this.#reading.get(segment) ?? 0) + 1);
+  /** See `WriteAheadLog.readToEnd`. */
+  async readToEnd(firsts: ReadonlyMap<number, number>): Promise<Map<number, LogEntry[]>> {
+    const wanted = [...firsts].map(([replica, from]) => ({
+      replica,
+      records: [...this.#recordsOf(replica, from, Number.POSITIVE_INFINITY)],
+    }));
+    const byPlace = wanted
+      .flatMap(({ records }) => records)
+      .sort((a, b) => a.segment - b.segment || a.offset - b.offset);
+    const spans = [...spansOf(byPlace, PASS_BYTES)];
+    const longest = Math.max(0, ...spans.map(({ start, end }) => end - start));
+    await this.#readSpans(spans, new Uint8Array(longest));
+    return new Map(wanted.map(({ replica, records }) => [replica, entriesIn(records)]));
+  }
+
+  /** Yields the records with the entries of [from, to) in order, and none if the log does not have `from`. */
+  *#recordsOf(replica: number, from: number, to: number): Generator<WantedRecord> {
+    const live = this.#live.get(replica);
+    if (!live || from <= live.compacted.index || from > live.last || from >= to) return;
+    const { records } = live;
+    for (let row = records.locate(from); row < records.size && records.first(row) < to; row++) {
+      yield {
+        replica,
+        segment: records.segment(row),
+        offset: records.offset(row),
+        length: records.length(row),
+        from: Math.max(from, records.first(row)),
+        to: Math.min(to, records.last(row) + 1),
+        entries: UNREAD,
+      };
+    }
+  }
+
+  /** Gives each record its entries. `memory` is used for the spans that fit into it. */
+  async #readSpans(spans: readonly Span[], memory: Uint8Array): Promise<void> {
+    for (const span of spans) this.#reading.add(span);
     try {
-      const file = await this.#files.disk.open(this.#files.path(name));
-      try {
-        return new Chunk(await file.read(start, end - start, memory), start, segmentSeed(name));
-      } finally {
-        await file.close();
+      for (const { segment, start, end, records } of spans) {
+        const name = this.#nameOf(segment);
+        const path = this.#files.path(name);
+        const file = await this.#files.disk.open(path);
+        try {
+          const into = end - start <= memory.length ? memory : undefined;
+          const bytes = await file.read(start, end - start, into);
+          const chunk = new Chunk(bytes, start, segmentSeed(name));
+          for (const record of records) record.entries = decode(chunk, record, path);
+        } finally {
+          await file.close();
+        }
       }
     } finally {
-      const others = (this.#reading.get(segment) as number) - 1;
-      if (others === 0) this.#reading.delete(segment);
-      else this.#reading.set(segment, others);
+      for (const span of spans) this.#reading.delete(span);
     }
   }
 }
 
-/** Returns the record with the entry `from` and those after it, as far as one read of about `bytesMax` bytes includes them. */
-function spanFrom(live: LiveReplica, from: number, to: number, bytesMax: number): Span {
-  const { records } = live;
-  let row = records.locate(from);
-  const segment = records.segment(row);
-  const start = records.offset(row);
-  let end = start + records.length(row);
-  const span = [{ offset: start, last: records.last(row) }];
-  for (row++; row < records.size && records.first(row) < to; row++) {
-    const offset = records.offset(row);
-    // Records of other replicas in between are read as well, since one larger read is faster than a read for each record.
-    if (records.segment(row) !== segment || offset < end) break;
-    if (offset + records.length(row) - start > bytesMax) break;
-    span.push({ offset, last: records.last(row) });
-    end = offset + records.length(row);
+/** Divides records into reads of at most `bytesMax` bytes, unless a single record is longer. */
+function* spansOf(records: Iterable<WantedRecord>, bytesMax: number): Generator<Span> {
+  let span: Span | undefined;
+  for (const record of records) {
+    const { segment, offset } = record;
+    const end = offset + record.length;
+    if (span?.segment === segment && offset >= span.end && end - span.start <= bytesMax) {
+      span.end = end;
+      span.records.push(record);
+      continue;
+    }
+    if (span) yield span;
+    span = { segment, start: offset, end, records: [record] };
   }
-  return { segment, start, end, records: span };
+  if (span) yield span;
+}
+
+function decode(chunk: Chunk, wanted: WantedRecord, file: string): LogEntry[] {
+  const { replica, offset, length, from, to } = wanted;
+  const record = chunk.record(offset, offset + length);
+  const isIt = record?.replica === replica && (record.kind === ENTRIES || record.kind === CARRY);
+  if (isIt && chunk.payloadHolds(record)) return chunk.entries(record, from, to);
+  const reason = `a record of replica ${replica} cannot be read any more`;
+  throw new LogDamagedError({ file, offset, reason, replicas: [replica] });
+}
+
+function entriesIn(records: readonly WantedRecord[]): LogEntry[] {
+  return records.flatMap(({ entries }) => entries);
 }

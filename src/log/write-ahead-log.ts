@@ -268,6 +268,14 @@ export class WriteAheadLog {
     return this.#reader.read(replica, from, to, bytesMax);
   }
 
+  /**
+   * Reads all durable entries of several replicas, each from the given index on, in one pass over the log. The records of all replicas are
+   * interleaved, so that `read` would take a pass for each of them. Rejects like `read`.
+   */
+  readToEnd(firsts: ReadonlyMap<number, number>): Promise<Map<number, LogEntry[]>> {
+    return this.#reader.readToEnd(firsts);
+  }
+
   /** The size of the hard state and of the needed entries of a replica, in bytes. */
   liveBytes(replica: number): number {
     return HARD_STATE_BYTES + (this.#live.get(replica)?.bytes ?? 0);

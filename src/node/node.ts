@@ -14,7 +14,7 @@ import type { Replica } from '../group/index.ts';
 import type { FeatureLevel } from '../levels/index.ts';
 import type { Monitor } from '../monitor/index.ts';
 import { NEVER, wait } from '../ports/index.ts';
-import type { GroupReply, GroupRequest } from '../store/index.ts';
+import { type GroupReply, type GroupRequest, RESTORED_RANGES } from '../store/index.ts';
 import { newestLevelOf } from '../wire/index.ts';
 import type { ClusterClock } from './cluster/cluster-clock.ts';
 import { newestMap } from './cluster/newest-map.ts';
@@ -86,7 +86,11 @@ export class Node {
   static async start(options: NodeStartOptions): Promise<Node> {
     const { engine, random, identity, limits = {} } = options;
     const sizes = stateSizes(limits, budgetsOf(options.memoryLimit));
-    const states = openReplicaStates(engine, { hashSeed: random.uint32(), ...sizes });
+    const states = openReplicaStates(engine, {
+      hashSeed: random.uint32(),
+      restoredRanges: RESTORED_RANGES,
+      ...sizes,
+    });
     const opened = await openDirectory(options, states);
     const { cluster, roster, isRosterLost } = opened;
     const node = new Node(options, states, opened);

@@ -57,7 +57,7 @@ export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
 export type { Segment, SegmentId } from './journal/segment.ts';
 export { archiveOf } from './journal/segment.ts';
-export { isStorable } from './keys.ts';
+export { isStorable, RESTORED_RANGES } from './keys.ts';
 export type { RestOfChange } from './pending-changes.ts';
 export {
   type GroupReply,

@@ -46,6 +46,18 @@ export const EXPIRY = 0x18;
 const JOURNAL = 0x14;
 const JOURNAL_BLOCK = 0x15;
 
+/** The records that a replica reads when it is opened. After minutes of writes, the retry tokens alone have tens of megabytes. */
+export const RESTORED_RANGES: readonly Range[] = [
+  kinds(SHARD, RETRIES),
+  kinds(CONFIG, PENDING),
+  kinds(LEDGER, TOKENS),
+  kinds(JOURNAL),
+];
+
+function kinds(first: number, last = first): Range {
+  return { from: Uint8Array.of(first), to: Uint8Array.of(last + 1) };
+}
+
 export const SESSION_TIME_KEY = Uint8Array.of(SESSION_TIME);
 
 export const CONFIG_KEY = Uint8Array.of(CONFIG);
@@ -110,8 +122,8 @@ export function sessionKey(router: number): Uint8Array {
   return key;
 }
 
-export const SHARD_RANGE = { from: Uint8Array.of(SHARD), to: Uint8Array.of(SHARD + 1) };
-export const SESSION_RANGE = { from: Uint8Array.of(SESSION), to: Uint8Array.of(SESSION + 1) };
+export const SHARD_RANGE = kinds(SHARD);
+export const SESSION_RANGE = kinds(SESSION);
 
 export function changeKey(shard: number, sequence: number): Uint8Array {
   const key = new Uint8Array(13);
@@ -131,7 +143,7 @@ export function changesAfter(shard: number, sequence: number): Range {
   return { from: changeKey(shard, sequence + 1), to: changeKey(shard, Number.MAX_SAFE_INTEGER) };
 }
 
-export const PENDING_RANGE = { from: Uint8Array.of(PENDING), to: Uint8Array.of(PENDING + 1) };
+export const PENDING_RANGE = kinds(PENDING);
 
 /** The key of a change that global indexes have yet to apply. `version` is that of the item after the change. */
 export function pendingKey(storageKey: Uint8Array, version: number): Uint8Array {

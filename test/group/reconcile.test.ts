@@ -13,23 +13,27 @@ function stateAt(index: number, term: number): ReplicaState {
 const TERM = 4;
 
 /** Returns the recovered log with the entries after `compacted` up to `last`, all of one term, for an engine at `applied`. */
-function readBack(compacted: number, last: number, applied: number): Promise<RecoveredLog> {
-  const read = (_: number, from: number, to: number) =>
-    Promise.resolve(
-      Array.from({ length: Math.min(3, to - from) }, (_, i) => ({
-        index: from + i,
-        term: TERM,
-        kind: 'normal' as const,
-        data: new Uint8Array(0),
-      })),
-    );
+async function readBack(
+  compacted: number,
+  last: number,
+  applied: number,
+): Promise<RecoveredLog | undefined> {
+  const entriesFrom = (from: number) =>
+    Array.from({ length: last + 1 - from }, (_, i) => ({
+      index: from + i,
+      term: TERM,
+      kind: 'normal' as const,
+      data: new Uint8Array(0),
+    }));
+  const readToEnd: WriteAheadLog['readToEnd'] = async (firsts) =>
+    new Map([...firsts].map(([replica, from]) => [replica, entriesFrom(from)]));
   const recovered = {
     hardState: HARD,
     compacted: { index: compacted, term: compacted === 0 ? 0 : TERM },
     last,
     terms: [{ index: compacted + 1, term: TERM }],
   };
-  return readRecovered({ read } as unknown as WriteAheadLog, 1, recovered, applied);
+  return (await readRecovered({ readToEnd }, [[1, recovered]], () => applied)).get(1);
 }
 
 describe('log and engine after a start', () => {

@@ -11,6 +11,7 @@ import type { ReplicaStates } from '../../engine/index.ts';
 import {
   type EntryName,
   type MemberPlan,
+  type RecoveredLog,
   Replica,
   type ReplicaHost,
   type ReplicaLimits,
@@ -35,6 +36,8 @@ import {
 
 /** The time after which a step is tried again that found the disk full, in milliseconds. */
 const NO_ROOM_MS = 2_000;
+/** A node may open hundreds of replicas. It lets the event loop turn after so many milliseconds, so that its peers hear from it. */
+const OPENING_TURN_MS = 50;
 /** The delay of a map when a simulation makes it late, in milliseconds. */
 const LATE_MS = 700;
 /** The same for the opening of replicas. The groups that the node's return has woken are asleep again by then. */
@@ -239,7 +242,23 @@ export class Replicas {
     const rankOf = ({ id, replicas }: GroupRecord) =>
       id === CONTROLLER_GROUP ? 2 : Number(replicas[0]?.node !== this.#options.self);
     const groups = [...this.#roster.groups].sort((a, b) => rankOf(a) - rankOf(b));
-    for (const group of groups) await this.#whenRoom(() => this.#openGroup(group));
+    const logs = await this.#readLogs(replicasOn(this.#roster, this.#options.self));
+    let pausedAt = clock.monotonic();
+    for (const group of groups) {
+      await this.#whenRoom(() => this.#openGroup(group, logs));
+      if (clock.monotonic() - pausedAt < OPENING_TURN_MS) continue;
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      pausedAt = clock.monotonic();
+    }
+    // A leader that was elected earlier could neither serve nor send heartbeats, and its followers would replace it.
+    for (const replica of this.#closed ? [] : this.all()) replica.campaignEarly(true);
+  }
+
+  /** Reads what the log had of these replicas at the start. They must not have run since. */
+  #readLogs(replicas: readonly ReplicaId[]): Promise<Map<ReplicaId, RecoveredLog>> {
+    const { host, states, recovered } = this.#options;
+    const found = [...recovered].filter(([replica]) => replicas.includes(replica));
+    return readRecovered(host.log, found, (replica) => states.durableIndex(replica));
   }
 
   /**
@@ -324,8 +343,9 @@ export class Replicas {
       this.#broken.delete(id);
       await held.remove();
     }
-    if (group && !this.get(id) && !this.#broken.has(id))
-      await this.#whenRoom(() => this.#openGroup(group));
+    if (!group || this.get(id) || this.#broken.has(id)) return;
+    await this.#whenRoom(() => this.#openGroup(group));
+    this.get(id)?.campaignEarly(true);
   }
 
   /**
@@ -375,7 +395,7 @@ export class Replicas {
     }
   }
 
-  async #openGroup(group: GroupRecord): Promise<void> {
+  async #openGroup(group: GroupRecord, logs?: ReadonlyMap<ReplicaId, RecoveredLog>): Promise<void> {
     const { host, schedule, onBroken, states, recovered, self, incarnation, limits } =
       this.#options;
     const mine = recordOn(group, self);
@@ -410,7 +430,8 @@ export class Replicas {
     }
     const state = await states.open(mine.replica);
     const logged =
-      found && (await readRecovered(host.log, mine.replica, found, state.appliedIndex));
+      found &&
+      (logs?.get(mine.replica) ?? (await this.#readLogs([mine.replica])).get(mine.replica));
     // The node is stopping: the other replicas are closed, and this one would write to a log that is closing.
     if (this.#closed) return;
     const replica: Replica = new Replica({
@@ -435,7 +456,6 @@ export class Replicas {
     if (machine instanceof ControllerMachine) this.#controller = { replica, machine };
     else this.#data.set(group.id, { replica, machine });
     schedule(replica);
-    replica.campaignEarly(true);
   }
 }
 

@@ -87,7 +87,8 @@ export class GroupServer {
       state,
       limits: stateBytesMax < 0 ? {} : { storedLogBytesMax: stateBytesMax },
       quarantine: 0,
-      recovered: found && (await readRecovered(log, id, found, state.appliedIndex)),
+      recovered:
+        found && (await readRecovered(log, [[id, found]], () => state.appliedIndex)).get(id),
     });
     return new GroupServer(process, replica, log, random);
   }

@@ -101,7 +101,8 @@ export class RaftServer {
     });
     const appliedIndex = snapshot?.index ?? 0;
     const found = replicas.get(id);
-    const recovered = found && (await readRecovered(log, id, found, appliedIndex));
+    const recovered =
+      found && (await readRecovered(log, [[id, found]], () => appliedIndex)).get(id);
     if (snapshot) options.restore(snapshot.index, snapshot.bytes);
     const state = { appliedIndex, appliedTerm: snapshot?.term ?? 0 };
     const { hardState, compacted, stored, entries, reset } = reconcile(id, state, recovered);
