@@ -382,6 +382,10 @@ export class Services {
       respond((writer) => writer.f64(this.#options.clock.wall()));
       return;
     }
+    if (service === RELAYED) {
+      this.#relay.onRequest(payload, respond);
+      return;
+    }
     const served = this.#served;
     if (!served) {
       if (service === GROUP) respond((writer) => writeGroupReply(writer, NOT_YET));
@@ -437,9 +441,6 @@ export class Services {
         respond(json(inventoryHere(served.replicas, this.#options.map(), request)));
         break;
       }
-      case RELAYED:
-        this.#relay.onRequest(payload, respond);
-        break;
       case DIFFERENCE:
         served.onDifference(parse(payload) as Difference);
         respond(() => {});
