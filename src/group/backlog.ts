@@ -4,7 +4,8 @@ import { type Entry, entryBytes } from '../raft/index.ts';
 /** The committed entries that are not applied yet, in order. All backlogs of a node share a budget of memory (S4). */
 export class Backlog {
   readonly #budget: Pick<ReplicaState, 'waits'>;
-  #entries: readonly Entry[] = [];
+  /** Those before `#at` were taken. They are not kept, since a replay has megabytes of them. */
+  #entries: (Entry | undefined)[] = [];
   #at = 0;
   #bytes = 0;
 
@@ -31,11 +32,15 @@ export class Backlog {
   }
 
   add(entries: readonly Entry[]): void {
-    const rest = this.#entries.slice(this.#at);
-    this.#entries = rest.length > 0 ? [...rest, ...entries] : entries;
-    this.#at = 0;
+    if (this.#at > 0 && 2 * this.#at >= this.#entries.length) {
+      this.#entries = this.#entries.slice(this.#at);
+      this.#at = 0;
+    }
     let bytes = 0;
-    for (const entry of entries) bytes += entryBytes(entry);
+    for (const entry of entries) {
+      this.#entries.push(entry);
+      bytes += entryBytes(entry);
+    }
     this.#count(bytes);
   }
 
@@ -43,7 +48,7 @@ export class Backlog {
   take(): Entry | undefined {
     const entry = this.#entries[this.#at];
     if (!entry) return undefined;
-    this.#at++;
+    this.#entries[this.#at++] = undefined;
     this.#count(-entryBytes(entry));
     return entry;
   }
