@@ -159,7 +159,8 @@ export class ReplicaStates implements SharedStates {
     if (this.#opened.has(replica)) throw new InvariantError(`replica ${replica} is open already`);
     this.#opened.set(replica, undefined);
     try {
-      await this.#fetches.get(replica);
+      const fetched = this.#fetches.get(replica);
+      if (fetched) await fetched;
       const sizes = { ...this.#options, ...options };
       const interrupted = sealedFlush(this.engine, replica);
       if (interrupted) this.#records.set(replica, interrupted.seal.record);

@@ -25,6 +25,28 @@ async function coldState() {
   return { state, ended, prefetch, finish };
 }
 
+test('[E12] a replica opens when what its state machine restores is in memory', async () => {
+  const engine = new MemoryEngine();
+  const before = await openReplicaStates(engine).open(1);
+  const keys = ['a', 'r1', 'r2', 'z'].map(utf8);
+  before.apply(
+    1,
+    1,
+    keys.map((key) => ({ key, value: key })),
+  );
+  await before.flush();
+  let blocked = 0;
+  engine.cache = new CacheModel({ records: 100, read: setImmediate, onBlocked: () => blocked++ });
+  const restoredRanges = [{ from: utf8('r'), to: utf8('s') }];
+  const state = await openReplicaStates(engine, { restoredRanges }).open(1);
+  const blocks = (key: Uint8Array) => {
+    blocked = 0;
+    state.get(key);
+    return blocked > 0;
+  };
+  expect(keys.map(blocks)).toEqual([true, false, false, true]);
+});
+
 test('[E12] a key in a memtable and one that was just fetched do not wait behind cold ones', async () => {
   const { state, ended, prefetch, finish } = await coldState();
   state.apply(1, 1, [
@@ -88,6 +110,15 @@ test('[E12] a reader thread is added if the others wait for the disk, and not if
   expect(exceeds(Array(16).fill(5), 4)).toBe(false);
   expect(exceeds([...Array(30).fill(0.1), ...Array(25).fill(3)], 100)).toBe(false);
   expect(exceeds([], 100)).toBe(false);
+});
+
+test('[E12] a fast disk gets a second reader thread, and no third', () => {
+  const exceeds = (threads: number) => {
+    const demand = new ReaderDemand();
+    for (let i = 0; i < 50; i++) demand.count(0.1);
+    return demand.exceeds(threads, 20, 20);
+  };
+  expect([1, 2].map(exceeds)).toEqual([true, false]);
 });
 
 test('[E12] a disk with a quota gets more threads although most of its reads are fast, and a single stall gets none', () => {

@@ -15,7 +15,7 @@ export interface FetchJob {
 export interface FetchResult {
   /** Whether a read has probably gone to the disk. */
   readonly wasSlow: boolean;
-  /** The time of all reads, in microseconds. */
+  /** The time of all reads in microseconds, without the waits for a processor that are known. */
   readonly readUs: number;
   /** If the job has given up a range: the number of leaves that it has read, and an estimate of how many more there are. */
   readonly leavesRead: number;

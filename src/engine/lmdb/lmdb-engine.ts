@@ -139,6 +139,7 @@ export class LmdbEngine implements Engine {
       step: (from, bytesMax) => this.#scrubStep(from, bytesMax),
       pace: (bytes) => this.scrubPace(bytes),
       isDamaged: () => this.#isDamaged,
+      isCold: () => this.isCold,
       onPass: (count) => this.onScrubbed?.(count),
     });
     this.ready = this.#answer();

@@ -1,6 +1,8 @@
 /** The share of the time that the threads must have waited for the disk, while there were jobs for at least so many milliseconds. */
 const BUSY_SHARE = 0.6;
 const WINDOW_MS = 20;
+/** The same for a single thread. Even on a fast disk, a processor is idle while all requests wait for its one read. */
+const LONE_BUSY_SHARE = 0.1;
 /**
  * A disk with a quota serves a burst of fast reads, and then stalls the next ones. Reads of this length count in full if others did
  * within the last half second. A single stall is no reason for another thread.
@@ -36,14 +38,15 @@ export class ReaderDemand {
     this.#countedAt = now;
     this.#jobs = Math.max(this.#jobs, jobs);
     if (this.#activeMs < WINDOW_MS) return false;
-    // The time of a read includes the wait for a processor after it. The fast ones show what the disk takes.
+    // The time of a read may include the wait for a processor after it. The fast ones show what the disk takes.
     const reads = this.#readsMs.sort((a, b) => a - b);
     const stalledMs = reads.reduce((sum, ms) => (ms < STALL_MS ? sum : sum + ms), 0);
     const isRecurring = now - this.#stalledAt < RECURRING_MS;
     if (stalledMs > 0) this.#stalledAt = now;
     const usualMs = reads.length * (reads[reads.length >> 2] ?? 0);
     const diskMs = Math.max(usualMs, isRecurring ? stalledMs : 0);
-    const isBusy = this.#jobs > threads && diskMs > BUSY_SHARE * threads * this.#activeMs;
+    const share = threads === 1 ? LONE_BUSY_SHARE : BUSY_SHARE;
+    const isBusy = this.#jobs > threads && diskMs > share * threads * this.#activeMs;
     this.#activeMs = 0;
     this.#jobs = 0;
     this.#readsMs = [];

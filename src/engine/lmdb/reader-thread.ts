@@ -5,6 +5,7 @@ import { type FetchJob, fetchSlots } from './fetch-slots.ts';
 import { ENVIRONMENT, RECORDS } from './options.ts';
 import { pageFormat, type Tree } from './page-format.ts';
 import { type Require, startThread } from './start-thread.ts';
+import { threadCounters } from './thread-counters.ts';
 import { treeReader } from './tree-reader.ts';
 
 interface ThreadData {
@@ -18,7 +19,7 @@ interface ThreadData {
 /** Requests wait for these threads. At a lower priority their reads would also seem slower, and more threads would be started. */
 const NICENESS = 1;
 
-const PARTS = { fetchSlots, pageFormat, treeReader };
+const PARTS = { fetchSlots, pageFormat, threadCounters, treeReader };
 
 /** Starts a thread that takes jobs from the slots until it is terminated. It sends `ready` first, and `done` when there are results. */
 export function startReaderThread(file: string, memory: SharedArrayBuffer, thread: number): Worker {
@@ -44,11 +45,12 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   const PATIENCE_MS = 0.5;
   /**
    * While keys wait, the results of so much reading are gathered, since a turn of the main thread for a single result costs more than its
-   * read. Only a thread that is alone does so. A disk that has needed more threads may stall the next read, and the results with it.
+   * read. Only the two threads of a fast disk do so. A disk that has needed more may stall the next read, and the results with it.
    */
   const GATHER_MS = 2;
-  /** A check whether the thread has read from a device costs as much as a job, so that one holds for up to so many jobs. */
-  const TRUSTED_MAX = 16;
+  const GATHERING_THREADS = 2;
+  /** The wait for a processor is known to within this time, since asking for it before each job would cost too much. */
+  const SAMPLE_MS = 1;
   const VALUE_BYTES = 64 * 1024;
   const { parentPort, workerData } = require('node:worker_threads') as {
     parentPort: MessagePort;
@@ -80,26 +82,14 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     if (ms > SLOW_MS * Math.ceil(length / pageBytes)) slowReads++;
   };
 
-  /** Linux counts the bytes that each thread has read from devices. A system that has counted none for the whole process does not. */
-  const hasReadFromDevice = ((): (() => boolean) => {
-    const text = Buffer.allocUnsafeSlow(512);
-    const bytesIn = (counts: string) => Number(/read_bytes: (\d+)/.exec(counts)?.[1] ?? 0);
-    try {
-      if (bytesIn(fs.readFileSync('/proc/self/io', 'latin1')) === 0) return () => true;
-      const counts = fs.openSync('/proc/thread-self/io', 'r');
-      let bytes = 0;
-      let trusted = 0;
-      return () => {
-        if (trusted-- > 0) return true;
-        const before = bytes;
-        bytes = bytesIn(text.toString('latin1', 0, fs.readSync(counts, text, 0, text.length, 0)));
-        trusted = Math.min(TRUSTED_MAX, Math.floor((bytes - before) / pageBytes));
-        return bytes > before;
-      };
-    } catch {
-      return () => true;
-    }
-  })();
+  const counters = parts.threadCounters(fs, pageBytes);
+  let queued = { ms: 0, at: Number.NEGATIVE_INFINITY };
+  /** Returns for how long the thread has waited for a processor since the last call. */
+  const sampleQueue = (): number => {
+    const before = queued.ms;
+    queued = { ms: counters.queuedMs(), at: performance.now() };
+    return queued.ms - before;
+  };
 
   const pageAt = (number: number, level: number, { depth }: Tree): Buffer => {
     levels[level] ??= { number: -1, page: Buffer.allocUnsafeSlow(pageBytes) };
@@ -197,6 +187,7 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     const isKey = wanted instanceof Uint8Array;
     if (!isKey) tell();
     slots.wake();
+    if (performance.now() - queued.at > SAMPLE_MS) sampleQueue();
     try {
       findTree();
       if (isKey) fetchKey(wanted);
@@ -207,10 +198,12 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
       commits = undefined;
     }
     // Some reads are slow only because the thread was preempted. On busy processors that would keep the engine cold, and them busy.
-    const wasSlow = isMostlySlow() && hasReadFromDevice();
-    slots.finish(slot, { wasSlow, readUs: 1000 * readMs, leavesRead, leavesLeft });
+    const wasSlow = isMostlySlow() && counters.hasReadFromDevice();
+    // The same wait would look like a stall of the disk, and start ever more threads.
+    const diskMs = readMs > SAMPLE_MS ? Math.max(0, readMs - sampleQueue()) : readMs;
+    slots.finish(slot, { wasSlow, readUs: 1000 * diskMs, leavesRead, leavesLeft });
     gatheredMs = (gatheredMs ?? 0) + readMs;
-    if (gatheredMs >= GATHER_MS || slots.threads() > 1) tell();
+    if (gatheredMs >= GATHER_MS || slots.threads() > GATHERING_THREADS) tell();
   };
 
   slots.join();

@@ -5,7 +5,10 @@ import { type ScrubRecord, writeScrubRecord } from './scrub-record.ts';
 import type { ScrubStep } from './scrubber.ts';
 
 const STEP_BYTES = 512 * 1024;
-/** A pause is so many times as long as the step before it. A start may follow a fault of the disk, so that its pass is faster. */
+/**
+ * A pause is so many times as long as the step before it. A start may follow a fault of the disk, so that its pass is faster, except while
+ * the replay or requests wait for the disk.
+ */
 const FIRST_REST_PER_WORK = 3;
 const REST_PER_WORK = 9;
 /** A step is slow if the disk stalls, which is no reason to pause for minutes. */
@@ -21,6 +24,8 @@ export interface ScrubHost {
   step(from: Uint8Array, bytesMax: number): Promise<ScrubStep>;
   readonly pace: Pace;
   isDamaged(): boolean;
+  /** See `Engine.isCold`. */
+  isCold(): boolean;
   onPass(records: number): void;
 }
 
@@ -88,7 +93,8 @@ export class ScrubSchedule {
         await this.#save();
         savedAt = performance.now();
       }
-      const restMs = Math.min(step.ms * restPerWork, REST_MS_MAX);
+      const factor = this.#host.isCold() ? REST_PER_WORK : restPerWork;
+      const restMs = Math.min(step.ms * factor, REST_MS_MAX);
       await Promise.all([this.#rest(restMs), this.#host.pace(step.bytes)]);
     }
   }
