@@ -4,6 +4,7 @@ import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
 import { nameAlone, nodesNamed } from './hosts.ts';
 import { holdersOf } from './placement.ts';
+import { withMovesCancelled } from './steps.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -104,7 +105,8 @@ export function undrainNode(
   const isTheirs = ({ id }: GroupRecord) => drained.some(({ group }) => group === id);
   const isRetiring = map.groups.some((group) => isTheirs(group) && group.retiring);
   if (supports(map.level, 'bounded-groups') && !isRetiring) {
-    return { ...DONE, head: { map: { ...map, nodes } } };
+    const names = drained.map((node) => node.name);
+    return { ...DONE, head: withMovesCancelled({ ...state, map: { ...map, nodes } }, names) };
   }
   const groups = map.groups.map((group) =>
     isTheirs(group) ? { ...group, joined: true, retiring: false } : group,

@@ -348,6 +348,10 @@ function neededStep(board: Board, group: Seats): Step | undefined {
     const to = board.target(others, [...leaving, from]) ?? staying;
     return to === undefined ? undefined : { kind: 'replace', group: id, from, to };
   };
+  const takeAway = (from: NodeName): Step | undefined => {
+    const isTooMany = board.isDraining(from) && nodes.length > Math.max(1, board.hosts);
+    return isTooMany ? { kind: 'take-away', group: id, from } : undefined;
+  };
   const quorum = (nodes.length >> 1) + 1;
   if (changing) {
     // The new replica is on a node that is dead or being drained. In the first case, the change would never end. In the second
@@ -355,17 +359,15 @@ function neededStep(board: Board, group: Seats): Step | undefined {
     const lost = arriving.find((name) => !board.isTaker(name));
     if (lost === undefined) return redirectStep(board, group);
     const others = [...nodes.filter((name) => name !== lost), ...leaving];
-    return others.filter(lives).length >= quorum ? replace(lost) : undefined;
+    const step = others.filter(lives).length >= quorum ? replace(lost) : undefined;
+    // Without a node to take its place, the replica is given up, if the others can go on without it.
+    const canGoOn = nodes.every((name) => name === lost || board.isUp(name));
+    return step ?? (board.followsData && canGoOn ? takeAway(lost) : undefined);
   }
   // Without a majority that is alive, the group cannot change its members.
   if (nodes.filter(lives).length < quorum) return undefined;
   const lost = nodes.find((name) => !lives(name)) ?? nodes.find((name) => board.isDraining(name));
-  if (lost !== undefined) {
-    const step = replace(lost);
-    if (step) return step;
-    const isTooMany = board.isDraining(lost) && nodes.length > board.hosts;
-    return isTooMany && nodes.length > 1 ? { kind: 'take-away', group: id, from: lost } : undefined;
-  }
+  if (lost !== undefined) return replace(lost) ?? takeAway(lost);
   // Only `nodes forget` can leave this behind, if it keeps a replica that was being removed.
   const second = board.hasSharedHosts ? secondOnHost(nodes, board.host) : undefined;
   if (second !== undefined)

@@ -3,8 +3,9 @@ import { archivingGroups } from './archives.ts';
 import { assigned } from './assignment.ts';
 import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
-import { newGroup, replicaOn } from './placement.ts';
-import { nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
+import { crowding } from './hosts.ts';
+import { newGroup, REPLICAS, replicaOn } from './placement.ts';
+import { arrivingOf, nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
 import { hasSegmentsIn } from './streams.ts';
 import { withTableChanges } from './table-lookup.ts';
 import {
@@ -69,6 +70,35 @@ export function replaced(
   };
   const head = { map: withGroup(map, next), nextReplica: nextReplica + made.length };
   return { ...DONE, head };
+}
+
+/** Returns the state in which the replicas that are being moved away from these nodes stay there. Their successors leave instead. */
+export function withMovesCancelled(
+  state: ControllerState,
+  from: readonly NodeName[],
+): ControllerState {
+  let now = state;
+  for (const group of state.map.groups) {
+    const staying = group.leaving.find(({ node }) => from.includes(node));
+    if (!staying || group.retiring) continue;
+    const successors = group.replicas.length < REPLICAS ? [] : arrivingOf(group);
+    // After several changes in a row, it is not known which replica is the new one.
+    if (successors.length > 1) continue;
+    const [successor] = successors;
+    const after = [...group.replicas.filter((replica) => replica !== successor), staying];
+    if (
+      crowding(
+        state.map.nodes,
+        after.map(({ node }) => node),
+      )
+    )
+      continue;
+    now = stateAfter(
+      now,
+      replaced(now, { ...group, isRedirected: true }, successor?.node, staying.node),
+    );
+  }
+  return now;
 }
 
 export function withGroup(map: ClusterMap, next: GroupRecord): ClusterMap {

@@ -28,6 +28,7 @@ describeFaults('replicas, shards and nodes that come and go', MEMBER_FAULTS, {
   'drain-at-change': { nodes: 5, seed: 12 },
   'stop-at-change': { nodes: 5, seed: 12 },
   'drain-node': { nodes: 5 },
+  'undrain-node': { nodes: 5 },
   // An operator splits nothing if shards that split by themselves are many already.
   'split-shard': { drawn: { splitBytes: 1_000_000, splitPerSecond: 1_000 } },
 });

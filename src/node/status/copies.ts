@@ -89,7 +89,7 @@ export function copiesIn(
     from(node: NodeName): CopyProgress {
       const held = groups.filter((group) => holdersOf(group).includes(node));
       const ids = new Set(held.map(({ id }) => id));
-      const begun = copies.filter(({ group }) => ids.has(group));
+      const begun = copies.filter(({ group, to }) => ids.has(group) && to !== node);
       const waiting = held.filter(({ replicas }) => replicas.some((one) => one.node === node));
       const bytes = [
         ...begun.map(({ bytesLeft }) => bytesLeft),

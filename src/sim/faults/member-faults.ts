@@ -1,4 +1,5 @@
 import { type GroupId, holdersOf, type NodeName } from '../../controller/index.ts';
+import { supports } from '../../levels/index.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
 import { both, type Fault, type Scene } from './scene.ts';
 
@@ -126,6 +127,11 @@ export const MEMBER_FAULTS = {
   'join-node': ({ operator }) => operator.bring(),
   /** A node is drained and removed. */
   'drain-node': ({ operator, name, damaged }) => operator.drain(name, damaged),
+  /** A drain is ended soon after it has begun. */
+  'undrain-node': ({ world, operator, name, damaged }) =>
+    world.map !== undefined &&
+    supports(world.map.level, 'undrain') &&
+    operator.drainByMistake(name, damaged),
   /** A machine is lost with its disk and replaced by a new one. If a disk has lost data before, it is that machine. */
   'lose-node': ({ operator, world, name, damaged = name }) => {
     // A second disk that loses data might complete a majority.

@@ -31,6 +31,8 @@ const FORGET_TIMEOUT_MS = 45_000;
 const LOOK_MS = 100;
 /** The time for which a machine continues to run after its node was removed, in milliseconds. */
 const LINGER_MS = [0, 8_000] as const;
+/** The time until a mistake is noticed, in milliseconds. */
+const MISTAKE_MS = [0, 1_500] as const;
 
 /** The tasks of an operator, as they are counted when they are complete. */
 export type OperatorDeed =
@@ -105,6 +107,20 @@ export class Operator {
       this.#done('a drained node was removed');
       await this.#sleep(this.#random.between(...LINGER_MS));
       this.#world.takeAway(name);
+    });
+    return true;
+  }
+
+  /** Drains a node by mistake, and ends that while its replicas may be on their way. */
+  drainByMistake(name: string, damaged: string | undefined): boolean {
+    if (!this.isIdle || !this.#isMember(name) || !this.#enoughStay(name, damaged)) return false;
+    this.#draining = name;
+    this.#begin(async () => {
+      this.#chronicle.tell(`${name} is drained by mistake`);
+      await this.#insist(() => ({ kind: 'drain-node', node: this.#alone(name) }));
+      await this.#sleep(this.#random.between(...MISTAKE_MS));
+      await this.#insist(() => ({ kind: 'undrain-node', node: this.#alone(name) }));
+      this.#draining = undefined;
     });
     return true;
   }
