@@ -55,12 +55,15 @@ export class Applier {
     return state.appliedIndex < this.#replayEnd && !this.#backlog.isEmpty && !state.isFull;
   }
 
+  /** Whether the replay waits for that of the node's leaders. */
+  get awaitsReplay(): boolean {
+    return this.#host.priorities.hasReplayingLeader && this.#mayWait && this.isReplaying;
+  }
+
   /** Whether the backlog may wait for the next tick, unless a read needs it. */
   get givesWay(): boolean {
-    if (this.#isUrgent || this.#leads) return false;
-    const { priorities } = this.#host;
-    if (priorities.hasReplayingLeader && this.isReplaying) return true;
-    return !this.#hasTicked && priorities.gathersEntries;
+    if (this.awaitsReplay) return true;
+    return !this.#hasTicked && this.#host.priorities.gathersEntries && this.#mayWait;
   }
 
   tick(): void {
@@ -88,6 +91,10 @@ export class Applier {
   /** Must be called after each turn of the replica, and when its backlog was dropped. */
   report(): void {
     this.#host.priorities.setReplayingLeader(this, this.isReplaying && this.#leads);
+  }
+
+  get #mayWait(): boolean {
+    return !this.#isUrgent && !this.#leads;
   }
 
   /** Whether the replica leads, or is expected to win the election. */

@@ -15,7 +15,7 @@ import type { Snapshots } from './snapshots.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /**
- * How many bytes are read back from the log at once, entries of other groups in between included. A node needs about half a millisecond
+ * How many bytes are read back from the log at once, with the short gaps between the entries. A node needs about half a millisecond
  * for the smaller number. Each read takes some turns of the event loop, so that reads of few, large entries have to be longer.
  */
 const READ_BYTES = 128 * 1024;
@@ -82,8 +82,23 @@ export class CatchUp {
   }
 
   /** On a leader: reads entries from the log on disk for a follower that lacks more than what is in memory. */
-  async readBack({ to, from, before, bytesMax }: EntriesWanted): Promise<void> {
-    const { host, id, raft, silentTicksMax, isClosed, schedule } = this.#options;
+  async readBack(wanted: EntriesWanted): Promise<void> {
+    const { host, raft, silentTicksMax, isClosed } = this.#options;
+    // Clients wait for a follower without which nothing can be committed, so it gets the entries without a pause.
+    const isUrgent = () => isClosed() || isNeededToCommit(wanted.to, raft.status(), silentTicksMax);
+    const endTurn = await host.priorities.turnToReadBack(isUrgent);
+    try {
+      if (!isClosed()) await this.#readBack(wanted, isUrgent);
+    } finally {
+      endTurn();
+    }
+  }
+
+  async #readBack({ to, before, bytesMax }: EntriesWanted, isUrgent: () => boolean): Promise<void> {
+    const { host, id, raft, isClosed, schedule } = this.#options;
+    // The follower may have moved on since Raft asked, and the log may have been trimmed behind it.
+    const from = raft.status().followers.find((follower) => follower.id === to)?.next;
+    if (from === undefined) return;
     const length = this.#areEntriesLarge
       ? Math.min(host.log.segmentBytes / 8, LONG_READ_BYTES)
       : Math.min(bytesMax, READ_BYTES);
@@ -94,9 +109,7 @@ export class CatchUp {
     const further = Math.max(0, bytes - entries.length * LARGE_ENTRY_BYTES);
     this.#areEntriesLarge = further > 0;
     const cost = bytes - further + LARGE_BYTE_COST * further;
-    // Clients wait for a follower without which nothing can be committed, so it gets the entries without a pause.
-    const isNeeded = () => isNeededToCommit(to, raft.status(), silentTicksMax);
-    await host.paceReadBack(cost, () => isClosed() || isNeeded());
+    if (entries.length > 0) await host.paceReadBack(cost, isUrgent);
     if (isClosed()) return;
     if (entries.length > 0) raft.entriesRead(to, entries);
     else raft.entriesUnavailable(to);

@@ -1,3 +1,4 @@
+import { Turns } from '../budgets/index.ts';
 import type { Buggify } from '../ports/index.ts';
 
 /** A node is busy while more than so many of its replicas write to the log in an average turn. Fewer groups than this never make it so. */
@@ -7,6 +8,8 @@ const TURNS = 16;
 const WRITERS_MAX = 16;
 /** Followers gather entries only while all replicas together have fewer bytes to apply. That is about one slice of work. */
 const GATHERED_BYTES_MAX = 256 * 1024;
+/** A node that returns is behind in hundreds of groups. Their leaders would stall their own node if all of them read its log at once. */
+const READ_BACKS_MAX = 4;
 
 /**
  * Tells the replicas of a node which work may wait for that of the others. Clients wait for leaders, and rarely for followers.
@@ -19,6 +22,7 @@ export class Priorities {
   readonly #budget: { readonly waitingBytes: number };
   readonly #buggify: Buggify;
   readonly #replayingLeaders = new Set<object>();
+  readonly #readBacks = { urgent: new Turns(READ_BACKS_MAX), paced: new Turns(READ_BACKS_MAX) };
   #writers = 0;
 
   constructor(budget: { readonly waitingBytes: number }, buggify: Buggify) {
@@ -39,6 +43,15 @@ export class Priorities {
   /** Whether followers should leave their entries for the next tick. */
   get gathersEntries(): boolean {
     return this.isBusy && this.#budget.waitingBytes < GATHERED_BYTES_MAX;
+  }
+
+  /**
+   * Resolves when a leader may read entries from the log, with a function that must be called once when it has sent them. Urgent reads have
+   * turns of their own, since the others keep theirs while they wait for the budget.
+   */
+  turnToReadBack(isUrgent: () => boolean): Promise<() => void> {
+    const { urgent, paced } = this.#readBacks;
+    return isUrgent() ? urgent.take() : paced.take(isUrgent);
   }
 
   get hasReplayingLeader(): boolean {

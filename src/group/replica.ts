@@ -309,7 +309,8 @@ export class Replica {
   #tick(): void {
     this.campaignEarly();
     if (this.#host.buggify('group: stand out of turn')) this.#raft.campaign();
-    this.#raft.tick();
+    // A replica that has yet to begin its replay would serve later than the preferred leader, whose node may still be starting.
+    if (this.leader !== 0 || !this.#applier.awaitsReplay) this.#raft.tick();
     this.#admission.tick(this.#raft.commit, this.#raft.lastIndex);
     this.#proposals.tick();
     this.#reads.tick();
@@ -411,6 +412,7 @@ export class Replica {
 
   reportUnreachable(id: ReplicaId, refused: boolean): void {
     this.#raft.reportUnreachable(id, refused);
+    if (refused) this.#snapshots.onExit(id);
     this.#schedule();
   }
 

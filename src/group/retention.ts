@@ -9,10 +9,13 @@ const FOLLOWERS_SEGMENTS_MAX = 16;
  */
 const LOG_PER_SNAPSHOT = 8;
 
+/** A group with fewer voters does not survive the loss of one. */
+const REDUNDANT_VOTERS = 3;
+
 /** The facts that decide how much of the log is kept (L3). */
 export interface Retention {
   readonly followers: RaftStatus['followers'];
-  readonly log: Pick<WriteAheadLog, 'hasRoom' | 'liveSegments' | 'segmentBytes'>;
+  readonly log: Pick<WriteAheadLog, 'isFull' | 'liveSegments' | 'segmentBytes'>;
   /** See `SnapshotWork.offeredBytes`. */
   readonly offeredBytes: number;
   /** A follower that has been silent for so many ticks is taken to be down. */
@@ -31,7 +34,7 @@ export function neededByFollowers({
 }: Retention): Index {
   const segmentsMax = FOLLOWERS_SEGMENTS_MAX + (LOG_PER_SNAPSHOT * offeredBytes) / log.segmentBytes;
   let index = Number.POSITIVE_INFINITY;
-  if (!log.hasRoom || log.liveSegments > segmentsMax) return index;
+  if (log.isFull || log.liveSegments > segmentsMax) return index;
   for (const { state, match, silentTicks, snapshotIndex } of followers) {
     if (silentTicks >= silentTicksMax) continue;
     if (state !== 'snapshot') index = Math.min(index, match);
@@ -59,6 +62,7 @@ export function isNeededToCommit(
 /** Whether the group has fewer working voters than it should until this follower has caught up. Otherwise a replica only moves. */
 export function restoresRedundancy(id: ReplicaId, raft: Raft, silentTicksMax: number): boolean {
   const voters = new Set(raft.config.incoming.map((member) => member.id));
+  if (voters.size < REDUNDANT_VOTERS) return true;
   return raft
     .status()
     .followers.some(

@@ -121,6 +121,13 @@ export class Snapshots {
     }
   }
 
+  /** The follower's process has exited, and the next one begins again. Until the snapshot is withdrawn, the engine's file grows. */
+  onExit(follower: ReplicaId): void {
+    for (const [node, { to, stream }] of this.#offers) {
+      if (to === follower && !stream.isEnded) this.#withdraw(node);
+    }
+  }
+
   /** Ends the work in progress before it touches the state again. */
   close(): void {
     this.#closed = true;

@@ -12,20 +12,30 @@ interface WantedRecord extends RecordPlace {
   entries: readonly LogEntry[];
 }
 
-/** Records that one read of a segment includes. Those of other replicas in between are read as well, which is faster than a read for each. */
+/** Records that one read of a file includes, with the short gaps between them. */
 interface Span {
-  readonly segment: number;
   readonly start: number;
   end: number;
   readonly records: WantedRecord[];
 }
 
+/** Reads of one segment that are in flight together. `bytes` is the sum of their lengths. */
+interface Round {
+  readonly segment: number;
+  readonly spans: Span[];
+  bytes: number;
+}
+
+/** Reading so many bytes of other replicas costs as much as another read. Among hundreds of groups, most gaps are longer. */
+const GAP_BYTES_MAX = 16 * 1024;
+/** Writes to the log need the same threads as these reads. */
+const SPANS_MAX = 32;
 /**
  * The size of the buffer that is reused, in bytes. Reads of small entries fit into it, and their data is not needed after the entries
  * were copied.
  */
 const MEMORY_BYTES = 256 * 1024;
-/** The length of one read of a pass over the log. */
+/** The size of one round of a pass over the log. */
 const PASS_BYTES = 2 * 1024 * 1024;
 const UNREAD: readonly LogEntry[] = [];
 
@@ -34,7 +44,7 @@ export class EntryReader {
   readonly #files: SegmentFiles;
   readonly #live: LiveIndex;
   readonly #nameOf: (segment: number) => SegmentName;
-  readonly #reading = new Set<Span>();
+  readonly #reading = new Set<Round>();
   /** The reusable buffer; undefined while it is in use. */
   #memory: Uint8Array | undefined;
 
@@ -45,20 +55,20 @@ export class EntryReader {
   }
 
   isReading(segment: number): boolean {
-    for (const span of this.#reading) if (span.segment === segment) return true;
+    for (const round of this.#reading) if (round.segment === segment) return true;
     return false;
   }
 
   /** See `WriteAheadLog.read`. */
   async read(replica: number, from: number, to: number, bytesMax: number): Promise<LogEntry[]> {
-    const [span] = spansOf(this.#recordsOf(replica, from, to), bytesMax);
-    if (!span) return [];
+    const [round] = roundsOf(this.#recordsOf(replica, from, to), bytesMax);
+    if (!round) return [];
     const memory = this.#memory ?? new Uint8Array(MEMORY_BYTES);
     this.#memory = undefined;
-    await this.#readSpans([span], memory);
+    await this.#readRounds([round], memory);
     this.#memory = memory;
     let bytes = 0;
-    return entriesIn(span.records).filter(({ data }, i) => {
+    return entriesIn(round.spans.flatMap(({ records }) => records)).filter(({ data }, i) => {
       bytes += data.length;
       return i === 0 || bytes <= bytesMax;
     });
@@ -73,9 +83,9 @@ export class EntryReader {
     const byPlace = wanted
       .flatMap(({ records }) => records)
       .sort((a, b) => a.segment - b.segment || a.offset - b.offset);
-    const spans = [...spansOf(byPlace, PASS_BYTES)];
-    const longest = Math.max(0, ...spans.map(({ start, end }) => end - start));
-    await this.#readSpans(spans, new Uint8Array(longest));
+    const rounds = [...roundsOf(byPlace, PASS_BYTES)];
+    const largest = Math.max(0, ...rounds.map(({ bytes }) => bytes));
+    await this.#readRounds(rounds, new Uint8Array(largest));
     return new Map(wanted.map(({ replica, records }) => [replica, entriesIn(records)]));
   }
 
@@ -97,44 +107,69 @@ export class EntryReader {
     }
   }
 
-  /** Gives each record its entries. `memory` is used for the spans that fit into it. */
-  async #readSpans(spans: readonly Span[], memory: Uint8Array): Promise<void> {
-    for (const span of spans) this.#reading.add(span);
+  /** Gives each record its entries. `memory` is used for the rounds that fit into it. */
+  async #readRounds(rounds: readonly Round[], memory: Uint8Array): Promise<void> {
+    for (const round of rounds) this.#reading.add(round);
     try {
-      for (const { segment, start, end, records } of spans) {
-        const name = this.#nameOf(segment);
-        const path = this.#files.path(name);
-        const file = await this.#files.disk.open(path);
-        try {
-          const into = end - start <= memory.length ? memory : undefined;
-          const bytes = await file.read(start, end - start, into);
-          const chunk = new Chunk(bytes, start, segmentSeed(name));
-          for (const record of records) record.entries = decode(chunk, record, path);
-        } finally {
-          await file.close();
-        }
+      for (const round of rounds) {
+        await this.#readRound(
+          round,
+          round.bytes <= memory.length ? memory : new Uint8Array(round.bytes),
+        );
       }
     } finally {
-      for (const span of spans) this.#reading.delete(span);
+      for (const round of rounds) this.#reading.delete(round);
     }
+  }
+
+  async #readRound({ segment, spans }: Round, memory: Uint8Array): Promise<void> {
+    const name = this.#nameOf(segment);
+    const [path, seed] = [this.#files.path(name), segmentSeed(name)];
+    const file = await this.#files.disk.open(path);
+    let used = 0;
+    const reads = spans.map(async ({ start, end, records }) => {
+      const into = memory.subarray(used, used + end - start);
+      used += into.length;
+      const chunk = new Chunk(await file.read(start, into.length, into), start, seed);
+      for (const record of records) record.entries = decode(chunk, record, path);
+    });
+    // The file must stay open until all reads have ended, also if one of them has failed.
+    await Promise.allSettled(reads);
+    await file.close();
+    await Promise.all(reads);
   }
 }
 
-/** Divides records into reads of at most `bytesMax` bytes, unless a single record is longer. */
-function* spansOf(records: Iterable<WantedRecord>, bytesMax: number): Generator<Span> {
-  let span: Span | undefined;
+/** Divides records into rounds of at most `bytesMax` bytes, unless a single record is longer. */
+function* roundsOf(records: Iterable<WantedRecord>, bytesMax: number): Generator<Round> {
+  let round: Round | undefined;
   for (const record of records) {
-    const { segment, offset } = record;
-    const end = offset + record.length;
-    if (span?.segment === segment && offset >= span.end && end - span.start <= bytesMax) {
-      span.end = end;
-      span.records.push(record);
-      continue;
-    }
-    if (span) yield span;
-    span = { segment, start: offset, end, records: [record] };
+    if (round?.segment === record.segment && addTo(round, record, bytesMax)) continue;
+    if (round) yield round;
+    round = { segment: record.segment, spans: [spanOf(record)], bytes: record.length };
   }
-  if (span) yield span;
+  if (round) yield round;
+}
+
+/** Returns false if the round is full. */
+function addTo(round: Round, record: WantedRecord, bytesMax: number): boolean {
+  const last = round.spans.at(-1) as Span;
+  const gap = record.offset - last.end;
+  const isNear = gap >= 0 && gap <= GAP_BYTES_MAX;
+  const bytes = record.length + (isNear ? gap : 0);
+  if (round.bytes + bytes > bytesMax || (!isNear && round.spans.length === SPANS_MAX)) return false;
+  round.bytes += bytes;
+  if (isNear) {
+    last.end += bytes;
+    last.records.push(record);
+  } else {
+    round.spans.push(spanOf(record));
+  }
+  return true;
+}
+
+function spanOf(record: WantedRecord): Span {
+  return { start: record.offset, end: record.offset + record.length, records: [record] };
 }
 
 function decode(chunk: Chunk, wanted: WantedRecord, file: string): LogEntry[] {

@@ -258,8 +258,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Reads durable entries of a replica in order, from index `from` on and before `to`. It returns as many as one read of the disk
-   * gives, with at most `bytesMax` bytes, but at least one. It returns none if the log does not have `from`. Entries may have been
+   * Reads durable entries of a replica in order, from index `from` on and before `to`. It returns as many as one round of
+   * reads gives, with at most `bytesMax` bytes, but at least one. It returns none if the log does not have `from`. Entries may have been
    * replaced during the read, so the caller must compare terms.
    *
    * Rejects with {@link LogDamagedError} if the entries fail their checksums.
@@ -270,7 +270,7 @@ export class WriteAheadLog {
 
   /**
    * Reads all durable entries of several replicas, each from the given index on, in one pass over the log. The records of all replicas are
-   * interleaved, so that `read` would take a pass for each of them. Rejects like `read`.
+   * interleaved, so that `read` would take a read for nearly each of them. Rejects like `read`.
    */
   readToEnd(firsts: ReadonlyMap<number, number>): Promise<Map<number, LogEntry[]>> {
     return this.#reader.readToEnd(firsts);

@@ -138,7 +138,7 @@ export class Raft {
       if (progress === undefined) return;
       // The leader counts a replica that has been silent for long as missing already. Every failed attempt to connect is reported.
       if (progress.silentTicks < options.electionTicks) wake(this.#core);
-      if (refused) progress.silentTicks = options.electionTicks;
+      if (refused) progress.silentTicks = Math.max(progress.silentTicks, options.electionTicks);
       if (progress.state !== 'replicate') return;
       progress.becomeProbe(progress.match + 1);
       progress.paused = true;

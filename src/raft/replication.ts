@@ -139,7 +139,8 @@ export function entriesUnavailable(core: Core, role: LeaderRole, to: ReplicaId):
   const progress = role.progressOf.get(to);
   if (!progress?.reading) return;
   progress.reading = false;
-  if (progress.next <= core.log.compacted.index) wantSnapshot(core, progress);
+  if (progress.state !== 'snapshot' && progress.next <= core.log.compacted.index)
+    wantSnapshot(core, progress);
   role.sendDue = true;
 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Table, withGroupBytes } from '../../src/controller/index.ts';
 import type { Replica } from '../../src/group/index.ts';
+import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
 import { isEven as areShardsEven } from '../../src/sim/check/placement.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import {
@@ -13,7 +14,7 @@ import {
   mapOf,
 } from '../support/nodes.ts';
 import { Workload } from '../support/workload.ts';
-import { createTable, makeWorld, put, routerOf, statusOf } from '../support/world.ts';
+import { createTable, makeWorld, nodeOf, put, routerOf, statusOf } from '../support/world.ts';
 
 const MIB = 1024 * 1024;
 const VALUE = 'x'.repeat(20_000);
@@ -118,6 +119,66 @@ test('[C5] [C13] a drain that comes when a replica is on its way to the new node
   expect(received(world)).toBeLessThan(1.1 * bytes);
   expect(mapOf(world).groups.filter((group) => 'isRedirected' in group)).toEqual([]);
   await expectNothingLost(world, workload);
+});
+
+/** n4 has joined, and has got the first bytes of the replicas of n3. */
+async function drainingWorld() {
+  const { world, table } = await loadedWorld(200, {});
+  await ask(world, { kind: 'limit-background', bytesPerSecond: MIB / 4 });
+  const workload = new Workload(world, table, { seed: 1, thinkMs: [100, 300], keys: 20 });
+  await world.join('n4');
+  await world.until(() => mapOf(world).nodes.length === 4);
+  await ask(world, { kind: 'drain-node', node: 'n3' });
+  await world.until(() => received(world) > MIB / 2);
+  return { world, workload };
+}
+
+test('[C5] a node that is undrained keeps the replicas that were on their way', async () => {
+  const { world, workload } = await drainingWorld();
+  await ask(world, { kind: 'undrain-node', node: 'n3' });
+  await world.until(() => isEven(world), 120_000);
+  expect(nodeOf(world, 'n3').replicas.snapshots.receivedBytes).toBeLessThan(VALUE.length);
+  await expectNothingLost(world, workload);
+});
+
+test('[C5] [E3] a node that is lost while it receives replicas ends their snapshots, and is removed without a spare node', async () => {
+  const { world, workload } = await drainingWorld();
+  const offered = () =>
+    ['n1', 'n2', 'n3'].map((name) => nodeOf(world, name).replicas.snapshots.offeredBytes);
+  expect(Math.max(...offered())).toBeGreaterThan(VALUE.length);
+  world.kill('n4');
+  await world.run(2_000);
+  expect(Math.max(...offered())).toBeLessThan(VALUE.length);
+  world.takeAway('n4');
+  await ask(world, { kind: 'drain-node', node: 'n4' });
+  const { drain } = (await statusOf(world, 'n1')).nodes[3] ?? {};
+  expect(drain?.bytesLeft).toBeLessThan(1.1 * 200 * VALUE.length);
+  await world.until(() => !holds(world, 'n4'));
+  expect(await ask(world, { kind: 'remove-node', node: 'n4' })).toEqual({ kind: 'done' });
+  await expectNothingLost(world, workload);
+});
+
+test('[L3] a node that is behind in many groups catches up from the log in all of them', async () => {
+  const replica = { logBytesKept: 1024, awayTicksMax: 3_000 };
+  const limits = { logSegmentBytes: MIB, readBackBytesPerSecond: MIB / 8, replica };
+  const { world, table } = await loadedWorld(0, {
+    nodes: 3,
+    groups: 32,
+    limits,
+  });
+  const tables = [table];
+  for (const name of ['u', 'v', 'w']) tables.push(await createTable(world, name));
+  world.kill('n3');
+  await world.run(3_000);
+  for (let i = 0; i < 100; i++) {
+    await world.settle(
+      Promise.all(tables.map((one) => put(routerOf(world, 'n1'), one, `${i}`, VALUE))),
+    );
+  }
+  await world.start('n3');
+  await world.until(() => areCaughtUp(world), 120_000);
+  expect(received(world)).toBe(0);
+  expect(differences(world)).toEqual([]);
 });
 
 test('[Q2] a drained node deletes its replicas only when the last one has left', async () => {

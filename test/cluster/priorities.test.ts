@@ -89,6 +89,22 @@ test('[F2] after a crash of all nodes, the preferred leaders are elected at once
   );
 }, 60_000);
 
+test('[F11] a node that is still opening its replicas forwards requests', async () => {
+  let isLate = false;
+  const world = await formedWorld(5, {
+    buggify: (site) => isLate && site === 'node: replicas open late',
+  });
+  world.kill('n2');
+  world.kill('n3');
+  isLate = true;
+  world.launch('n2');
+  await world.run(1_500);
+  const began = world.time.now;
+  const asked = nodeOf(world, 'n1').askController('n3', { kind: 'map', consistent: true }, 3_000);
+  expect(await world.settle(asked)).toEqual({ kind: 'unavailable' });
+  expect(world.time.now - began).toBeLessThan(100);
+});
+
 test('[R3] a preferred leader that restarts does not depose the leader of its time away', async () => {
   const world = await formedWorld(3);
   await createTable(world, 'tab');

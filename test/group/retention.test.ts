@@ -9,7 +9,7 @@ import type { RaftStatus } from '../../src/raft/index.ts';
 type Follower = RaftStatus['followers'][number];
 
 const MIB = 1024 * 1024;
-const log = { hasRoom: true, liveSegments: 3, segmentBytes: MIB };
+const log = { isFull: false, liveSegments: 3, segmentBytes: MIB };
 
 function follower(more: Partial<Follower>): Follower {
   return {
@@ -56,7 +56,7 @@ describe('what followers need of the log', () => {
     const behind = [follower({ match: 70 })];
     expect(needed(behind, { liveSegments: 16 })).toBe(70);
     expect(needed(behind, { liveSegments: 17 })).toBe(Number.POSITIVE_INFINITY);
-    expect(needed(behind, { hasRoom: false })).toBe(Number.POSITIVE_INFINITY);
+    expect(needed(behind, { isFull: true })).toBe(Number.POSITIVE_INFINITY);
   });
 
   it('[L3] [E3] may take more while snapshots are on their way, the larger they are', () => {
