@@ -278,7 +278,7 @@ export class Services {
     return new Promise((resolve) => {
       const write = (writer: ByteWriter) => writer.varint(level);
       const settle = (reply: PeerReply) => resolve(typeof reply === 'object' && reply.boolean());
-      this.#options.peers.request(node, PREPARE_LEVEL, write, LEVEL_TIMEOUT_MS, settle);
+      this.#relay.request(node, PREPARE_LEVEL, write, LEVEL_TIMEOUT_MS, settle);
     });
   }
 
