@@ -94,17 +94,19 @@ export class CatchUp {
     }
   }
 
-  async #readBack({ to, before, bytesMax }: EntriesWanted, isUrgent: () => boolean): Promise<void> {
+  async #readBack(
+    { to, from, before, bytesMax }: EntriesWanted,
+    isUrgent: () => boolean,
+  ): Promise<void> {
     const { host, id, raft, isClosed, schedule } = this.#options;
     // The follower may have moved on since Raft asked, and the log may have been trimmed behind it.
-    const from = raft.status().followers.find((follower) => follower.id === to)?.next;
-    if (from === undefined) return;
+    const next = raft.status().followers.find((follower) => follower.id === to)?.next ?? from;
     const length = this.#areEntriesLarge
       ? Math.min(host.log.segmentBytes / 8, LONG_READ_BYTES)
       : Math.min(bytesMax, READ_BYTES);
     // Entries leave the memory during the read. A follower that got only those that had left before would never reach the others.
     const end = Math.max(before, Math.min(raft.commit, raft.durableIndex) + 1);
-    const entries = await host.log.read(id, from, end, length);
+    const entries = await host.log.read(id, next, end, length);
     const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     const further = Math.max(0, bytes - entries.length * LARGE_ENTRY_BYTES);
     this.#areEntriesLarge = further > 0;

@@ -176,6 +176,8 @@ test('[L3] a node that is behind in many groups catches up from the log in all o
     );
   }
   await world.start('n3');
+  // Heartbeats then overtake acknowledgements, so that leaders ask for entries twice.
+  world.machine('n3').diskLatencyMs = [200, 400];
   await world.until(() => areCaughtUp(world), 120_000);
   expect(received(world)).toBe(0);
   expect(differences(world)).toEqual([]);
