@@ -301,11 +301,15 @@ class Board {
  * from the group already and have to be added again. The same holds if the change was redirected.
  */
 export function arrivingOf(group: GroupRecord): readonly ReplicaRecord[] {
-  const { replicas, leaving, changing, isRedirected } = group;
-  if (!changing) return [];
-  if (isRedirected) return replicas;
+  if (!group.changing) return [];
+  const newest = group.isRedirected ? undefined : newestOf(group);
+  return newest ? [newest] : group.replicas;
+}
+
+/** Returns the replica of a group that was made last, unless it is being removed again. */
+export function newestOf({ replicas, leaving }: GroupRecord): ReplicaRecord | undefined {
   const last = [...replicas, ...leaving].reduce((a, b) => (b.replica > a.replica ? b : a));
-  return replicas.includes(last) ? [last] : replicas;
+  return replicas.includes(last) ? last : undefined;
 }
 
 function seatsOf(group: GroupRecord): Seats {

@@ -5,7 +5,7 @@ import { type Change, type ControllerState, DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
 import { crowding } from './hosts.ts';
 import { newGroup, REPLICAS, replicaOn } from './placement.ts';
-import { arrivingOf, nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
+import { newestOf, nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
 import { hasSegmentsIn } from './streams.ts';
 import { withTableChanges } from './table-lookup.ts';
 import {
@@ -81,10 +81,10 @@ export function withMovesCancelled(
   for (const group of state.map.groups) {
     const staying = group.leaving.find(({ node }) => from.includes(node));
     if (!staying || group.retiring) continue;
-    const successors = group.replicas.length < REPLICAS ? [] : arrivingOf(group);
-    // After several changes in a row, it is not known which replica is the new one.
-    if (successors.length > 1) continue;
-    const [successor] = successors;
+    const isFull = group.replicas.length >= REPLICAS;
+    const successor = isFull ? newestOf(group) : undefined;
+    // It is the newest replica that leaves, so nothing is being copied in its place.
+    if (isFull && !successor) continue;
     const after = [...group.replicas.filter((replica) => replica !== successor), staying];
     if (
       crowding(

@@ -127,7 +127,7 @@ async function drainingWorld() {
   await ask(world, { kind: 'limit-background', bytesPerSecond: MIB / 4 });
   const workload = new Workload(world, table, { seed: 1, thinkMs: [100, 300], keys: 20 });
   await world.join('n4');
-  await world.until(() => mapOf(world).nodes.length === 4);
+  await world.until(() => received(world) > MIB / 8);
   await ask(world, { kind: 'drain-node', node: 'n3' });
   await world.until(() => received(world) > MIB / 2);
   return { world, workload };
@@ -135,7 +135,10 @@ async function drainingWorld() {
 
 test('[C5] a node that is undrained keeps the replicas that were on their way', async () => {
   const { world, workload } = await drainingWorld();
+  expect(mapOf(world).groups.some(({ isRedirected }) => isRedirected)).toBe(true);
   await ask(world, { kind: 'undrain-node', node: 'n3' });
+  for (const { replicas } of mapOf(world).groups.slice(1))
+    expect(replicas.map(({ node }) => node)).toContain('n3');
   await world.until(() => isEven(world), 120_000);
   expect(nodeOf(world, 'n3').replicas.snapshots.receivedBytes).toBeLessThan(VALUE.length);
   await expectNothingLost(world, workload);
