@@ -63,10 +63,14 @@ export class EntryReader {
   async read(replica: number, from: number, to: number, bytesMax: number): Promise<LogEntry[]> {
     const [round] = roundsOf(this.#recordsOf(replica, from, to), bytesMax);
     if (!round) return [];
-    const memory = this.#memory ?? new Uint8Array(MEMORY_BYTES);
-    this.#memory = undefined;
-    await this.#readRounds([round], memory);
-    this.#memory = memory;
+    if (round.bytes > MEMORY_BYTES) {
+      await this.#readRounds([round], new Uint8Array(round.bytes));
+    } else {
+      const memory = this.#memory ?? new Uint8Array(MEMORY_BYTES);
+      this.#memory = undefined;
+      await this.#readRounds([round], memory);
+      this.#memory = memory;
+    }
     let bytes = 0;
     return entriesIn(round.spans.flatMap(({ records }) => records)).filter(({ data }, i) => {
       bytes += data.length;
@@ -107,16 +111,11 @@ export class EntryReader {
     }
   }
 
-  /** Gives each record its entries. `memory` is used for the rounds that fit into it. */
+  /** Gives each record its entries. Each round must fit into `memory`. */
   async #readRounds(rounds: readonly Round[], memory: Uint8Array): Promise<void> {
     for (const round of rounds) this.#reading.add(round);
     try {
-      for (const round of rounds) {
-        await this.#readRound(
-          round,
-          round.bytes <= memory.length ? memory : new Uint8Array(round.bytes),
-        );
-      }
+      for (const round of rounds) await this.#readRound(round, memory);
     } finally {
       for (const round of rounds) this.#reading.delete(round);
     }
