@@ -97,7 +97,7 @@ export class Operator {
 
   /** Drains and removes a node, and takes its machine away. Enough hosts must remain for all replicas of a group. */
   drain(name: string, damaged: string | undefined): boolean {
-    if (!this.isIdle || !this.#isMember(name) || !this.#enoughStay(name, damaged)) return false;
+    if (!this.#mayDrain(name, damaged)) return false;
     this.#draining = name;
     this.#begin(async () => {
       this.#chronicle.tell(`${name} is to be drained`);
@@ -113,7 +113,7 @@ export class Operator {
 
   /** Drains a node by mistake, and ends that while its replicas may be on their way. */
   drainByMistake(name: string, damaged: string | undefined): boolean {
-    if (!this.isIdle || !this.#isMember(name) || !this.#enoughStay(name, damaged)) return false;
+    if (!this.#mayDrain(name, damaged)) return false;
     this.#draining = name;
     this.#begin(async () => {
       this.#chronicle.tell(`${name} is drained by mistake`);
@@ -285,6 +285,10 @@ export class Operator {
       if (outcome?.kind === 'done') return;
       await this.#sleep(this.#random.between(...AGAIN_MS));
     }
+  }
+
+  #mayDrain(name: NodeName, damaged: NodeName | undefined): boolean {
+    return this.isIdle && this.#isMember(name) && this.#enoughStay(name, damaged);
   }
 
   #enoughStay(going: NodeName, damaged: NodeName | undefined): boolean {
