@@ -1,7 +1,8 @@
 import { Configs } from './configs.ts';
 import { broken } from './invariant.ts';
+import { appended, NOTHING } from './lists.ts';
 import { checkOptions, type RaftOptions } from './options.ts';
-import type { Progress } from './progress.ts';
+import { type Progress, progressOf } from './progress.ts';
 import { findMember, findVoter } from './quorum.ts';
 import { RaftLog } from './raft-log.ts';
 import type { ReadRounds } from './read-rounds.ts';
@@ -47,7 +48,6 @@ export interface LeaderRole {
   readonly name: 'leader';
   /** All other members of the group. */
   followers: readonly Progress[];
-  progressOf: ReadonlyMap<ReplicaId, Progress>;
   readonly reads: ReadRounds;
   /** The leadership transfer in progress. During a transfer, proposals are refused (R8). */
   transfer: { readonly to: ReplicaId; ticks: number } | undefined;
@@ -86,6 +86,8 @@ export class Core {
   vote: ReplicaId;
   /** Whether this leader or follower sleeps: it neither ticks nor sends until something happens (quiescence.ts). */
   quiesced = false;
+  /** Whether the current configuration has outgoing voters. */
+  isJoint = false;
   electionElapsed = 0;
   /** The replica campaigns when `electionElapsed` has reached this number of ticks. */
   electionTimeout = 0;
@@ -93,11 +95,11 @@ export class Core {
   installing: SnapshotMeta | undefined;
 
   // The content of the next ready.
-  messages: Message[] = [];
-  messagesAfterWrite: Message[] = [];
-  readStates: ReadState[] = [];
-  snapshotsWanted: ReplicaId[] = [];
-  entriesWanted: EntriesWanted[] = [];
+  messages: readonly Message[] = NOTHING;
+  messagesAfterWrite: readonly Message[] = NOTHING;
+  readStates: readonly ReadState[] = NOTHING;
+  snapshotsWanted: readonly ReplicaId[] = NOTHING;
+  entriesWanted: readonly EntriesWanted[] = NOTHING;
   snapshotOffer: { readonly from: ReplicaId; readonly meta: SnapshotMeta } | undefined;
   logReset: LogPosition | undefined;
   /** The hard state that was last returned by a ready. */
@@ -106,6 +108,12 @@ export class Core {
   isCommitDue = true;
 
   #role: RoleState = { name: 'follower', leader: 0 };
+  #config: Config;
+  /** The last two senders that were found in the configuration, which is many loads from memory away. */
+  #sender: ReplicaId = 0;
+  #senderIncarnation: Incarnation | undefined;
+  #other: ReplicaId = 0;
+  #otherIncarnation: Incarnation | undefined;
   #canVote: boolean;
   #impostor = false;
   #agreed: Index = 0;
@@ -131,6 +139,7 @@ export class Core {
     }
     this.#canVote = options.canVote;
     this.configs = new Configs(options.compacted.index, options.config, options.entries);
+    this.#config = this.configs.current;
     this.onConfig();
     this.resetElectionTimer();
   }
@@ -153,13 +162,29 @@ export class Core {
   }
 
   get config(): Config {
-    return this.configs.current;
+    return this.#config;
   }
 
   /** Must be called when the current configuration has changed. */
   onConfig(): void {
+    this.#config = this.configs.current;
+    this.isJoint = this.#config.outgoing.length > 0;
+    this.#senderIncarnation = undefined;
+    this.#otherIncarnation = undefined;
     const self = findMember(this.config, this.id);
     this.#impostor = self !== undefined && self.incarnation !== this.incarnation;
+  }
+
+  /** Whether the current configuration has this incarnation of the replica. */
+  isMember(id: ReplicaId, incarnation: Incarnation): boolean {
+    if (id === this.#sender && incarnation === this.#senderIncarnation) return true;
+    if (id === this.#other && incarnation === this.#otherIncarnation) return true;
+    if (findMember(this.#config, id)?.incarnation !== incarnation) return false;
+    this.#other = this.#sender;
+    this.#otherIncarnation = this.#senderIncarnation;
+    this.#sender = id;
+    this.#senderIncarnation = incarnation;
+    return true;
   }
 
   /** Takes note that the state is now that of a snapshot. A replica that had no state before may vote from then on. */
@@ -259,12 +284,12 @@ export class Core {
    * Callers write out all fields of a message, since V8 needs several times as long for an object with spread properties.
    */
   send(message: Message): void {
-    this.messages.push(message);
+    this.messages = appended(this.messages, message);
   }
 
   /** Sends a message once everything that is in memory now is durable (R1). */
   sendAfterWrite(message: Message): void {
-    this.messagesAfterWrite.push(message);
+    this.messagesAfterWrite = appended(this.messagesAfterWrite, message);
   }
 
   resetElectionTimer(): void {
@@ -288,8 +313,8 @@ export class Core {
     const previous = this.#role;
     if (term > this.term) this.raiseTerm(term);
     if (previous.name === 'leader') {
-      this.snapshotsWanted = [];
-      this.entriesWanted = [];
+      this.snapshotsWanted = NOTHING;
+      this.entriesWanted = NOTHING;
       for (const read of previous.reads.abandon()) {
         this.answerRead(read.from, read.context, 0, true);
       }
@@ -300,9 +325,9 @@ export class Core {
 
   answerRead(from: ReplicaId, context: number, index: number, rejected: boolean): void {
     if (from === 0) {
-      this.readStates.push({ context, index, rejected });
+      this.readStates = appended(this.readStates, { context, index, rejected });
     } else {
-      const progress = this.#role.name === 'leader' && this.#role.progressOf.get(from);
+      const progress = this.#role.name === 'leader' && progressOf(this.#role, from);
       if (progress) progress.readIndex = Math.max(progress.readIndex, index);
       this.send({
         type: 'read-index-response',

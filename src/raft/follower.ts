@@ -106,7 +106,7 @@ function acknowledge(core: Core, to: ReplicaId, index: Index): void {
     !last.rejected
   ) {
     if (last.index >= index) return;
-    core.messagesAfterWrite.pop();
+    core.messagesAfterWrite = core.messagesAfterWrite.slice(0, -1);
   }
   core.sendAfterWrite({
     type: 'append-response',

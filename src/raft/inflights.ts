@@ -1,13 +1,20 @@
 import type { Index } from './types.ts';
 
+interface Append {
+  readonly lastIndex: Index;
+  readonly bytes: number;
+  next: Append | undefined;
+}
+
 /**
  * The appends on their way to one follower: the last index and the size of each, oldest first. The window is limited in bytes and
  * not in messages, so that the same amount of data is on its way whether entries are small or large (R4, R5).
  */
 export class Inflights {
   readonly #bytesMax: number;
-  #queue: { readonly lastIndex: Index; readonly bytes: number }[] = [];
-  #head = 0;
+  #oldest: Append | undefined;
+  #newest: Append | undefined;
+  #count = 0;
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -19,7 +26,7 @@ export class Inflights {
   }
 
   get count(): number {
-    return this.#queue.length - this.#head;
+    return this.#count;
   }
 
   /** Whether the window is used up. The last append may exceed the limit, so that an entry of any size can be sent. */
@@ -28,30 +35,25 @@ export class Inflights {
   }
 
   add(lastIndex: Index, bytes: number): void {
-    this.#queue.push({ lastIndex, bytes });
+    const append = { lastIndex, bytes, next: undefined };
+    if (this.#newest) this.#newest.next = append;
+    else this.#oldest = append;
+    this.#newest = append;
+    this.#count++;
     this.#bytes += bytes;
   }
 
   /** Forgets all appends that end at or before `index`, since the follower has them. */
   freeTo(index: Index): void {
-    for (;;) {
-      const oldest = this.#queue[this.#head];
-      if (oldest === undefined || oldest.lastIndex > index) break;
-      this.#bytes -= oldest.bytes;
-      this.#head++;
-    }
-    if (this.#head === this.#queue.length) {
-      this.#queue.length = 0;
-      this.#head = 0;
-    } else if (this.#head >= 64 && this.#head * 2 >= this.#queue.length) {
-      this.#queue = this.#queue.slice(this.#head);
-      this.#head = 0;
+    for (let append = this.#oldest; append && append.lastIndex <= index; append = this.#oldest) {
+      this.#oldest = append.next;
+      append.next = undefined;
+      this.#bytes -= append.bytes;
+      if (--this.#count === 0) this.#newest = undefined;
     }
   }
 
   clear(): void {
-    this.#queue = [];
-    this.#head = 0;
-    this.#bytes = 0;
+    this.freeTo(Number.POSITIVE_INFINITY);
   }
 }

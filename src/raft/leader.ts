@@ -1,5 +1,6 @@
 import type { Core, LeaderRole } from './core.ts';
 import { finishChange, followMembers } from './membership.ts';
+import { progressOf } from './progress.ts';
 import { isIdle, mayQuiesce, quiesce, wake } from './quiescence.ts';
 import { quorumValue, voteResult } from './quorum.ts';
 import { ENTRY_OVERHEAD_BYTES } from './raft-log.ts';
@@ -15,7 +16,6 @@ export function becomeLeader(core: Core): LeaderRole {
   const role: LeaderRole = {
     name: 'leader',
     followers: [],
-    progressOf: new Map(),
     reads: new ReadRounds(),
     transfer: undefined,
     heartbeatElapsed: 0,
@@ -60,9 +60,10 @@ export function propose(core: Core, data: Uint8Array): ProposalOutcome {
  */
 export function advanceCommit(core: Core, role: LeaderRole): void {
   const { log } = core;
+  if (log.commit === log.lastIndex) return;
   const index = quorumValue(core.config, (id) => {
     if (id === core.id) return log.durable;
-    const progress = role.progressOf.get(id);
+    const progress = progressOf(role, id);
     return progress === undefined || progress.quarantine > 0 ? 0 : progress.match;
   });
   if (index <= log.commit || log.termAt(index) !== core.term) return;
@@ -102,7 +103,7 @@ export function tickLeader(core: Core, role: LeaderRole): void {
 
 function hearsQuorum(core: Core, role: LeaderRole): boolean {
   const heard = (id: ReplicaId): boolean => {
-    const progress = role.progressOf.get(id);
+    const progress = progressOf(role, id);
     if (progress === undefined) return id === core.id;
     return progress.quarantine === 0 && core.isActive(progress);
   };

@@ -1,7 +1,7 @@
 import { encodeConfig } from './configs.ts';
 import type { Core, LeaderRole } from './core.ts';
 import { broken } from './invariant.ts';
-import { Progress } from './progress.ts';
+import { Progress, progressOf } from './progress.ts';
 import { wake } from './quiescence.ts';
 import { findMember, findVoter, members } from './quorum.ts';
 import { confirmRound } from './read-confirmation.ts';
@@ -29,7 +29,7 @@ export function proposeConfig(core: Core, target: Membership): ConfigOutcome {
     return { accepted: false, reason: 'known', leader };
   }
   for (const { id } of voters.filter(isNew)) {
-    const progress = role.progressOf.get(id);
+    const progress = progressOf(role, id);
     if (progress === undefined || !isCaughtUp(core, progress)) {
       return { accepted: false, reason: 'not-caught-up', leader };
     }
@@ -52,10 +52,11 @@ export function proposeConfig(core: Core, target: Membership): ConfigOutcome {
  */
 export function finishChange(core: Core, role: LeaderRole): void {
   const { config, configs, log } = core;
+  if (!core.isJoint && findVoter(config, core.id) !== undefined) return;
   if (configs.index > log.commit || !core.knowsCommit) return;
-  if (config.outgoing.length > 0) {
+  if (core.isJoint) {
     change(core, role, { ...config, outgoing: [] });
-  } else if (findVoter(config, core.id) === undefined) {
+  } else {
     // The follower with the longest log is asked to campaign, so that the group need not wait for an election timeout. One that was a
     // voter before comes first, if it has all committed entries.
     const able = role.followers.filter(
@@ -85,10 +86,9 @@ export function followMembers(core: Core, role: LeaderRole): void {
     .filter(({ id }) => id !== self)
     .map(
       (member) =>
-        role.progressOf.get(member.id) ??
+        progressOf(role, member.id) ??
         new Progress(member, log.lastIndex + 1, options.inflightBytesMax),
     );
-  role.progressOf = new Map(role.followers.map((progress) => [progress.id, progress]));
 }
 
 /** Appends an entry with the configuration, which is in force from then on (G11). */

@@ -132,3 +132,12 @@ export class Progress {
     return true;
   }
 }
+
+/** A leader has so few followers that a search is faster than a map. */
+export function progressOf(
+  { followers }: { readonly followers: readonly Progress[] },
+  id: ReplicaId,
+): Progress | undefined {
+  for (const progress of followers) if (progress.id === id) return progress;
+  return undefined;
+}

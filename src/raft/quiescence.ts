@@ -1,6 +1,6 @@
 import type { Core, LeaderRole } from './core.ts';
 import { answerHeartbeat } from './follower.ts';
-import type { Progress } from './progress.ts';
+import { type Progress, progressOf } from './progress.ts';
 import { members, voteResult } from './quorum.ts';
 import type { Quiesce, ReplicaId } from './types.ts';
 
@@ -30,7 +30,7 @@ export function isIdle(core: Core, role: LeaderRole): boolean {
   // returns.
   if (role.followers.some((each) => core.isActive(each) && !isAtRest(core, each))) return false;
   const rests = (id: ReplicaId): boolean => {
-    const progress = role.progressOf.get(id);
+    const progress = progressOf(role, id);
     return progress === undefined ? id === core.id : isAtRest(core, progress);
   };
   return voteResult(config, rests) === 'won';

@@ -16,7 +16,7 @@ const COMPACTED: Entry = { index: 0, term: 0, kind: 'empty', data: new Uint8Arra
 
 // The array is cut when at least this many places before the first entry are free and they are half of the array. This makes the
 // cost of cutting constant per entry.
-const FREE_SLOTS_MIN = 1024;
+const FREE_SLOTS_MIN = 8;
 
 /** Describes the entries that are not in memory but can be read back from the disk. */
 export interface StoredLog {
@@ -39,6 +39,8 @@ export interface StoredLog {
 export class RaftLog {
   #entries: Entry[];
   #head = 0;
+  #lastIndex: Index;
+  #lastTerm: Term;
   #compacted: LogPosition;
   #stored: LogPosition;
   /** The first entry of each term in (stored, compacted]. */
@@ -70,6 +72,8 @@ export class RaftLog {
       });
     }
     this.#entries = [];
+    this.#lastIndex = compacted.index;
+    this.#lastTerm = compacted.term;
     this.#commit = Math.max(commit, applied, compacted.index);
     this.#applied = applied;
     this.#taken = applied;
@@ -101,13 +105,11 @@ export class RaftLog {
   }
 
   get lastIndex(): Index {
-    return this.#compacted.index + this.#entries.length - this.#head;
+    return this.#lastIndex;
   }
 
   get lastTerm(): Term {
-    return this.#entries.length === this.#head
-      ? this.#compacted.term
-      : (this.#entries[this.#entries.length - 1] as Entry).term;
+    return this.#lastTerm;
   }
 
   get commit(): Index {
@@ -143,6 +145,7 @@ export class RaftLog {
 
   /** The term of an entry; undefined outside [stored.index, lastIndex]. */
   termAt(index: Index): Term | undefined {
+    if (index >= this.#lastIndex) return index === this.#lastIndex ? this.#lastTerm : undefined;
     const offset = index - this.#compacted.index;
     if (offset === 0) return this.#compacted.term;
     if (offset < 0) return this.#storedTermAt(index);
@@ -167,6 +170,7 @@ export class RaftLog {
       });
     }
     const offset = this.#head - this.firstIndex;
+    if (to === from + 1) return [this.#entries[offset + from] as Entry];
     return this.#entries.slice(offset + from, offset + to);
   }
 
@@ -211,18 +215,18 @@ export class RaftLog {
 
   /** Appends entries. They must follow the last one without a gap, and their terms must not fall. */
   append(entries: readonly Entry[]): void {
-    let index = this.lastIndex;
-    let term = this.lastTerm;
     for (const entry of entries) {
-      if (entry.index !== ++index || entry.term < term) {
+      const { index, term } = entry;
+      if (index !== this.#lastIndex + 1 || term < this.#lastTerm) {
         throw broken('entry does not follow the log', {
-          index: entry.index,
-          term: entry.term,
-          expectedIndex: index,
-          lastTerm: term,
+          index,
+          term,
+          expectedIndex: this.#lastIndex + 1,
+          lastTerm: this.#lastTerm,
         });
       }
-      term = entry.term;
+      this.#lastIndex = index;
+      this.#lastTerm = term;
       this.#entries.push(entry);
       const bytes = entryBytes(entry);
       this.#bytes += bytes;
@@ -244,6 +248,8 @@ export class RaftLog {
       this.#bytes -= bytes;
       this.#uncommittedBytes -= bytes;
     }
+    this.#lastTerm = this.termAt(index - 1) as Term;
+    this.#lastIndex = index - 1;
     this.#entries.length = keep;
     this.#written = Math.min(this.#written, index - 1);
     this.#durable = Math.min(this.#durable, index - 1);
@@ -323,11 +329,11 @@ export class RaftLog {
     for (let i = this.#head; i < head; i++) {
       const entry = this.#entries[i] as Entry;
       this.#bytes -= entryBytes(entry);
+      this.#entries[i] = COMPACTED;
       if (this.#terms.at(-1)?.term !== entry.term) {
         this.#terms.push({ index: entry.index, term: entry.term });
       }
     }
-    this.#entries.fill(COMPACTED, this.#head, head);
     this.#head = head;
     if (head >= FREE_SLOTS_MIN && head * 2 >= this.#entries.length) {
       this.#entries = this.#entries.slice(head);
@@ -356,6 +362,8 @@ export class RaftLog {
     } else {
       this.#entries = [];
       this.#head = 0;
+      this.#lastIndex = index;
+      this.#lastTerm = term;
       this.#compacted = position;
       this.#stored = position;
       this.#terms = [];

@@ -5,6 +5,7 @@ import { broken } from './invariant.ts';
 import { advanceCommit, propose, tickLeader } from './leader.ts';
 import { proposeConfig } from './membership.ts';
 import { checkDrawn, type RaftOptions } from './options.ts';
+import { progressOf } from './progress.ts';
 import { wake } from './quiescence.ts';
 import { readIndex } from './reads.ts';
 import { hasReady, takeReady } from './ready.ts';
@@ -134,7 +135,7 @@ export class Raft {
   reportUnreachable(id: ReplicaId, refused: boolean): void {
     const { role, options, leader } = this.#core;
     if (role.name === 'leader') {
-      const progress = role.progressOf.get(id);
+      const progress = progressOf(role, id);
       if (progress === undefined) return;
       // The leader counts a replica that has been silent for long as missing already. Every failed attempt to connect is reported.
       if (progress.silentTicks < options.electionTicks) wake(this.#core);
@@ -352,6 +353,11 @@ export class Raft {
     if (role.name === 'leader')
       for (const { match } of role.followers) index = Math.min(index, match);
     return index;
+  }
+
+  /** Whether the voters are changing, so that decisions need two majorities. */
+  get isJoint(): boolean {
+    return this.#core.isJoint;
   }
 
   /** The size of the entries above the commit index, in bytes, with a fixed overhead for each. */

@@ -1,4 +1,5 @@
 import type { Core, LeaderRole } from './core.ts';
+import { progressOf } from './progress.ts';
 import { quorumValue } from './quorum.ts';
 import type { HeartbeatResponse } from './types.ts';
 
@@ -10,7 +11,7 @@ export function confirmRound(core: Core, role: LeaderRole): boolean {
   const { current } = role.reads;
   if (current === 0) return false;
   const reached = quorumValue(core.config, (id) =>
-    id === core.id ? current : (role.progressOf.get(id)?.round ?? 0),
+    id === core.id ? current : (progressOf(role, id)?.round ?? 0),
   );
   if (reached < current) return false;
   const { index, reads } = role.reads.confirm();
@@ -21,7 +22,7 @@ export function confirmRound(core: Core, role: LeaderRole): boolean {
 }
 
 export function handleRoundAnswer(core: Core, role: LeaderRole, message: HeartbeatResponse): void {
-  const progress = role.progressOf.get(message.from);
+  const progress = progressOf(role, message.from);
   if (progress === undefined || message.round <= progress.round) return;
   progress.round = message.round;
   confirmRound(core, role);

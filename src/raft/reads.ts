@@ -1,5 +1,6 @@
 import type { Core, LeaderRole } from './core.ts';
 import { sendHeartbeats } from './leader.ts';
+import { progressOf } from './progress.ts';
 import { wake } from './quiescence.ts';
 import { quorumValue } from './quorum.ts';
 import { confirmRound } from './read-confirmation.ts';
@@ -41,7 +42,7 @@ export function handleReadIndexRequest(core: Core, message: ReadIndexRequest): v
   if (role.name !== 'leader') {
     core.answerRead(from, context, 0, true);
   } else if (isConfirmedBy(core, message)) {
-    const progress = role.progressOf.get(from);
+    const progress = progressOf(role, from);
     // The follower can serve the read only when it knows that the entries up to the read index are committed.
     if (progress !== undefined) noticeCommit(core, progress);
     core.answerRead(from, context, log.commit, false);

@@ -1,10 +1,9 @@
 import type { Core } from './core.ts';
+import { NOTHING } from './lists.ts';
 import { entryBytes } from './raft-log.ts';
 import { canStartRound, startRound } from './reads.ts';
 import { sendAppends } from './replication.ts';
 import type { Entry, Message, Ready } from './types.ts';
-
-const NOTHING: readonly never[] = [];
 
 export function hasReady(core: Core): boolean {
   const { log, role } = core;
@@ -65,11 +64,10 @@ export function takeReady(core: Core): Ready {
 
   const messagesAfterWrite = takeMessagesAfterWrite(core, writeNumber);
   const { messages, readStates, snapshotsWanted, entriesWanted, snapshotOffer } = core;
-  // Most of these lists are empty. An empty list is kept for the next ready.
-  if (messages.length > 0) core.messages = [];
-  if (readStates.length > 0) core.readStates = [];
-  if (snapshotsWanted.length > 0) core.snapshotsWanted = [];
-  if (entriesWanted.length > 0) core.entriesWanted = [];
+  core.messages = NOTHING;
+  core.readStates = NOTHING;
+  core.snapshotsWanted = NOTHING;
+  core.entriesWanted = NOTHING;
   core.snapshotOffer = undefined;
   return {
     writeNumber,
@@ -77,13 +75,13 @@ export function takeReady(core: Core): Ready {
     logReset,
     entries,
     snapshot: snapshotOffer,
-    messages: messages.length > 0 ? messages : NOTHING,
+    messages,
     messagesAfterWrite,
     committedEntries:
       core.installing === undefined && log.taken < log.commit ? log.takeCommitted() : NOTHING,
-    readStates: readStates.length > 0 ? readStates : NOTHING,
-    snapshotsWanted: snapshotsWanted.length > 0 ? snapshotsWanted : NOTHING,
-    entriesWanted: entriesWanted.length > 0 ? entriesWanted : NOTHING,
+    readStates,
+    snapshotsWanted,
+    entriesWanted,
   };
 }
 
@@ -98,9 +96,9 @@ function sum(entries: readonly Entry[]): number {
 function takeMessagesAfterWrite(core: Core, writeNumber: number): readonly Message[] {
   const waiting = core.messagesAfterWrite;
   if (waiting.length === 0) return NOTHING;
-  core.messagesAfterWrite = [];
+  core.messagesAfterWrite = NOTHING;
   if (writeNumber !== 0) return waiting;
   if (core.writes.inFlight > 0) core.writes.hold(waiting);
-  else for (const message of waiting) core.messages.push(message);
+  else for (const message of waiting) core.send(message);
   return NOTHING;
 }

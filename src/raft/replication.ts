@@ -1,7 +1,8 @@
 import type { Core, LeaderRole } from './core.ts';
 import { broken } from './invariant.ts';
 import { advanceCommit } from './leader.ts';
-import type { Progress } from './progress.ts';
+import { appended, NOTHING } from './lists.ts';
+import { type Progress, progressOf } from './progress.ts';
 import { entryBytes } from './raft-log.ts';
 import type {
   AppendResponse,
@@ -15,8 +16,6 @@ import type {
 
 // How a leader brings its followers up to date: Raft paper §5.3, with pipelining as in thesis §10.2.1 and the three states of
 // progress.ts.
-
-const NO_ENTRIES: readonly Entry[] = [];
 
 /**
  * Sends each follower what it can take now. This runs once per ready, so that one append has all entries that came since the last
@@ -96,7 +95,7 @@ function reaches(core: Core, progress: Progress): boolean {
     wantSnapshot(core, progress);
   } else if (!progress.reading) {
     progress.reading = true;
-    core.entriesWanted.push({
+    core.entriesWanted = appended(core.entriesWanted, {
       to: progress.id,
       from: progress.next,
       before: log.compacted.index + 1,
@@ -113,7 +112,7 @@ export function entriesRead(
   to: ReplicaId,
   entries: readonly Entry[],
 ): void {
-  const progress = role.progressOf.get(to);
+  const progress = progressOf(role, to);
   const first = entries[0];
   if (!progress?.reading || first === undefined) return;
   progress.reading = false;
@@ -136,7 +135,7 @@ export function entriesRead(
 
 /** The entries that the host was asked for are no longer on the disk. */
 export function entriesUnavailable(core: Core, role: LeaderRole, to: ReplicaId): void {
-  const progress = role.progressOf.get(to);
+  const progress = progressOf(role, to);
   if (!progress?.reading) return;
   progress.reading = false;
   if (progress.state !== 'snapshot' && progress.next <= core.log.compacted.index)
@@ -147,7 +146,7 @@ export function entriesUnavailable(core: Core, role: LeaderRole, to: ReplicaId):
 // Sends the entries of [next, to).
 function sendAppend(core: Core, progress: Progress, to: Index): void {
   const { log } = core;
-  const entries = to === progress.next ? NO_ENTRIES : log.slice(progress.next, to);
+  const entries = to === progress.next ? NOTHING : log.slice(progress.next, to);
   send(core, progress, log.termAt(progress.next - 1) as Term, entries);
 }
 
@@ -171,7 +170,7 @@ function send(core: Core, progress: Progress, prevTerm: Term, entries: readonly 
 
 function wantSnapshot(core: Core, progress: Progress): void {
   progress.becomeSnapshot();
-  core.snapshotsWanted.push(progress.id);
+  core.snapshotsWanted = appended(core.snapshotsWanted, progress.id);
 }
 
 // Repeats the offer of a snapshot, since the last one may have been lost. A follower that is installing the snapshot ignores it.
@@ -196,7 +195,7 @@ export function snapshotReady(
   to: ReplicaId,
   meta: SnapshotMeta,
 ): boolean {
-  const progress = role.progressOf.get(to);
+  const progress = progressOf(role, to);
   if (progress?.state !== 'snapshot') return false;
   if (meta.index > core.log.applied) {
     throw broken('snapshot ahead of the state', { index: meta.index, applied: core.log.applied });
@@ -214,14 +213,14 @@ export function snapshotReady(
 
 /** The leader probes the follower again when it answers a heartbeat. If it still needs a snapshot, the host is asked for one again. */
 export function snapshotUnavailable(role: LeaderRole, to: ReplicaId): void {
-  const progress = role.progressOf.get(to);
+  const progress = progressOf(role, to);
   if (progress?.state !== 'snapshot') return;
   progress.becomeProbe(progress.match + 1);
   progress.paused = true;
 }
 
 export function handleAppendResponse(core: Core, role: LeaderRole, message: AppendResponse): void {
-  const progress = role.progressOf.get(message.from);
+  const progress = progressOf(role, message.from);
   if (progress === undefined || !progress.heard(message.quarantine)) return;
   if (message.rejected) handleRejection(core, role, progress, message);
   else handleAcknowledgement(core, role, progress, message.index);
@@ -251,7 +250,7 @@ function handleAcknowledgement(
     // The follower has installed the snapshot, but the log has been compacted beyond it. It needs a newer one.
     else if (progress.match >= (progress.snapshot?.index ?? Infinity)) wantSnapshot(core, progress);
   }
-  if (moved) advanceCommit(core, role);
+  if (moved && index > log.commit) advanceCommit(core, role);
   finishTransfer(core, role, progress);
 }
 
@@ -286,7 +285,7 @@ export function handleHeartbeatResponse(
   role: LeaderRole,
   message: HeartbeatResponse,
 ): void {
-  const progress = role.progressOf.get(message.from);
+  const progress = progressOf(role, message.from);
   if (progress === undefined || !progress.heard(message.quarantine)) return;
   if (progress.state === 'probe') {
     progress.paused = false;

@@ -50,11 +50,9 @@ export function step(core: Core, message: Message): void {
 // replica may end before the entry that made the sender a member. If such leaders and candidates were ignored, a group could stand
 // still although a majority is alive (thesis §4.1).
 function isFromMember(core: Core, message: Message): boolean {
+  if (core.isMember(message.from, message.incarnation)) return true;
   if (core.config.incoming.length === 0) return !core.canVote;
-  const member = findMember(core.config, message.from);
-  return member === undefined
-    ? FOR_STRANGERS.has(message.type)
-    : member.incarnation === message.incarnation;
+  return findMember(core.config, message.from) === undefined && FOR_STRANGERS.has(message.type);
 }
 
 // Handles a message of an older term. Leaders and candidates get a response, since they might not learn the newer term otherwise.
@@ -138,11 +136,7 @@ function stepCurrent(core: Core, message: Message): void {
       handleReadIndexRequest(core, message);
       break;
     case 'read-index-response':
-      core.readStates.push({
-        context: message.context,
-        index: message.index,
-        rejected: message.rejected,
-      });
+      core.answerRead(0, message.context, message.index, message.rejected);
       break;
     case 'timeout-now':
       if (role.name === 'follower') campaign(core, true);

@@ -1,5 +1,5 @@
 import type { Core, LeaderRole } from './core.ts';
-import type { Progress } from './progress.ts';
+import { type Progress, progressOf } from './progress.ts';
 import { wake } from './quiescence.ts';
 import { finishTransfer } from './replication.ts';
 import type { ReplicaId } from './types.ts';
@@ -10,7 +10,7 @@ import type { ReplicaId } from './types.ts';
 
 /** Returns false if `to` cannot take over because it is not a voter or is this replica. */
 export function transferLeader(core: Core, role: LeaderRole, to: ReplicaId): boolean {
-  const progress = role.progressOf.get(to);
+  const progress = progressOf(role, to);
   if (progress === undefined || !canLead(core, progress)) return false;
   wake(core);
   role.transfer = { to, ticks: 0 };

@@ -1,4 +1,5 @@
 import { broken } from './invariant.ts';
+import { appended, NOTHING } from './lists.ts';
 import type { HardState, Index, Message } from './types.ts';
 
 interface Write {
@@ -8,7 +9,8 @@ interface Write {
   lastIndex: Index;
   readonly bytes: number;
   /** Messages that must not be sent before this write is durable. */
-  readonly messages: Message[];
+  messages: readonly Message[];
+  next: Write | undefined;
 }
 
 /** The effects of all writes up to a completed one. */
@@ -28,13 +30,14 @@ export interface Completed {
  * last index of every write in flight, and nothing raises it again.
  */
 export class Writes {
-  readonly #inFlight: Write[] = [];
+  #oldest: Write | undefined;
+  #newest: Write | undefined;
   #issued = 0;
   #completed = 0;
   #bytes = 0;
 
   get inFlight(): number {
-    return this.#inFlight.length;
+    return this.#issued - this.#completed;
   }
 
   /** The size of the entries on their way to the disk, in bytes, with a fixed overhead for each. */
@@ -43,21 +46,26 @@ export class Writes {
   }
 
   issue(hardState: HardState | undefined, lastIndex: Index, bytes: number): number {
-    this.#issued++;
+    const number = ++this.#issued;
     this.#bytes += bytes;
-    this.#inFlight.push({ number: this.#issued, hardState, lastIndex, bytes, messages: [] });
-    return this.#issued;
+    const write = { number, hardState, lastIndex, bytes, messages: NOTHING, next: undefined };
+    if (this.#newest) this.#newest.next = write;
+    else this.#oldest = write;
+    this.#newest = write;
+    return number;
   }
 
   /** Keeps messages until the newest write in flight is durable. */
   hold(messages: readonly Message[]): void {
-    const newest = this.#inFlight.at(-1);
+    const newest = this.#newest;
     if (newest === undefined) throw broken('no write to wait for', { messages: messages.length });
-    for (const message of messages) newest.messages.push(message);
+    for (const message of messages) newest.messages = appended(newest.messages, message);
   }
 
   truncateFrom(index: Index): void {
-    for (const write of this.#inFlight) write.lastIndex = Math.min(write.lastIndex, index - 1);
+    for (let write = this.#oldest; write; write = write.next) {
+      write.lastIndex = Math.min(write.lastIndex, index - 1);
+    }
   }
 
   complete(number: number): Completed {
@@ -71,14 +79,16 @@ export class Writes {
     this.#completed = number;
     let hardState: HardState | undefined;
     let lastIndex = 0;
-    const messages: Message[] = [];
-    while (this.#inFlight.length > 0 && (this.#inFlight[0] as Write).number <= number) {
-      const write = this.#inFlight.shift() as Write;
+    let messages: readonly Message[] = NOTHING;
+    for (let write = this.#oldest; write && write.number <= number; write = this.#oldest) {
+      this.#oldest = write.next;
+      write.next = undefined;
       this.#bytes -= write.bytes;
       hardState = write.hardState ?? hardState;
       lastIndex = Math.max(lastIndex, write.lastIndex);
-      messages.push(...write.messages);
+      for (const message of write.messages) messages = appended(messages, message);
     }
+    if (!this.#oldest) this.#newest = undefined;
     return { hardState, lastIndex, messages };
   }
 }

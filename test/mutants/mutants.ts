@@ -117,8 +117,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a completed write vouches for entries that were replaced',
     rule: 'L5',
     file: 'raft/writes.ts',
-    from: 'for (const write of this.#inFlight) write.lastIndex = Math.min(write.lastIndex, index - 1);',
-    to: 'if (index < 0) this.#inFlight = [];',
+    from: 'write.lastIndex = Math.min(write.lastIndex, index - 1);',
+    to: 'if (index < 0) write.lastIndex = 0;',
   },
   {
     name: 'a heartbeat commits what the follower does not match',
