@@ -1,6 +1,9 @@
 import type { ReplicaState } from '../engine/index.ts';
 import { type Entry, entryBytes } from '../raft/index.ts';
 
+/** The array is not cut for fewer free places than this. */
+const TAKEN_MAX = 16;
+
 /** The committed entries that are not applied yet, in order. All backlogs of a node share a budget of memory (S4). */
 export class Backlog {
   readonly #budget: Pick<ReplicaState, 'waits'>;
@@ -18,12 +21,12 @@ export class Backlog {
   }
 
   get isEmpty(): boolean {
-    return this.#at === this.#entries.length;
+    return this.#bytes === 0;
   }
 
   /** The oldest entry. */
   get first(): Entry | undefined {
-    return this.#entries[this.#at];
+    return this.isEmpty ? undefined : this.#entries[this.#at];
   }
 
   /** The entry that comes so many after the oldest. */
@@ -32,7 +35,7 @@ export class Backlog {
   }
 
   add(entries: readonly Entry[]): void {
-    if (this.#at > 0 && 2 * this.#at >= this.#entries.length) {
+    if (this.#at > TAKEN_MAX && 2 * this.#at >= this.#entries.length) {
       this.#entries = this.#entries.slice(this.#at);
       this.#at = 0;
     }

@@ -18,6 +18,8 @@ const LATE_MS = 100;
  * generation of the heap, so that garbage collection would copy every entry twice.
  */
 const TAIL_BYTES = 16 * 1024;
+/** The same while writes are spread over many groups, each of which takes longer to fill its tail. */
+const BUSY_TAIL_BYTES = 1024;
 
 /** The key of the group's configuration, which is stored with the data of the state machine. */
 export const CONFIG_KEY = Uint8Array.of(0x0f);
@@ -198,10 +200,11 @@ export class Compaction {
     const { raft, limits, host } = this.#options;
     const { logBytes, firstIndex, lastIndex, appliedIndex, durableIndex } = raft;
     const bytesMax = host.buggify('group: keep nothing in memory') ? 0 : limits.logBytesKept;
-    if (logBytes <= Math.min(bytesMax, 2 * TAIL_BYTES)) return;
+    const tailBytes = host.priorities.isBusy ? BUSY_TAIL_BYTES : TAIL_BYTES;
+    if (logBytes <= Math.min(bytesMax, 2 * tailBytes)) return;
     const before = (bytes: number) =>
       lastIndex - Math.floor((bytes / logBytes) * (lastIndex - firstIndex + 1));
-    const unneeded = Math.max(before(bytesMax), Math.min(before(TAIL_BYTES), raft.matchedByAll));
+    const unneeded = Math.max(before(bytesMax), Math.min(before(tailBytes), raft.matchedByAll));
     const index = Math.min(unneeded, appliedIndex, durableIndex);
     if (index >= firstIndex) raft.evict(index);
   }

@@ -30,14 +30,14 @@ export class EntryPrefetch {
 
   /** Whether the first entry of the backlog has to wait for the disk. The replica is scheduled when it can go on. */
   holds(first: Entry): boolean {
-    if (this.#ahead.size > 0) this.#forgetBefore(first.index);
+    if (this.#keys > 0) this.#forgetBefore(first.index);
     if (this.#state.isCold) this.#lookAhead(first);
     return this.isWaiting;
   }
 
   /** Whether a fetch for the first entry of the backlog is in flight. */
   get isWaiting(): boolean {
-    if (this.#ahead.size === 0) return false;
+    if (this.#keys === 0) return false;
     return (this.#ahead.get(this.#backlog.first?.index ?? 0)?.fetches ?? 0) > 0;
   }
 

@@ -436,8 +436,8 @@ export class Replica {
   }
 
   #collect(): void {
-    const isChanging = this.#raft.config.outgoing.length > 0;
-    if (isChanging && this.#host.buggify('group: stand in a change')) this.#raft.campaign(true);
+    const { isJoint } = this.#raft;
+    if (isJoint && this.#host.buggify('group: stand in a change')) this.#raft.campaign(true);
     if (this.#leads && !this.isLeader) this.#proposals.abandon();
     this.#leads = this.isLeader;
     this.#reads.ask(this.term, (context) => this.#raft.readIndex(context));

@@ -79,6 +79,8 @@ interface Asked {
  * index.
  */
 export class Reads {
+  /** The number of reads in all three stages. */
+  #count = 0;
   #gathering: SettleRead[] = [];
   readonly #asked = new SequenceMap<Asked>();
   #confirmed: { readonly index: Index; readonly since: number; readonly reads: SettleRead[] }[] =
@@ -94,6 +96,7 @@ export class Reads {
   }
 
   add(settle: SettleRead): void {
+    this.#count++;
     this.#gathering.push(settle);
   }
 
@@ -106,17 +109,17 @@ export class Reads {
   }
 
   get isEmpty(): boolean {
-    return this.#gathering.length + this.#asked.size + this.#confirmed.length === 0;
+    return this.#count === 0;
   }
 
   /** Asks for one read index for all reads that were added since the last call. `ask` returns false if there is no replica to ask. */
   ask(term: Term, ask: (context: number) => boolean): void {
-    if (this.#gathering.length === 0) return;
+    if (this.isEmpty || this.#gathering.length === 0) return;
     const reads = this.#gathering;
     this.#gathering = [];
     const context = this.#nextContext++;
     if (ask(context)) this.#asked.set(context, { term, since: this.#ticks, reads });
-    else settleAll(reads, false);
+    else this.#settle(reads, false);
   }
 
   /**
@@ -124,7 +127,7 @@ export class Reads {
    * ignored.
    */
   onTerm(term: Term): void {
-    if (this.#asked.size > 0) this.#rejectWhile((asked) => asked.term !== term);
+    if (!this.isEmpty) this.#rejectWhile((asked) => asked.term !== term);
   }
 
   /** Begins with the oldest. */
@@ -133,23 +136,23 @@ export class Reads {
       const asked = this.#asked.get(context) as Asked;
       if (!isLost(asked)) return;
       this.#asked.take(context);
-      settleAll(asked.reads, false);
+      this.#settle(asked.reads, false);
     }
   }
 
   onReadState(context: number, index: Index, rejected: boolean): void {
     const asked = this.#asked.take(context);
     if (!asked) return;
-    if (rejected) settleAll(asked.reads, false);
+    if (rejected) this.#settle(asked.reads, false);
     else this.#confirmed.push({ index, since: this.#ticks, reads: asked.reads });
   }
 
   onApplied(applied: Index): void {
-    if (this.#confirmed.length === 0) return;
+    if (this.isEmpty || this.#confirmed.length === 0) return;
     const ready = this.#confirmed.filter(({ index }) => index <= applied);
     if (ready.length === 0) return;
     this.#confirmed = this.#confirmed.filter(({ index }) => index > applied);
-    for (const { reads } of ready) settleAll(reads, true);
+    for (const { reads } of ready) this.#settle(reads, true);
   }
 
   /** Rejects all reads that wait to be applied, since applying has stopped for a long time. Other replicas can serve them. */
@@ -157,18 +160,19 @@ export class Reads {
     const waiting = this.#confirmed;
     if (waiting.length === 0) return;
     this.#confirmed = [];
-    for (const { reads } of waiting) settleAll(reads, false);
+    for (const { reads } of waiting) this.#settle(reads, false);
   }
 
   tick(): void {
     this.#ticks++;
+    if (this.isEmpty) return;
     this.#rejectWhile(({ since }) => this.#ticks - since >= ROUND_TICKS_MAX);
     const late = this.#confirmed.filter(({ since }) => this.#ticks - since >= APPLY_TICKS_MAX);
     if (late.length === 0) return;
     this.#confirmed = this.#confirmed.filter((read) => !late.includes(read));
     for (const { index, reads } of late) {
       this.#missed = Math.max(this.#missed, index);
-      settleAll(reads, false);
+      this.#settle(reads, false);
     }
   }
 
@@ -182,10 +186,11 @@ export class Reads {
     this.#gathering = [];
     for (const [context] of asked) this.#asked.take(context);
     this.#confirmed = [];
-    settleAll(reads, false);
+    this.#settle(reads, false);
   }
-}
 
-function settleAll(reads: readonly SettleRead[], confirmed: boolean): void {
-  for (const settle of reads) settle(confirmed);
+  #settle(reads: readonly SettleRead[], confirmed: boolean): void {
+    this.#count -= reads.length;
+    for (const settle of reads) settle(confirmed);
+  }
 }

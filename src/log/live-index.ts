@@ -9,6 +9,13 @@ interface Usage {
   bytes: number;
 }
 
+/** The records of one replica in one segment. */
+interface Share {
+  readonly segment: number;
+  readonly usage: Usage;
+  records: number;
+}
+
 /**
  * The durable log of every replica, with the position of each record. It must see the records in the order in which they become
  * durable. The running log and recovery use it in the same way.
@@ -73,8 +80,9 @@ export class LiveReplica {
   last = 0;
   readonly records = new RecordTable();
   readonly #usage: Map<number, Usage>;
-  /** The number of this replica's records in each segment. */
-  readonly #segments = new Map<number, number>();
+  readonly #segments = new Map<number, Share>();
+  /** That of the last record that was added, which the next one nearly always shares. */
+  #share: Share | undefined;
 
   constructor(usage: Map<number, Usage>) {
     this.#usage = usage;
@@ -176,24 +184,31 @@ export class LiveReplica {
   #insert(row: number, first: number, count: number, term: number, place: RecordPlace): void {
     this.records.insert(row, first, count, term, place);
     const { segment, length } = place;
-    this.#segments.set(segment, (this.#segments.get(segment) ?? 0) + 1);
-    const usage = this.#usage.get(segment);
-    if (!usage) {
-      this.#usage.set(segment, { records: 1, bytes: length });
-      return;
-    }
-    usage.records++;
-    usage.bytes += length;
+    if (this.#share?.segment !== segment) this.#share = this.#shareOf(segment);
+    const share = this.#share;
+    share.records++;
+    share.usage.records++;
+    share.usage.bytes += length;
+  }
+
+  #shareOf(segment: number): Share {
+    const usage = this.#usage.get(segment) ?? { records: 0, bytes: 0 };
+    const share = this.#segments.get(segment) ?? { segment, usage, records: 0 };
+    this.#usage.set(segment, usage);
+    this.#segments.set(segment, share);
+    return share;
   }
 
   #remove(row: number): void {
     const segment = this.records.segment(row);
     const length = this.records.length(row);
     this.records.remove(row);
-    const own = (this.#segments.get(segment) as number) - 1;
-    if (own === 0) this.#segments.delete(segment);
-    else this.#segments.set(segment, own);
-    const usage = this.#usage.get(segment) as Usage;
+    const share = this.#segments.get(segment) as Share;
+    if (--share.records === 0) {
+      this.#segments.delete(segment);
+      this.#share = undefined;
+    }
+    const { usage } = share;
     usage.bytes -= length;
     if (--usage.records === 0) this.#usage.delete(segment);
   }

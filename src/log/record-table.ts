@@ -1,6 +1,6 @@
 import type { RecordPlace } from './format.ts';
 
-const WORDS = 5;
+const WORDS = 7;
 const ROWS_MIN = 4;
 
 /**
@@ -11,8 +11,7 @@ const ROWS_MIN = 4;
  * to be read.
  */
 export class RecordTable {
-  #firsts = new Float64Array(ROWS_MIN);
-  /** Each row has the number of entries, segment, offset, length and term. */
+  /** Each row has the number of entries, segment, offset, length, term, and both halves of the first index. */
   #words = new Uint32Array(ROWS_MIN * WORDS);
   #head = 0;
   #size = 0;
@@ -22,7 +21,7 @@ export class RecordTable {
   }
 
   first(row: number): number {
-    return this.#firsts[this.#head + row] as number;
+    return this.#word(row, 5) * 2 ** 32 + this.#word(row, 6);
   }
 
   last(row: number): number {
@@ -63,14 +62,10 @@ export class RecordTable {
     this.#reserve();
     const at = this.#head + row;
     const end = this.#head + this.#size;
-    if (at < end) {
-      this.#firsts.copyWithin(at + 1, at, end);
-      this.#words.copyWithin((at + 1) * WORDS, at * WORDS, end * WORDS);
-    }
+    if (at < end) this.#words.copyWithin((at + 1) * WORDS, at * WORDS, end * WORDS);
     this.#size++;
-    this.#firsts[at] = first;
+    this.shrink(row, first, first + count - 1);
     const word = at * WORDS;
-    this.#words[word] = count;
     this.#words[word + 1] = place.segment;
     this.#words[word + 2] = place.offset;
     this.#words[word + 3] = place.length;
@@ -79,8 +74,10 @@ export class RecordTable {
 
   /** Takes note that only the entries from `first` to `last` of the row are still valid. */
   shrink(row: number, first: number, last: number): void {
-    this.#firsts[this.#head + row] = first;
-    this.#words[(this.#head + row) * WORDS] = last - first + 1;
+    const word = (this.#head + row) * WORDS;
+    this.#words[word] = last - first + 1;
+    this.#words[word + 5] = Math.floor(first / 2 ** 32);
+    this.#words[word + 6] = first >>> 0;
   }
 
   remove(row: number): void {
@@ -89,7 +86,6 @@ export class RecordTable {
     } else {
       const at = this.#head + row;
       const end = this.#head + this.#size;
-      this.#firsts.copyWithin(at, at + 1, end);
       this.#words.copyWithin(at * WORDS, (at + 1) * WORDS, end * WORDS);
     }
     this.#size--;
@@ -101,20 +97,15 @@ export class RecordTable {
   }
 
   /**
-   * Frees space for another row at the end. If half of the space at the front is free, the rows move there. Otherwise, the arrays
-   * grow.
+   * Frees space for another row at the end. If half of the space at the front is free, the rows move there. Otherwise, the array
+   * grows.
    */
   #reserve(): void {
     const end = this.#head + this.#size;
-    const capacity = this.#firsts.length;
+    const capacity = this.#words.length / WORDS;
     if (end < capacity) return;
-    const firsts = this.#firsts.subarray(this.#head, end);
     const words = this.#words.subarray(this.#head * WORDS, end * WORDS);
-    if (this.#head < capacity / 2) {
-      this.#firsts = new Float64Array(2 * capacity);
-      this.#words = new Uint32Array(2 * capacity * WORDS);
-    }
-    this.#firsts.set(firsts);
+    if (this.#head < capacity / 2) this.#words = new Uint32Array(2 * capacity * WORDS);
     this.#words.set(words);
     this.#head = 0;
   }

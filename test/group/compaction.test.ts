@@ -42,6 +42,7 @@ function closing() {
       log,
       clock: waitingClock(0).clock,
       buggify: () => false,
+      priorities: { isBusy: false },
       notice: () => {},
       snapshotWork: { offeredBytes: 0 },
     },

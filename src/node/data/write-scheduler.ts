@@ -15,6 +15,8 @@ const LATE_MS = 1_000;
 /** No write waits longer. Its router gives an attempt 3 s, and cannot tell afterwards that nothing was done. */
 const WAIT_MS_MAX = 1_500;
 const LOOK_MS = 20;
+/** So many tables stay in the map without work. If a group has one write at a time, V8 would make a new hash table for each. */
+const TABLES_KEPT = 16;
 /** The memory that a waiting write takes besides its command, roughly. */
 const WAITING_OVERHEAD_BYTES = 1024;
 
@@ -60,7 +62,7 @@ export class WriteScheduler {
   readonly #hasCrowdedMember: () => boolean;
   readonly #waiting = new FairQueue<Waiting>();
   readonly #window = new WorkWindow();
-  /** The work in flight of each table that has some, and of all. */
+  /** The work in flight of each table, and of all. */
   readonly #ofTable = new Map<number, number>();
   #inFlight = 0;
   #isDue = false;
@@ -135,7 +137,7 @@ export class WriteScheduler {
   #count(table: number, work: number): void {
     const own = (this.#ofTable.get(table) ?? 0) + work;
     invariant(own >= 0, 'a write has ended twice');
-    if (own > 0) this.#ofTable.set(table, own);
+    if (own > 0 || this.#ofTable.size <= TABLES_KEPT) this.#ofTable.set(table, own);
     else this.#ofTable.delete(table);
     this.#inFlight += work;
   }
