@@ -9,7 +9,8 @@ import { type Engine, FETCHES_MAX, type Wanted, type WantedRange } from './engin
 export type Prefetch = 'ready' | 'fetching' | 'refused';
 
 /**
- * - `log`: entries wait to be applied. They go first, since all writes and consistent reads of their group wait for them.
+ * - `log`: entries wait to be applied. They get every second place, since all writes and consistent reads of their group wait for them.
+ *   If they got all, a replica that catches up would stop the reads of all groups.
  * - `request`: may be refused. Routers send a request again after a timeout, so the queue would otherwise grow without end.
  * - `job`: background work, which waits for one fetch at a time.
  */
@@ -62,6 +63,7 @@ export class Prefetcher {
   readonly #others = new Queue();
   #recent: Int32Array | undefined;
   #inFlight = 0;
+  #wasUrgent = false;
 
   constructor(engine: Engine, hashSeed: number) {
     this.#engine = engine;
@@ -101,7 +103,8 @@ export class Prefetcher {
 
   #start(): void {
     while (this.#inFlight < FETCHES_MAX) {
-      const fetch = this.#urgent.shift() ?? this.#others.shift();
+      this.#wasUrgent = this.#urgent.length > 0 && !(this.#wasUrgent && this.#others.length > 0);
+      const fetch = (this.#wasUrgent ? this.#urgent : this.#others).shift();
       if (!fetch) return;
       this.#inFlight++;
       this.#engine.fetch(fetch.wanted, () => this.#end(fetch));

@@ -62,7 +62,7 @@ test('[E12] a key in a memtable and one that was just fetched do not wait behind
   expect(ended).toEqual(['hot']);
 });
 
-test('[E12] [S4] entries of the log go first, and only requests are refused when too many wait', async () => {
+test('[E12] [S4] entries of the log pass waiting requests, and only requests are refused when too many wait', async () => {
   const { ended, prefetch, finish } = await coldState();
   let taken = 0;
   while (prefetch(`r${taken}`) === 'fetching') taken++;
@@ -75,6 +75,14 @@ test('[E12] [S4] entries of the log go first, and only requests are refused when
   finish();
   expect(ended.length).toBe(taken + 2);
   expect(ended.indexOf('log')).toBe(FETCHES_MAX);
+});
+
+test('[E12] a request does not wait until a replica has fetched all its entries', async () => {
+  const { ended, prefetch, finish } = await coldState();
+  for (let i = 0; i < 10 * FETCHES_MAX; i++) prefetch(`entry${i}`, 'log');
+  prefetch('request');
+  finish();
+  expect(ended.indexOf('request')).toBe(FETCHES_MAX);
 });
 
 test('[E12] an engine turns cold with page faults, stays so while fetches are slow, and turns warm again', () => {
