@@ -16,8 +16,11 @@ interface ThreadData {
   readonly thread: number;
 }
 
-/** Requests wait for these threads. At a lower priority their reads would also seem slower, and more threads would be started. */
-const NICENESS = 1;
+/**
+ * On busy processors, requests for data in memory go first. At a still lower priority, reads from the disk would lose throughput and seem
+ * so slow that more threads would be started.
+ */
+const NICENESS = 6;
 
 const PARTS = { fetchSlots, pageFormat, threadCounters, treeReader };
 
