@@ -146,9 +146,15 @@ export class Compaction {
     return !this.#flushing && this.#ticksToFlush === 0 && !this.#options.isStateBusy();
   }
 
+  /** After a start, clients wait for the replay of the leaders. A flush would take processor and disk from it, so only an urgent one begins. */
+  get #givesWay(): boolean {
+    const { host, state } = this.#options;
+    return host.priorities.hasReplayingLeader && state.pressure < 1 && !host.log.cannotGrow;
+  }
+
   /** Flushes if the memtable is large. */
   #flushIfNeeded(): void {
-    if (!this.#canFlush) return;
+    if (!this.#canFlush || this.#givesWay) return;
     const { state, host } = this.#options;
     if (state.needsFlush || host.buggify('group: flush early')) void this.#flush();
   }
@@ -212,7 +218,7 @@ export class Compaction {
   /** Trims the log if it is too long. If the engine lacks some of the entries, the state is flushed first (L3). */
   #unpin(): void {
     const through = this.#pinnedThrough();
-    if (through === 0 || !this.#canFlush) return;
+    if (through === 0 || !this.#canFlush || this.#givesWay) return;
     const { appliedIndex, durableIndex } = this.#options.state;
     if (durableIndex < through && durableIndex < appliedIndex) void this.#flush();
     else this.#trim();

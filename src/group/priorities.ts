@@ -16,7 +16,7 @@ const READ_BACKS_MAX = 4;
  *
  * If writes are spread over many groups, each message and each turn of a replica carries a single entry, and finds none of the group's
  * state in the processor's caches. A busy node therefore sends no message for a commit index alone, and its followers apply their entries
- * once a tick. After a start, the followers replay their logs when the leaders have done so.
+ * once a tick. After a start, the followers' replay and the flushes wait until the leaders have replayed their logs.
  */
 export class Priorities {
   readonly #budget: { readonly waitingBytes: number };

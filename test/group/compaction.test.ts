@@ -12,6 +12,7 @@ function closing() {
     appliedIndex: 9,
     durableIndex: 0,
     needsFlush: true,
+    pressure: 0,
     isDiskFull: false,
     flush: () =>
       new Promise<void>((resolve) => {
@@ -33,6 +34,7 @@ function closing() {
     compact: () => {},
     status: () => ({ followers: [] }),
   };
+  const priorities = { isBusy: false, hasReplayingLeader: false };
   const compaction = new Compaction({
     id: 1,
     group: 1,
@@ -42,7 +44,7 @@ function closing() {
       log,
       clock: waitingClock(0).clock,
       buggify: () => false,
-      priorities: { isBusy: false },
+      priorities,
       notice: () => {},
       snapshotWork: { offeredBytes: 0 },
     },
@@ -55,6 +57,8 @@ function closing() {
   } as never as CompactionOptions);
   return {
     compaction,
+    priorities,
+    state,
     asked,
     close: () => {
       isClosed = true;
@@ -71,6 +75,18 @@ test('[L3] after a flush the log lets go of what the engine has', async () => {
   compaction.afterApply();
   await end();
   expect(asked).toEqual(['trim 9', 'flushed']);
+});
+
+test.each([
+  { hasReplayingLeader: true, pressure: 0.9, begins: false },
+  { hasReplayingLeader: true, pressure: 1, begins: true },
+  { hasReplayingLeader: false, pressure: 0, begins: true },
+])('[E10] only an urgent flush begins while a leader replays: %o', (given) => {
+  const { compaction, priorities, state } = closing();
+  priorities.hasReplayingLeader = given.hasReplayingLeader;
+  state.pressure = given.pressure;
+  compaction.afterApply();
+  expect(compaction.flushing !== undefined).toBe(given.begins);
 });
 
 // World 4 of three nodes: the log was closing and accepted no more records.
