@@ -1,5 +1,12 @@
 import type { WriteAheadLog } from '../log/index.ts';
-import type { Index, Raft, RaftStatus, ReplicaId } from '../raft/index.ts';
+import {
+  findVoter,
+  type Index,
+  quorumValue,
+  type Raft,
+  type RaftStatus,
+  type ReplicaId,
+} from '../raft/index.ts';
 
 /** If the log has more segments than this, it is not kept for followers. Those that are behind then need snapshots. */
 const FOLLOWERS_SEGMENTS_MAX = 16;
@@ -43,20 +50,22 @@ export function neededByFollowers({
   return index;
 }
 
-/** Whether nothing can be committed without this follower, since too few of the others are reachable and have all committed entries. */
+/** Whether nothing can be committed without this voter, since too few of the others are reachable and have all committed entries. */
 export function isNeededToCommit(
   id: ReplicaId,
-  { followers, commit }: Pick<RaftStatus, 'followers' | 'commit'>,
+  { followers, commit, config }: Pick<RaftStatus, 'followers' | 'commit' | 'config'>,
   silentTicksMax: number,
 ): boolean {
-  const others = followers.filter(
-    (other) =>
-      other.id !== id &&
-      other.quarantine === 0 &&
-      other.silentTicks < silentTicksMax &&
-      other.match >= commit,
+  const counts = followers.some((one) => one.id === id && one.quarantine === 0);
+  if (!counts || !findVoter(config, id)) return false;
+  const missing = followers.filter(
+    (one) =>
+      one.id === id ||
+      one.quarantine > 0 ||
+      one.silentTicks >= silentTicksMax ||
+      one.match < commit,
   );
-  return 1 + others.length <= (followers.length + 1) / 2;
+  return quorumValue(config, (voter) => (missing.some((one) => one.id === voter) ? 0 : 1)) === 0;
 }
 
 /** Whether the group has fewer working voters than it should until this follower has caught up. Otherwise a replica only moves. */

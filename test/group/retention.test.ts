@@ -11,6 +11,11 @@ type Follower = RaftStatus['followers'][number];
 const MIB = 1024 * 1024;
 const log = { isFull: false, liveSegments: 3, segmentBytes: MIB };
 
+function configOf(incoming: number[], outgoing: number[] = []): RaftStatus['config'] {
+  const member = (id: number) => ({ id, incarnation: `${id}` });
+  return { incoming: incoming.map(member), outgoing: outgoing.map(member), learners: [], plan: 0 };
+}
+
 function follower(more: Partial<Follower>): Follower {
   return {
     id: 2,
@@ -68,7 +73,15 @@ describe('what followers need of the log', () => {
   it('[R5] a follower is needed to commit when the others that are there are no majority', () => {
     const behind = follower({ id: 2, match: 10 });
     const isNeeded = (...others: readonly Follower[]) =>
-      isNeededToCommit(2, { followers: [behind, ...others], commit: 100 }, 10);
+      isNeededToCommit(
+        2,
+        {
+          followers: [behind, ...others],
+          commit: 100,
+          config: configOf([1, 2, ...others.map(({ id }) => id)]),
+        },
+        10,
+      );
     expect(isNeeded(follower({ id: 3 }))).toBe(false);
     expect(isNeeded(follower({ id: 3, silentTicks: 10 }))).toBe(true);
     expect(isNeeded(follower({ id: 3, match: 99 }))).toBe(true);
@@ -77,6 +90,20 @@ describe('what followers need of the log', () => {
     const four = [follower({ id: 3 }), follower({ id: 4, match: 5 }), follower({ id: 5 })];
     expect(isNeeded(...four)).toBe(false);
     expect(isNeeded(...four.slice(1))).toBe(true);
+  });
+
+  it('[R7] only voters are needed to commit, in either half of a joint configuration', () => {
+    const followers = [
+      follower({ id: 2, match: 10 }),
+      follower({ id: 3, match: 99 }),
+      follower({ id: 4 }),
+    ];
+    const isNeeded = (incoming: number[], outgoing?: number[]) =>
+      isNeededToCommit(2, { followers, commit: 100, config: configOf(incoming, outgoing) }, 10);
+    expect(isNeeded([1, 3, 4])).toBe(false);
+    expect(isNeeded([1, 2, 4])).toBe(false);
+    expect(isNeeded([1, 2, 3])).toBe(true);
+    expect(isNeeded([1, 2, 4], [1, 2, 3])).toBe(true);
   });
 
   it('[E3] a snapshot is awaited by whoever is there and was offered that one', () => {
