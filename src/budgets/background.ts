@@ -110,7 +110,7 @@ export class BackgroundBudget {
 
   /**
    * Must be called after each piece of work, with its size. Resolves when the work may go on, in the order of the calls and never within
-   * the same turn's work. Work that is or becomes urgent goes on without a pause.
+   * the same turn's work. Work that is or becomes urgent does not wait for the rate.
    */
   spend(asked: Priority, bytes: number, isUrgent?: () => boolean): Promise<void> {
     invariant(bytes >= 0, 'background work has a negative size');
@@ -123,7 +123,7 @@ export class BackgroundBudget {
       this.#window.index += bytes;
       return Promise.resolve();
     }
-    if (isUrgent?.()) return Promise.resolve();
+    if (isUrgent?.()) return new Promise((resolve) => this.#clock.endOfTurn(resolve));
     const lane = this.#lanes[priority];
     if (!isDeferrable) this.#press(bytes);
     else if (this.#isAtRest(now) && now - this.#servedAt < HOLD_MS) {

@@ -1,11 +1,15 @@
+/** How urgent a task is at present. A higher number goes first, and true counts as 1. */
+type Urgency = () => number | boolean;
+
 interface Waiter {
-  readonly isUrgent: () => boolean;
+  readonly urgency: Urgency;
   readonly begin: () => void;
 }
 
 /** Lets a few tasks run at a time, in the order in which they came, and urgent ones first. A task that asks again goes to the end. */
 export class Turns {
   readonly #waiting: Waiter[] = [];
+  /** Negative while more tasks run than there are turns. */
   #free: number;
 
   constructor(count: number) {
@@ -13,13 +17,13 @@ export class Turns {
   }
 
   /** Resolves with a function that must be called once, and ends the turn. */
-  take(isUrgent: () => boolean = () => false): Promise<() => void> {
+  take(urgency: Urgency = () => 0): Promise<() => void> {
     const end = () => this.#end();
     if (this.#free > 0) {
       this.#free--;
       return Promise.resolve(end);
     }
-    return new Promise((resolve) => this.#waiting.push({ isUrgent, begin: () => resolve(end) }));
+    return new Promise((resolve) => this.#waiting.push({ urgency, begin: () => resolve(end) }));
   }
 
   /** The task begins within the call if it need not wait. */
@@ -33,10 +37,26 @@ export class Turns {
     }
   }
 
+  /** That of the most urgent task that waits; 0 if there is none. */
+  get urgency(): number {
+    return this.#waiting.reduce((most, { urgency }) => Math.max(most, Number(urgency())), 0);
+  }
+
+  /** Lets the urgent tasks begin now, beside those that have the turns. */
+  admitUrgent(): void {
+    while (this.urgency > 0) this.#beginNext();
+  }
+
   #end(): void {
-    const urgent = this.#waiting.findIndex(({ isUrgent }) => isUrgent());
-    const [next] = this.#waiting.splice(Math.max(0, urgent), 1);
-    if (next) next.begin();
-    else this.#free++;
+    if (++this.#free > 0) this.#beginNext();
+  }
+
+  #beginNext(): void {
+    const most = this.urgency;
+    const at = this.#waiting.findIndex(({ urgency }) => Number(urgency()) >= most);
+    const [next] = this.#waiting.splice(Math.max(0, at), 1);
+    if (!next) return;
+    this.#free--;
+    next.begin();
   }
 }

@@ -11,6 +11,7 @@ import type { Backlog } from './backlog.ts';
 import type { Compaction } from './compaction.ts';
 import type { ReplicaHost } from './options.ts';
 import { isNeededToCommit, restoresRedundancy } from './retention.ts';
+import { NEED, type Need } from './snapshot-work.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -120,7 +121,7 @@ export class CatchUp {
 
   /** On a leader: offers a follower a snapshot when its turn has come. */
   async offerSnapshot(to: ReplicaId): Promise<void> {
-    const { raft, snapshots, compaction, silentTicksMax, isClosed, schedule } = this.#options;
+    const { raft, snapshots, compaction, isClosed, schedule } = this.#options;
     const { term } = raft;
     const isWanted = () => {
       const follower = raft.status().followers.find(({ id }) => id === to);
@@ -130,12 +131,21 @@ export class CatchUp {
       term,
       storedIndex: raft.status().storedIndex,
       isWanted,
-      restoresRedundancy: () => restoresRedundancy(to, raft, silentTicksMax),
+      need: () => this.#needOf(to),
     });
     if (isClosed() || !isWanted()) return;
     if (made) raft.snapshotReady(to, { ...made, config: raft.configAt(made.index) });
     else raft.snapshotUnavailable(to);
     schedule();
+  }
+
+  #needOf(to: ReplicaId): Need {
+    const { raft, silentTicksMax, isClosed } = this.#options;
+    const status = raft.status();
+    const waits = status.followers.some(({ id, state }) => id === to && state === 'snapshot');
+    if (isClosed() || !waits) return NEED.move;
+    if (isNeededToCommit(to, status, silentTicksMax)) return NEED.majority;
+    return restoresRedundancy(to, raft, silentTicksMax) ? NEED.redundancy : NEED.move;
   }
 
   async #install(from: ReplicaId, meta: SnapshotMeta): Promise<void> {

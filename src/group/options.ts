@@ -1,6 +1,6 @@
 import type { ReplicaState } from '../engine/index.ts';
 import type { WriteAheadLog } from '../log/index.ts';
-import type { Buggify, Clock, Disk, Pace, Random } from '../ports/index.ts';
+import type { Buggify, Clock, Disk, Random } from '../ports/index.ts';
 import type { Config, Index, Message, ReplicaId, Term } from '../raft/index.ts';
 import type { Priorities } from './priorities.ts';
 import type { RecoveredLog } from './recovered-log.ts';
@@ -47,15 +47,17 @@ export interface ReplicaHost {
   readonly log: WriteAheadLog;
   readonly priorities: Priorities;
   readonly snapshotWork: SnapshotWork;
-  /** For the snapshots that are sent and those that arrive. */
-  readonly paceSnapshot: Pace;
-  /** For entries that are read back from the log. There is no pause if they are or become urgent. */
+  /** For the snapshots that are sent and those that arrive. There is no pause if they are or become urgent. */
+  paceSnapshot(bytes: number, isUrgent: () => boolean): Promise<void>;
+  /** The same for entries that are read back from the log. */
   paceReadBack(bytes: number, isUrgent: () => boolean): Promise<void>;
   readonly buggify: Buggify;
   send(group: number, message: Message): void;
   /** The name of the node that has a replica. */
   nodeOf(group: number, replica: ReplicaId): string | undefined;
   askForPiece(node: string, piece: PieceRequest): Promise<PieceReply>;
+  /** Tells the node that writes wait for the snapshot that it is offered (`SnapshotWork.onUrged`). The message may be lost. */
+  urgeSnapshot(node: string, group: number): void;
   /** Called when a replica leads and has applied all entries of earlier terms (`isCurrent`). */
   onLeading(): void;
   /** Logs one line for the operator. */

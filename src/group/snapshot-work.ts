@@ -11,6 +11,13 @@ const RATE_MS = 5_000;
 /** A group whose snapshot was not refused for so long, in milliseconds, is not offered one any more, or has begun another attempt. */
 const REFUSED_MS = 60_000;
 
+/** A leader calls a snapshot urgent at each tick. That holds for so many milliseconds. */
+const URGED_MS = 1_000;
+
+/** What a snapshot does for its group: it moves a replica, restores redundancy, or restores the majority. A higher need goes first. */
+export const NEED = { move: 0, redundancy: 1, majority: 2 } as const;
+export type Need = (typeof NEED)[keyof typeof NEED];
+
 const NO_TURN = Promise.resolve(() => {});
 
 /**
@@ -24,6 +31,8 @@ export class SnapshotWork {
   readonly #installing = new Turns(INSTALLS_MAX);
   /** When a snapshot was last refused for lack of free space, by group. */
   readonly #refusedAt = new Map<number, number>();
+  /** Which node has last called its snapshot urgent, and when, by group. */
+  readonly #urged = new Map<number, { readonly node: string; readonly at: number }>();
   #offeredBytes = 0;
   #receivedBytes = 0;
   readonly #clock: Pick<Clock, 'monotonic'>;
@@ -39,16 +48,34 @@ export class SnapshotWork {
   }
 
   /** Resolves when a snapshot may be offered to the node, with a function that must be called once when it is sent or withdrawn. */
-  turnToSend(group: number, node: string, isUrgent: () => boolean): Promise<() => void> {
+  turnToSend(group: number, node: string, need: () => Need): Promise<() => void> {
     if (group === this.#smallGroup) return NO_TURN;
     const turns = this.#sending.get(node) ?? new Turns(1);
     this.#sending.set(node, turns);
-    return turns.take(isUrgent);
+    return turns.take(need);
+  }
+
+  /** Whether a snapshot that a majority depends on waits for the one that is being sent to the node. */
+  holdsUpMajority(node: string): boolean {
+    return this.#sending.get(node)?.urgency === NEED.majority;
+  }
+
+  /** The node says that writes wait for the snapshot that it offers. Each node sends one at a time, so the installs stay bounded. */
+  onUrged(group: number, node: string): void {
+    this.#urged.set(group, { node, at: this.#clock.monotonic() });
+    this.#installing.admitUrgent();
+  }
+
+  /** The node that offers this one an urgent snapshot of the group, if any does. */
+  urgedBy(group: number): string | undefined {
+    const urged = this.#urged.get(group);
+    return urged && this.#clock.monotonic() - urged.at < URGED_MS ? urged.node : undefined;
   }
 
   /** Runs the work when its turn has come. It does not wait for snapshots that are sent, since two nodes might then wait for each other. */
   async installing(group: number, work: () => Promise<void>): Promise<void> {
-    const end = await (group === this.#smallGroup ? NO_TURN : this.#installing.take());
+    const isUrgent = () => this.urgedBy(group) !== undefined;
+    const end = await (group === this.#smallGroup ? NO_TURN : this.#installing.take(isUrgent));
     try {
       await work();
     } finally {

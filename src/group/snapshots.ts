@@ -5,6 +5,7 @@ import type { ReplicaHost } from './options.ts';
 import { SnapshotBackoff } from './snapshot-backoff.ts';
 import { fetchPieces, SnapshotUnavailableError } from './snapshot-pieces.ts';
 import { SnapshotStream } from './snapshot-stream.ts';
+import { NEED, type Need } from './snapshot-work.ts';
 
 /** A snapshot that its follower neither reads nor waits for is withdrawn after this time, in milliseconds. A lost connection may come back. */
 const UNREAD_MS_MAX = 10_000;
@@ -21,6 +22,9 @@ interface Offer {
   /** The leader's term when it last made this offer. */
   offeredIn: Term;
   readAt: number;
+  readonly need: () => Need;
+  /** Whether a group takes no writes until it has arrived: its own, or one whose snapshot waits for the turn. */
+  isUrgent: boolean;
 }
 
 export interface OfferOptions {
@@ -29,7 +33,7 @@ export interface OfferOptions {
   /** The log continues every snapshot from this index on. */
   readonly storedIndex: Index;
   isWanted(): boolean;
-  restoresRedundancy(): boolean;
+  need(): Need;
 }
 
 /** The snapshots of one replica (E3): those that it sends to followers, and the one that it fetches from its leader. */
@@ -49,14 +53,11 @@ export class Snapshots {
     this.#state = state;
   }
 
-  /**
-   * Offers the follower a snapshot of the state as it is when its turn has come. Returns undefined if `isWanted` is false by then. A snapshot
-   * that `restoresRedundancy` goes before those that only move a replica.
-   */
+  /** Offers the follower a snapshot of the state as it is when its turn has come. Returns undefined if `isWanted` is false by then. */
   async offer(
     to: ReplicaId,
     caches: () => readonly Write[],
-    { term: offeredIn, storedIndex, isWanted, restoresRedundancy }: OfferOptions,
+    { term: offeredIn, storedIndex, isWanted, need }: OfferOptions,
   ): Promise<{ index: Index; term: Term } | undefined> {
     const { clock, buggify, snapshotWork } = this.#host;
     const node = this.#host.nodeOf(this.#group, to);
@@ -74,7 +75,7 @@ export class Snapshots {
     }
     // The follower could not use the last one.
     this.#withdraw(node);
-    const onEnd = await snapshotWork.turnToSend(this.#group, node, restoresRedundancy);
+    const onEnd = await snapshotWork.turnToSend(this.#group, node, need);
     if (this.#closed || !isWanted()) {
       onEnd();
       return undefined;
@@ -84,13 +85,23 @@ export class Snapshots {
     const view = this.#state.view();
     const { appliedIndex: index, appliedTerm: term } = view;
     const stream = new SnapshotStream(view, {
-      pace: this.#host.paceSnapshot,
+      pace: (bytes) => this.#host.paceSnapshot(bytes, () => offer.isUrgent),
       buggify,
       onPiece: (bytes) => snapshotWork.offered(bytes),
       onEnd,
     });
-    this.#offers.set(node, { to, index, term, stream, offeredIn, readAt: clock.monotonic() });
+    const readAt = clock.monotonic();
+    const offer: Offer = { to, index, term, stream, offeredIn, readAt, need, isUrgent: false };
+    this.#offers.set(node, offer);
+    this.#urge(node, offer);
     return { index, term };
+  }
+
+  /** The follower has a pace and turns of its own, and cannot know what depends on it. */
+  #urge(node: string, offer: Offer): void {
+    const holdsUp = !offer.stream.isEnded && this.#host.snapshotWork.holdsUpMajority(node);
+    offer.isUrgent = holdsUp || offer.need() === NEED.majority;
+    if (offer.isUrgent) this.#host.urgeSnapshot(node, this.#group);
   }
 
   /** Calls `use` with a piece for this node, or with undefined if there is no such snapshot. The bytes are valid only within that call. */
@@ -111,11 +122,12 @@ export class Snapshots {
     return this.#offers.size > 0;
   }
 
-  /** Withdraws snapshots that are not needed any more. A follower may have to install the snapshots of other groups first. */
+  /** Finds the urgent snapshots, and withdraws those that are not needed any more. A follower may have to install others first. */
   tick(isAwaited: (to: ReplicaId, index: Index) => boolean): void {
     const now = this.#host.clock.monotonic();
     for (const [node, offer] of this.#offers) {
       const { to, index, stream, readAt } = offer;
+      this.#urge(node, offer);
       if (isAwaited(to, index)) offer.readAt = now;
       else if (now - readAt >= (stream.isEnded ? CATCH_UP_MS : UNREAD_MS_MAX)) this.#withdraw(node);
     }
@@ -157,10 +169,15 @@ export class Snapshots {
       await wait(host.clock, REFUSAL_MS);
       return false;
     }
-    const ask = (offset: number) => host.askForPiece(node, { group: this.#group, index, offset });
+    const urgedBy = () => host.snapshotWork.urgedBy(this.#group);
+    const ask = async (offset: number) => {
+      const reply = await host.askForPiece(node, { group: this.#group, index, offset });
+      // A sender that is silent may come back, but a new leader that needs this replica cannot wait for that.
+      return reply === 'unanswered' && (urgedBy() ?? node) !== node ? 'gone' : reply;
+    };
     const pace = async (bytes: number) => {
       host.snapshotWork.received(this.#group, bytes);
-      await host.paceSnapshot(bytes);
+      await host.paceSnapshot(bytes, () => urgedBy() !== undefined);
       if (this.#closed) throw new SnapshotUnavailableError();
     };
     try {

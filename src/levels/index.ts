@@ -63,6 +63,7 @@ export const FEATURES = {
   streams: [4, 'tables that have a StreamSpecification record their changes in a stream'],
   history: [4, "the console's charts include the other nodes"],
   'background-limit': [4, '`nodes limit`'],
+  'urgent-snapshots': [4, 'a node receives a snapshot at full speed if a majority depends on it'],
   'crowded-disks': [
     4,
     'leaders admit large writes slowly while the disk of a follower is nearly full',

@@ -164,6 +164,7 @@ export class Parts {
         log,
         priorities,
         askForPiece: (node, piece) => this.services.askForPiece(node, piece),
+        urgeSnapshot: (node, group) => this.services.urgeSnapshot(node, group),
         nodeOf: (group, replica) => this.replicas.nodeOf(group, replica),
         send: (group, message) => {
           owner.watcher()?.onMessage(group, message);

@@ -6,7 +6,7 @@ import type { NodeOptions } from './options.ts';
 
 type NodeParts = Pick<
   ReplicaHost,
-  'log' | 'priorities' | 'send' | 'onLeading' | 'nodeOf' | 'askForPiece'
+  'log' | 'priorities' | 'send' | 'onLeading' | 'nodeOf' | 'askForPiece' | 'urgeSnapshot'
 >;
 
 /** Everything that the replicas of a node share. */
@@ -22,7 +22,7 @@ export function replicaHost(options: NodeOptions, parts: NodeParts): ReplicaHost
     random,
     disk,
     snapshotWork: new SnapshotWork(clock, CONTROLLER_GROUP),
-    paceSnapshot: (bytes) => snapshots.spend('recovery', bytes),
+    paceSnapshot: (bytes, isUrgent) => snapshots.spend('recovery', bytes, isUrgent),
     paceReadBack: (bytes, isUrgent) => readBack.spend('recovery', bytes, isUrgent),
     buggify,
     notice,

@@ -157,6 +157,33 @@ describe('a node that is far behind and the others', { timeout: 60_000 }, () => 
     expect(world.failures).toEqual([]);
   });
 
+  test.each([
+    ['before it returns', 0],
+    ['while it sends one', 3_000],
+  ])('[Q2] pace no snapshot that a majority depends on, if another node dies %s', async (_, ms) => {
+    const more = { snapshotBytesPerSecond: 16 * 1024 };
+    const world = await farBehind(7, undefined, { items: 1_200, more });
+    const table = routerOf(world, 'n1').findTable('t');
+    if (!('shards' in table)) throw new Error('a table');
+    if (ms > 0) {
+      await world.start('n3');
+      await world.run(ms);
+      expect(world.machine('n3').node?.replicas.snapshots.arriving.size).toBe(2);
+    }
+    world.kill('n2');
+    if (ms === 0) await world.start('n3');
+    const began = world.time.now;
+    for (let i = 0; i < 20; i++) {
+      const outcome = await world.settle(put(routerOf(world, 'n1'), table, `key ${i}`, 'new'));
+      expect(outcome.kind).toBe('written');
+    }
+    expect(world.time.now - began).toBeLessThan(4_000);
+    await world.start('n2');
+    await world.until(() => areCaughtUp(world));
+    expect(differences(world)).toEqual([]);
+    expect(world.failures).toEqual([]);
+  });
+
   test('[E3] [S4] whoever waits for its turn for minutes finds its snapshot still there', async () => {
     const world = await farBehind(8, undefined, { more: { snapshotBytesPerSecond: 1024 } });
     await world.start('n3');

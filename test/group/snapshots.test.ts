@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { MemoryEngine, openReplicaStates, type ReplicaState } from '../../src/engine/index.ts';
 import { type PieceReply, type ReplicaHost, SnapshotWork } from '../../src/group/index.ts';
 import { PIECE_BYTES, PIECES_IN_FLIGHT } from '../../src/group/snapshot-pieces.ts';
+import { NEED } from '../../src/group/snapshot-work.ts';
 import { Snapshots } from '../../src/group/snapshots.ts';
 import { NEVER } from '../../src/ports/index.ts';
 import { Prng } from '../support/prng.ts';
@@ -10,7 +11,7 @@ import { waitingClock } from '../support/waiting-clock.ts';
 import { drain } from '../support/world.ts';
 
 const FOLLOWER = 2;
-const WANTED = { term: 1, storedIndex: 0, isWanted: () => true, restoresRedundancy: () => false };
+const WANTED = { term: 1, storedIndex: 0, isWanted: () => true, need: () => NEED.move };
 
 const emptyState = () => openReplicaStates(new MemoryEngine()).open(1);
 const isSame = (a: ReplicaState, b: ReplicaState) =>
@@ -29,6 +30,7 @@ async function offering(bytes: number) {
   }
   state.apply(1, 1, writes);
   const paced: number[] = [];
+  const urged: string[] = [];
   const host = {
     clock,
     snapshotWork,
@@ -37,6 +39,7 @@ async function offering(bytes: number) {
       paced.push(size);
       return drain();
     },
+    urgeSnapshot: (node: string) => urged.push(node),
     nodeOf: (_: number, id: number) => `n${id}`,
   };
   const leader = new Snapshots(host as never as ReplicaHost, 1, state);
@@ -51,7 +54,7 @@ async function offering(bytes: number) {
     const follower = new Snapshots({ ...host, askForPiece } as never as ReplicaHost, 1, copy);
     return (await follower.install(1, 1)) ? copy : undefined;
   };
-  return { leader, state, snapshotWork, read, install, pass, paced };
+  return { leader, state, snapshotWork, read, install, pass, paced, urged };
 }
 
 test('[E3] a snapshot arrives whole at every length around the end of a piece', async () => {
@@ -102,7 +105,7 @@ test('[E3] [L3] [R8] a replica that is closed offers nothing any more, and lets 
   await read(0);
   expect(snapshotWork.offeredBytes).toBe(PIECE_BYTES);
   const inFlight = read(PIECE_BYTES);
-  const next = snapshotWork.turnToSend(2, 'n2', () => false);
+  const next = snapshotWork.turnToSend(2, 'n2', () => NEED.move);
   leader.close();
   expect([await inFlight, await read(0)]).toEqual(['gone', 'gone']);
   expect(snapshotWork.offeredBytes).toBe(0);
@@ -144,4 +147,14 @@ test.each([
   await read(0);
   state.apply(2, 1, []);
   expect(await leader.offer(FOLLOWER, () => [], { ...WANTED, ...now })).toMatchObject({ index: 2 });
+});
+
+test('[Q2] a snapshot is urgent while one that a majority depends on waits for its turn', async () => {
+  const { leader, snapshotWork, urged } = await offering(1_000_000);
+  void snapshotWork.turnToSend(2, 'n2', () => NEED.redundancy);
+  leader.tick(() => true);
+  expect(urged).toEqual([]);
+  void snapshotWork.turnToSend(3, 'n2', () => NEED.majority);
+  leader.tick(() => true);
+  expect(urged).toEqual(['n2']);
 });

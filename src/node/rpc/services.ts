@@ -31,7 +31,13 @@ import {
   writeGroupReply,
   writeGroupRequest,
 } from '../../store/index.ts';
-import { type PeerReply, type Peers, Relay, type Responder } from '../../wire/index.ts';
+import {
+  newestLevelOf,
+  type PeerReply,
+  type Peers,
+  Relay,
+  type Responder,
+} from '../../wire/index.ts';
 import { ClusterClock } from '../cluster/cluster-clock.ts';
 import type { DataService } from '../data/data-service.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
@@ -65,6 +71,8 @@ const INVENTORY = 13;
 const WALL_TIME = 14;
 /** Sent only to peers of level 4 or higher. */
 const HISTORY = 15;
+/** Sent only to peers of level 4 or higher. */
+const URGENT_SNAPSHOT = 16;
 
 const SNAPSHOT_TIMEOUT_MS = 5_000;
 const STATUS_TIMEOUT_MS = 1_000;
@@ -206,6 +214,15 @@ export class Services {
       const settle = (reply: PeerReply) => resolve(readPiece(reply));
       this.#options.peers.request(node, SNAPSHOT, write, SNAPSHOT_TIMEOUT_MS, settle, 'bulk');
     });
+  }
+
+  /** Needs no response, because it is repeated at each tick. */
+  urgeSnapshot(node: NodeName, group: number): void {
+    const { peers } = this.#options;
+    const hello = peers.hello(node);
+    if (!hello || !supports(newestLevelOf(hello), 'urgent-snapshots')) return;
+    const write = (writer: ByteWriter) => writer.varint(group);
+    peers.request(node, URGENT_SNAPSHOT, write, SNAPSHOT_TIMEOUT_MS, () => {});
   }
 
   /** The report has at least the shards of these tables; by default those of all. */
@@ -413,6 +430,10 @@ export class Services {
         else use();
         break;
       }
+      case URGENT_SNAPSHOT:
+        served.replicas.snapshots.onUrged(payload.varint(), from);
+        respond(() => {});
+        break;
       case STATUS: {
         const tables = payload.remaining > 0 ? (parse(payload) as TableId[]) : undefined;
         respond(json(nodeStatus(served, this.#options, tables)));
