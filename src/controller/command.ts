@@ -222,6 +222,8 @@ type UntimedCommand =
   | {
       readonly kind: 'undrain-node';
       readonly node: NodeName;
+      /** The nodes that cannot be reached. Moves away from them go on. From level 4 on. */
+      readonly down?: readonly NodeName[];
       readonly request?: RequestToken;
     }
   /** Removes a node for good. This is refused while it has a replica. */

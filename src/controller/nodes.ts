@@ -90,7 +90,7 @@ export function drainNode(state: ControllerState, { node: name }: Command<'drain
 
 export function undrainNode(
   state: ControllerState,
-  { node: name }: Command<'undrain-node'>,
+  { node: name, down = [] }: Command<'undrain-node'>,
 ): Change {
   const { map } = state;
   const named = meant(map, map.nodes, name);
@@ -105,7 +105,7 @@ export function undrainNode(
   const isTheirs = ({ id }: GroupRecord) => drained.some(({ group }) => group === id);
   const isRetiring = map.groups.some((group) => isTheirs(group) && group.retiring);
   if (supports(map.level, 'bounded-groups') && !isRetiring) {
-    const names = drained.map((node) => node.name);
+    const names = drained.map((node) => node.name).filter((one) => !down.includes(one));
     return { ...DONE, head: withMovesCancelled({ ...state, map: { ...map, nodes } }, names) };
   }
   const groups = map.groups.map((group) =>

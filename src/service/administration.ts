@@ -44,7 +44,15 @@ export class Administration {
     if (request.kind === 'reopen-shard' && !supports(this.#node.map.level, 'recovery')) {
       return { kind: 'refused', reason: `shard ${request.shard} is not lost` };
     }
-    return this.#controller.command({ ...request, request: this.#newToken() });
+    return this.#controller.command({ ...this.#completed(request), request: this.#newToken() });
+  }
+
+  /** Adds what the controller's state does not have. */
+  #completed(request: OperatorRequest): OperatorRequest {
+    const { level, nodes } = this.#node.map;
+    if (request.kind !== 'undrain-node' || !supports(level, 'bounded-groups')) return request;
+    const down = nodes.filter(({ name }) => this.#node.levelOf(name) === undefined);
+    return { ...request, down: down.map(({ name }) => name) };
   }
 
   /** Lets the cluster go on without nodes that are lost for good. See `forgetNodes` in node/. */

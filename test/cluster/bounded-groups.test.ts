@@ -144,6 +144,23 @@ test('[C5] a node that is undrained keeps the replicas that were on their way', 
   await expectNothingLost(world, workload);
 });
 
+test('[C5] the moves away from a dead node go on when it is undrained', async () => {
+  const { world, workload } = await drainingWorld();
+  world.kill('n3');
+  await world.run(3_000);
+  const onNewNode = () =>
+    mapOf(world).groups.flatMap(({ replicas }) => replicas.filter(({ node }) => node === 'n4'));
+  const before = onNewNode();
+  const undrain = administrationOf(world, 'n1').request({ kind: 'undrain-node', node: 'n3' });
+  expect(await world.settle(undrain)).toEqual({ kind: 'done' });
+  await world.until(() => mapOf(world).nodes.every(({ draining }) => !draining));
+  expect(onNewNode()).toEqual(before);
+  await world.until(() => !holds(world, 'n3'), 120_000);
+  await world.start('n3');
+  await world.until(() => isEven(world), 120_000);
+  await expectNothingLost(world, workload);
+});
+
 test('[C5] [E3] a node that is lost while it receives replicas ends their snapshots, and is removed without a spare node', async () => {
   const { world, workload } = await drainingWorld();
   const offered = () =>
