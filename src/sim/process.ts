@@ -196,7 +196,11 @@ export class SimProcess {
       (a, b) => KIND_ORDER[a.kind] - KIND_ORDER[b.kind] || a.sequence - b.sequence,
     );
     this.#held = [];
-    for (const event of held) this.#again(event);
+    for (const event of held) {
+      // A socket has one event at a time, and all that it has received is read before the turn ends.
+      if (event.kind === 'turn') this.#time.endOfTurn(this, event.run);
+      else this.#again(event);
+    }
   }
 
   /** Ends the process (SIGKILL). */

@@ -76,6 +76,23 @@ describe('the simulated network', () => {
     expect(server.bytes).toBe(2_000);
   });
 
+  // World 359 of three nodes: a busy follower read one small frame in each turn of 30 ms.
+  test('a busy process reads all that has arrived before its next turn ends', async () => {
+    const { time, b, server, connect } = await setUp();
+    const connection = connect();
+    await time.pass(5);
+    let readInTurn = 0;
+    b().clock.endOfTurn(() => {
+      readInTurn = server.bytes;
+    });
+    b().pause();
+    for (let i = 0; i < 15; i++) connection.send([Uint8Array.of(i)]);
+    await time.pass(30);
+    b().resume();
+    await time.pass(1);
+    expect(readInTurn).toBe(15);
+  });
+
   test('refuses where nobody listens, at once', async () => {
     const { time, client, connect, listener } = await setUp();
     await listener.close();
