@@ -24,16 +24,10 @@ export class Processors {
     this.#world = world;
   }
 
-  /** Runs `action` while work takes time on all nodes that run now. */
+  /** Runs `action` while work takes time on all nodes. */
   async during<T>(action: () => Promise<T>): Promise<T> {
     const { time, machines } = this.#world;
-    for (const { process, node } of machines) {
-      const [replica] = node?.replicas.all() ?? [];
-      if (!process || !replica) continue;
-      const processor = { work: replica.state.work, paidMs: msFor(replica.state.work) };
-      this.#processors.set(process, processor);
-      process.busyMs = () => msFor(processor.work) - processor.paidMs;
-    }
+    for (const { process } of machines) if (process) this.#watch(process);
     const { onEvent } = time;
     time.onEvent = (owner, kind) => {
       onEvent?.(owner, kind);
@@ -48,8 +42,19 @@ export class Processors {
     }
   }
 
+  /** A node that has just joined has no replica yet, and is watched from its first one on. */
+  #watch(process: SimProcess): Processor | undefined {
+    const machine = this.#world.machines.find((one) => one.process === process);
+    const [replica] = machine?.node?.replicas.all() ?? [];
+    if (!replica) return undefined;
+    const processor = { work: replica.state.work, paidMs: msFor(replica.state.work) };
+    this.#processors.set(process, processor);
+    process.busyMs = () => msFor(processor.work) - processor.paidMs;
+    return processor;
+  }
+
   #pay(process: SimProcess): void {
-    const processor = this.#processors.get(process);
+    const processor = this.#processors.get(process) ?? this.#watch(process);
     if (!processor) return;
     const dueMs = msFor(processor.work);
     if (dueMs === processor.paidMs) return;
