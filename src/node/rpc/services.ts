@@ -407,6 +407,7 @@ export class Services {
     if (!served) {
       if (service === GROUP) respond((writer) => writeGroupReply(writer, NOT_YET));
       else if (service === CONTROLLER) respond(json({ kind: 'unavailable' }));
+      else if (service === SNAPSHOT) respond((writer) => writePiece(writer, undefined));
       return;
     }
     switch (service) {
