@@ -71,6 +71,28 @@ test('[E12] with reads of 5 ms, bursts of reads, writes and scans stop no node a
   expect(world.failures).toEqual([]);
 });
 
+test('[E12] [Q1] a node reads from the disk while its replicas fetch for thousands of entries', async () => {
+  const { world, table, router } = await coldWorld(3, 500, 10_000);
+  const slow = routerOf(world, 'n3');
+  for (let i = 1; i < 30; i++) await world.settle(get(slow, table, `i${i}`, false));
+  world.pause('n3');
+  await world.run(4_000);
+  for (let first = 0; first < 4_000; first += 500) {
+    const keys = Array.from({ length: 500 }, (_, i) => `new${first + i}`);
+    await world.settle(Promise.all(keys.map((key) => put(router, table, key, key))));
+  }
+  world.resume('n3');
+  const unapplied = () =>
+    [...nodeOf(world, 'n3').replicas.all()].reduce(
+      (sum, { raft, state }) => sum + raft.commit - state.appliedIndex,
+      0,
+    );
+  await world.until(() => unapplied() > 3_000);
+  expect(await world.settle(get(slow, table, 'i0', false))).toBe('i0');
+  expect(unapplied()).toBeGreaterThan(2_500);
+  expect(world.failures).toEqual([]);
+});
+
 test('[E12] a split, a move and the deletion of a table fetch what they read', async () => {
   const { world, table, router, blocked } = await coldWorld(2, 1_500, 10_000);
   const shards = () => world.map?.tables[0]?.shards ?? [];

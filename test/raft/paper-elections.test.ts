@@ -368,6 +368,14 @@ describe('thesis §9.6 and §4.2.3: pre-votes and stickiness', () => {
     expect([replica.raft.term, replica.raft.hasReady()]).toEqual([0, false]);
   });
 
+  test('[R7] another incarnation is also dropped after the right one was heard', () => {
+    const { raft } = single(services);
+    raft.step(heartbeat(2, 1));
+    raft.step(heartbeat(3, 2));
+    for (const id of [2, 3]) raft.step({ ...heartbeat(id, 7), incarnation: 'another' });
+    expect(raft.term).toBe(2);
+  });
+
   test('[R7] a leader that is a member in a configuration yet to come is heard', () => {
     const replica = single(services);
     replica.raft.step(heartbeat(9, 7));
