@@ -96,6 +96,8 @@ export class IdempotencyStore {
   readonly #kind: RetryKind;
   /** Oldest first. */
   #generations: RetryGeneration[] = [];
+  /** The sum of their sizes, which each write asks for. */
+  #bytes = 0;
   #time = 0;
   #level = FIRST_LEVEL;
 
@@ -107,9 +109,7 @@ export class IdempotencyStore {
 
   /** The size of all responses in memory. */
   get bytes(): number {
-    let bytes = 0;
-    for (const generation of this.#generations) bytes += generation.bytes;
-    return bytes;
+    return this.#bytes;
   }
 
   /** The size of all responses in the engine. */
@@ -244,6 +244,7 @@ export class IdempotencyStore {
       if (!isPast) return;
       oldest.deleteBlocks(writes);
       this.#generations.shift();
+      this.#bytes -= oldest.bytes;
     }
   }
 
@@ -276,7 +277,9 @@ export class IdempotencyStore {
       );
       this.#generations.push(generation);
     }
+    const before = generation.bytes;
     generation.add(entry, writes, last);
+    this.#bytes += generation.bytes - before;
   }
 
   /** Whether the generation takes no more responses. */
@@ -313,6 +316,7 @@ export class IdempotencyStore {
     this.#generations = kept.map((ends) =>
       RetryGeneration.restore(ends, keys, this.#blockBytes, state),
     );
+    this.#bytes = this.#generations.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** The writes that bring the responses in `persisted` up to date. The values are views. */
