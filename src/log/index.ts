@@ -11,7 +11,7 @@
  * - It uses replica ids (u32) that are unique in the cluster and are never used again.
  * - It calls `flush` at the end of a turn, so that everything that the turn brought is one write.
  * - It terminates the process when `onFatal` is called (L1). Nothing is tried again after a failed write.
- * - It calls `trim` only up to the durable state of its engine, and flushes the replicas that keep the oldest segment in use
+ * - It calls `trim` only up to the durable state of its engine, and flushes the replicas that keep old segments in use
  *   (`pinnedThrough`, L3).
  * - It refuses entries while the log has no free space (`hasRoom`), except those that a new leader needs (`hasReserveFor`), and it calls
  *   `tick` a few times a second (L4).

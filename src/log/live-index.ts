@@ -14,6 +14,8 @@ interface Share {
   readonly segment: number;
   readonly usage: Usage;
   records: number;
+  /** None of them has an entry after this one. */
+  last: number;
 }
 
 /**
@@ -150,14 +152,13 @@ export class LiveReplica {
     return starts;
   }
 
-  /** Returns the last entry in the segment that follows the first one there without a gap. Returns 0 if there is none. */
-  lastIn(segment: number): number {
-    if (!this.isIn(segment)) return 0;
-    const { records } = this;
-    let row = 0;
-    while (records.segment(row) !== segment) row++;
-    while (row + 1 < records.size && records.segment(row + 1) === segment) row++;
-    return records.last(row);
+  /** Returns an index up to which a trim frees all segments before this one. Returns 0 if the replica needs none of them. */
+  lastBefore(segment: number): number {
+    let last = 0;
+    for (const share of this.#segments.values()) {
+      if (share.segment < segment) last = Math.max(last, share.last);
+    }
+    return last;
   }
 
   /** Returns the first entry after `compacted` that is in no record. Returns undefined if none is missing. */
@@ -172,6 +173,8 @@ export class LiveReplica {
 
   #truncate(first: number): void {
     const { records } = this;
+    if (records.size === 0 || records.last(records.size - 1) < first) return;
+    for (const share of this.#segments.values()) share.last = Math.min(share.last, first - 1);
     while (records.size > 0 && records.first(records.size - 1) >= first) {
       this.#remove(records.size - 1);
     }
@@ -187,13 +190,14 @@ export class LiveReplica {
     if (this.#share?.segment !== segment) this.#share = this.#shareOf(segment);
     const share = this.#share;
     share.records++;
+    share.last = Math.max(share.last, first + count - 1);
     share.usage.records++;
     share.usage.bytes += length;
   }
 
   #shareOf(segment: number): Share {
     const usage = this.#usage.get(segment) ?? { records: 0, bytes: 0 };
-    const share = this.#segments.get(segment) ?? { segment, usage, records: 0 };
+    const share = this.#segments.get(segment) ?? { segment, usage, records: 0, last: 0 };
     this.#usage.set(segment, usage);
     this.#segments.set(segment, share);
     return share;

@@ -28,7 +28,7 @@ export interface LogOptions {
   readonly onDamage?: ((damage: readonly LogDamage[]) => Promise<void>) | undefined;
   /** The length of a segment, in bytes. The default is 64 MiB. */
   readonly segmentBytes?: number;
-  /** If there are more segments than this, `pinnedThrough` reports the replicas that need the oldest one. The default is 2. */
+  /** If there are more segments than this, `pinnedThrough` reports the replicas that need the older ones. The default is 2. */
   readonly segmentsMax?: number;
   /** Gives a new segment its length without writing zeros. That is for a disk in memory, where they would only take time and space. */
   readonly isSparse?: boolean | undefined;

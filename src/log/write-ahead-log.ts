@@ -298,14 +298,14 @@ export class WriteAheadLog {
   }
 
   /**
-   * Returns an index above 0 if the replica must be flushed and trimmed up to that index (L3). This is the case if it keeps the
-   * oldest segment in use although there are more than `segmentsMax` segments or there is no space for another one. The log itself
+   * Returns an index above 0 if the replica must be flushed and trimmed up to that index (L3). This is the case if it keeps any
+   * segment in use besides the newest `segmentsMax`, or the oldest one while there is no space for another. The log itself
    * carries entries forward that cannot be flushed.
    */
   pinnedThrough(replica: number): number {
-    const isTooMany = this.#segments.length > this.#segmentsMax;
-    if (!isTooMany && (!this.cannotGrow || this.#segments.length === 1)) return 0;
-    return this.#live.get(replica)?.lastIn((this.#segments[0] as SegmentName).generation) ?? 0;
+    const surplus = Math.max(this.#segments.length - this.#segmentsMax, this.cannotGrow ? 1 : 0);
+    const kept = surplus > 0 ? this.#segments[surplus] : undefined;
+    return kept ? (this.#live.get(replica)?.lastBefore(kept.generation) ?? 0) : 0;
   }
 
   /** Writes everything that is queued and closes the files. If the disk is full, the rest is dropped. It was never durable. */

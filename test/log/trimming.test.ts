@@ -82,6 +82,19 @@ describe('trimming', () => {
     expect(log.liveSegments).toBe(1);
   });
 
+  it('[L3] one trim of each replica frees all surplus segments, however many there are', async () => {
+    const { log } = await opened(new MemoryDisk(), OPTIONS);
+    for (let last = 0; log.liveSegments < 12; last += 10) {
+      for (const replica of [1, 2])
+        await written(log, replica, entries(last + 1, last + 10, 1, 500));
+    }
+    await written(log, 2, entries(200, 200, 2));
+    expect(log.pinnedThrough(2)).toBe(199);
+    for (const replica of [1, 2]) log.trim(replica, log.pinnedThrough(replica), 1);
+    log.flush();
+    await expect.poll(() => log.liveSegments).toBe(OPTIONS.segmentsMax);
+  });
+
   it('[L3] a segment goes only once the first batch of the next one is durable', async () => {
     const disk = new MemoryDisk();
     const { log } = await opened(holdingWrites(disk.process()), OPTIONS);
