@@ -20,6 +20,7 @@ export class Backlog {
     return this.#bytes;
   }
 
+  /** Even an entry without data has a size. */
   get isEmpty(): boolean {
     return this.#bytes === 0;
   }

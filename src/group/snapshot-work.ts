@@ -14,7 +14,7 @@ const REFUSED_MS = 60_000;
 /** A leader calls a snapshot urgent at each tick. That holds for so many milliseconds. */
 const URGED_MS = 1_000;
 
-/** What a snapshot does for its group: it moves a replica, restores redundancy, or restores the majority. A higher need goes first. */
+/** The priority of a snapshot depends on its purpose. Snapshots with a higher number are sent first. */
 export const NEED = { move: 0, redundancy: 1, majority: 2 } as const;
 export type Need = (typeof NEED)[keyof typeof NEED];
 

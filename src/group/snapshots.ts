@@ -97,7 +97,7 @@ export class Snapshots {
     return { index, term };
   }
 
-  /** The follower has a pace and turns of its own, and cannot know what depends on it. */
+  /** Tells the follower if the snapshot is urgent, since it would otherwise queue and throttle the install. */
   #urge(node: string, offer: Offer): void {
     const holdsUp = !offer.stream.isEnded && this.#host.snapshotWork.holdsUpMajority(node);
     offer.isUrgent = holdsUp || offer.need() === NEED.majority;
