@@ -60,7 +60,7 @@ async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
   const notReady = tablesOfParent();
   prepareRuntime();
   const server = await startServer({ ...settings, notReady, notice, warn, refuse: fail, fatal });
-  tuneRuntime();
+  tuneRuntime(server.node);
   const stop = handleSignals(log, {
     stop: () => void server.stop().then(() => process.exit(0), fatal),
     reloadTls: settings.tls && (() => void server.reloadTls()),

@@ -86,7 +86,7 @@ export class Supervised {
     const server = await startServer({ ...settings, shared, notice, warn, refuse, fatal }).catch(
       (error: unknown) => (error instanceof StartError ? refuse(error.message) : fatal(error)),
     );
-    tuneRuntime();
+    tuneRuntime(server.node);
     this.#running = { server, log };
     // Ctrl-C and some service managers signal all processes. Only the supervisor counts signals.
     for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => this.#stop(false));
