@@ -1,7 +1,7 @@
 import { concatBytes } from '../bytes/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import type { Pace } from '../ports/index.ts';
-import type { Engine, Write } from './engine.ts';
+import type { Engine, WantedRange, Write } from './engine.ts';
 import { pack, packedBytes, unpacked } from './packed.ts';
 import {
   decodeSeal,
@@ -147,10 +147,15 @@ export function sealedRecord(engine: Engine, replica: number): StateRecord | und
   return sealed && decodeSeal(sealed).record;
 }
 
-/** The keys of the pieces that `sealedFlush` will read. */
-export function sealedPieces(engine: Engine, replica: number): Uint8Array[] {
+/** The pieces that `sealedFlush` will read. Each part is a range of its own, so that several threads can fetch them. */
+export function sealedPieces(engine: Engine, replica: number): WantedRange[] {
   const sealed = engine.get(flushSealKey(replica));
-  return sealed ? pieceKeys(replica, 0, sumOf(decodeSeal(sealed).parts)) : [];
+  let end = 0;
+  return (sealed ? decodeSeal(sealed).parts : []).map((keys) => {
+    const from = flushPieceKey(replica, end);
+    end += keys;
+    return { from, to: flushPieceKey(replica, end), keys, bytes: Number.POSITIVE_INFINITY };
+  });
 }
 
 /** A sealed flush that is not complete. */

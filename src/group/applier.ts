@@ -86,6 +86,7 @@ export class Applier {
     }
     if (state.appliedIndex > before) this.#raft.applied(state.appliedIndex);
     if (backlog.isEmpty) this.#hasTicked = false;
+    this.report();
   }
 
   /** Must be called after each turn of the replica, and when its backlog was dropped. */

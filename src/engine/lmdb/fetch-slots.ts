@@ -61,11 +61,13 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const keyAt = (place: number, length: number) =>
     keys.subarray(place * KEY_BYTES, place * KEY_BYTES + length);
 
-  const hasJobs = (): boolean => Atomics.load(words, SUBMITTED) !== Atomics.load(words, TAKEN);
+  /** The number of jobs that no thread has taken. */
+  const waiting = (): number => (Atomics.load(words, SUBMITTED) - Atomics.load(words, TAKEN)) | 0;
 
   return {
     memory,
     SLOTS,
+    waiting,
 
     /** Tells the threads that the trees have new roots. */
     committed: (): void => void Atomics.add(words, COMMITS, 1),
@@ -100,7 +102,7 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
      * thread that is busy, since even a fast disk may stall its read, as one with a quota does.
      */
     wake: (): void => {
-      if (!hasJobs()) return;
+      if (waiting() === 0) return;
       for (;;) {
         const sleeping = Atomics.load(words, SLEEPING);
         if (sleeping === 0) return;
@@ -118,7 +120,7 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
     sleep: (thread: number): void => {
       const rung = Atomics.load(words, BELLS + thread);
       Atomics.or(words, SLEEPING, 1 << thread);
-      if (!hasJobs()) Atomics.wait(words, BELLS + thread, rung);
+      if (waiting() === 0) Atomics.wait(words, BELLS + thread, rung);
       Atomics.and(words, SLEEPING, ~(1 << thread));
     },
 

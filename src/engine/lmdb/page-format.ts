@@ -62,16 +62,17 @@ export function pageFormat(pageBytes: number) {
   const LEAF = 2;
   const OVERFLOW = 4;
 
-  const count = (page: Buffer) => page.readUInt16LE(NODES_END) >> 1;
+  // The methods of Buffer check their arguments, which takes most of a search until a new thread's code is optimised.
+  const u16 = (page: Buffer, at: number) => (page[at] as number) | ((page[at + 1] as number) << 8);
+  const count = (page: Buffer) => u16(page, NODES_END) >> 1;
   const runPages = (page: Buffer) => page.readUInt32LE(NODES_END);
-  const nodeAt = (page: Buffer, i: number) => HEAD_BYTES + page.readUInt16LE(HEAD_BYTES + 2 * i);
-  const dataAt = (page: Buffer, node: number) => node + NODE_BYTES + page.readUInt16LE(node + 6);
-  const has = (page: Buffer, node: number, flag: number) =>
-    (page.readUInt16LE(node + 4) & flag) !== 0;
+  const nodeAt = (page: Buffer, i: number) => HEAD_BYTES + u16(page, HEAD_BYTES + 2 * i);
+  const dataAt = (page: Buffer, node: number) => node + NODE_BYTES + u16(page, node + 6);
+  const has = (page: Buffer, node: number, flag: number) => (u16(page, node + 4) & flag) !== 0;
 
   const treeAt = (page: Buffer, at: number): Tree => {
     const root = page.readBigUInt64LE(at + 40);
-    return { root: root === NO_PAGE ? undefined : Number(root), depth: page.readUInt16LE(at + 6) };
+    return { root: root === NO_PAGE ? undefined : Number(root), depth: u16(page, at + 6) };
   };
 
   /** Whether so many adjacent pages are in the file. */
@@ -84,7 +85,7 @@ export function pageFormat(pageBytes: number) {
   const hasDataWithin = (leaf: Buffer, node: number, head: FileHead): boolean => {
     const data = dataAt(leaf, node);
     const length = leaf.readUInt32LE(node);
-    const flags = leaf.readUInt16LE(node + 4);
+    const flags = u16(leaf, node + 4);
     if (flags !== IN_OVERFLOW) {
       const isKnown = flags === 0 || (flags === IS_TREE && length === TREE_BYTES);
       return isKnown && data + length <= pageBytes;
@@ -95,13 +96,13 @@ export function pageFormat(pageBytes: number) {
   };
 
   const hasNodesWithin = (page: Buffer, isLeaf: boolean, head: FileHead): boolean => {
-    const begin = page.readUInt16LE(NODES_BEGIN);
-    const offsetsEnd = page.readUInt16LE(NODES_END);
+    const begin = u16(page, NODES_BEGIN);
+    const offsetsEnd = u16(page, NODES_END);
     if (offsetsEnd % 2 !== 0 || offsetsEnd > begin || HEAD_BYTES + begin > pageBytes) return false;
     for (let i = 0; i < offsetsEnd >> 1; i++) {
       const node = nodeAt(page, i);
       if (node < HEAD_BYTES + begin || node + NODE_BYTES > pageBytes) return false;
-      if (page.readUInt16LE(node + 6) > KEY_BYTES_MAX) return false;
+      if (u16(page, node + 6) > KEY_BYTES_MAX) return false;
       if (isLeaf ? !hasDataWithin(page, node, head) : dataAt(page, node) > pageBytes) return false;
     }
     return offsetsEnd > 0;
@@ -131,12 +132,11 @@ export function pageFormat(pageBytes: number) {
     },
 
     /** Looks at the head of the page alone. */
-    isKind: (page: Buffer, kind: number): boolean =>
-      (page.readUInt16LE(FLAGS) & KIND_FLAGS) === kind,
+    isKind: (page: Buffer, kind: number): boolean => (u16(page, FLAGS) & KIND_FLAGS) === kind,
 
     /** Returns the kind as which LMDB may use the page with this number, or 0 if there is none. */
     kindOf: (page: Buffer, number: number, head: FileHead): number => {
-      const kind = page.readUInt16LE(FLAGS) & KIND_FLAGS;
+      const kind = u16(page, FLAGS) & KIND_FLAGS;
       // LMDB takes a page of a later transaction for its own copy, and writes to the read-only map.
       if (u64(page, 0) !== number || page.readBigUInt64LE(8) > head.transaction) return NEITHER;
       if (kind === OVERFLOW) return isRun(number, runPages(page), head) ? kind : NEITHER;
@@ -156,7 +156,7 @@ export function pageFormat(pageBytes: number) {
     /** Compares the key of a node with another one, as bytes or as numbers that begin with their lowest byte. */
     compare: (page: Buffer, i: number, key: Uint8Array, isNumber = false): number => {
       const node = nodeAt(page, i);
-      const length = page.readUInt16LE(node + 6);
+      const length = u16(page, node + 6);
       const common = Math.min(length, key.length);
       for (let n = 0; n < common; n++) {
         const at = isNumber ? common - 1 - n : n;

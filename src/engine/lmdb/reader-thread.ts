@@ -52,9 +52,13 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
    */
   const GATHER_MS = 2;
   const GATHERING_THREADS = 2;
+  /** Each job that waits adds so much, since a long queue takes longer anyway. */
+  const GATHER_MS_PER_JOB = 0.1;
   /** The wait for a processor is known to within this time, since asking for it before each job would cost too much. */
-  const SAMPLE_MS = 1;
-  const VALUE_BYTES = 64 * 1024;
+  const SAMPLE_MS = 10;
+  /** That wait is subtracted only from reads that have taken longer than this. */
+  const LONG_MS = 1;
+  const VALUE_BYTES = 128 * 1024;
   const { parentPort, workerData } = require('node:worker_threads') as {
     parentPort: MessagePort;
     workerData: ThreadData;
@@ -117,12 +121,28 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     commits = now;
   };
 
-  const fetchValue = (leaf: Buffer, i: number): void => {
-    const number = format.overflow(leaf, i);
-    if (number === undefined) return;
+  /** The places of the values outside the present leaf that have yet to be read, in whole pages. */
+  const runs: { readonly from: number; readonly to: number }[] = [];
+
+  const wantValue = (leaf: Buffer, i: number): void => {
+    const from = format.overflow(leaf, i);
+    if (from === undefined) return;
     const length = format.headBytes + format.valueBytes(leaf, i);
-    for (let at = 0; at < length; at += VALUE_BYTES) {
-      read(scratch, Math.min(VALUE_BYTES, length - at), number * pageBytes + at);
+    runs.push({ from, to: from + Math.ceil(length / pageBytes) });
+  };
+
+  /** Values that were written together are mostly adjacent in the file, though not in the order of their keys. They share their reads. */
+  const fetchValues = (): void => {
+    if (runs.length === 0) return;
+    const sorted = runs.splice(0).sort((a, b) => a.from - b.from);
+    let first: number | undefined;
+    for (const [i, { from, to }] of sorted.entries()) {
+      first ??= from;
+      if (sorted[i + 1]?.from === to) continue;
+      for (let at = first * pageBytes; at < to * pageBytes; at += VALUE_BYTES) {
+        read(scratch, Math.min(VALUE_BYTES, to * pageBytes - at), at);
+      }
+      first = undefined;
     }
   };
 
@@ -130,7 +150,7 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     const leaf = reader.leafFor(tree, key);
     if (!leaf) return;
     const i = reader.indexOf(leaf, key);
-    if (i < format.count(leaf) && format.compare(leaf, i, key) === 0) fetchValue(leaf, i);
+    if (i < format.count(leaf) && format.compare(leaf, i, key) === 0) wantValue(leaf, i);
   };
 
   /** Returns `leavesLeft`. Like a cursor, it reads one record more than is asked for. */
@@ -145,10 +165,11 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
       const high = reader.indexOf(leaf, to);
       for (let n = 0; n < high - low; n++) {
         const i = reverse ? high - 1 - n : low + n;
-        fetchValue(leaf, i);
+        wantValue(leaf, i);
         if (keys-- <= 0 || bytes <= 0) return false;
         bytes -= format.valueBytes(leaf, i);
       }
+      fetchValues();
       if (reverse ? low > 0 : high < count) return false;
       if (++leavesRead < leavesMin || readMs < PATIENCE_MS || !isMostlySlow()) return true;
       let leafBytes = 1;
@@ -196,17 +217,20 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
       if (isKey) fetchKey(wanted);
       else if (job.stride > 0) fetchStripe(wanted, job);
       else leavesLeft = fetchRange(wanted, job.leaves);
+      fetchValues();
     } catch {
       // If the file is damaged, the read that follows or the scrub reports it.
       commits = undefined;
+      runs.length = 0;
     }
     // Some reads are slow only because the thread was preempted. On busy processors that would keep the engine cold, and them busy.
     const wasSlow = isMostlySlow() && counters.hasReadFromDevice();
     // The same wait would look like a stall of the disk, and start ever more threads.
-    const diskMs = readMs > SAMPLE_MS ? Math.max(0, readMs - sampleQueue()) : readMs;
+    const diskMs = readMs > LONG_MS ? Math.max(0, readMs - sampleQueue()) : readMs;
     slots.finish(slot, { wasSlow, readUs: 1000 * diskMs, leavesRead, leavesLeft });
     gatheredMs = (gatheredMs ?? 0) + readMs;
-    if (gatheredMs >= GATHER_MS || slots.threads() > GATHERING_THREADS) tell();
+    const enoughMs = GATHER_MS + GATHER_MS_PER_JOB * slots.waiting();
+    if (gatheredMs >= enoughMs || slots.threads() > GATHERING_THREADS) tell();
   };
 
   slots.join();

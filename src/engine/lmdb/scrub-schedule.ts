@@ -13,6 +13,8 @@ const FIRST_REST_PER_WORK = 3;
 const REST_PER_WORK = 9;
 /** A step is slow if the disk stalls, which is no reason to pause for minutes. */
 const REST_MS_MAX = 5_000;
+/** A node that starts with an empty page cache needs the disk for its log and its replay first. */
+const COLD_START_MS = 5_000;
 /** The time from the beginning of one pass to that of the next, unless the pass takes longer. */
 const PASS_MS = 60 * 60 * 1000;
 /** A crash loses the progress of at most this time. */
@@ -66,6 +68,7 @@ export class ScrubSchedule {
   }
 
   async #run(): Promise<void> {
+    if (this.#host.isCold()) await this.#rest(COLD_START_MS);
     for (let restPerWork = FIRST_REST_PER_WORK; ; restPerWork = REST_PER_WORK) {
       const began = performance.now();
       const records = await this.#pass(restPerWork);
