@@ -7,7 +7,7 @@ import { Prng } from '../support/prng.ts';
 
 const STALLS = 255;
 
-/** Finishes each job with the first byte of its key, and never returns from one whose key begins with 255. */
+/** Finishes each job with the first byte of its key. It expects to be back soon from those below 128, and never returns from 255. */
 function runThread(require: Require, parts: { fetchSlots: typeof fetchSlots }): void {
   const { parentPort, workerData } = require('node:worker_threads') as {
     parentPort: MessagePort;
@@ -16,8 +16,9 @@ function runThread(require: Require, parts: { fetchSlots: typeof fetchSlots }): 
   const slots = parts.fetchSlots(workerData.memory);
   for (;;) {
     for (let slot = slots.take(); slot !== undefined; slot = slots.take()) {
-      slots.wake();
       const [readUs = 0] = slots.job(slot).wanted as Uint8Array;
+      slots.attend(workerData.thread, readUs < 128);
+      slots.wake();
       if (readUs === 255) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
       slots.finish(slot, { wasSlow: true, readUs, leavesRead: 0, leavesLeft: 0 });
       if (slots.signal()) parentPort.postMessage('done');

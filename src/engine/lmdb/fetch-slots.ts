@@ -37,10 +37,13 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const SLOTS = 256;
   /** Each thread has a bit of one word. */
   const THREADS = 31;
+  /** If so many jobs wait, one thread does not keep up. */
+  const BACKLOG = 64;
   /** Longer than any key of a record. A bound of a range is cut to this. */
   const KEY_BYTES = 4_000;
   // The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
-  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING, BELLS] = [0, 1, 2, 3, 4, 5, 6];
+  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING] = [0, 1, 2, 3, 4, 5];
+  const [ATTENDING, BELLS] = [6, 7];
   const RING = BELLS + THREADS;
   // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
   const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
@@ -63,6 +66,13 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
 
   /** The number of jobs that no thread has taken. */
   const waiting = (): number => (Atomics.load(words, SUBMITTED) - Atomics.load(words, TAKEN)) | 0;
+
+  /** Says whether this thread will take further jobs in a moment, so that no other one needs to be woken. */
+  const attend = (thread: number, does: boolean): void => {
+    if (does) Atomics.or(words, ATTENDING, 1 << thread);
+    else Atomics.and(words, ATTENDING, ~(1 << thread));
+  };
+  const isAttended = () => (Atomics.load(words, ATTENDING) & ~Atomics.load(words, SLEEPING)) !== 0;
 
   return {
     memory,
@@ -97,12 +107,12 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
     join: (): void => void Atomics.add(words, JOINED, 1),
     threads: (): number => Atomics.load(words, JOINED),
 
-    /**
-     * Wakes one thread if a job waits. It must be called after jobs were submitted, and by each thread that takes one. No job is left to a
-     * thread that is busy, since even a fast disk may stall its read, as one with a quota does.
-     */
+    attend,
+
+    /** Wakes one thread if jobs wait to which none attends. It must be called after jobs were submitted, and before a thread blocks. */
     wake: (): void => {
-      if (waiting() === 0) return;
+      const jobs = waiting();
+      if (jobs === 0 || (jobs < BACKLOG && isAttended())) return;
       for (;;) {
         const sleeping = Atomics.load(words, SLEEPING);
         if (sleeping === 0) return;
@@ -116,10 +126,11 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
       }
     },
 
-    /** Blocks the thread with this number until it is woken, unless there is a job. */
+    /** Blocks the thread with this number until it is woken, unless there is a job. It attends from the moment at which it is woken. */
     sleep: (thread: number): void => {
       const rung = Atomics.load(words, BELLS + thread);
       Atomics.or(words, SLEEPING, 1 << thread);
+      attend(thread, true);
       if (waiting() === 0) Atomics.wait(words, BELLS + thread, rung);
       Atomics.and(words, SLEEPING, ~(1 << thread));
     },

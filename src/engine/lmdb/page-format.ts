@@ -4,6 +4,12 @@ export interface Tree {
   readonly depth: number;
 }
 
+/** The adjacent pages of [from, to). */
+export interface PageRun {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** The content of the newest meta page. */
 export interface FileHead {
   /** The number of the newest transaction. It increases with each commit. */
@@ -69,6 +75,12 @@ export function pageFormat(pageBytes: number) {
   const nodeAt = (page: Buffer, i: number) => HEAD_BYTES + u16(page, HEAD_BYTES + 2 * i);
   const dataAt = (page: Buffer, node: number) => node + NODE_BYTES + u16(page, node + 6);
   const has = (page: Buffer, node: number, flag: number) => (u16(page, node + 4) & flag) !== 0;
+  const valueBytes = (leaf: Buffer, i: number) => leaf.readUInt32LE(nodeAt(leaf, i));
+
+  const overflow = (leaf: Buffer, i: number): number | undefined => {
+    const node = nodeAt(leaf, i);
+    return has(leaf, node, IN_OVERFLOW) ? leaf.readUIntLE(dataAt(leaf, node), 6) : undefined;
+  };
 
   const treeAt = (page: Buffer, at: number): Tree => {
     const root = page.readBigUInt64LE(at + 40);
@@ -168,12 +180,16 @@ export function pageFormat(pageBytes: number) {
 
     child: (branch: Buffer, i: number): number => branch.readUIntLE(nodeAt(branch, i), 6),
 
-    valueBytes: (leaf: Buffer, i: number): number => leaf.readUInt32LE(nodeAt(leaf, i)),
+    valueBytes,
 
     /** The number of the page at which the value begins; undefined if the value is in the leaf. */
-    overflow: (leaf: Buffer, i: number): number | undefined => {
-      const node = nodeAt(leaf, i);
-      return has(leaf, node, IN_OVERFLOW) ? leaf.readUIntLE(dataAt(leaf, node), 6) : undefined;
+    overflow,
+
+    /** The pages that such a value fills. */
+    valueRun: (leaf: Buffer, i: number): PageRun | undefined => {
+      const from = overflow(leaf, i);
+      if (from === undefined) return undefined;
+      return { from, to: from + Math.ceil((HEAD_BYTES + valueBytes(leaf, i)) / pageBytes) };
     },
 
     /** The number of overflow pages of a value, according to its leaf. */

@@ -8,7 +8,7 @@ import { reasonOf } from './lmdb-error.ts';
 import { ReaderDemand } from './reader-demand.ts';
 import { startReaderThread } from './reader-thread.ts';
 
-/** Each thread has one read in flight. */
+/** Each thread waits for one read at a time. */
 const THREADS_MAX = 16;
 const THREAD_BYTES = 8 * 1024 * 1024;
 /** So many threads help with one range, so that it leaves the others for single keys. */
@@ -180,7 +180,7 @@ export class ReaderPool {
       job.result = slots.result(job.slot);
       if (job.result) free.push(job.slot);
       else crew.jobs.push(job);
-      if (job.result?.wasSlow) demand.count(job.result.readUs / 1000);
+      if (job.result?.wasSlow && job.result.readUs > 0) demand.count(job.result.readUs / 1000);
     }
     if (crew.jobs.length === 0) threads[0]?.unref();
     const needsMore = demand.exceeds(threads.length, jobs.length, performance.now());

@@ -1,12 +1,16 @@
 import type * as Fs from 'node:fs';
+import { createRequire } from 'node:module';
 import type { MessagePort, Worker } from 'node:worker_threads';
 import type { WantedRange } from '../engine.ts';
-import { type FetchJob, fetchSlots } from './fetch-slots.ts';
+import { type FetchJob, type FetchResult, fetchSlots } from './fetch-slots.ts';
+import { keyLookups, type Lookup } from './key-lookups.ts';
+import { nowaitRead } from './nowait-read.ts';
 import { ENVIRONMENT, RECORDS } from './options.ts';
 import { pageFormat, type Tree } from './page-format.ts';
+import { rangeFetches } from './range-fetches.ts';
 import { type Require, startThread } from './start-thread.ts';
 import { threadCounters } from './thread-counters.ts';
-import { treeReader } from './tree-reader.ts';
+import { type PageAt, treeReader } from './tree-reader.ts';
 
 interface ThreadData {
   readonly file: string;
@@ -14,6 +18,13 @@ interface ThreadData {
   readonly records: string;
   readonly memory: SharedArrayBuffer;
   readonly thread: number;
+  readonly koffi: string | undefined;
+}
+
+/** The job for a single key, with what it has cost so far. */
+interface KeyJob extends Lookup {
+  readonly slot: number;
+  diskMs: number;
 }
 
 /**
@@ -22,21 +33,48 @@ interface ThreadData {
  */
 const NICENESS = 6;
 
-const PARTS = { fetchSlots, pageFormat, threadCounters, treeReader };
+const PARTS = {
+  fetchSlots,
+  keyLookups,
+  nowaitRead,
+  pageFormat,
+  rangeFetches,
+  threadCounters,
+  treeReader,
+};
 
 /** Starts a thread that takes jobs from the slots until it is terminated. It sends `ready` first, and `done` when there are results. */
 export function startReaderThread(file: string, memory: SharedArrayBuffer, thread: number): Worker {
   const pageBytes = ENVIRONMENT.pageSize;
-  const workerData: ThreadData = { file, pageBytes, records: RECORDS.name, memory, thread };
+  const workerData: ThreadData = {
+    file,
+    pageBytes,
+    records: RECORDS.name,
+    memory,
+    thread,
+    koffi: pathOfKoffi(),
+  };
   // The options of the process may load code into each thread, which this one does not need.
   const options = { workerData, execArgv: [], env: {} };
   const resourceLimits = { maxYoungGenerationSizeMb: 1 };
   return startThread(runReaderThread, PARTS, { ...options, resourceLimits }, NICENESS);
 }
 
+/** The library is optional. */
+function pathOfKoffi(): string | undefined {
+  try {
+    return createRequire(import.meta.url).resolve('koffi');
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * Reads the pages that LMDB will need for a job, so that they are in the page cache. It runs in the thread, so that it must not refer to
  * anything outside.
+ *
+ * Where the system allows it, the thread begins the reads of all keys that wait, and then waits for the oldest. Otherwise it has one read in
+ * flight.
  *
  * The thread has no transaction, so a commit may use a page again while the thread is on its way there. It may then read the wrong pages,
  * which does no harm: nothing of what it reads is used.
@@ -47,17 +85,23 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   /** A range that has taken so long is shared with other threads. */
   const PATIENCE_MS = 0.5;
   /**
-   * While keys wait, the results of so much reading are gathered, since a turn of the main thread for a single result costs more than its
+   * While keys wait, the results of so much time are gathered, since a turn of the main thread for a single result costs more than its
    * read. Only the two threads of a fast disk do so. A disk that has needed more may stall the next read, and the results with it.
    */
-  const GATHER_MS = 2;
+  const GATHER_MS = 0.5;
   const GATHERING_THREADS = 2;
   /** Each job that waits adds so much, since a long queue takes longer anyway. */
-  const GATHER_MS_PER_JOB = 0.1;
+  const GATHER_MS_PER_JOB = 0.05;
   /** The wait for a processor is known to within this time, since asking for it before each job would cost too much. */
   const SAMPLE_MS = 10;
   /** That wait is subtracted only from reads that have taken longer than this. */
   const LONG_MS = 1;
+  /**
+   * One thread is enough for all keys, and the cheapest, unless the disk is slow or stalls. It counts as slow for a multiple of each long
+   * read, up to a limit in milliseconds.
+   */
+  const SLOW_PER_LONG_READ = 4;
+  const SLOW_MS_MAX = 1_000;
   const VALUE_BYTES = 128 * 1024;
   const { parentPort, workerData } = require('node:worker_threads') as {
     parentPort: MessagePort;
@@ -67,6 +111,7 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   const { pageBytes } = workerData;
   const { performance } = globalThis;
   const fd = fs.openSync(workerData.file, 'r');
+  const nowait = parts.nowaitRead(require, workerData.koffi, fd);
   const slots = parts.fetchSlots(workerData.memory);
   const format = parts.pageFormat(pageBytes);
   const scratch = Buffer.allocUnsafeSlow(VALUE_BYTES);
@@ -77,16 +122,17 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   let reads = 0;
   let slowReads = 0;
   let readMs = 0;
-  let leavesRead = 0;
   const isMostlySlow = () => 8 * slowReads > reads;
 
-  const read = (into: Buffer, length: number, position: number): void => {
+  const read = (into: Buffer, length: number, position: number, waits = true): boolean => {
+    if (!waits) return nowait?.(into, length, position) ?? false;
     const began = performance.now();
     if (fs.readSync(fd, into, 0, length, position) === 0) throw new RangeError('no such page');
     const ms = performance.now() - began;
     readMs += ms;
     reads++;
     if (ms > SLOW_MS * Math.ceil(length / pageBytes)) slowReads++;
+    return true;
   };
 
   const counters = parts.threadCounters(fs, pageBytes);
@@ -98,19 +144,27 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     return queued.ms - before;
   };
 
-  const pageAt = (number: number, level: number, { depth }: Tree): Buffer => {
+  const page = (number: number, level: number, { depth }: Tree, waits: boolean) => {
     levels[level] ??= { number: -1, page: Buffer.allocUnsafeSlow(pageBytes) };
     const held = levels[level];
     if (held.number === number && level < depth) return held.page;
     held.number = -1;
-    read(held.page, pageBytes, number * pageBytes);
+    if (!read(held.page, pageBytes, number * pageBytes, waits)) return undefined;
     if (!format.isKind(held.page, level < depth ? format.BRANCH : format.LEAF)) {
       throw new RangeError('the page has been used again');
     }
     held.number = number;
     return held.page;
   };
+  const pages = (from: number, to: number, waits: boolean): number => {
+    const count = Math.min(to - from, VALUE_BYTES / pageBytes);
+    return read(scratch, count * pageBytes, from * pageBytes, waits) ? count : 0;
+  };
+  const pageAt: PageAt = (number, level, of) => page(number, level, of, true) as Buffer;
   const reader = parts.treeReader(format, pageAt);
+  const advance = parts.keyLookups(format, reader, { page, pages });
+  const isSlow = () => readMs >= PATIENCE_MS && isMostlySlow();
+  const fetchRange = parts.rangeFetches(format, reader, { pageAt, pages, isSlow });
 
   const findTree = (): void => {
     const now = slots.commits();
@@ -121,122 +175,117 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     commits = now;
   };
 
-  /** The places of the values outside the present leaf that have yet to be read, in whole pages. */
-  const runs: { readonly from: number; readonly to: number }[] = [];
-
-  const wantValue = (leaf: Buffer, i: number): void => {
-    const from = format.overflow(leaf, i);
-    if (from === undefined) return;
-    const length = format.headBytes + format.valueBytes(leaf, i);
-    runs.push({ from, to: from + Math.ceil(length / pageBytes) });
-  };
-
-  /** Values that were written together are mostly adjacent in the file, though not in the order of their keys. They share their reads. */
-  const fetchValues = (): void => {
-    if (runs.length === 0) return;
-    const sorted = runs.splice(0).sort((a, b) => a.from - b.from);
-    let first: number | undefined;
-    for (const [i, { from, to }] of sorted.entries()) {
-      first ??= from;
-      if (sorted[i + 1]?.from === to) continue;
-      for (let at = first * pageBytes; at < to * pageBytes; at += VALUE_BYTES) {
-        read(scratch, Math.min(VALUE_BYTES, to * pageBytes - at), at);
-      }
-      first = undefined;
-    }
-  };
-
-  const fetchKey = (key: Uint8Array): void => {
-    const leaf = reader.leafFor(tree, key);
-    if (!leaf) return;
-    const i = reader.indexOf(leaf, key);
-    if (i < format.count(leaf) && format.compare(leaf, i, key) === 0) wantValue(leaf, i);
-  };
-
-  /** Returns `leavesLeft`. Like a cursor, it reads one record more than is asked for. */
-  const fetchRange = (range: WantedRange, leavesMin: number): number => {
-    const { from, to, reverse = false } = range;
-    let { keys, bytes } = range;
-    let leavesLeft = 0;
-    reader.eachLeaf(tree, { start: reverse ? to : from, reverse }, (number) => {
-      const leaf = pageAt(number, tree.depth, tree);
-      const count = format.count(leaf);
-      const low = reader.indexOf(leaf, from);
-      const high = reader.indexOf(leaf, to);
-      for (let n = 0; n < high - low; n++) {
-        const i = reverse ? high - 1 - n : low + n;
-        wantValue(leaf, i);
-        if (keys-- <= 0 || bytes <= 0) return false;
-        bytes -= format.valueBytes(leaf, i);
-      }
-      fetchValues();
-      if (reverse ? low > 0 : high < count) return false;
-      if (++leavesRead < leavesMin || readMs < PATIENCE_MS || !isMostlySlow()) return true;
-      let leafBytes = 1;
-      for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
-      leavesLeft = Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
-      return false;
-    });
-    return leavesLeft;
-  };
-
-  const fetchStripe = ({ from, to, reverse = false }: WantedRange, job: FetchJob): void => {
-    let index = 0;
-    const span = reverse ? { start: to, end: from, reverse } : { start: from, end: to, reverse };
-    reader.eachLeaf(tree, span, (number) => {
-      if (index >= job.first && (index - job.first) % job.stride === 0) {
-        pageAt(number, tree.depth, tree);
-      }
-      return ++index < job.leaves;
-    });
-  };
-
-  /** The time of the jobs whose results the main thread has not been told of. Undefined if there are none. */
-  let gatheredMs: number | undefined;
+  /** When the first result came that the main thread has not been told of. */
+  let gatheredAt: number | undefined;
 
   const tell = (): void => {
-    if (gatheredMs !== undefined && slots.signal()) parentPort.postMessage('done');
-    gatheredMs = undefined;
+    if (gatheredAt !== undefined && slots.signal()) parentPort.postMessage('done');
+    gatheredAt = undefined;
   };
 
-  /** A function of its own is compiled sooner than the endless loop would be. */
-  const work = (slot: number): void => {
-    let leavesLeft = 0;
+  const finish = (slot: number, result: FetchResult): void => {
+    slots.finish(slot, result);
+    gatheredAt ??= performance.now();
+  };
+
+  /** The keys that wait for the disk, in the order in which their reads began. */
+  const keyJobs: KeyJob[] = [];
+  let slowUntil = 0;
+
+  /** Must be called before reads that may block. `isBrief`: they are few, and have begun already. */
+  const beginWaiting = (isBrief: boolean): void => {
     reads = 0;
     slowReads = 0;
     readMs = 0;
-    leavesRead = 0;
-    const job = slots.job(slot);
-    const { wanted } = job;
-    const isKey = wanted instanceof Uint8Array;
-    if (!isKey) tell();
+    const now = performance.now();
+    slots.attend(workerData.thread, isBrief && now >= slowUntil);
     slots.wake();
-    if (performance.now() - queued.at > SAMPLE_MS) sampleQueue();
+    const enoughMs = GATHER_MS + GATHER_MS_PER_JOB * (slots.waiting() + keyJobs.length);
+    if (now - (gatheredAt ?? now) >= enoughMs || slots.threads() > GATHERING_THREADS) tell();
+    if (now - queued.at > SAMPLE_MS) sampleQueue();
+  };
+
+  /** A wait for a processor would look like a stall of the disk, and start ever more threads. */
+  const diskMs = () => (readMs > LONG_MS ? Math.max(0, readMs - sampleQueue()) : readMs);
+
+  /** If the file is damaged, the read that follows the fetch or the scrub reports it. */
+  const giveUp = (): void => {
+    commits = undefined;
+  };
+
+  const beginKey = (slot: number, key: Uint8Array): void => {
     try {
       findTree();
-      if (isKey) fetchKey(wanted);
-      else if (job.stride > 0) fetchStripe(wanted, job);
-      else leavesLeft = fetchRange(wanted, job.leaves);
-      fetchValues();
+      const job = { slot, key, tree, number: tree.root ?? 0, level: 1, end: 0, diskMs: 0 };
+      if (!advance(job, false)) {
+        keyJobs.push(job);
+        return;
+      }
     } catch {
-      // If the file is damaged, the read that follows or the scrub reports it.
-      commits = undefined;
-      runs.length = 0;
+      giveUp();
+    }
+    finish(slot, { wasSlow: false, readUs: 0, leavesRead: 0, leavesLeft: 0 });
+  };
+
+  const continueKey = (): void => {
+    const job = keyJobs.shift() as KeyJob;
+    let isComplete = true;
+    beginWaiting(nowait !== undefined);
+    try {
+      isComplete = advance(job, true);
+    } catch {
+      giveUp();
+    }
+    const ms = slowReads > 0 ? diskMs() : 0;
+    // Short waits are no reason for more threads if the reads of the other keys are in flight meanwhile.
+    if (ms > LONG_MS || !nowait) job.diskMs += ms;
+    if (ms > LONG_MS) {
+      const now = performance.now();
+      slowUntil = Math.min(Math.max(slowUntil, now) + SLOW_PER_LONG_READ * ms, now + SLOW_MS_MAX);
+    }
+    if (!isComplete) {
+      keyJobs.push(job);
+      return;
+    }
+    const wasSlow = nowait !== undefined || (job.diskMs > 0 && counters.hasReadFromDevice());
+    finish(job.slot, { wasSlow, readUs: 1000 * job.diskMs, leavesRead: 0, leavesLeft: 0 });
+  };
+
+  /** A range may take long, so the keys that have begun are completed first. */
+  const workOnRange = (slot: number, range: WantedRange, job: FetchJob): void => {
+    while (keyJobs.length > 0) continueKey();
+    tell();
+    beginWaiting(false);
+    let leaves = { leavesRead: 0, leavesLeft: 0 };
+    try {
+      findTree();
+      leaves = fetchRange(tree, range, job);
+    } catch {
+      giveUp();
     }
     // Some reads are slow only because the thread was preempted. On busy processors that would keep the engine cold, and them busy.
     const wasSlow = isMostlySlow() && counters.hasReadFromDevice();
-    // The same wait would look like a stall of the disk, and start ever more threads.
-    const diskMs = readMs > LONG_MS ? Math.max(0, readMs - sampleQueue()) : readMs;
-    slots.finish(slot, { wasSlow, readUs: 1000 * diskMs, leavesRead, leavesLeft });
-    gatheredMs = (gatheredMs ?? 0) + readMs;
-    const enoughMs = GATHER_MS + GATHER_MS_PER_JOB * slots.waiting();
-    if (gatheredMs >= enoughMs || slots.threads() > GATHERING_THREADS) tell();
+    finish(slot, { wasSlow, readUs: 1000 * diskMs(), ...leaves });
+  };
+
+  /** Returns false if there is nothing to do. A function of its own is compiled sooner than the endless loop would be. */
+  const work = (): boolean => {
+    const slot = nowait || keyJobs.length === 0 ? slots.take() : undefined;
+    if (slot === undefined) {
+      if (keyJobs.length === 0) return false;
+      continueKey();
+      return true;
+    }
+    const job = slots.job(slot);
+    if (job.wanted instanceof Uint8Array) beginKey(slot, job.wanted);
+    else workOnRange(slot, job.wanted, job);
+    return true;
   };
 
   slots.join();
   parentPort.postMessage('ready');
   for (;;) {
-    for (let slot = slots.take(); slot !== undefined; slot = slots.take()) work(slot);
+    if (work()) continue;
     tell();
     slots.sleep(workerData.thread);
   }

@@ -100,15 +100,8 @@ export function treeReader(format: PageFormat, pageAt: PageAt) {
     leaves,
     eachLeaf,
 
-    /** Reads the leaf that has the key, if any has. */
-    leafFor: (tree: Tree, key: Uint8Array): Buffer | undefined => {
-      if (tree.root === undefined) return undefined;
-      let page = pageAt(tree.root, 1, tree);
-      for (let level = 2; level <= tree.depth; level++) {
-        page = pageAt(format.child(page, childFor(page, key)), level, tree);
-      }
-      return page;
-    },
+    /** The index of the node of a branch below which the key belongs. */
+    childFor,
 
     /** The index of the first node of a leaf whose key is not below `key`. */
     indexOf: (leaf: Buffer, key: Uint8Array, hasNumbers = false): number =>
