@@ -1,17 +1,29 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdtemp, rename, rm, statfs } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { createRequire } from 'node:module';
+import { release, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+} from 'vitest';
 import { utf8 } from '../../src/bytes/index.ts';
 import { FETCHES_MAX } from '../../src/engine/engine.ts';
 import type { Engine, Wanted, WantedRange } from '../../src/engine/index.ts';
 import { openLmdb } from '../../src/engine/lmdb/index.ts';
+import { nowaitRead } from '../../src/engine/lmdb/nowait-read.ts';
 import { Prng } from '../support/prng.ts';
 
 const RECORDS = 20_000;
 const TMPFS = 0x01021994;
+const EXT4 = 0xef53;
 const keyOf = (i: number) => utf8(`0000t${1e6 + i}`);
 /** Some values have many pages of their own. */
 const textOf = (i: number) => utf8(`${i}`.padEnd(i % 500 === 250 ? 150_000 : 900, '.'));
@@ -22,7 +34,8 @@ function majorFaults(): number {
   return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[9]);
 }
 
-const hasDisk = process.platform === 'linux' && (await statfs(tmpdir())).type !== TMPFS;
+const { type } = await statfs(tmpdir());
+const hasDisk = process.platform === 'linux' && type !== TMPFS;
 
 describe.runIf(hasDisk)('an engine whose file is not in memory', () => {
   let directory = '';
@@ -79,6 +92,30 @@ describe.runIf(hasDisk)('an engine whose file is not in memory', () => {
     const absent = utf8(`0000t${1e6 + 18_000}-`);
     await fetch(absent);
     expect(faultsOf(absent)).toBe(0);
+  });
+
+  it('[E12] a read that does not wait starts the disk, and finds its page later', async () => {
+    const file = join(directory, 'data.mdb');
+    const fd = openSync(file, 'r');
+    onTestFinished(() => closeSync(fd));
+    const read = nowaitRead(createRequire(import.meta.url), 'koffi', fd);
+    if (!read) {
+      const isSupported = type === EXT4 && Number.parseInt(release(), 10) > 5;
+      expect(isSupported, 'this system offers such reads').toBe(false);
+      return;
+    }
+    const pages = Array.from({ length: 100 }, (_, i) => ({
+      at: i * 163_840,
+      into: Buffer.alloc(8192),
+    }));
+    const missing = () => pages.filter(({ at, into }) => !read(into, into.length, at)).length;
+    expect(missing()).toBeGreaterThan(0);
+    await expect.poll(missing, { timeout: 20_000 }).toBe(0);
+    const whole = readFileSync(file);
+    expect(pages.every(({ at, into }) => into.equals(whole.subarray(at, at + into.length)))).toBe(
+      true,
+    );
+    expect(() => read(Buffer.alloc(100), 101, 0)).toThrow(RangeError);
   });
 
   it('[E12] ranges are fetched as far as they are wanted, in both directions, also after commits', async () => {

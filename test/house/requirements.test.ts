@@ -37,8 +37,14 @@ test('docs/administration-api.md names the action of each path', () => {
 });
 
 test('[SEC-P1] each package has a fixed version and a hash, and none may run a script', () => {
-  const { dependencies, devDependencies, allowScripts } = JSON.parse(read('package.json'));
-  for (const version of Object.values({ ...dependencies, ...devDependencies }))
+  const { dependencies, optionalDependencies, devDependencies, allowScripts } = JSON.parse(
+    read('package.json'),
+  );
+  for (const version of Object.values({
+    ...dependencies,
+    ...optionalDependencies,
+    ...devDependencies,
+  }))
     expect(version).toMatch(/^\d+\.\d+\.\d+$/);
   type Locked = { integrity?: string; resolved?: string; hasInstallScript?: true; os?: string[] };
   const { '': _own, ...packages } = JSON.parse(read('package-lock.json')).packages as Record<
