@@ -53,7 +53,7 @@ class Queue {
 /**
  * Orders the fetches of all replicas of a node (E12). A fetch has no result: the read that follows it looks at the state as it is then.
  *
- * The system cannot be asked whether a key is in memory. What was fetched recently is taken to be, so that a hot key does not wait behind
+ * Only a fetch can tell whether a key is in memory. What was fetched recently is taken to be, so that a hot key does not wait behind
  * cold ones. If this is wrong, one read blocks.
  */
 export class Prefetcher {
