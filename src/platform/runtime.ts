@@ -22,6 +22,8 @@ const REPLAY_FLAGS: readonly (readonly [name: string, meanwhile: number, usual: 
   ['--max-bytecode-size-for-early-opt', 0, 81],
 ];
 const REPLAY_POLL_MS = 100;
+/** A replay may begin only after an election, or pause for a flush. It is over when so many polls in a row have not seen it. */
+const QUIET_POLLS = 30;
 
 /** Must be called before a node starts in a process of its own, so that its recovery gains, too. */
 export function prepareRuntime(): void {
@@ -38,14 +40,22 @@ export function prepareRuntime(): void {
 export function tuneRuntime(node: { readonly isReplaying: boolean }): void {
   const options = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ');
   for (const [flag, given] of FLAGS) if (!given.test(options)) setFlagsFromString(flag);
-  if (!process.versions.node.startsWith('20.') || !node.isReplaying) return;
+  if (!process.versions.node.startsWith('20.')) return;
   const flags = REPLAY_FLAGS.filter(([name]) => !options.replaceAll('_', '-').includes(name));
-  for (const [name, meanwhile] of flags) setFlagsFromString(`${name}=${meanwhile}`);
-  const timer = setInterval(() => {
-    if (node.isReplaying) return;
-    clearInterval(timer);
-    for (const [name, , usual] of flags) setFlagsFromString(`${name}=${usual}`);
-  }, REPLAY_POLL_MS).unref();
+  let areSet = false;
+  let quiet = 0;
+  const poll = () => {
+    const { isReplaying } = node;
+    quiet = isReplaying ? 0 : quiet + 1;
+    if (quiet === QUIET_POLLS) clearInterval(timer);
+    if (isReplaying === areSet) return;
+    areSet = isReplaying;
+    for (const [name, meanwhile, usual] of flags) {
+      setFlagsFromString(`${name}=${isReplaying ? meanwhile : usual}`);
+    }
+  };
+  const timer = setInterval(poll, REPLAY_POLL_MS).unref();
+  poll();
 }
 
 /** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */
