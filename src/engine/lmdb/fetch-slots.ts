@@ -104,7 +104,12 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
     },
 
     /** Must be called once by each thread when it starts. */
-    join: (): void => void Atomics.add(words, JOINED, 1),
+    join: (): void => {
+      Atomics.add(words, JOINED, 1);
+      Atomics.notify(words, JOINED);
+    },
+    /** Blocks until the thread with this number has joined, for at most so many milliseconds. Threads start one after the other. */
+    awaitJoin: (thread: number, ms: number): void => void Atomics.wait(words, JOINED, thread, ms),
     threads: (): number => Atomics.load(words, JOINED),
 
     attend,

@@ -15,6 +15,8 @@ const THREAD_BYTES = 8 * 1024 * 1024;
 const STRIPES_MAX = 7;
 /** The threads end after one to two of these times without a job, in milliseconds. */
 const IDLE_MS = 30_000;
+/** An exit of the process waits at most so many milliseconds for a thread that starts. */
+const START_MS_MAX = 2_000;
 
 const NO_RESULT: FetchResult = { wasSlow: false, readUs: 0, leavesRead: 0, leavesLeft: 0 };
 
@@ -34,6 +36,8 @@ interface Crew {
   readonly idleTimer: NodeJS.Timeout;
   readonly demand: ReaderDemand;
   isStarting: boolean;
+  /** See `untilStarted`; this is for the newest thread. */
+  started: Promise<void>;
   wasUsed: boolean;
 }
 
@@ -149,6 +153,7 @@ export class ReaderPool {
       idleTimer,
       demand: new ReaderDemand(),
       isStarting: false,
+      started: Promise.resolve(),
       wasUsed: true,
     };
     return crew;
@@ -163,6 +168,7 @@ export class ReaderPool {
       this.#onError(crew, error);
       return;
     }
+    crew.started = untilStarted(thread, crew.slots, crew.threads.length);
     thread.on('error', (error) => this.#onError(crew, error));
     thread.on('message', (message: 'ready' | 'done') => {
       if (crew !== this.#crew) return;
@@ -209,7 +215,16 @@ export class ReaderPool {
     if (!crew) return;
     this.#crew = undefined;
     clearInterval(crew.idleTimer);
-    const ends = crew.threads.map((thread) => thread.terminate());
+    crew.threads.at(-1)?.ref();
+    const ends = crew.threads.map((thread) => crew.started.then(() => thread.terminate()));
     this.#ended = Promise.all([this.#ended, ...ends]).then(() => {});
   }
+}
+
+/** Resolves when the thread may be terminated. That would abort the process while it loads koffi, so an exit waits for this, too. */
+async function untilStarted(thread: Worker, slots: FetchSlots, number: number): Promise<void> {
+  const onExit = () => slots.awaitJoin(number, START_MS_MAX);
+  process.on('exit', onExit);
+  await new Promise((resolve) => thread.once('message', resolve).once('exit', resolve));
+  process.off('exit', onExit);
 }

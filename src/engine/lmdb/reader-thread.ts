@@ -198,10 +198,11 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     slowReads = 0;
     readMs = 0;
     const now = performance.now();
-    slots.attend(workerData.thread, isBrief && now >= slowUntil);
+    const mayStall = slots.threads() > GATHERING_THREADS;
+    slots.attend(workerData.thread, isBrief && now >= slowUntil && !mayStall);
     slots.wake();
     const enoughMs = GATHER_MS + GATHER_MS_PER_JOB * (slots.waiting() + keyJobs.length);
-    if (now - (gatheredAt ?? now) >= enoughMs || slots.threads() > GATHERING_THREADS) tell();
+    if (now - (gatheredAt ?? now) >= enoughMs || mayStall) tell();
     if (now - queued.at > SAMPLE_MS) sampleQueue();
   };
 
