@@ -88,7 +88,13 @@ test('[C13] [Q2] a join and a drain move no shard, copy the data once, keep the 
     expect(progress?.secondsLeft).toBeLessThan(8);
   }
 
-  await world.until(() => !holds(world, 'n3') && isEven(world));
+  // A leader hears of an installed snapshot a moment after the receiver has stopped counting its bytes.
+  for (let least = bytes; holds(world, 'n3'); ) {
+    const left = (await statusOf(world, 'n1')).nodes[2]?.drain?.bytesLeft ?? 0;
+    expect(left).toBeLessThan(least + bytes / 50);
+    least = Math.min(least, left);
+  }
+  await world.until(() => isEven(world));
   expect(world.time.now - began).toBeGreaterThan((1000 * bytes) / MIB);
   expect(received(world)).toBeLessThan(1.3 * bytes);
   expect(mapOf(world).groups).toHaveLength(9);

@@ -30,8 +30,8 @@ export interface CopyProgress {
 export interface LedReport {
   readonly voters: readonly NodeName[];
   readonly sums?: { readonly items: number; readonly bytes: number };
-  /** The nodes whose replicas get a snapshot or wait for one. Builds before level 4 do not report them. */
-  readonly needSnapshots?: readonly NodeName[];
+  /** The last entry of the snapshot that each node gets, or 0 while it waits for one. Builds before level 4 do not report this. */
+  readonly needSnapshots?: Readonly<Record<NodeName, number>>;
 }
 
 /** Key, header and JSON of an item take about this much in a snapshot, beyond its size by DynamoDB's rules. */
@@ -49,13 +49,15 @@ export function copiesIn(
     return bytes + ITEM_BYTES * items;
   };
   const copies = groups.flatMap((record) => {
-    const { voters = [], needSnapshots = [] } = reportOf(record.id) ?? {};
+    const { voters = [], needSnapshots = {} } = reportOf(record.id) ?? {};
     const planned = arrivingOf(record)
       .map(({ node }) => node)
       .filter((node) => !voters.includes(node));
-    return [...new Set([...planned, ...needSnapshots])].map((to) => {
-      // A new replica has applied nothing until it has its snapshot.
-      const isInstalled = !needSnapshots.includes(to) && appliedAt(to, record.id) > 0;
+    // A new replica has applied nothing until it has its snapshot. The receiver knows before the leader that one is installed.
+    const indexes = new Map(planned.map((node) => [node, 1]));
+    for (const [node, index] of Object.entries(needSnapshots)) indexes.set(node, index);
+    return [...indexes].map(([to, index]) => {
+      const isInstalled = index > 0 && appliedAt(to, record.id) >= index;
       const arrived = isInstalled ? sizeOf(record.id) : (arrivalsAt(to)?.bytes[record.id] ?? 0);
       return { group: record.id, to, bytesLeft: Math.max(0, sizeOf(record.id) - arrived) };
     });

@@ -57,7 +57,7 @@ export interface NodeStatus {
     readonly quarantined: string;
     readonly behindSeconds?: Readonly<Record<NodeName, number>>;
     readonly indexLagMs?: number | undefined;
-    readonly needSnapshots?: readonly NodeName[];
+    readonly needSnapshots?: Readonly<Record<NodeName, number>>;
     /** The sums of all shards that the group serves. Only leaders of data groups report them, and not those of the first released build. */
     readonly sums?: ShardWeight & { readonly items: number };
     /** Set by a leader of a group with items that has yet to measure its rates. */
@@ -205,9 +205,11 @@ export function nodeStatus(
   const groups = [...replicas.all()].map((replica) => {
     const { config } = replica.raft;
     const { commit, followers } = replica.status;
-    const needSnapshots = followers.filter(({ state }) => state === 'snapshot');
     const nodesOf = (members: readonly { readonly id: number }[]) =>
       members.flatMap(({ id }) => replicas.nodeOf(replica.group, id) ?? []);
+    const needSnapshots = followers
+      .filter(({ state }) => state === 'snapshot')
+      .flatMap((one) => nodesOf([one]).map((node) => [node, one.snapshotIndex] as const));
     return {
       id: replica.group,
       isLeader: replica.isLeader,
@@ -216,7 +218,7 @@ export function nodeStatus(
       applied: replica.state.appliedIndex,
       voters: nodesOf(voters(config)),
       learners: nodesOf(config.learners),
-      ...(needSnapshots.length > 0 && { needSnapshots: nodesOf(needSnapshots) }),
+      ...(needSnapshots.length > 0 && { needSnapshots: Object.fromEntries(needSnapshots) }),
       changing: replicas.isChanging(replica.group),
       quarantined: reasonOf(replicas, replica),
       behindSeconds: Object.fromEntries(
