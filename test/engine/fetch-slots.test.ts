@@ -50,3 +50,16 @@ test('[E12] every job is done, and none waits behind a read that stalls while an
     expect(bytes.map((_, slot) => slots.result(slot)?.readUs)).toEqual(bytes);
   }
 });
+
+test.each([5_000.5, 2 ** 31 - 3, 2 ** 32 - 3])(
+  '[E12] a long read of one thread makes the disk slow for all, and only for a moment, at %d ms',
+  (now) => {
+    const one = fetchSlots();
+    const other = fetchSlots(one.memory);
+    const slowAfter = (...times: number[]) => times.map((ms) => other.isDiskSlow(now + ms));
+    one.countLongRead(2, now);
+    expect(slowAfter(0, 7, 12)).toEqual([true, true, false]);
+    one.countLongRead(60_000, now);
+    expect(slowAfter(-1, 999, 1_001, 2 ** 31 + 5_000)).toEqual([true, true, false, false]);
+  },
+);

@@ -129,6 +129,15 @@ test('[E12] a fast disk gets a second reader thread, and no third', () => {
   expect([1, 2].map(exceeds)).toEqual([true, false]);
 });
 
+test('[E12] a few long reads start a second reader thread only if they take most of the time', () => {
+  const exceeds = (ms: number) => {
+    const demand = new ReaderDemand();
+    for (let i = 0; i < 3; i++) demand.count(ms);
+    return demand.exceeds(1, 20, 20);
+  };
+  expect([2, 5].map(exceeds)).toEqual([false, true]);
+});
+
 test('[E12] a disk with a quota gets more threads although most of its reads are fast, and a single stall gets none', () => {
   const demand = new ReaderDemand();
   const period = (now: number) => {

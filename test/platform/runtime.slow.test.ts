@@ -7,10 +7,11 @@ const PROGRAM = `
   import { tuneRuntime } from '${new URL('../../src/platform/runtime.ts', import.meta.url)}';
   tuneRuntime({ isReplaying: false });
   const tags = [tag()];
-  const node = { isReplaying: true };
-  tuneRuntime(node);
+  // The replay begins only after an election.
+  let polls = 0;
+  tuneRuntime({ get isReplaying() { return ++polls === 2; } });
+  while (polls === 1) await new Promise(setImmediate);
   tags.push(tag());
-  node.isReplaying = false;
   while (tag() !== tags[0]) await new Promise(setImmediate);
   console.log(new Set(tags).size);`;
 

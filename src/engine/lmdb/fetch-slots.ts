@@ -39,11 +39,14 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
   const THREADS = 31;
   /** If so many jobs wait, one thread does not keep up. */
   const BACKLOG = 64;
+  /** The disk counts as slow for a multiple of each long read, up to a limit in milliseconds. */
+  const SLOW_PER_LONG_READ = 4;
+  const SLOW_MS_MAX = 1_000;
   /** Longer than any key of a record. A bound of a range is cut to this. */
   const KEY_BYTES = 4_000;
   // The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
   const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING] = [0, 1, 2, 3, 4, 5];
-  const [ATTENDING, BELLS] = [6, 7];
+  const [ATTENDING, SLOW_UNTIL, BELLS] = [6, 7, 8];
   const RING = BELLS + THREADS;
   // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
   const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
@@ -73,6 +76,12 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
     else Atomics.and(words, ATTENDING, ~(1 << thread));
   };
   const isAttended = () => (Atomics.load(words, ATTENDING) & ~Atomics.load(words, SLEEPING)) !== 0;
+
+  /** The word wraps around, so a time far ahead is one that has long passed. */
+  const slowMsLeft = (now: number): number => {
+    const ms = (Atomics.load(words, SLOW_UNTIL) - Math.floor(now)) >>> 0;
+    return ms > 2 * SLOW_MS_MAX ? 0 : ms;
+  };
 
   return {
     memory,
@@ -110,7 +119,13 @@ export function fetchSlots(shared?: SharedArrayBuffer) {
     },
     /** Blocks until the thread with this number has joined, for at most so many milliseconds. Threads start one after the other. */
     awaitJoin: (thread: number, ms: number): void => void Atomics.wait(words, JOINED, thread, ms),
-    threads: (): number => Atomics.load(words, JOINED),
+
+    /** All threads must take `now` from the same clock. */
+    countLongRead: (ms: number, now: number): void => {
+      const slowMs = Math.min(slowMsLeft(now) + SLOW_PER_LONG_READ * ms, SLOW_MS_MAX);
+      Atomics.store(words, SLOW_UNTIL, now + slowMs);
+    },
+    isDiskSlow: (now: number): boolean => slowMsLeft(now) > 0,
 
     attend,
 

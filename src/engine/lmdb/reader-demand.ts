@@ -3,6 +3,8 @@ const BUSY_SHARE = 0.6;
 const WINDOW_MS = 20;
 /** The same for a single thread. Even on a fast disk, a processor is idle while all requests wait for its one read. */
 const LONE_BUSY_SHARE = 0.1;
+/** That holds only for so many reads. A thread with many reads in flight reports only the long ones, and every disk has a few of those. */
+const LONE_READS_MIN = 8;
 /**
  * A disk with a quota serves a burst of fast reads, and then stalls the next ones. Reads of this length count in full if others did
  * within the last half second. A single stall is no reason for another thread.
@@ -45,7 +47,7 @@ export class ReaderDemand {
     if (stalledMs > 0) this.#stalledAt = now;
     const usualMs = reads.length * (reads[reads.length >> 2] ?? 0);
     const diskMs = Math.max(usualMs, isRecurring ? stalledMs : 0);
-    const share = threads === 1 ? LONE_BUSY_SHARE : BUSY_SHARE;
+    const share = threads === 1 && reads.length >= LONE_READS_MIN ? LONE_BUSY_SHARE : BUSY_SHARE;
     const isBusy = this.#jobs > threads && diskMs > share * threads * this.#activeMs;
     this.#activeMs = 0;
     this.#jobs = 0;

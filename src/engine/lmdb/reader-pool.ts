@@ -8,13 +8,17 @@ import { reasonOf } from './lmdb-error.ts';
 import { ReaderDemand } from './reader-demand.ts';
 import { startReaderThread } from './reader-thread.ts';
 
-/** Each thread waits for one read at a time. */
+/** For ranges, and without `nowaitRead`, each thread waits for one read at a time. */
 const THREADS_MAX = 16;
 const THREAD_BYTES = 8 * 1024 * 1024;
 /** So many threads help with one range, so that it leaves the others for single keys. */
 const STRIPES_MAX = 7;
-/** The threads end after one to two of these times without a job, in milliseconds. */
-const IDLE_MS = 30_000;
+/**
+ * The threads end after one to two of these times without a job, in milliseconds. The time doubles whenever they have to start again: koffi
+ * leaks three memory mappings with each thread, and Linux allows a process only 65 530.
+ */
+const FIRST_IDLE_MS = 30_000;
+const TIMER_MS_MAX = 2 ** 31 - 1;
 /** An exit of the process waits at most so many milliseconds for a thread that starts. */
 const START_MS_MAX = 2_000;
 
@@ -51,6 +55,7 @@ export class ReaderPool {
   readonly #detector = new ColdDetector();
   #threadsMax: number;
   #crew: Crew | undefined;
+  #idleMs = FIRST_IDLE_MS;
   #stripes = 0;
   #ended: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -144,7 +149,8 @@ export class ReaderPool {
     const idleTimer = setInterval(() => {
       if (!crew.wasUsed && crew.jobs.length === 0) this.#dismiss();
       crew.wasUsed = false;
-    }, IDLE_MS).unref();
+    }, this.#idleMs).unref();
+    this.#idleMs = Math.min(2 * this.#idleMs, TIMER_MS_MAX);
     const crew: Crew = {
       slots,
       threads: [],
@@ -221,10 +227,18 @@ export class ReaderPool {
   }
 }
 
+/** The waits for the starting threads of all engines in the process. They share a listener, since Node.js warns of more than ten. */
+const starts = new Set<() => void>();
+
+function awaitStarts(): void {
+  for (const awaitStart of starts) awaitStart();
+}
+
 /** Resolves when the thread may be terminated. That would abort the process while it loads koffi, so an exit waits for this, too. */
 async function untilStarted(thread: Worker, slots: FetchSlots, number: number): Promise<void> {
-  const onExit = () => slots.awaitJoin(number, START_MS_MAX);
-  process.on('exit', onExit);
+  const awaitStart = () => slots.awaitJoin(number, START_MS_MAX);
+  if (starts.add(awaitStart).size === 1) process.on('exit', awaitStarts);
   await new Promise((resolve) => thread.once('message', resolve).once('exit', resolve));
-  process.off('exit', onExit);
+  starts.delete(awaitStart);
+  if (starts.size === 0) process.off('exit', awaitStarts);
 }

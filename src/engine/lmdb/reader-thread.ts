@@ -86,22 +86,15 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   const PATIENCE_MS = 0.5;
   /**
    * While keys wait, the results of so much time are gathered, since a turn of the main thread for a single result costs more than its
-   * read. Only the two threads of a fast disk do so. A disk that has needed more may stall the next read, and the results with it.
+   * read. That is only for a fast disk, since a slow one would hold the results up with its next read.
    */
   const GATHER_MS = 0.5;
-  const GATHERING_THREADS = 2;
   /** Each job that waits adds so much, since a long queue takes longer anyway. */
   const GATHER_MS_PER_JOB = 0.05;
   /** The wait for a processor is known to within this time, since asking for it before each job would cost too much. */
   const SAMPLE_MS = 10;
   /** That wait is subtracted only from reads that have taken longer than this. */
   const LONG_MS = 1;
-  /**
-   * One thread is enough for all keys, and the cheapest, unless the disk is slow or stalls. It counts as slow for a multiple of each long
-   * read, up to a limit in milliseconds.
-   */
-  const SLOW_PER_LONG_READ = 4;
-  const SLOW_MS_MAX = 1_000;
   const VALUE_BYTES = 128 * 1024;
   const { parentPort, workerData } = require('node:worker_threads') as {
     parentPort: MessagePort;
@@ -109,7 +102,9 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
   };
   const fs = require('node:fs') as typeof Fs;
   const { pageBytes } = workerData;
-  const { performance } = globalThis;
+  const { performance, process } = globalThis;
+  /** With this added, `performance.now()` is the same in all threads. */
+  const originMs = Number(process.hrtime.bigint()) / 1e6 - performance.now();
   const fd = fs.openSync(workerData.file, 'r');
   const nowait = parts.nowaitRead(require, workerData.koffi, fd);
   const slots = parts.fetchSlots(workerData.memory);
@@ -190,7 +185,6 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
 
   /** The keys that wait for the disk, in the order in which their reads began. */
   const keyJobs: KeyJob[] = [];
-  let slowUntil = 0;
 
   /** Must be called before reads that may block. `isBrief`: they are few, and have begun already. */
   const beginWaiting = (isBrief: boolean): void => {
@@ -198,8 +192,9 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     slowReads = 0;
     readMs = 0;
     const now = performance.now();
-    const mayStall = slots.threads() > GATHERING_THREADS;
-    slots.attend(workerData.thread, isBrief && now >= slowUntil && !mayStall);
+    const mayStall = slots.isDiskSlow(originMs + now);
+    // One thread is enough for all keys, and the cheapest, unless the disk is slow.
+    slots.attend(workerData.thread, isBrief && !mayStall);
     slots.wake();
     const enoughMs = GATHER_MS + GATHER_MS_PER_JOB * (slots.waiting() + keyJobs.length);
     if (now - (gatheredAt ?? now) >= enoughMs || mayStall) tell();
@@ -240,10 +235,7 @@ function runReaderThread(require: Require, parts: typeof PARTS): void {
     const ms = slowReads > 0 ? diskMs() : 0;
     // Short waits are no reason for more threads if the reads of the other keys are in flight meanwhile.
     if (ms > LONG_MS || !nowait) job.diskMs += ms;
-    if (ms > LONG_MS) {
-      const now = performance.now();
-      slowUntil = Math.min(Math.max(slowUntil, now) + SLOW_PER_LONG_READ * ms, now + SLOW_MS_MAX);
-    }
+    if (ms > LONG_MS) slots.countLongRead(ms, originMs + performance.now());
     if (!isComplete) {
       keyJobs.push(job);
       return;
