@@ -110,6 +110,17 @@ test('[C13] [Q2] a join and a drain move no shard, copy the data once, keep the 
   await world.until(() => world.machine('n3').node?.background.limit === Number.POSITIVE_INFINITY);
 });
 
+test('[C13] a group that has lost its leader still counts as left to copy', async () => {
+  const { world } = await loadedWorld(200, {});
+  await ask(world, { kind: 'limit-background', bytesPerSecond: MIB });
+  await world.join('n4');
+  await ask(world, { kind: 'drain-node', node: 'n3' });
+  world.kill('n2');
+  const { nodes, groups } = await statusOf(world, 'n1');
+  expect(groups.some(({ id, leader }) => id > 0 && !leader)).toBe(true);
+  expect(nodes[2]?.drain?.bytesLeft).toBeGreaterThan(0.8 * 200 * VALUE.length);
+});
+
 test('[C5] [C13] a drain that comes when a replica is on its way to the new node redirects that move', async () => {
   const { world, table } = await loadedWorld(200, {});
   const bytes = 200 * VALUE.length;

@@ -1,6 +1,7 @@
 import {
   arrivingOf,
   type ClusterMap,
+  CONTROLLER_GROUP,
   type GroupId,
   holdersOf,
   type NodeName,
@@ -44,10 +45,15 @@ export function copiesIn(
   arrivalsAt: (node: NodeName) => Arrivals | undefined,
   appliedAt: (node: NodeName, group: GroupId) => number,
 ) {
-  const sizeOf = (group: GroupId) => {
-    const { bytes = 0, items = 0 } = reportOf(group)?.sums ?? {};
-    return bytes + ITEM_BYTES * items;
-  };
+  const sizes = new Map<GroupId, number>();
+  for (const { id } of groups) {
+    const sums = reportOf(id)?.sums;
+    if (sums) sizes.set(id, sums.bytes + ITEM_BYTES * sums.items);
+  }
+  // Only its leader reports the size of a group. One without a leader would otherwise look as if it had been copied.
+  const meanSize = Math.round(sum([...sizes.values()]) / Math.max(1, sizes.size));
+  const sizeOf = (group: GroupId) =>
+    group === CONTROLLER_GROUP ? 0 : (sizes.get(group) ?? meanSize);
   const copies = groups.flatMap((record) => {
     const { voters = [], needSnapshots = {} } = reportOf(record.id) ?? {};
     const planned = arrivingOf(record)
