@@ -10,6 +10,18 @@ const NODES = ['n1', 'n2', 'n3'];
 const dataReplicas = (world: World, name: string): Replica[] =>
   [...(world.machine(name).node?.replicas.allData() ?? [])].map(({ replica }) => replica);
 
+async function crashWithLongLogs(world: World) {
+  const table = await createTable(world, 'tab');
+  const keys = Array.from({ length: 1_500 }, (_, i) => `i${i}`);
+  await world.settle(Promise.all(keys.map((key) => put(routerOf(world, 'n1'), table, key, key))));
+  // A log has the commit index of the write before its last one.
+  for (const key of keys.slice(0, 30))
+    await world.settle(put(routerOf(world, 'n1'), table, key, key));
+  await world.run(500);
+  world.powerOff(...NODES);
+  return { table, keys };
+}
+
 test('[R6] [D2] on busy nodes, reads do not wait for a tick, and followers lag for less than half a second', async () => {
   const world = await formedWorld(1, { buggify: (site) => site === 'group: the node is busy' });
   const table = await createTable(world, 'tab');
@@ -57,14 +69,7 @@ test('[T4] on busy nodes, a read that waits for a lock on a follower does not wa
 
 test('[F2] after a crash of all nodes, the preferred leaders are elected at once and replay their logs first', async () => {
   const world = await formedWorld(2);
-  const table = await createTable(world, 'tab');
-  const keys = Array.from({ length: 1_500 }, (_, i) => `i${i}`);
-  await world.settle(Promise.all(keys.map((key) => put(routerOf(world, 'n1'), table, key, key))));
-  // A log has the commit index of the write before its last one.
-  for (const key of keys.slice(0, 30))
-    await world.settle(put(routerOf(world, 'n1'), table, key, key));
-  await world.run(500);
-  world.powerOff(...NODES);
+  const { table, keys } = await crashWithLongLogs(world);
   const began = world.time.now;
   world.launch(...NODES);
   for (const name of NODES) world.machine(name).limitCache(10_000, 5);
@@ -87,6 +92,26 @@ test('[F2] after a crash of all nodes, the preferred leaders are elected at once
     () => NODES.every((name) => dataReplicas(world, name).every((one) => !one.isReplaying)),
     10_000,
   );
+}, 60_000);
+
+test('[E10] a leader flushes after its own replay, and not during it', async () => {
+  let wantsFlush = false;
+  const world = await formedWorld(2, {
+    buggify: (site) => wantsFlush && site === 'group: flush early',
+  });
+  await crashWithLongLogs(world);
+  wantsFlush = true;
+  world.launch(...NODES);
+  for (const name of NODES) world.machine(name).limitCache(10_000, 5);
+  const flushingLeader = () =>
+    dataReplicas(world, 'n1').find(
+      ({ group, id, state }) =>
+        state.isFlushing && nodeOf(world, 'n1').replicas.preferredLeader(group) === id,
+    );
+  await world.until(() => flushingLeader() !== undefined, 10_000);
+  const { isReplaying, state } = flushingLeader() as Replica;
+  expect(isReplaying).toBe(false);
+  expect(state.appliedIndex - state.durableIndex).toBeGreaterThan(500);
 }, 60_000);
 
 test('[F11] a node that is still opening its replicas forwards requests', async () => {

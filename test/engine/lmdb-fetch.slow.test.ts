@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdtemp, rename, rm, statfs } from 'node:fs/promises';
-import { createRequire } from 'node:module';
+import Module, { createRequire } from 'node:module';
 import { release, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -13,6 +13,7 @@ import {
   expect,
   it,
   onTestFinished,
+  vi,
 } from 'vitest';
 import { utf8 } from '../../src/bytes/index.ts';
 import { FETCHES_MAX } from '../../src/engine/engine.ts';
@@ -92,6 +93,24 @@ describe.runIf(hasDisk)('an engine whose file is not in memory', () => {
     const absent = utf8(`0000t${1e6 + 18_000}-`);
     await fetch(absent);
     expect(faultsOf(absent)).toBe(0);
+  });
+
+  it('[E12] keys and ranges are fetched without the optional library, too', async () => {
+    const loader = Module as unknown as { _resolveFilename(...args: unknown[]): string };
+    const resolve = loader._resolveFilename.bind(loader);
+    const spy = vi
+      .spyOn(loader, '_resolveFilename')
+      .mockImplementation((name, ...rest) =>
+        resolve(name === 'koffi' ? 'not-installed' : name, ...rest),
+      );
+    onTestFinished(() => spy.mockRestore());
+    const keys = Array.from({ length: 100 }, (_, i) => keyOf(125 * i + 125));
+    const wanted = [...keys, { from: keyOf(15_000), to: keyOf(15_400), keys: 400, bytes: 1e6 }];
+    await Promise.all(wanted.map(fetch));
+    expect(spy.mock.calls.map(([name]) => name)).toContain('koffi');
+    expect(wanted.map(faultsOf).filter((faults) => faults > 0)).toEqual([]);
+    expect(faultsOf(keyOf(18_000))).toBeGreaterThan(0);
+    expect(notices).toEqual([]);
   });
 
   it('[E12] a read that does not wait starts the disk, and finds its page later', async () => {
