@@ -10,7 +10,7 @@
 export type FeatureLevel = number;
 
 export const FIRST_LEVEL: FeatureLevel = 1;
-export const NEWEST_LEVEL: FeatureLevel = 4;
+export const NEWEST_LEVEL: FeatureLevel = 5;
 
 /** Each feature has its first level and a description for operators. */
 export const FEATURES = {
@@ -71,6 +71,11 @@ export const FEATURES = {
   'wide-tables': [4, 'a new table has a shard for each node, also in a cluster of more than 8'],
   hosts: [4, '`--processes` above 1'],
   backups: [4, 'backups, point-in-time recovery and restores'],
+
+  'archive-histories': [
+    5,
+    'an archive ends, and another begins, when the clock was wrong or the data directories were rolled back',
+  ],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;
