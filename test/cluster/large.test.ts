@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeName, Table } from '../../src/controller/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { createTable, formedWorld, get, nodeOf, put, routerOf } from '../support/world.ts';
 
@@ -10,7 +11,7 @@ const LANE = ['n4', 'n7', 'n10'];
 
 async function filledWorld(seed: number): Promise<{ world: World; table: Table }> {
   const world = await formedWorld(seed, { nodes: NODES });
-  await world.until(() => world.machines.every(({ node }) => node?.map.level === 4));
+  await world.until(() => world.machines.every(({ node }) => node?.map.level === NEWEST_LEVEL));
   const table = await createTable(world, 't');
   await writeAll(world, table, 'n2', 'first');
   return { world, table };

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { findShard, lookupOf, type ShardRecord, type Table } from '../../src/controller/index.ts';
 import { checkShards } from '../../src/doctor/cluster-checks.ts';
 import { hashToHex } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { areAtHome, areCaughtUp, differences, miscounted } from '../../src/sim/check/contents.ts';
 import { unlikeTheirTables, unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import type { World } from '../../src/sim/index.ts';
@@ -69,7 +70,7 @@ async function without(away: string, maxLevel?: number): Promise<World> {
   const world = makeWorld(1, { nodes: 6, firstNodes: 5, limits: SMALL });
   for (const machine of world.machines) machine.maxLevel = maxLevel;
   await world.start();
-  await world.until(() => world.isReady && mapOf(world).level === (maxLevel ?? 4));
+  await world.until(() => world.isReady && mapOf(world).level === (maxLevel ?? NEWEST_LEVEL));
   await fill(world, await createTable(world, 't'));
   await world.until(() => areCaughtUp(world));
   await world.stop(away);
@@ -409,7 +410,7 @@ describe('below level 4', () => {
     await lift(world);
     await recover(world);
     await expectValues(world, tableOf(world));
-    expect(mapOf(world).level).toBe(4);
+    expect(mapOf(world).level).toBe(NEWEST_LEVEL);
   });
 
   test('[C11] a group keeps the only copy that an outdated map does not name, and the hole is found and repaired', async () => {
@@ -452,13 +453,15 @@ describe('below level 4', () => {
     // n1 records the level, and is cut off before its replica learns of the rise.
     const levelOnN1 = () => world.machine('n1').node?.replicas.controller?.machine.map.level;
     await world.start('n4');
-    await world.until(() => world.leader(0)?.node?.replicas.controller?.machine.map.level === 4);
+    await world.until(
+      () => world.leader(0)?.node?.replicas.controller?.machine.map.level === NEWEST_LEVEL,
+    );
     world.powerOff('n1');
-    await world.until(() => nodeOf(world, 'n5').map.level === 4);
+    await world.until(() => nodeOf(world, 'n5').map.level === NEWEST_LEVEL);
     await strike(world);
     expect(levelOnN1()).toBe(3);
     await recover(world);
-    expect(mapOf(world).level).toBe(4);
+    expect(mapOf(world).level).toBe(NEWEST_LEVEL);
     await expectValues(world, tableOf(world));
   });
 });
@@ -467,7 +470,7 @@ describe('below level 4', () => {
 async function withUnknownNode(): Promise<World> {
   const world = makeWorld(1, { nodes: 4, firstNodes: 3, limits: SMALL });
   await world.start();
-  await world.until(() => world.isReady && mapOf(world).level === 4);
+  await world.until(() => world.isReady && mapOf(world).level === NEWEST_LEVEL);
   await world.stop('n1');
   await world.join('n4');
   await world.until(() => (world.machine('n4').node?.replicas.roster.nodes.length ?? 0) === 4);

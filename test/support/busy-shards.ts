@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { findShard, type ShardRecord, type Table } from '../../src/controller/index.ts';
 import { hashToHex } from '../../src/item/index.ts';
+import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import type { Router } from '../../src/router/index.ts';
 import { areCaughtUp, differences, miscounted } from '../../src/sim/check/contents.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
@@ -43,7 +44,9 @@ export async function sceneOf(
       specOf('busy', { sortKey: hasSortKey ? { name: 'sk', type: 'S' } : undefined }),
     ),
   );
-  await world.until(() => mapOf(world).tables[0]?.status === 'ACTIVE' && mapOf(world).level === 4);
+  await world.until(
+    () => mapOf(world).tables[0]?.status === 'ACTIVE' && mapOf(world).level === NEWEST_LEVEL,
+  );
   const table = mapOf(world).tables[0] as Table;
   const shard = table.shards[0] as ShardRecord;
   const all = Array.from({ length: 3_000 }, (_, i) => `k${i}`);
