@@ -2,9 +2,21 @@
 
 import { createInterface } from 'node:readline';
 import type { Outcome } from '../../src/sim/index.ts';
-import { releasedSoftware } from '../../test/support/released.ts';
+import type { ReleasedLevel } from '../../test/support/released.ts';
+import { releasedSoftware } from '../../test/support/released-software.ts';
 import { TRANSACTING } from '../../test/support/transacting.ts';
 import { built } from '../built.ts';
+
+/** What all worlds of a process have in common. It is the only argument, as JSON. */
+export interface WorldKind {
+  readonly minutes: number;
+  readonly transactions: boolean;
+  readonly large: boolean;
+  /** The released build with which the worlds begin. */
+  readonly released: ReleasedLevel | undefined;
+  /** The released build that runs in the place of the present one. */
+  readonly build: ReleasedLevel | undefined;
+}
 
 export interface WorldResult {
   readonly seed: number;
@@ -21,16 +33,22 @@ export interface WorldResult {
 process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
-const { nodeHost, runWorld } = await built();
-const minutes = Number(process.argv[2]);
-const ofKind =
-  process.argv[3] === 'released'
-    ? { released: await releasedSoftware(), drawn: { beginsOld: true } }
-    : { drawn: process.argv[3] === 'transactions' ? TRANSACTING : {} };
-const drawn = { ...ofKind.drawn, ...(process.argv[4] === 'large' && { hasLargeItems: true }) };
+const { nodeHost, runWorld, PRESENT } = await built();
+const { minutes, transactions, large, released, build } = JSON.parse(
+  process.argv[2] ?? '',
+) as WorldKind;
+const builds = {
+  ...(released && { released: await releasedSoftware(released, PRESENT) }),
+  ...(build && { software: await releasedSoftware(build, PRESENT) }),
+};
+const drawn = {
+  ...(transactions && TRANSACTING),
+  ...(large && { hasLargeItems: true }),
+  ...(released && { beginsOld: true }),
+};
 for await (const line of createInterface({ input: process.stdin })) {
   const [seed = 0, nodes = 3] = line.split(' ').map(Number);
-  const report = await runWorld({ seed, nodes, minutes, host: nodeHost(), ...ofKind, drawn });
+  const report = await runWorld({ seed, nodes, minutes, host: nodeHost(), ...builds, drawn });
   const { outcome, wrong, simulatedMs, trace, occurred } = report;
   const happened = [...occurred].filter(([, count]) => count > 0);
   const result: WorldResult = {

@@ -1,7 +1,8 @@
 /**
  * `npm run soak -- --hours H` or `-- --seeds N` simulates worlds with all faults, one seed after the other on all cores. A failure is
  * printed at once, with the command that repeats it, and is kept in a file. At the end it prints how often each event happened, and with
- * `--write` it also writes docs/internals/worlds.md. With `--released` all worlds begin with nodes of the released build, which are upgraded. With
+ * `--write` it also writes docs/internals/worlds.md. With `--released` all worlds begin with nodes of the last released build, which are
+ * upgraded; `--level` names an earlier one by its level. With `--never-upgraded` that build runs in the place of the present one. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count.
  */
@@ -15,8 +16,9 @@ import { BUGGIFY_SITES } from '../../src/ports/index.ts';
 import { FAULTS } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { drawBackups } from '../../src/sim/run/drawn.ts';
+import { RELEASED, type ReleasedLevel, releasedTree } from '../../test/support/released.ts';
 import { giveUp, onFirstSignal } from '../processes.ts';
-import type { WorldResult } from './worlds-child.ts';
+import type { WorldKind, WorldResult } from './worlds-child.ts';
 import { worldsTable } from './worlds-table.ts';
 
 const CHILD = join(import.meta.dirname, 'worlds-child.ts');
@@ -76,15 +78,31 @@ export async function worlds(): Promise<boolean> {
       transactions: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
       released: { type: 'boolean', default: false },
+      'never-upgraded': { type: 'boolean', default: false },
+      level: { type: 'string', default: Object.keys(RELEASED).at(-1) as string },
       backups: { type: 'boolean', default: false },
     },
   });
   const hours = Number(values.hours ?? Number.POSITIVE_INFINITY);
   const seeds = Number(values.seeds ?? Number.POSITIVE_INFINITY);
   if (!(hours > 0) || !(seeds > 0)) giveUp('--hours and --seeds are above 0');
-  const kind = values.released ? 'released' : values.transactions ? 'transactions' : 'any';
-  const flags = (['released', 'transactions', 'large'] as const).filter((flag) => values[flag]);
-  const args = [values.minutes, kind, values.large ? 'large' : 'drawn'];
+  const level = Number(values.level) as ReleasedLevel;
+  if (!(level in RELEASED)) giveUp(`--level is one of ${Object.keys(RELEASED).join(', ')}`);
+  const kind: WorldKind = {
+    minutes: Number(values.minutes),
+    transactions: values.transactions,
+    large: values.large,
+    released: values.released && !values['never-upgraded'] ? level : undefined,
+    build: values['never-upgraded'] ? level : undefined,
+  };
+  const flags: string[] = (['released', 'never-upgraded', 'transactions', 'large'] as const).filter(
+    (flag) => values[flag],
+  );
+  if (kind.released ?? kind.build) {
+    flags.push(`level ${level}`);
+    // Otherwise each child would build it.
+    releasedTree(RELEASED[level]);
+  }
   const began = performance.now();
   const until = began + hours * 3_600_000;
   const occurred = new Map<string, number>();
@@ -122,7 +140,7 @@ export async function worlds(): Promise<boolean> {
   const ticker = setInterval(tell, PROGRESS_MS);
   await Promise.all(
     Array.from({ length: availableParallelism() }, async () => {
-      let runner = new Runner(args);
+      let runner = new Runner(kind);
       while (begun < seeds && performance.now() < until && !isStopped) {
         const seed = next++;
         if (values.backups && !drawBackups(new SimRandom(seed, 'backups')).storeMoods) continue;
@@ -132,7 +150,7 @@ export async function worlds(): Promise<boolean> {
         const result = await runner.run(seed, nodes);
         // The signal may have ended the child, too.
         if (!result && isStopped) break;
-        if (!result) runner = new Runner(args);
+        if (!result) runner = new Runner(kind);
         take(result ?? { seed, nodes, ...CRASHED });
       }
       runner.end();
@@ -160,8 +178,8 @@ class Runner {
   readonly #child: ChildProcess;
   readonly #answers: AsyncIterator<string>;
 
-  constructor(args: readonly string[]) {
-    const child = spawn(process.execPath, ['--import', 'tsx', CHILD, ...args], {
+  constructor(kind: WorldKind) {
+    const child = spawn(process.execPath, ['--import', 'tsx', CHILD, JSON.stringify(kind)], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#child = child;

@@ -49,7 +49,7 @@ export {
   runWorld,
   type SimulatedEvent,
 } from './run/run.ts';
-export type { Software } from './software.ts';
+export { PRESENT, type Software } from './software.ts';
 export {
   type Ask,
   type Image,

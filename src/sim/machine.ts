@@ -1,16 +1,13 @@
 import type { Api } from '../admission/index.ts';
 import type { Backups } from '../backup/index.ts';
-import { budgetsOf } from '../budgets/index.ts';
 import type { Thresholds } from '../controller/index.ts';
-import { BatchReads } from '../dynamodb/index.ts';
 import { CacheModel, MemoryDisk, MemoryEngine } from '../engine/index.ts';
 import type { EntryName } from '../group/index.ts';
 import { type FeatureLevel, FIRST_LEVEL } from '../levels/index.ts';
-import type { Node, NodeLimits, PeerAddress } from '../node/index.ts';
+import { type Node, type NodeLimits, type PeerAddress, StartError } from '../node/index.ts';
 import { type Buggify, type BuggifySite, NEVER, type Random } from '../ports/index.ts';
 import type { Router } from '../router/index.ts';
 import type { SimStore } from './backups/sim-store.ts';
-import { admitted } from './front.ts';
 import type { SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
 import { SimRandom } from './random.ts';
@@ -37,10 +34,9 @@ export interface MachineOptions {
   readonly zone?: string;
   /** See `NodeOptions`. The simulator gives such a node a machine of its own, and the fault `kill-host` ends all of a host together. */
   readonly processOf?: string | undefined;
-  /**
-   * The build that runs on the machine while `isOld` is set. The default is the present build at
-   * its first level.
-   */
+  /** The build that runs on the machine. The default is the present one. */
+  readonly software?: Software | undefined;
+  /** The build that runs instead while `isOld` is set. The default is the same build at its first level. */
   readonly released?: Software | undefined;
   /** See `NodeOptions`. */
   readonly replaceAfterMs?: number;
@@ -128,13 +124,14 @@ export class Machine {
   #engine: MemoryEngine;
   #process: SimProcess | undefined;
   #starts = 0;
-  #runs = PRESENT;
+  #runs: Software;
   #diskFreeAt = 0;
 
   constructor(options: MachineOptions) {
     const { name, seed } = options;
     this.#options = options;
     this.name = name;
+    this.#runs = options.software ?? PRESENT;
     this.#place = options.place ?? name;
     this.host = this.#place;
     this.diskLatencyMs = options.diskLatencyMs;
@@ -190,9 +187,19 @@ export class Machine {
     return this.#runs;
   }
 
-  /** Whether the released build runs on the machine or will run in the next process. */
-  get isReleased(): boolean {
-    return this.isOld ? this.#options.released !== undefined : this.#runs !== PRESENT;
+  /** The highest level that the machine knows while `isOld` is set. */
+  get oldLevel(): FeatureLevel {
+    return this.#options.released?.level ?? FIRST_LEVEL;
+  }
+
+  /** Whether the first released build runs on the machine or will run in the next process. It keeps fewer promises than later ones. */
+  get hasFirstBuild(): boolean {
+    return this.#runs.level === FIRST_LEVEL || this.#nextBuild.level === FIRST_LEVEL;
+  }
+
+  get #nextBuild(): Software {
+    const { software = PRESENT, released = software } = this.#options;
+    return this.isOld ? released : software;
   }
 
   get isRunning(): boolean {
@@ -224,9 +231,9 @@ export class Machine {
       onError: (error) => this.#exit(process, { kind: 'failed', reason: reasonOf(error), error }),
     });
     this.#process = process;
-    this.#runs = this.isOld ? (this.#options.released ?? PRESENT) : PRESENT;
-    const maxLevel = this.isOld ? FIRST_LEVEL : this.maxLevel;
-    const { openService, StartError, handle } = this.#runs;
+    this.#runs = this.#nextBuild;
+    const maxLevel = this.isOld ? this.oldLevel : this.maxLevel;
+    const { openService, openApi, handle } = this.#runs;
     const random: Random = new SimRandom(seed, life);
     const { clock } = process;
     const exit = (kind: Exit['kind'], error: unknown) => {
@@ -235,7 +242,7 @@ export class Machine {
     const fatal = (error: unknown) => exit('failed', error);
     const notice = (message: string) => this.notices.push(message);
     try {
-      const { node, router, backups } = await openService(
+      const running = await openService(
         {
           clock,
           random,
@@ -270,16 +277,10 @@ export class Machine {
           fatal,
         },
       );
-      this.node = node;
-      this.router = router;
-      this.backups = backups;
-      const context = {
-        backups,
-        database: router,
-        address: name,
-        batchReads: new BatchReads(budgetsOf().batchReads),
-      };
-      this.api = admitted((request) => handle(request, context), clock, budgetsOf());
+      this.node = running.node;
+      this.router = running.router;
+      this.backups = running.backups;
+      this.api = openApi(handle, running, name, clock);
     } catch (error) {
       exit(error instanceof StartError ? 'refused' : 'failed', error);
     }

@@ -1,15 +1,38 @@
-import { handle } from '../dynamodb/index.ts';
+import type { Api } from '../admission/index.ts';
+import { BackupRefusal } from '../backup/index.ts';
+import { budgetsOf } from '../budgets/index.ts';
+import { BatchReads, handle } from '../dynamodb/index.ts';
+import { EngineDamagedError } from '../engine/index.ts';
+import { type FeatureLevel, NEWEST_LEVEL } from '../levels/index.ts';
 import { StartError } from '../node/index.ts';
+import { type Clock, DiskError, StoreError } from '../ports/index.ts';
 import { openService, type Service } from '../service/index.ts';
+import { admitted } from './front.ts';
+
+/** The parts of a service that the simulator uses. */
+export type Running = Pick<Service, 'node' | 'router'> & Partial<Pick<Service, 'backups'>>;
 
 /** The software that runs on a machine. Another build has parts of the same form, which work with the ports of this one (V2). */
 export interface Software {
-  readonly openService: (
-    ...given: Parameters<typeof openService>
-  ) => Promise<Pick<Service, 'node' | 'router'> & Partial<Pick<Service, 'backups'>>>;
-  readonly StartError: typeof StartError;
+  /** The highest level that the build knows. */
+  readonly level: FeatureLevel;
+  readonly openService: (...given: Parameters<typeof openService>) => Promise<Running>;
   /** The API, which uses a router of the same build. */
   readonly handle: typeof handle;
+  /** Puts the admission of the build in front of `serve`, which is its `handle`. */
+  readonly openApi: (serve: typeof handle, running: Running, address: string, clock: Clock) => Api;
+  /** The classes of the errors that pass between a build and the simulator, which recognize them with `instanceof`. */
+  readonly errors: Readonly<Record<string, { readonly prototype: Error }>>;
 }
 
-export const PRESENT: Software = { openService, StartError, handle };
+export const PRESENT: Software = {
+  level: NEWEST_LEVEL,
+  openService,
+  handle,
+  openApi(serve, { router: database, backups }, address, clock) {
+    const batchReads = new BatchReads(budgetsOf().batchReads);
+    const context = { backups, database, address, batchReads };
+    return admitted((request) => serve(request, context), clock, budgetsOf());
+  },
+  errors: { BackupRefusal, DiskError, EngineDamagedError, StartError, StoreError },
+};

@@ -4,12 +4,13 @@ import {
   THRESHOLDS,
   type Thresholds,
 } from '../controller/index.ts';
+import type { FeatureLevel } from '../levels/index.ts';
 import type { NodeLimits, PeerAddress } from '../node/index.ts';
 import { type Buggify, NEVER } from '../ports/index.ts';
 import type { SimStore } from './backups/sim-store.ts';
 import { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
 import { SimNetwork } from './network.ts';
-import type { Software } from './software.ts';
+import { PRESENT, type Software } from './software.ts';
 import { type Host, VirtualTime } from './virtual-time.ts';
 
 export interface WorldOptions {
@@ -37,6 +38,8 @@ export interface WorldOptions {
   readonly zones?: readonly string[];
   /** See `NodeOptions`. */
   readonly replaceAfterMs?: number;
+  /** The build of all machines, by default the present one. With a released build, the world shows how that one behaves. */
+  readonly software?: Software | undefined;
   /** See `MachineOptions`. */
   readonly released?: Software | undefined;
   /** Whether the first machines start with the released build. */
@@ -63,6 +66,8 @@ export class World {
   readonly thresholds: Thresholds;
   readonly buggify: Buggify;
   readonly store: SimStore | undefined;
+  /** The level that the cluster reaches when no machine is old. */
+  readonly newestLevel: FeatureLevel;
   readonly #groups: number | undefined;
   readonly #newMachine: (
     options: Pick<MachineOptions, 'name' | 'place' | 'clockRate' | 'zone' | 'processOf'>,
@@ -84,6 +89,7 @@ export class World {
     const { replaceAfterMs, resharding, onBroken, firstNodes = nodes, buggify = NEVER } = options;
     this.buggify = buggify;
     this.store = options.store;
+    this.newestLevel = (options.software ?? PRESENT).level;
     this.thresholds = { ...THRESHOLDS, ...resharding };
     this.#clockRates = options.clockRates ?? [];
     this.#newMachine = (own) =>
@@ -97,6 +103,7 @@ export class World {
         ...(replaceAfterMs !== undefined && { replaceAfterMs }),
         ...(resharding && { resharding }),
         ...(onBroken && { onBroken }),
+        software: options.software,
         released: options.released,
         store: options.store,
         ...own,

@@ -6,11 +6,10 @@ import { checkAccess, masterKeyFileOf } from '../fixtures/access.ts';
 import { ENDS, itemsOf, type Kept, levelOf, shardsOf, unpack } from '../fixtures/kept.ts';
 import { checkLedger, locksOf, makeTransfers } from '../fixtures/ledger.ts';
 import type { Item } from '../fixtures/writer.ts';
-import { RELEASED } from '../support/released.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
 /** Data directories that released builds wrote (test/fixtures/make.ts), opened by this one. */
-const LEVELS = Object.keys(RELEASED).map(Number);
+const LEVELS = [1, 3];
 const MORE = 50;
 
 let cluster: ProcessCluster;

@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
 import { BackupAdministration, type Backups, Catalogue } from '../../src/backup/index.ts';
-import { type ApiRequest, handle } from '../../src/dynamodb/index.ts';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import type { ApiRequest } from '../../src/dynamodb/index.ts';
 import { type Image, SimStore, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { mapOf } from './nodes.ts';
 import { tableWithKey } from './streams.ts';
@@ -54,7 +53,8 @@ export class BackupWorld {
       store,
       resharding: { archiveMs: 1_000, backupFileBytes: 2_000, ...resharding },
     });
-    await world.until(() => world.machines.every(({ node }) => node?.map.level === NEWEST_LEVEL));
+    const level = options.beginsOld ? world.machine('n1').oldLevel : world.newestLevel;
+    await world.until(() => world.machines.every(({ node }) => node?.map.level === level));
     return new BackupWorld(world, store);
   }
 
@@ -82,14 +82,14 @@ export class BackupWorld {
     more: Partial<ApiRequest> = {},
     via = 'n1',
   ): Promise<Body> {
-    const { router: database, backups } = this.world.machine(via);
+    const { router: database, backups, runs } = this.world.machine(via);
     if (!database) throw new Error(`${via} does not run`);
     const request = {
       target: `DynamoDB_20120810.${operation}`,
       body: new TextEncoder().encode(JSON.stringify(parameters)),
       ...more,
     };
-    const { error, body } = await handle(request, { database, backups, address: '' });
+    const { error, body } = await runs.handle(request, { database, backups, address: '' });
     return error ?? JSON.parse(new TextDecoder().decode(body));
   }
 

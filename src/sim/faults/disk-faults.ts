@@ -1,5 +1,5 @@
 import { SECTOR_BYTES, type Transfer } from '../../engine/index.ts';
-import { NEWEST_LEVEL } from '../../levels/index.ts';
+import { FIRST_LEVEL } from '../../levels/index.ts';
 import type { Backup, Machine } from '../machine.ts';
 import { canDoWithout } from './operator.ts';
 import { isUp } from './process-faults.ts';
@@ -210,7 +210,10 @@ function withOldCopy(
     const others = world.machines.filter((other) => other !== machine);
     // The first released build does not remember the progress of other nodes.
     const remember = others.every(
-      (other) => isUp(other) && !other.isOld && other.node?.levelOf(name) === NEWEST_LEVEL,
+      (other) =>
+        isUp(other) &&
+        !(other.isOld && other.oldLevel === FIRST_LEVEL) &&
+        (other.node?.levelOf(name) ?? 0) > FIRST_LEVEL,
     );
     const isSame = isUp(machine) && machine.node?.record.incarnation === incarnation;
     if (remember && isSame) use(backup);

@@ -29,7 +29,7 @@ const BETWEEN_MS = [50, 2_500] as const;
 const SUPERVISOR_MS = [200, 1_500] as const;
 const DAMAGE_ONCE_IN = 8;
 const NO_ROOM = /no room on the disk/;
-/** Faults that the released build does not survive. They wait until the last node is upgraded. */
+/** Faults that the first released build does not survive. They wait until the last node is upgraded. */
 const NOT_YET_SURVIVED: ReadonlySet<FaultKind> = new Set<FaultKind>([
   'readdress',
   'double',
@@ -127,8 +127,8 @@ export class Faults {
   }
 
   #draw(kind: FaultKind): void {
-    const isReleased = this.#world.machines.some((machine) => machine.isReleased);
-    if (isReleased && NOT_YET_SURVIVED.has(kind)) return;
+    const hasFirstBuild = this.#world.machines.some((machine) => machine.hasFirstBuild);
+    if (hasFirstBuild && NOT_YET_SURVIVED.has(kind)) return;
     const isDamage = kind in DAMAGE;
     const names = this.#world.machines.map(({ name }) => name);
     if (isDamage && !(this.#canDamage(names) && this.#random.once(DAMAGE_ONCE_IN))) return;

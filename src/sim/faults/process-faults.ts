@@ -1,6 +1,5 @@
 import { FIRST_LEVEL } from '../../levels/index.ts';
 import type { Machine } from '../machine.ts';
-import { PRESENT } from '../software.ts';
 import { both, type Fault, HOLD_MS, type Scene, someGroup } from './scene.ts';
 
 /**
@@ -77,8 +76,8 @@ export const PROCESS_FAULTS = {
    */
   suspend: ({ world, machine, name, random, cut, later, until, happened }) => {
     const isOther = world.machines.some(({ process }) => process?.isSuspended);
-    // The released build would execute its old requests again.
-    if (isOther || !isUp(machine) || machine.runs !== PRESENT) return false;
+    // The first released build would execute its old requests again.
+    if (isOther || !isUp(machine) || machine.runs.level === FIRST_LEVEL) return false;
     const untilMs = random.between(0, 2_000);
     const ms = random.below(4) > 0 ? random.between(...NAP_MS) : random.between(...SLEEP_MS);
     const ways = world.others(name).flatMap((other) => both(name, other));
@@ -118,7 +117,8 @@ export const PROCESS_FAULTS = {
       machine.stop().catch(() => {});
       return true;
     }
-    if (world.map?.level !== FIRST_LEVEL || !world.machines.some(keepsLevel)) return false;
+    if (!world.map || world.map.level > machine.oldLevel || !world.machines.some(keepsLevel))
+      return false;
     world.kill(name);
     machine.isOld = true;
     return true;
@@ -209,7 +209,8 @@ function powerAtChange(
 }
 
 function locksOf({ node, isRunning, runs }: Machine): number | undefined {
-  if (!node || !isRunning || runs !== PRESENT || node.map.level === FIRST_LEVEL) return undefined;
+  if (!node || !isRunning || runs.level === FIRST_LEVEL || node.map.level === FIRST_LEVEL)
+    return undefined;
   return [...node.replicas.allData()].reduce(
     (sum, { machine }) => sum + machine.ledger.lockCount,
     0,

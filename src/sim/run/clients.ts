@@ -27,7 +27,7 @@ export interface ClientsOptions {
   readonly eventualOnceIn: number;
   /** See {@link Layout}. */
   readonly partitionItems: number;
-  readonly beginsOld?: boolean;
+  readonly allowsIndexes?: boolean;
   /** The rate of another client whose operations concern many items. 0 means that there is none. */
   readonly bulkPerSecond: number;
   /** The rate of another client that creates, fills and deletes tables. 0 means that there is none. */
@@ -73,7 +73,7 @@ export class Clients {
     const requests = new Requests(world);
     this.#requests = requests;
     const histories = this.#histories;
-    const layout = new Layout(partitionItems, options.beginsOld);
+    const layout = new Layout(partitionItems, options.allowsIndexes);
     const shared = { requests, histories, layout, keys, eventualOnceIn };
     this.#shared = shared;
     this.#seed = seed;

@@ -55,9 +55,9 @@ export class Layout {
   readonly hasIndex: boolean;
   readonly #partitionItems: number;
 
-  constructor(partitionItems: number, beginsOld = false) {
+  constructor(partitionItems: number, allowsIndexes = true) {
     this.#partitionItems = partitionItems;
-    this.hasIndex = this.hasSortKey && !beginsOld;
+    this.hasIndex = this.hasSortKey && allowsIndexes;
   }
 
   get hasSortKey(): boolean {

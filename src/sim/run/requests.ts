@@ -1,10 +1,9 @@
 import { utf8, utf8Text } from '../../bytes/index.ts';
 import type { ApiRequest, ApiResponse } from '../../dynamodb/index.ts';
-import { supports } from '../../levels/index.ts';
+import { FIRST_LEVEL, supports } from '../../levels/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
-import { PRESENT } from '../software.ts';
 import type { World } from '../world.ts';
 
 /**
@@ -146,7 +145,7 @@ export class Requests {
    */
   #ask(machine: Machine, request: ApiRequest): Promise<Answer | undefined> {
     const { name, process, api, node } = machine;
-    // Released builds have no such counts, and their clusters do not reach this level.
+    // Builds below this level have no such counts.
     const reads =
       node && supports(node.map.level, 'index-waits') ? node.monitor.indexReads : undefined;
     const timeouts = reads?.timeouts;
@@ -195,7 +194,7 @@ export class Requests {
   #insistsSince(life: string): number {
     const { time, machines } = this.#world;
     const { now } = time;
-    if (machines.some(({ runs }) => runs !== PRESENT)) return now;
+    if (machines.some(({ runs }) => runs.level === FIRST_LEVEL)) return now;
     // The first request is the oldest one.
     for (const since of this.#asked.get(life)?.values() ?? []) {
       if (now - since >= INSISTS_MS) return now;

@@ -1,4 +1,4 @@
-import { type FeatureLevel, NEWEST_LEVEL } from '../../levels/index.ts';
+import type { FeatureLevel } from '../../levels/index.ts';
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
 import { unsettledExpiry } from '../check/expiry.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
@@ -53,7 +53,7 @@ export async function comeToRest(
   // The balancer may have begun a move while the backups were read.
   if (faults.damaged !== undefined) return comesToRest(restless, REST_MS_MAX);
   return comesToRest(() => {
-    if (!isAtLevel(world, NEWEST_LEVEL)) return ['the level has not risen'];
+    if (!isAtLevel(world, world.newestLevel)) return ['the level has not risen'];
     if (!isEven(world)) return ['shards are not spread evenly'];
     // Responses that have moved with a shard are kept for two minutes after its last move.
     return [...restless(), ...unreleasedResponses(world)];

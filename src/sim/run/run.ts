@@ -1,4 +1,5 @@
 import { THRESHOLDS } from '../../controller/index.ts';
+import { FIRST_LEVEL, supports } from '../../levels/index.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { Checks } from '../check/checks.ts';
 import { differences, miscounted, misindexed } from '../check/contents.ts';
@@ -30,6 +31,8 @@ export interface RunOptions {
   readonly minutes: number;
   /** The faults that may be drawn. By default, these are all. */
   readonly faults?: readonly FaultKind[];
+  /** See `WorldOptions`. */
+  readonly software?: Software;
   /** The software of the nodes before an upgrade (`Drawn.beginsOld`). By default, it is this build at level 1. */
   readonly released?: Software;
   /** Options that are not drawn from the seed. */
@@ -115,6 +118,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     seed,
     host: options.host,
     buggify: buggify.ask,
+    software: options.software,
     released: options.released,
     resharding: {
       groupBytes,
@@ -146,7 +150,9 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     () => ({ event: time.events, at: time.now }),
     options.onHappening,
   );
-  const large = drawn.hasLargeItems ? new LargeClient(world, seed, !drawn.beginsOld) : undefined;
+  const allowsIndexes =
+    !drawn.beginsOld || supports(options.released?.level ?? FIRST_LEVEL, 'indexes');
+  const large = drawn.hasLargeItems ? new LargeClient(world, seed, allowsIndexes) : undefined;
   const checks = new Checks(world, chronicle, uncommittedBytesMax, () => large?.itemBytes ?? 0);
   time.onEvent = (owner, kind) => {
     options.onEvent?.({ event: time.events, at: time.now, kind, process: owner?.name });
@@ -170,12 +176,12 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     await world.until(() => world.isReady, FORMATION_MS_MAX);
     await createTable(
       world,
-      new Layout(drawn.partitionItems, drawn.beginsOld),
+      new Layout(drawn.partitionItems, allowsIndexes),
       drawn.streams === 'from-the-start',
     );
     if (!drawn.beginsOld) await neighbours?.play();
     buggify.isOn = true;
-    clients = new Clients(world, { seed, ...drawn, large });
+    clients = new Clients(world, { seed, ...drawn, allowsIndexes, large });
     if (clients.expiry && drawn.faults.includes('clock-jump') && wrongClock.once(2))
       wrongClock.pick(world.machines).wallErrorMs = wrongClock.between(-HOUR_MS, HOUR_MS);
     faults = new Faults(world, new SimRandom(seed, 'faults'), drawn.faults, operator, chronicle);
