@@ -20,7 +20,7 @@ export type Weights = ReadonlyMap<ShardId, ShardWeight>;
 
 /** The reports of the groups' leaders, for the balance. */
 export interface Weighing {
-  /** The size of each group whose leader answered. */
+  /** The size of the items in each group whose leader answered. The journal does not count, since no new group could take any of it. */
   readonly groupBytes: readonly number[];
   /** Only as far as they may lead to a move or a merge. */
   readonly shards: Weights;

@@ -94,7 +94,7 @@ export async function collectWeights(
   thresholds: Thresholds,
 ): Promise<Weighing> {
   const sums = sumsIn(map, await reports(map, services, []));
-  const groupBytes = Array.from(sums.values(), ({ bytes, journalBytes }) => bytes + journalBytes);
+  const groupBytes = Array.from(sums.values(), ({ bytes }) => bytes);
   const tables = tablesToWeigh(map, sums, thresholds);
   if (tables?.length === 0) return { groupBytes, shards: new Map() };
   const said = await reports(map, services, tables);

@@ -292,12 +292,12 @@ const EMPTY_SHARD = { items: 0, bytes: 0, perSecond: 0 };
 export function sumsIn(
   { groups }: ClusterMap,
   reports: ReadonlyMap<NodeName, NodeStatus | undefined>,
-): ReadonlyMap<GroupId, ShardWeight & { readonly journalBytes: number }> {
+): ReadonlyMap<GroupId, ShardWeight> {
   const said = new Said(reports);
   return new Map(
     groups.flatMap(({ id }) => {
-      const { sums, journalBytes = 0 } = said.leaderOf(id)?.report ?? {};
-      return sums ? [[id, { ...sums, journalBytes }]] : [];
+      const sums = said.leaderOf(id)?.report.sums;
+      return sums ? [[id, sums]] : [];
     }),
   );
 }
