@@ -162,6 +162,8 @@ export type OnBackoff = (() => void) | undefined;
 
 /** Positions count the records of a segment from 1 on. */
 interface Positions {
+  /** Whether the segment was closed before it was read, so that `last` is its end. */
+  readonly isClosed: boolean;
   /** The records up to this position are deleted. */
   readonly trimmed: number;
   /** That of the newest record, even if it is deleted. */
@@ -189,11 +191,16 @@ export interface Streams {
   newest(): Promise<readonly Stream[] | Failure>;
   /** Undefined if the table is gone. */
   tableOf(stream: Stream): Table | undefined;
-  /** The read is linearizable. */
-  bounds(stream: Stream, segment: SegmentRecord, time: number): Promise<SegmentBounds | Failure>;
+  /** The read is linearizable. See `records` for `isComplete`, which only matters if `last` is taken for the present. */
+  bounds(
+    stream: Stream,
+    segment: SegmentRecord,
+    place: { readonly time: number; readonly isComplete: boolean },
+  ): Promise<SegmentBounds | Failure>;
   /**
-   * Reads up to `limit` records or 1 MB after a position, or from the oldest one on. A closed segment is read linearizably, and an open one
-   * from any replica that has all writes which this node has acknowledged (Y6).
+   * Reads up to `limit` records or 1 MB after a position, or from the oldest one on. Records of an open segment may come from any replica
+   * that has all writes which this node has acknowledged. An empty page is complete: every change of the segment's items that was acknowledged
+   * before the call is before the position, or the segment is closed (Y6).
    */
   records(
     stream: Stream,

@@ -13,8 +13,8 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
     name: 'streams: a shard ends after a page, although it has more records',
     rule: 'Y3',
     file: 'dynamodb/operations/get-records.ts',
-    from: "segment.state === 'closed' && reached >= page.last;",
-    to: "segment.state === 'closed';",
+    from: 'page.isClosed && reached >= page.last;',
+    to: 'page.isClosed;',
   },
   {
     name: 'streams: a child does not name its parent',

@@ -3,8 +3,9 @@ import { integer, string } from '../decode/shape.ts';
 import { JsonBody } from '../encode/body.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { failureError } from '../plan/table.ts';
+import { isFollowedByGap } from '../streams/descendants.ts';
 import { findSegment, trimmedError } from '../streams/find.ts';
-import { decodeIterator, encodeIterator } from '../streams/names.ts';
+import { decodeIterator, END_POSITION, encodeIterator } from '../streams/names.ts';
 import { recordJson } from '../streams/records.ts';
 import { operation } from './operation.ts';
 
@@ -38,13 +39,18 @@ export const getRecords = operation('GetRecords', input, async (parameters, call
   if (after !== undefined && after < page.trimmed) throw trimmedError();
   // Even an empty page fixes the place, so that a reader which is overtaken afterwards is told (Y5).
   const reached = page.records.at(-1)?.position ?? after ?? page.trimmed;
-  const isAtEnd = segment.state === 'closed' && reached >= page.last;
+  const isAtEnd = page.isClosed && reached >= page.last;
+  const mayMeetGap = page.isClosed && after !== END_POSITION && (isAtEnd || after === undefined);
+  const hasGap = mayMeetGap && (await isFollowedByGap(call, stream, segment));
+  // A reader that begins at the horizon begins behind the gap. Any other gets what is left, and then the error.
+  if (hasGap && after === undefined) return new JsonBody().rawList('Records', []).finish();
+  if (hasGap && page.records.length === 0) throw trimmedError();
   const next = { ...iterator, after: reached, issuedAt: streams.now() };
   return new JsonBody()
     .rawList(
       'Records',
       page.records.map((record) => recordJson(stream, segment, record)),
     )
-    .member('NextShardIterator', isAtEnd ? undefined : encodeIterator(next))
+    .member('NextShardIterator', isAtEnd && !hasGap ? undefined : encodeIterator(next))
     .finish();
 });

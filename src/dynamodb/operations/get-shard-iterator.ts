@@ -86,20 +86,18 @@ async function positionOf(
   { database }: Call,
 ): Promise<number | undefined> {
   if (type === 'TRIM_HORIZON') return undefined;
-  const bounds = await database.streams.bounds(
-    stream,
-    segment,
-    Math.max(0, Math.round(seconds * 1000)),
-  );
+  const time = Math.max(0, Math.round(seconds * 1000));
+  const isComplete = sequence === undefined;
+  const bounds = await database.streams.bounds(stream, segment, { time, isComplete });
   if (bounds.kind !== 'position') throw failureError(bounds);
-  if (type === 'LATEST') return bounds.last;
-  if (sequence === undefined) return bounds.before > bounds.trimmed ? bounds.before : undefined;
-  const after = afterSequence(
-    positionIn(sequence, segment),
-    type === 'AT_SEQUENCE_NUMBER',
-    segment,
-    bounds,
-  );
+  // A reader that wants no record of a closed shard is not told of a gap behind it.
+  const end = bounds.isClosed ? END_POSITION : bounds.last;
+  if (type === 'LATEST') return end;
+  if (sequence === undefined) {
+    if (bounds.before <= bounds.trimmed) return undefined;
+    return bounds.before === bounds.last ? end : bounds.before;
+  }
+  const after = afterSequence(positionIn(sequence, segment), type === 'AT_SEQUENCE_NUMBER', bounds);
   if (after === undefined)
     throw validationError(`Invalid SequenceNumber: ${sequence} does not belong to the shard ${id}`);
   if (after < bounds.trimmed) throw trimmedError();
@@ -110,11 +108,10 @@ async function positionOf(
 function afterSequence(
   position: number | undefined,
   isIncluded: boolean,
-  { state }: SegmentRecord,
-  { last }: SegmentBounds,
+  { last, isClosed }: SegmentBounds,
 ): number | undefined {
-  if (position === END_POSITION && state === 'closed')
-    return isIncluded ? Math.max(0, last - 1) : last;
+  if (position === END_POSITION && isClosed)
+    return isIncluded ? Math.max(0, last - 1) : END_POSITION;
   // The StartingSequenceNumber is known before its record is there.
   if (position === undefined || position < 1 || position > Math.max(1, last)) return undefined;
   return isIncluded ? position - 1 : position;
