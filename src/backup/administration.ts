@@ -3,11 +3,12 @@ import { backupProgressOf, backupsOf, lookupOf, transfersOf } from '../controlle
 import type { Backups } from './backups.ts';
 import { BackupRefusal, CANCELLED, isBeingRestored } from './backups.ts';
 import { deleteArchive } from './catalogue.ts';
-import type { ClusterSource, PlanRequest, RestorePlan } from './cluster-restore.ts';
+import type { PlanRequest, RestorePlan } from './cluster-restore.ts';
 import { ClusterRestore } from './cluster-restore.ts';
 import { DamagedError } from './folder.ts';
 import { archiveFolder } from './format.ts';
-import { windowInMs } from './snapshots.ts';
+import type { ClusterSource } from './restore-source.ts';
+import { offeredWindows } from './snapshots.ts';
 
 /** The requests of `flotilla backup` and `flotilla restore`. */
 export type BackupRequest =
@@ -113,10 +114,11 @@ export class BackupAdministration {
         if (!(error instanceof DamagedError)) throw error;
         damaged.push(error.message);
       });
-      const tables = (head?.tables ?? []).map(({ name, deletedAt, windows }) => ({
-        name,
-        isDeleted: deletedAt !== undefined,
-        windows: windows.map(windowInMs),
+      damaged.push(...(head?.skipped ?? []));
+      const tables = (head?.tables ?? []).map((table) => ({
+        name: table.name,
+        isDeleted: table.deletedAt !== undefined,
+        windows: offeredWindows(table),
       }));
       archives.push({ id, isOwn: id === map.backups?.archive?.name, tables });
     }

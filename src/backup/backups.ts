@@ -35,7 +35,7 @@ import {
   settingsOf,
 } from './format.ts';
 import type { TableSnapshot } from './snapshots.ts';
-import { isRestorableTo, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
+import { isRestorableTo, nextSecond, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
 import type { TransferPorts } from './transfers/ports.ts';
 
 /** The reason why a request about backups was not carried out. */
@@ -212,7 +212,7 @@ export class Backups {
       await wait(clock, Math.max(LOOK_MS, ms / 8));
   }
 
-  /** The tables of all backups, oldest first. */
+  /** The tables of the backups that concern this cluster, oldest first. */
   async list(): Promise<readonly BackupEntry[]> {
     if (!this.#catalogue) return [];
     // A backup that is completed meanwhile is in the store before it leaves the map.
@@ -220,7 +220,7 @@ export class Backups {
     const { manifests } = await this.#catalogue.backups();
     const complete = new Set(manifests.map(({ id }) => id));
     const entries = [
-      ...manifests.flatMap(entriesOf),
+      ...listedOf(manifests, map),
       ...backupsOf(map).jobs.flatMap((job) => (complete.has(job.id) ? [] : entriesOfJob(job, map))),
       ...((await this.head(map))?.tables ?? []).flatMap((table) => systemEntryOf(table) ?? []),
     ];
@@ -257,7 +257,7 @@ export class Backups {
     const table = head?.tables.find((one) => isIt(systemEntryOf(one)));
     const entry = table && systemEntryOf(table);
     if (!head || !table || !entry) return undefined;
-    const last = await snapshotInArchive(catalogue.access, head.archive, table, table.sealed);
+    const last = await snapshotInArchive(catalogue.access, head.archive, table, 1000 * entry.time);
     return {
       ...last,
       ...entry,
@@ -383,6 +383,19 @@ function entriesOf({ id, name, time, tables }: Manifest): BackupEntry[] {
   }));
 }
 
+/** A client cannot tell whose backup an entry is. Those of other clusters are left out where they could be taken for this one's (P14). */
+function listedOf(manifests: readonly Manifest[], map: ClusterMap): BackupEntry[] {
+  const isOwn = ({ clusterId }: Manifest) => clusterId === map.clusterId;
+  const own = manifests.filter(isOwn).flatMap(entriesOf);
+  const taken = new Set(own.map(({ name, tableName }) => `${name} ${tableName}`));
+  const others = manifests.filter((manifest) => !isOwn(manifest)).flatMap(entriesOf);
+  const isDistinct = ({ name, tableName }: BackupEntry) => {
+    const table = lookupOf(map.tables).named(tableName);
+    return (!table || table.origin !== undefined) && !taken.has(`${name} ${tableName}`);
+  };
+  return [...own, ...others.filter(isDistinct)];
+}
+
 function entriesOfJob({ id, name, cut, cutAt: time }: BackupJob, map: ClusterMap): BackupEntry[] {
   if (time === undefined) return [];
   return copiesOfCut(map, cut).map(({ table: { spec, uuid } }) => ({
@@ -399,9 +412,10 @@ function entriesOfJob({ id, name, cut, cutAt: time }: BackupJob, map: ClusterMap
 
 /** The last state of a table that was deleted while it was archived. */
 function systemEntryOf(table: ArchivedTable): BackupEntry | undefined {
-  const { name: tableName, uuid, bytes, sealed, deletedAt: time } = table;
-  if (time === undefined || !isRestorableTo(table, sealed)) return undefined;
-  const expiresAt = time + RECOVERY_DAYS_MAX * DAY_MS;
+  const { name: tableName, uuid, bytes, sealed, deletedAt } = table;
+  if (deletedAt === undefined || !isRestorableTo(table, sealed)) return undefined;
+  const time = nextSecond(sealed) / 1000;
+  const expiresAt = deletedAt + RECOVERY_DAYS_MAX * DAY_MS;
   return {
     ...deletedTableBackup(table),
     type: 'SYSTEM',

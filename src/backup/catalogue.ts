@@ -9,10 +9,14 @@ export interface NamedHead extends Head {
   /** The name of the archive, and that of the file. */
   readonly archive: string;
   readonly file: string;
+  /** What is wrong with each newer head. */
+  readonly skipped?: readonly string[];
 }
 
 /** So many manifests are read at a time. */
 const READS_MAX = 8;
+/** Each damaged head takes half a second, since it is read three times, and a request has 25 s. */
+const DAMAGED_HEADS_MAX = 20;
 /** A folder of heads may have other files, such as one that is being written. */
 const HEAD_NAME = /^\d{12}-[\da-f]{8}$/;
 
@@ -58,11 +62,22 @@ export class Catalogue {
     return manifest;
   }
 
-  /** The backup with this id, or the newest one with this name. Rejects if a newer manifest is damaged, since it may have the name (P4). */
-  async named(name: string): Promise<Manifest | undefined> {
+  /** The newest backup with this name of each cluster that has one. */
+  async newestOfEachCluster(name: string): Promise<Manifest[]> {
+    const named = (await this.backups()).manifests.filter((manifest) => manifest.name === name);
+    return [...new Map(named.map((manifest) => [manifest.clusterId, manifest])).values()];
+  }
+
+  /**
+   * The backup with this id, or the newest one with this name, of one cluster or of any. Rejects if a newer manifest is damaged, since it may
+   * have the name (P4).
+   */
+  async named(name: string, clusterId?: string): Promise<Manifest | undefined> {
     if (isId(name)) return this.manifest(name);
     const { manifests, damaged } = await this.backups();
-    const found = manifests.findLast((manifest) => manifest.name === name);
+    const found = manifests.findLast(
+      (one) => one.name === name && one.clusterId === (clusterId ?? one.clusterId),
+    );
     const newer = damaged.find(({ file }) => file > `${CATALOGUE}/${found?.id ?? ''}`);
     if (!newer) return found;
     const problem = newer.message.slice(newer.file.length + 1);
@@ -103,11 +118,33 @@ export class Catalogue {
     return this.#head?.archive === name ? this.#head : undefined;
   }
 
-  /** A head is written after all files that it names, so that the newest one is complete even if its cluster has never learned of it. */
-  async newestHead(name: string): Promise<NamedHead | undefined> {
+  /**
+   * The newest head that can be read, up to the one that is known to be `committed`. A head is written after all files that it names, so
+   * that it is complete even if its cluster has never learned of it. Rejects if there are only damaged ones.
+   */
+  async newestHead(name: string, committed?: string): Promise<NamedHead | undefined> {
+    const damaged: DamagedError[] = [];
+    for await (const head of this.#headsOf(name, committed)) {
+      try {
+        const found = await this.head({ name, head });
+        const skipped = damaged.map(({ message }) => message);
+        return skipped.length > 0 ? { ...found, skipped } : found;
+      } catch (error) {
+        if (!(error instanceof DamagedError)) throw error;
+        if (damaged.push(error) === DAMAGED_HEADS_MAX) break;
+      }
+    }
+    if (damaged[0]) throw damaged[0];
+    return undefined;
+  }
+
+  /** Newest first. */
+  async *#headsOf(name: string, committed: string | undefined): AsyncIterable<string> {
+    if (committed !== undefined) yield committed;
     const names = await new Folder(this.access, headsFolder(name)).sortedNames();
-    const head = names.findLast((one) => HEAD_NAME.test(one));
-    return head === undefined ? undefined : this.head({ name, head });
+    yield* names
+      .filter((one) => HEAD_NAME.test(one) && (committed === undefined || one < committed))
+      .reverse();
   }
 }
 

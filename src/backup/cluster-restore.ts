@@ -3,24 +3,18 @@ import { lookupOf, mastersInUse } from '../controller/index.ts';
 import type { Backups } from './backups.ts';
 import { BackupRefusal, restoredSpec } from './backups.ts';
 import { Folder } from './folder.ts';
-import type { ArchivedTable, ClusterSettings, HeadSettings } from './format.ts';
+import type { ClusterSettings, HeadSettings } from './format.ts';
 import { archiveFolder } from './format.ts';
+import type { Omission } from './omissions.ts';
+import { heldBack, omissionLines, omittedFromArchive } from './omissions.ts';
+import type { ClusterSource, SourceRequest } from './restore-source.ts';
+import { findSource } from './restore-source.ts';
 import type { KeysOfSource } from './restored-policy.ts';
 import { isSameKey, NO_KEY, rebound, renamed } from './restored-policy.ts';
 import type { TableSnapshot } from './snapshots.ts';
-import { latestStamp, snapshotInArchive, snapshotInBackup, tablesAt } from './snapshots.ts';
+import { snapshotInArchive, snapshotInBackup, tablesAt } from './snapshots.ts';
 
-/** One instant in the store. The stamp of an archive is in microseconds since the Unix epoch. */
-export type ClusterSource =
-  | { readonly backup: string }
-  | { readonly archive: string; readonly head: string; readonly stamp: number };
-
-export interface PlanRequest {
-  /** An id or a name. Either this or `time` is set. */
-  readonly backup?: string | undefined;
-  readonly time?: 'latest' | number | undefined;
-  readonly archive?: string | undefined;
-  readonly tables?: readonly string[] | undefined;
+export interface PlanRequest extends SourceRequest {
   readonly suffix: string;
   readonly withKeys: boolean;
 }
@@ -32,16 +26,18 @@ export interface RestorePlan {
   readonly tables: readonly string[];
   /** The tables that cannot be restored, and those that keep the others from a later instant, in one line each. */
   readonly omissions: readonly string[];
+  /** Nodes of 0.2.0 leave this out. */
+  readonly warnings?: readonly string[];
   readonly schedule: BackupSchedule | undefined;
 }
 
-/** Tables whose archives end within so many milliseconds count as equally recent. */
-const BEHIND_MS_MAX = 60_000;
-
 interface OpenSource extends KeysOfSource {
   readonly time: number;
+  /** The tables that can be asked for, and those that a restore of all tables takes. */
+  readonly offered: readonly string[];
   readonly tables: readonly string[];
-  readonly omissions: readonly string[];
+  omitted(isLatest: boolean): readonly Omission[];
+  readonly heldBack: readonly string[];
   readonly settings: ClusterSettings | undefined;
   snapshot(table: string): Promise<TableSnapshot | undefined>;
 }
@@ -64,13 +60,12 @@ export class ClusterRestore {
   /** Finds the source, and checks everything that can be known before anything is changed. */
   async plan(request: PlanRequest): Promise<RestorePlan> {
     const map = await this.#backups.map();
-    const source =
-      request.backup === undefined
-        ? await this.#inArchive(request, map)
-        : await this.#inBackup(request.backup);
-    const { time, tables: all, omissions, settings } = await this.#open(source);
-    const { tables = all } = request;
-    const missing = tables.filter((table) => !all.includes(table));
+    const { catalogue } = this.#backups;
+    const { source, warnings } = await findSource(catalogue, map, request);
+    const open = await this.#open(source);
+    const { time, offered, settings } = open;
+    const { tables = open.tables } = request;
+    const missing = tables.filter((table) => !offered.includes(table));
     if (missing.length > 0)
       throw new BackupRefusal(
         'no-table',
@@ -78,13 +73,14 @@ export class ClusterRestore {
       );
     for (const table of tables) existing(map, table, request.suffix, source, time);
     if (request.withKeys) this.#checkMasters(settings);
-    return {
-      source,
-      time,
-      tables,
-      omissions: request.tables ? [] : omissions,
-      schedule: settings?.schedule,
-    };
+    const isLatest = request.time === 'latest';
+    const omissions = request.tables
+      ? []
+      : [
+          ...(isLatest ? open.heldBack : []),
+          ...(await omissionLines(catalogue, open, open.omitted(isLatest))),
+        ];
+    return { source, time, tables, omissions, warnings, schedule: settings?.schedule };
   }
 
   /** Creates the keys whose names are free. Resolves with what the operator has to know. */
@@ -173,41 +169,6 @@ export class ClusterRestore {
       );
   }
 
-  async #inBackup(name: string): Promise<ClusterSource> {
-    const manifest = await this.#backups.catalogue.named(name);
-    if (!manifest) throw new BackupRefusal('no-backup', `the store has no complete backup ${name}`);
-    return { backup: manifest.id };
-  }
-
-  /** A new cluster has an archive of its own once it has restored a table. Its own counts only if it can serve the request. */
-  async #inArchive(
-    { archive, time = 'latest', tables: names }: PlanRequest,
-    map: ClusterMap,
-  ): Promise<ClusterSource> {
-    const { catalogue } = this.#backups;
-    const own = map.backups?.archive;
-    const sourceIn = async (name: string) => {
-      const head = await (name === own?.name ? catalogue.head(own) : catalogue.newestHead(name));
-      const tables = head?.tables.filter((table) => names?.includes(table.name) ?? true) ?? [];
-
-      const stamp = time === 'latest' ? latestStamp(tables) : 1000 * time;
-      return head && stamp !== undefined && tablesAt(tables, stamp).length > 0
-        ? { archive: name, head: head.file, stamp }
-        : undefined;
-    };
-    const inOwn = archive === undefined && own ? await sourceIn(own.name) : undefined;
-    if (inOwn) return inOwn;
-    const found: ClusterSource[] = [];
-    for (const name of archive === undefined ? await catalogue.archives() : [archive])
-      found.push(...[(await sourceIn(name)) ?? []].flat());
-    const [only] = found;
-    if (only && found.length === 1) return only;
-    throw new BackupRefusal(
-      'no-backup',
-      `${only ? 'several archives have that time: choose one with --archive' : 'no archive has such a table at that time'}; flotilla backup list shows what they have`,
-    );
-  }
-
   async #open(source: ClusterSource): Promise<OpenSource> {
     const name = JSON.stringify(source);
     if (this.#last?.name === name) return this.#last.open;
@@ -224,10 +185,13 @@ export class ClusterRestore {
     if (!manifest) throw new BackupRefusal('no-backup', `the store has no complete backup ${id}`);
     const header = await catalogue.header(manifest);
     const snapshot = async (table: string) => snapshotInBackup(manifest, header, table);
+    const tables = manifest.tables.map(({ name }) => name);
     return {
       time: manifest.time,
-      tables: manifest.tables.map(({ name }) => name),
-      omissions: [],
+      offered: tables,
+      tables,
+      omitted: () => [],
+      heldBack: [],
       settings: header.cluster,
       clusterId: manifest.clusterId,
       keyIds: header.keyIds,
@@ -247,45 +211,25 @@ export class ClusterRestore {
       archiveFolder(archive),
     ).getDocument<HeadSettings>(head.settings);
     const tables = new Map(tablesAt(head.tables, stamp).map((table) => [table.name, table]));
-    const time = Math.floor(stamp / 1000);
-    const existed = ({ createdAt, deletedAt = time }: ArchivedTable) =>
-      createdAt <= time && time <= deletedAt;
-    const omissions = [
-      ...heldBack(head.tables, stamp),
-      ...head.tables
-        .filter((table) => existed(table) && !tables.has(table.name))
-        .map(({ name }) => `table ${name} is left out: its archive does not have that time`),
-      ...settings.unarchived
-        .filter((name) => !tables.has(name))
-        .map((name) => `table ${name} is left out: it has no point-in-time recovery`),
-    ];
+    const time = stamp / 1000;
+    // A deleted table can be asked for until the end of its last second, but is no part of the cluster then.
+    const present = [...tables.values()].filter(({ sealed }) => stamp <= sealed);
     const snapshot = async (name: string) => {
       const table = tables.get(name);
       return table && snapshotInArchive(catalogue.access, archive, table, stamp);
     };
     return {
       time,
-      tables: [...tables.keys()],
-      omissions,
+      offered: [...tables.keys()],
+      tables: present.length > 0 ? present.map(({ name }) => name) : [...tables.keys()],
+      omitted: (isLatest) => omittedFromArchive(head, settings, stamp, isLatest),
+      heldBack: heldBack(head),
       settings,
       clusterId: head.clusterId,
       keyIds: settings.keys,
       snapshot,
     };
   }
-}
-
-/** Names the tables whose archives end at the stamp, if others go on for much longer. `--time latest` then leaves changes of those out. */
-function heldBack(tables: readonly ArchivedTable[], stamp: number): string[] {
-  const ends = tables.flatMap(({ name, deletedAt, windows }) =>
-    deletedAt === undefined ? { name, end: windows.at(-1)?.[1] ?? 0 } : [],
-  );
-  const behindMs = (ends.reduce((last, { end }) => Math.max(last, end), 0) - stamp) / 1000;
-  return ends.flatMap(({ name, end }) =>
-    end === stamp && behindMs > BEHIND_MS_MAX
-      ? `the archive of table ${name} ends ${Math.round(behindMs / 1000)} s before that of others: with --tables, these can be restored to a later time`
-      : [],
-  );
 }
 
 /** The table that an earlier run of the same restore has created. Throws if the name is invalid, or another table has it. */

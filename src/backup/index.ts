@@ -32,7 +32,7 @@ export {
 } from './backups.ts';
 export type { NamedHead } from './catalogue.ts';
 export { Catalogue } from './catalogue.ts';
-export type { ClusterSource, RestorePlan } from './cluster-restore.ts';
+export type { RestorePlan } from './cluster-restore.ts';
 export { isDoneIn } from './cut.ts';
 export type { StoreAccess } from './folder.ts';
 export { DamagedError, Folder, ownerOf, randomHex } from './folder.ts';
@@ -61,6 +61,7 @@ export {
 } from './format.ts';
 export { MemoryStore } from './memory-store.ts';
 export { ALL_HASHES, itemsFrom, merged, ownerOfCopy, putBase } from './merge.ts';
+export type { ClusterSource } from './restore-source.ts';
 export type { KeyVersion } from './runs.ts';
 export {
   compareVersions,
@@ -74,10 +75,14 @@ export {
 export type { TableSnapshot } from './snapshots.ts';
 export {
   isRestorableTo,
+  latestOffered,
   latestStamp,
+  nextSecond,
+  SECOND,
   snapshotInArchive,
   tablesAt,
-  windowInMs,
+  timeText,
+  wholeSeconds,
 } from './snapshots.ts';
 export { NamedBucket, TransferError } from './transfers/buckets.ts';
 export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './transfers/documents.ts';

@@ -5,6 +5,7 @@ import type {
   ArchivedTable,
   ArchiveIndex,
   BackupHeader,
+  Head,
   Manifest,
   TableDefinition,
   Window,
@@ -22,6 +23,10 @@ export interface TableSnapshot {
   readonly items: number;
 }
 
+/** In the microseconds of stamps. Some SDKs send only whole seconds, so that the times which are offered to them are such (P13). */
+export const SECOND = 1_000_000;
+export const MILLISECOND = 1_000;
+
 /** Undefined: the backup has no such table. */
 export function snapshotInBackup(
   manifest: Manifest,
@@ -36,8 +41,18 @@ export function snapshotInBackup(
   return { definition, source: { folder: folderOf(manifest), base: parts }, origin, bytes, items };
 }
 
-export function isRestorableTo({ windows }: ArchivedTable, stamp: number): boolean {
-  return windows.some(([from, until]) => from <= stamp && stamp <= until);
+export function nextSecond(stamp: number): number {
+  return SECOND * Math.ceil(stamp / SECOND);
+}
+
+/** A deleted table changes no more, so that its last state is also that of the next whole second. */
+function reachOf({ windows, sealed, deletedAt }: ArchivedTable): readonly Window[] {
+  if (deletedAt === undefined) return windows;
+  return windows.map(([from, until]) => [from, until === sealed ? nextSecond(until) : until]);
+}
+
+export function isRestorableTo(table: ArchivedTable, stamp: number): boolean {
+  return reachOf(table).some(([from, until]) => from <= stamp && stamp <= until);
 }
 
 /** The stamp must lie in a window of the table. */
@@ -49,23 +64,37 @@ export async function snapshotInArchive(
 ): Promise<TableSnapshot> {
   const folder = new Folder(access, archiveFolder(archive));
   const index = await folder.getDocument<ArchiveIndex>(table.index);
-  const { bytes = 0, items = 0 } = baseFor(index, stamp) ?? {};
-  const origin = { tableName: table.name, time: Math.floor(stamp / 1000) };
-  return {
-    definition: index.table,
-    source: { folder: folder.path, index: table.index, stamp },
-    origin,
-    bytes,
-    items,
-  };
+  const source = { folder: folder.path, index: table.index, stamp: Math.min(stamp, table.sealed) };
+  const { bytes = 0, items = 0 } = baseFor(index, source.stamp) ?? {};
+  const origin = { tableName: table.name, time: stamp / 1000 };
+  return { definition: index.table, source, origin, bytes, items };
 }
 
 /** The newest stamp to which all these tables can be restored, as far as they can be at all. Deleted ones count only if there is no other. */
 export function latestStamp(tables: readonly ArchivedTable[]): number | undefined {
-  const endOf = ({ windows }: ArchivedTable) => windows.at(-1)?.[1] ?? [];
+  const endOf = (table: ArchivedTable) => reachOf(table).at(-1)?.[1] ?? [];
   const live = tables.filter(({ deletedAt }) => deletedAt === undefined).flatMap(endOf);
   const ends = (live.length > 0 ? live : tables.flatMap(endOf)).sort((a, b) => a - b);
   return live.length > 0 ? ends[0] : ends.at(-1);
+}
+
+/**
+ * The stamp that "latest" stands for: the last multiple of `unit` that the tables have, or a finer one if rounding would cost a table. While
+ * stamps are ahead of the clock, the writes of a long time share one millisecond, and nothing is rounded.
+ */
+export function latestOffered(
+  { time }: Head,
+  tables: readonly ArchivedTable[],
+  unit: number,
+): number | undefined {
+  const end = latestStamp(tables);
+  if (end === undefined || end > 1000 * time + SECOND) return end;
+  const wanted = tablesAt(tables, end);
+  return (
+    [unit, MILLISECOND]
+      .map((step) => end - (end % step))
+      .find((stamp) => wanted.every((table) => isRestorableTo(table, stamp))) ?? end
+  );
 }
 
 /** The tables that existed at a stamp and can be restored to it. Of two with the same name, the newer one counts. */
@@ -74,7 +103,27 @@ export function tablesAt(tables: readonly ArchivedTable[], stamp: number): Archi
   return [...new Map(found.map((table) => [table.name, table])).values()];
 }
 
-/** The whole milliseconds within a window. */
-export function windowInMs([from, until]: Window): readonly [number, number] {
-  return [Math.min(Math.ceil(from / 1000), Math.floor(until / 1000)), Math.floor(until / 1000)];
+/** The first and the last whole second of each window that has one, in milliseconds. */
+export function wholeSeconds(table: ArchivedTable): (readonly [number, number])[] {
+  return reachOf(table).flatMap((window) => within(window, SECOND));
+}
+
+/** The same for operators, who can also name the times of a shorter window. */
+export function offeredWindows(table: ArchivedTable): (readonly [number, number])[] {
+  return reachOf(table).flatMap((window) =>
+    [SECOND, MILLISECOND, 1].flatMap((unit) => within(window, unit)).slice(0, 1),
+  );
+}
+
+function within([from, until]: Window, unit: number): (readonly [number, number])[] {
+  const [first, last] = [from + ((unit - (from % unit)) % unit), until - (until % unit)];
+  return first <= last ? [[first / 1000, last / 1000]] : [];
+}
+
+/** A time in milliseconds as `flotilla restore --time` takes it. It has microseconds only if it needs them. */
+export function timeText(time: number): string {
+  const micros = Math.round(1000 * time) % 1000;
+  // biome-ignore lint/style/noRestrictedGlobals: this formats a given time, and reads no clock
+  const text = new Date(Math.floor(time)).toISOString();
+  return micros === 0 ? text : text.replace('Z', `${String(micros).padStart(3, '0')}Z`);
 }

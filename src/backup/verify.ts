@@ -61,7 +61,7 @@ export async function verifyArchive(access: StoreAccess, first: NamedHead): Prom
     [head, problems] = [newest, await problemsOf(newest)];
     if (problems.some((problem) => before.has(problem))) break;
   }
-  return { ...verifier.result, problems };
+  return { ...verifier.result, problems: [...(head.skipped ?? []), ...problems] };
 }
 
 class Verifier {

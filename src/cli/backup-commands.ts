@@ -46,8 +46,10 @@ export function addBackupCommands(program: Command): void {
     .action(lazily(async () => (await import('./verify-backups.ts')).verifyBackups));
 
   asking(program.command('restore'))
-    .description('create tables and keys from a backup, or from an archive as of a time')
-    .argument('[backup]', 'id of a backup, or a name for the newest backup with it')
+    .description(
+      'create tables and keys from a backup, or from an archive as of a time; the exit code is 1 if a table is left out',
+    )
+    .argument('[backup]', "id of a backup, or a name for this cluster's newest backup with it")
     .option(
       '--time <time>',
       'restore from the archive: latest, or a time such as 2026-01-31T12:00:00Z',
@@ -55,7 +57,7 @@ export function addBackupCommands(program: Command): void {
     )
     .option(
       '--archive <id>',
-      "with --time (default: this cluster's if it has the time, else the only other one)",
+      "with --time (default: this cluster's; in a new cluster, the only other one)",
     )
     .option('--tables <list>', 'only these tables, and no keys', names)
     .option('--suffix <text>', 'append this to the names of the tables')
@@ -70,7 +72,8 @@ export function addBackupCommands(program: Command): void {
 
 function time(text: string): 'latest' | number {
   if (text === 'latest') return text;
-  const ms = Date.parse(text);
+  const [, micros = ''] = /\.\d{3}(\d{1,3})/.exec(text) ?? [];
+  const ms = Date.parse(text) + Number(`0.${micros}`);
   // Without a zone, the time would depend on the machine.
   if (/^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) && ms > 0) return ms;
   throw new InvalidArgumentError('It must be latest, or like 2026-01-31T12:00:00Z.');

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { BackupAnswers, BackupListing, BackupRequest } from '../backup/index.ts';
+import { timeText } from '../backup/index.ts';
 import type { BackupProgress } from '../controller/index.ts';
 import { isoTime } from '../doctor/index.ts';
 import type { CommandAnswer } from '../http/index.ts';
@@ -105,7 +106,8 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
   const { backups, archives, damaged, progress, store } = listing;
   const own = (isOwn: boolean) => (isOwn ? 'this' : 'other');
   const windowsText = (windows: readonly (readonly [number, number])[]) =>
-    windows.map(([from, until]) => `${isoTime(from)} to ${isoTime(until)}`).join(', ') || 'not yet';
+    windows.map(([from, until]) => `${timeText(from)} to ${timeText(until)}`).join(', ') ||
+    'not yet';
   const backupRows = backups.map(({ id, name, time, tables, items, bytes, isOwn }) => [
     id,
     name,

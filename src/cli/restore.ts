@@ -1,4 +1,4 @@
-import { isoTime } from '../doctor/index.ts';
+import { timeText } from '../backup/index.ts';
 import { askBackups, awaitProgress, counted, progressPrinter } from './backup.ts';
 import { percent } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
@@ -34,9 +34,14 @@ export async function restore(
   });
   const { source } = plan;
   console.log(
-    `restoring ${counted(plan.tables.length, 'table')} as of ${isoTime(plan.time)} from the ${'backup' in source ? `backup ${source.backup}` : `archive ${source.archive}`}`,
+    `restoring ${counted(plan.tables.length, 'table')} as of ${timeText(plan.time)} from the ${'backup' in source ? `backup ${source.backup}` : `archive ${source.archive}`}`,
   );
+  for (const line of plan.warnings ?? []) console.error(`warning: ${line}`);
   for (const line of plan.omissions) console.log(line);
+  const failIfIncomplete = () => {
+    if (plan.omissions.length > 0)
+      fail('the restore is incomplete: see above for what is left out');
+  };
   if (withKeys)
     for (const line of (await askBackups(endpoint, { kind: 'restore-keys', source })).notes)
       console.log(line);
@@ -55,7 +60,7 @@ export async function restore(
   if (!wait) {
     if (withKeys && plan.schedule)
       console.log('the schedule of backups is left out: set it when the tables are restored');
-    return;
+    return failIfIncomplete();
   }
   const print = progressPrinter();
   const { failures, schedule } = await awaitProgress(endpoint, ({ restores }) => {
@@ -89,4 +94,5 @@ export async function restore(
     console.log('the schedule of backups is restored');
   }
   console.log(`${counted(names.size, 'table')} restored`);
+  failIfIncomplete();
 }

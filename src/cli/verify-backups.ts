@@ -38,7 +38,7 @@ async function verifyAll(catalogue: Catalogue, wanted: readonly string[]): Promi
   const { access } = catalogue;
   const archives = await catalogue.archives();
   const backups = (await new Folder(access, CATALOGUE).sortedNames()).filter(isId);
-  const all = wanted.length > 0 ? wanted : [...backups, ...archives];
+  const all = wanted.length > 0 ? await idsOf(catalogue, wanted) : [...backups, ...archives];
   if (all.length === 0) fail(`${access.store.location} has no backup and no archive`);
   let damaged = 0;
   for (const name of all) {
@@ -60,6 +60,16 @@ async function verifyAll(catalogue: Catalogue, wanted: readonly string[]): Promi
     if (problems.length > 0) damaged++;
   }
   return damaged;
+}
+
+/** Without a cluster, a name stands for the newest such backup of each. A name that only one cluster has stays as it is. */
+async function idsOf(catalogue: Catalogue, wanted: readonly string[]): Promise<string[]> {
+  const ids: string[] = [];
+  for (const name of wanted) {
+    const found = isId(name) ? [] : await catalogue.newestOfEachCluster(name);
+    ids.push(...(found.length > 1 ? found.map(({ id }) => id) : [name]));
+  }
+  return ids;
 }
 
 async function verified(

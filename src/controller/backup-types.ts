@@ -71,7 +71,7 @@ export interface TableOrigin {
   readonly tableName: string;
   /** The id of the backup. Undefined: the table was restored to a point in time. */
   readonly backup?: string | undefined;
-  /** The instant that the items show, in milliseconds since the Unix epoch. */
+  /** The instant that the items show, in milliseconds since the Unix epoch. A stamp may give it a fraction. */
   readonly time: number;
 }
 

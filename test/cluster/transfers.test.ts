@@ -186,8 +186,10 @@ describe('exports', () => {
     });
     await archived(3);
     await world.run(1_000);
+    // The response to an export of the present would wait for the next second, and the archive would move on meanwhile.
+    const request = { ...EXPORT, ExportTime: await one.now() };
     const arns: string[] = [];
-    for (let i = 0; i < 50; i++) arns.push(await begin('Export', EXPORT));
+    for (let i = 0; i < 50; i++) arns.push(await begin('Export', request));
     const [first = '', last = ''] = [arns[0], arns.at(-1)];
     expect(await one.call('ExportTableToPointInTime', EXPORT)).toBe('LimitExceededException');
     store.mood = 'full';

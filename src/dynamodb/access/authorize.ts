@@ -56,19 +56,30 @@ export function authorizeStream(call: Call, table: Guarded, label: string): void
   authorizeItems(call, table, `/stream/${label}`);
 }
 
-/** The same for an operation that shows all items of a table, or of the stream or backup whose ARN has this ending. */
-export function authorizeItems(call: Call, table: Guarded, ending = ''): void {
+/**
+ * The same for an operation that shows all items of a table, or of the stream or backup whose ARN has this ending. The tags and policies of
+ * `denying` can refuse it, but allow nothing.
+ */
+export function authorizeItems(
+  call: Call,
+  table: Guarded,
+  ending = '',
+  denying: readonly Guarded[] = [],
+): void {
   const { caller, budget, access } = call;
   const [action] = access.actions;
   const arn = arnOf(table.name, undefined) + ending;
   call.trail?.note(arn, action);
   if (caller === undefined) return;
   const key = `${action} all${ending}`;
-  const kept = KEPT.get(caller, table, key);
-  const rights = kept ?? rightsOf(caller, `dynamodb:${action}`, arn, table.policy, budget);
-  if (kept === undefined && rights !== 'too-costly') KEPT.set(caller, table, key, rights);
-  const verdict = typeof rights === 'string' ? rights : decide(call, rights, table, ALL_OF_ITEMS);
-  if (verdict !== 'allowed') throw denial(call, caller, action, arn, verdict);
+  for (const guard of [table, ...denying]) {
+    const kept = KEPT.get(caller, guard, key);
+    const rights = kept ?? rightsOf(caller, `dynamodb:${action}`, arn, guard.policy, budget);
+    if (kept === undefined && rights !== 'too-costly') KEPT.set(caller, guard, key, rights);
+    const verdict = typeof rights === 'string' ? rights : decide(call, rights, guard, ALL_OF_ITEMS);
+    if (verdict === 'allowed' || (guard !== table && verdict.startsWith('not-allowed'))) continue;
+    throw denial(call, caller, action, arn, verdict);
+  }
 }
 
 /** A stream shows every attribute of every item, so that a condition which limits a caller to some must not hold. */

@@ -2,7 +2,6 @@ import type { BackupEntry, Backups, FoundBackup, TableDefinition } from '../../b
 import { BackupRefusal, DamagedError, isId } from '../../backup/index.ts';
 import type { Table } from '../../controller/index.ts';
 import { StoreError } from '../../ports/index.ts';
-import type { Guarded } from '../access/authorize.ts';
 import { authorizeItems } from '../access/authorize.ts';
 import { tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
@@ -93,17 +92,23 @@ export async function presentTable({ database }: Call, name: string): Promise<Ta
 }
 
 /**
- * What decides on the rights to the items of a table in the store. While the table exists, its present tags and policy do. Afterwards only
- * its tags count, since its old policy may allow what has been revoked since.
+ * Authorizes an operation on the items of a table in the store. While the table exists, its present tags and policy decide. Afterwards its
+ * old policy allows nothing, since that may have been revoked, but it still denies. So does the policy of the table that now has the name,
+ * which is the same table to its users after a restore of the cluster (Z1).
  */
-export function guardOf(
+export function authorizeStored(
+  call: Call,
   name: string,
   present: Table | undefined,
   stored: TableDefinition | undefined,
-): Guarded {
-  return present && (!stored || stored.uuid === present.uuid)
-    ? present.spec
-    : { name, tags: stored?.spec.tags ?? [] };
+  ending = '',
+): void {
+  if (present && (!stored || stored.uuid === present.uuid))
+    authorizeItems(call, present.spec, ending);
+  else {
+    const denying = [stored?.spec ?? [], present?.spec ?? []].flat();
+    authorizeItems(call, { name, tags: stored?.spec.tags ?? [] }, ending, denying);
+  }
 }
 
 /** Finds the backup that an ARN names, and authorizes the operation on it. */
@@ -113,7 +118,7 @@ export async function describedBackup(call: Call, arn: string): Promise<FoundBac
   const { tableName, id } = partsOfBackupArn(arn);
   const present = call.caller && (await presentTable(call, tableName));
   const authorizeFor = (found?: FoundBackup) =>
-    authorizeItems(call, guardOf(tableName, present, found?.definition), `/backup/${id}`);
+    authorizeStored(call, tableName, present, found?.definition, `/backup/${id}`);
   const found = await (isId(id) ? call.backups?.find(id, tableName) : undefined)?.catch(
     (error: unknown) => {
       authorizeFor();

@@ -3,14 +3,13 @@ import { Transfers } from '../../backup/index.ts';
 import { toHex, utf8 } from '../../bytes/index.ts';
 import type { ClusterMap, TransferJob, TransferKind } from '../../controller/index.ts';
 import { isKeyPrefix } from '../../ports/index.ts';
-import { authorizeItems } from '../access/authorize.ts';
 import { tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
 import { optional, required } from '../decode/collections.ts';
 import { integer, string } from '../decode/shape.ts';
 import { isTableName, nameOf } from '../decode/table-name.ts';
 import { ApiError, validationError } from '../errors.ts';
-import { guardOf, presentTable } from './calls.ts';
+import { authorizeStored, presentTable } from './calls.ts';
 
 // The parts that the operations on exports and on imports share.
 
@@ -118,7 +117,7 @@ export async function describedTransfer(
   const [, name, named, id] = ARN.exec(arn) ?? [];
   if (name === undefined || id === undefined || named !== kind) throw notFound;
   const present = call.caller && (await presentTable(call, name));
-  authorizeItems(call, guardOf(name, present, undefined), `/${kind}/${id}`);
+  authorizeStored(call, name, present, undefined, `/${kind}/${id}`);
   const found = call.backups?.hasStore && (await new Transfers(call.backups, kind).find(id, name));
   if (!found) throw notFound;
   return found;

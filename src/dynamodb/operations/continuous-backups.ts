@@ -1,21 +1,22 @@
-import type { ArchivedTable, TableSnapshot } from '../../backup/index.ts';
+import type { ArchivedTable, Backups, NamedHead, TableSnapshot } from '../../backup/index.ts';
 import {
   DamagedError,
   definitionOf,
-  latestStamp,
+  latestOffered,
+  nextSecond,
   RECOVERY_DAYS_MAX,
+  SECOND,
   snapshotInArchive,
   tablesAt,
-  windowInMs,
+  wholeSeconds,
 } from '../../backup/index.ts';
 import type { Table } from '../../controller/index.ts';
 import { recordWith } from '../../controller/index.ts';
-import { StoreError } from '../../ports/index.ts';
-import { authorizeItems } from '../access/authorize.ts';
+import { StoreError, wait } from '../../ports/index.ts';
 import {
+  authorizeStored,
   backupOperation,
   backupsFor,
-  guardOf,
   presentTable,
   tableToBackUp,
 } from '../backups/calls.ts';
@@ -30,13 +31,18 @@ import { tableNameOf } from '../plan/resource.ts';
 /** Tools such as Terraform describe the recovery of every table, and should not wait for a store that hangs. Milliseconds. */
 const HEAD_MS_MAX = 3_000;
 
+/** A new window has no whole second before the next round, which comes within so many milliseconds at the default interval. */
+const ROUND_MS_MAX = 11_000;
+
+const LOOK_MS = 50;
+
 const TableName = required(managedTableName());
 
 export const describeContinuousBackups = backupOperation(
   'DescribeContinuousBackups',
   structure('DescribeContinuousBackupsInput', { TableName }),
   async (parameters, call) =>
-    describeRecovery(call, await tableToBackUp(call, parameters.TableName)),
+    describeRecovery(call, await tableToBackUp(call, parameters.TableName), ROUND_MS_MAX),
 );
 
 const specification = structure('PointInTimeRecoverySpecification', {
@@ -61,29 +67,59 @@ export const updateContinuousBackups = backupOperation(
         'ContinuousBackupsUnavailableException',
         `Backups are being enabled for the table: ${table.spec.name}. Please retry later`,
       );
-    if (!isOn && !table.archive) return describeRecovery(call, table);
+    if (!isOn && !table.archive) return describeRecovery(call, table, 0);
     const backups = backupsFor(call);
     await backups.setRecovery(table, isOn ? days : undefined);
     await backups.settled(
       ({ tables }) => recordWith(tables, table.id)?.archive?.isRestorable !== false,
     );
-    return describeRecovery(call, recordWith(backups.client.cluster.map.tables, table.id) ?? table);
+    const changed = recordWith(backups.client.cluster.map.tables, table.id) ?? table;
+    return describeRecovery(call, changed, HEAD_MS_MAX);
   },
 );
 
+/** Reads the head. If the table's window has just begun and has no whole second yet, it waits for the round that brings one. */
+async function withWholeSecond(
+  backups: Backups,
+  table: Table | undefined,
+  limitMs: number,
+  read: () => Promise<NamedHead | undefined>,
+): Promise<NamedHead | undefined> {
+  const { clock, cluster } = backups.client;
+  const until = clock.monotonic() + limitMs;
+  for (;;) {
+    const head = await read();
+    const archived = head?.tables.find(({ id }) => id === table?.archive?.id);
+    const from = archived?.windows.at(-1)?.[0];
+    if (!archived || from === undefined || nextSecond(from) <= archived.sealed) return head;
+    const isStalled = Math.abs(backups.now() - from / 1000) > SECOND / 1000 + ROUND_MS_MAX;
+    if (isStalled || cluster.isStopped || clock.monotonic() >= until) return head;
+    await wait(clock, LOOK_MS);
+  }
+}
+
 /** The times are left out while there is nothing to restore. If the store is away, they are the last ones that this node has read. */
-async function describeRecovery({ backups }: Call, { archive }: Table): Promise<object> {
+async function describeRecovery({ backups }: Call, table: Table, waitMs: number): Promise<object> {
+  const { archive } = table;
   const head =
     archive &&
-    (await backups
-      ?.within(HEAD_MS_MAX, backups.head(backups.client.cluster.map))
-      .catch((error: unknown) => {
-        if (error instanceof StoreError || error instanceof DamagedError)
-          return backups.catalogue.knownHead(backups.client.cluster.map.backups?.archive?.name);
-        throw error;
-      }));
-  const window = head?.tables.find(({ id }) => id === archive?.id)?.windows.at(-1);
-  const [earliest, latest] = window ? windowInMs(window).map((ms) => ms / 1000) : [];
+    backups &&
+    (await withWholeSecond(backups, table, waitMs, () =>
+      backups
+        .within(HEAD_MS_MAX, backups.head(backups.client.cluster.map))
+        .catch((error: unknown) => {
+          if (error instanceof StoreError || error instanceof DamagedError)
+            return backups.catalogue.knownHead(backups.client.cluster.map.backups?.archive?.name);
+          throw error;
+        }),
+    ));
+  const archived = head?.tables.find(({ id }) => id === archive?.id);
+  const [earliest, latest] =
+    (archived &&
+      wholeSeconds(archived)
+        .at(-1)
+        ?.map((ms) => ms / 1000)) ??
+    [];
   return {
     ContinuousBackupsDescription: {
       ContinuousBackupsStatus: 'ENABLED',
@@ -129,10 +165,10 @@ export const restoreTableToPointInTime = backupOperation(
     const present = await presentTable(call, name);
     // A caller without the right learns nothing about the archive.
     const found = await findSnapshot(call, name, present, seconds).catch((error: unknown) => {
-      authorizeItems(call, guardOf(name, present, undefined));
+      authorizeStored(call, name, present, undefined);
       throw error;
     });
-    authorizeItems(call, guardOf(name, present, found.definition));
+    authorizeStored(call, name, present, found.definition);
     return restoreTable(call, found, parameters);
   },
 );
@@ -143,7 +179,11 @@ async function findSnapshot(
   present: Table | undefined,
   seconds: number | undefined,
 ): Promise<TableSnapshot> {
-  const head = await backups?.head(backups.client.cluster.map);
+  const head =
+    backups &&
+    (await withWholeSecond(backups, present, ROUND_MS_MAX, () =>
+      backups.head(backups.client.cluster.map),
+    ));
   const isLive = ({ id }: ArchivedTable) => id === present?.archive?.id;
   const isOff = ({ uuid, id }: ArchivedTable) =>
     uuid === present?.uuid && id !== present.archive?.id;
@@ -161,14 +201,10 @@ async function findSnapshot(
       `Point in time recovery ${reason} for table '${name}'`,
     );
   }
-  const asked = seconds === undefined ? latestStamp(tables) : 1000 * Math.round(1000 * seconds);
-  // A window that is shorter than a millisecond is reported as the millisecond in which it lies.
   const stamp =
-    tables
-      .flatMap(({ windows }) => windows)
-      .find((window) => window[0] > (asked ?? 0) && 1000 * windowInMs(window)[0] === asked)?.[0] ??
-    asked ??
-    0;
+    seconds === undefined
+      ? (latestOffered(head, tables, SECOND) ?? 0)
+      : Math.round(SECOND * seconds);
   const [table] = tablesAt(tables, stamp);
   if (!table)
     throw new ApiError(

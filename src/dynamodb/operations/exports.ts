@@ -1,9 +1,10 @@
 import type { Backups, ExportPlan, Transfer } from '../../backup/index.ts';
-import { exportFolderOf, windowInMs } from '../../backup/index.ts';
+import { exportFolderOf, isRestorableTo, nextSecond, SECOND } from '../../backup/index.ts';
 import type { ClusterMap, Table } from '../../controller/index.ts';
-import { authorizeBucket, authorizeItems } from '../access/authorize.ts';
+import { wait } from '../../ports/index.ts';
+import { authorizeBucket } from '../access/authorize.ts';
 import { tableArn } from '../arn.ts';
-import { backupOperation, guardOf, presentTable } from '../backups/calls.ts';
+import { authorizeStored, backupOperation, presentTable } from '../backups/calls.ts';
 import {
   beginTransfer,
   checkPrefix,
@@ -62,7 +63,7 @@ export const exportTableToPointInTime = backupOperation(
     const prefix = `${folder}${folder === '' || folder.endsWith('/') ? '' : '/'}AWSDynamoDB/`;
     checkPrefix('S3Prefix', prefix);
     const table = await presentTable(call, name);
-    authorizeItems(call, guardOf(name, table, undefined));
+    authorizeStored(call, name, table, undefined);
     authorizeBucket(call, 's3:PutObject', bucket, prefix);
     const { backups } = call;
     if (!backups?.hasStore) throw unavailable(name, table);
@@ -127,7 +128,10 @@ function unavailable(name: string, table: Table | undefined): ApiError {
   );
 }
 
-/** The export may be of a time that the archive has not reached yet. By default it is after all writes that this node has acknowledged. */
+/**
+ * The export may be of a time that the archive has not reached yet. By default it is the next whole second (P13). The response waits for
+ * that, so that the export has all writes that this node has acknowledged, and none that is sent after the response.
+ */
 async function stampOf(
   backups: Backups,
   map: ClusterMap,
@@ -137,15 +141,17 @@ async function stampOf(
   const archived = (await backups.head(map))?.tables.find(({ id }) => id === table.archive?.id);
   if (!archived?.windows.length) throw unavailable(table.spec.name, table);
   const now = backups.now();
-  const ms = seconds === undefined ? now + 1 : Math.round(1000 * seconds);
-  // Stamps are ahead of this node's time if a leader's clock is, or if the time has been set back.
-  const { newest } = backups.client.stamps;
-  if (seconds === undefined && newest > 1000 * ms) return newest;
-  for (const window of archived.windows) {
-    const [from, until] = windowInMs(window);
-    if (from <= ms && ms <= until) return Math.max(1000 * ms, window[0]);
+  const limit = 1000 * (now + AHEAD_MS_MAX);
+  if (seconds === undefined) {
+    // Stamps are ahead of this node's time if a leader's clock is, or if the time has been set back.
+    const { stamps, clock } = backups.client;
+    const stamp = nextSecond(Math.max(1000 * (now + 1), stamps.newest));
+    if (stamp > limit) return stamps.newest;
+    await wait(clock, stamp / 1000 + 1 - now);
+    return stamp;
   }
-  if (1000 * ms > archived.sealed && ms <= now + AHEAD_MS_MAX) return 1000 * ms;
+  const stamp = Math.round(SECOND * seconds);
+  if (isRestorableTo(archived, stamp) || (stamp > archived.sealed && stamp <= limit)) return stamp;
   throw new ApiError(
     'InvalidExportTimeException',
     'ExportTime must be between EarliestRestorableDateTime and the present',

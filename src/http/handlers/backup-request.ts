@@ -35,8 +35,7 @@ export function readBackupRequest(body: Uint8Array): BackupRequest | string {
       const { backup, time, archive } = given;
       const common = { kind, tables, suffix, withKeys: given['withKeys'] === true };
       if (isName(backup) && time === undefined) return { ...common, backup };
-      const isOfArchive =
-        backup === undefined && (time === 'latest' || isWhole(time, 1, 2 ** 53 / 1000));
+      const isOfArchive = backup === undefined && (time === 'latest' || isTime(time));
       return isOfArchive && (archive === undefined || isAnId(archive))
         ? { ...common, time, archive }
         : 'a restore needs the id or name of a backup, or a time and perhaps the id of an archive';
@@ -77,6 +76,11 @@ function isName(value: unknown): value is string {
 
 function isAnId(value: unknown): value is string {
   return typeof value === 'string' && isId(value);
+}
+
+/** In milliseconds, with the microseconds of a stamp as its fraction. */
+function isTime(value: unknown): value is number {
+  return typeof value === 'number' && value >= 1 && value <= 2 ** 53 / 1000;
 }
 
 function isWhole(value: unknown, least: number, most: number): value is number {

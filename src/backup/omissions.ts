@@ -1,0 +1,86 @@
+import type { Catalogue, NamedHead } from './catalogue.ts';
+import type { ArchivedTable, HeadSettings, Manifest } from './format.ts';
+import { offeredWindows, tablesAt, timeText } from './snapshots.ts';
+
+// What a restore of all tables lacks, and where else the store has it (P14).
+
+export interface Omission {
+  readonly name: string;
+  readonly reason: string;
+  /** The command that restores the table to another time of the same archive. */
+  readonly command?: string | undefined;
+}
+
+/** Tables whose archives end within so many milliseconds count as equally recent. */
+const BEHIND_MS_MAX = 60_000;
+
+/** Whoever asks for the latest time wants every table, also one that is younger than the last instant which the others have in common. */
+export function omittedFromArchive(
+  head: NamedHead,
+  { unarchived }: HeadSettings,
+  stamp: number,
+  isLatest: boolean,
+): Omission[] {
+  const time = stamp / 1000;
+  const restored = new Set(tablesAt(head.tables, stamp).map(({ name }) => name));
+  const isWanted = ({ createdAt, deletedAt }: ArchivedTable) =>
+    deletedAt === undefined
+      ? isLatest || createdAt <= time
+      : createdAt <= time && time <= deletedAt;
+  const omissions = new Map<string, Omission>();
+  for (const table of head.tables.filter(isWanted)) {
+    const { name } = table;
+    const ends = offeredWindows(table).flat();
+    const nearest = isLatest
+      ? ends.at(-1)
+      : ends.sort((a, b) => Math.abs(a - time) - Math.abs(b - time))[0];
+    omissions.set(
+      name,
+      nearest === undefined
+        ? { name, reason: 'its archive has no complete copy of it' }
+        : {
+            name,
+            reason: 'its archive does not have that time',
+            command: `flotilla restore --time ${timeText(nearest)} --archive ${head.archive} --tables ${name}`,
+          },
+    );
+  }
+  for (const name of unarchived)
+    if (!omissions.has(name))
+      omissions.set(name, { name, reason: 'it has no point-in-time recovery' });
+  return [...omissions.values()].filter(({ name }) => !restored.has(name));
+}
+
+/** Names the tables whose archives end first, if others go on for much longer. `--time latest` then leaves changes of those out. */
+export function heldBack({ tables }: NamedHead): string[] {
+  const ends = tables.flatMap(({ name, deletedAt, windows }) =>
+    deletedAt === undefined ? windows.slice(-1).map(([, end]) => ({ name, end })) : [],
+  );
+  ends.sort((a, b) => a.end - b.end);
+  const [first = 0, last = 0] = [ends[0]?.end, ends.at(-1)?.end];
+  const behindMs = (last - first) / 1000;
+  return ends.flatMap(({ name, end }) =>
+    end === first && behindMs > BEHIND_MS_MAX
+      ? `the archive of table ${name} ends ${Math.round(behindMs / 1000)} s before that of others: with --tables, these can be restored to a later time`
+      : [],
+  );
+}
+
+/** One line for each table. It names the backup of the same cluster that is nearest to the time, unless the archive has a way. */
+export async function omissionLines(
+  catalogue: Catalogue,
+  { clusterId, time }: Pick<Manifest, 'clusterId' | 'time'>,
+  omissions: readonly Omission[],
+): Promise<string[]> {
+  const { manifests = [] } = omissions.length > 0 ? await catalogue.backups() : {};
+  const nearestFirst = manifests
+    .filter((manifest) => manifest.clusterId === clusterId)
+    .sort((a, b) => Math.abs(a.time - time) - Math.abs(b.time - time));
+  return omissions.map(({ name, reason, command }) => {
+    const backup = nearestFirst.find(({ tables }) => tables.some((table) => table.name === name));
+    const inBackup = backup
+      ? `get it as of ${timeText(backup.time)} with flotilla restore ${backup.id} --tables ${name}`
+      : 'no backup of its cluster has it';
+    return `table ${name} is left out: ${reason}; ${command ? `get it with ${command}` : inBackup}`;
+  });
+}
