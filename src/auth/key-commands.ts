@@ -102,7 +102,7 @@ export class KeyCommands {
         );
       }
       case 'rotate': {
-        const secrets = inGrace(old.secrets, this.#client.clock.wall(), request.graceSeconds);
+        const secrets = inGrace(old.secrets, this.#client.timeOfDay(), request.graceSeconds);
         if (secrets.length >= SECRETS_MAX) {
           return refused(
             `the key ${name} has ${SECRETS_MAX} valid secrets: wait, or rotate it without grace`,
@@ -122,13 +122,16 @@ export class KeyCommands {
   ): Promise<KeyAnswer> {
     const master = masterInUse(this.#masters(), keys);
     if (!master) return OTHER_MASTER;
-    const { random, clock } = this.#client;
+    const { random } = this.#client;
     const credentials = {
       accessKeyId: `FLOT${randomBytes(random, 8).toString('hex').toUpperCase()}`,
       secretAccessKey: randomBytes(random, SECRET_BYTES).toString('base64'),
     };
     const secrets = [master.seal(credentials, random), ...key.secrets];
-    const answer = await this.#put({ ...key, secrets, rotatedAt: clock.wall() }, replaces);
+    const answer = await this.#put(
+      { ...key, secrets, rotatedAt: this.#client.timeOfDay() },
+      replaces,
+    );
     return answer.outcome === 'done' ? { ...answer, credentials } : answer;
   }
 

@@ -129,8 +129,7 @@ export class Backups {
 
   /** The cluster's time of day. */
   now(): number {
-    const { cluster, clock } = this.client;
-    return cluster.clusterClock?.now() ?? Math.floor(clock.wall());
+    return this.client.timeOfDay();
   }
 
   /** A map that is not older than the call. */

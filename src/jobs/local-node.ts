@@ -31,8 +31,15 @@ export interface LocalNode {
   readonly record: NodeRecord;
   readonly background: BackgroundBudget;
   readonly monitor: Pick<Monitor, 'job' | 'expiry' | 'backups'>;
-  /** The median of the nodes' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time is safe for what cannot be undone (X1). */
-  readonly clusterClock: { now(): number; confirmed(): number | undefined };
+  /**
+   * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that
+   * `isCertain` may be stored in a value that never goes back (X1).
+   */
+  readonly clusterClock: {
+    now(): number;
+    readonly isCertain: boolean;
+    confirmed(): number | undefined;
+  };
   readonly isStopped: boolean;
   /** Whether the node leads the controller's group. */
   readonly leadsController: boolean;

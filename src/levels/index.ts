@@ -72,10 +72,8 @@ export const FEATURES = {
   hosts: [4, '`--processes` above 1'],
   backups: [4, 'backups, point-in-time recovery and restores'],
 
-  'archive-histories': [
-    5,
-    'an archive ends, and another begins, when the clock was wrong or the data directories were rolled back',
-  ],
+  'wrong-clocks': [5, 'streams, archives and the schedule of backups recover from a wrong clock'],
+  'store-claims': [5, 'a cluster notices another backup store, and copies of its data directories'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

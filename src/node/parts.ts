@@ -216,9 +216,9 @@ export class Parts {
       this.diskSpace,
       budgets,
       options.background,
-      () => this.services.clusterClock.now(),
+      this.services.clusterClock,
     );
-    this.controller = new ControllerService(this.replicas, clock);
+    this.controller = new ControllerService(this.replicas, clock, this.services.clusterClock);
     this.leaders = new Leaders({
       self,
       clock,

@@ -21,6 +21,11 @@ export interface Clock {
   endOfTurn(callback: () => void, turns?: 1 | 2): void;
 }
 
+/** Two times of day that differ by no more than this count as the same, in milliseconds. */
+export const CLOCK_SKEW_MS = 5_000;
+/** A stored time that is further ahead of the cluster's time than this comes from a wrong clock, and is not waited for. In milliseconds. */
+export const CLOCK_ERROR_MS = 60_000;
+
 /** Resolves after `delayMs`. */
 export function wait(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
   return new Promise((resolve) => {

@@ -8,7 +8,7 @@
 export type { BackupStore, Bucket, BucketObject, FileCodec, Refusal } from './backup-store.ts';
 export { isKeyPrefix, isObjectKey, isStoreName, StoreError } from './backup-store.ts';
 export { BUGGIFY_SITES, type Buggify, type BuggifySite, NEVER } from './buggify.ts';
-export { type Clock, type Timer, wait } from './clock.ts';
+export { CLOCK_ERROR_MS, CLOCK_SKEW_MS, type Clock, type Timer, wait } from './clock.ts';
 export {
   type Disk,
   DiskError,

@@ -52,7 +52,7 @@ export class ClusterClient {
   readonly lanes: ReadLanes;
   readonly cluster: Cluster;
   readonly refusals: Refusals;
-  readonly stamps = new SeenStamps();
+  readonly stamps = new SeenStamps(() => this.timeOfDay());
   /** Requests for a group that does not respond must not take the memory that those for other groups need (Q1). */
   #backoffBytesFree: number;
   #routing: RoutingTable | undefined;
@@ -74,6 +74,11 @@ export class ClusterClient {
     this.leaders = new Leaders(cluster, clock);
     this.lanes = new ReadLanes(cluster, clock);
     this.cluster = cluster;
+  }
+
+  /** The cluster's time of day, in whole milliseconds since the Unix epoch. */
+  timeOfDay(): number {
+    return this.cluster.clusterClock?.now() ?? Math.floor(this.clock.wall());
   }
 
   /** The newest map that this node has seen. */

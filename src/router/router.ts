@@ -192,7 +192,7 @@ export class Router implements Database {
       kind: 'create-table',
       spec,
       uuid: this.#uuid(),
-      createdAt: this.#client.clock.wall(),
+      createdAt: this.#client.timeOfDay(),
       time: this.streams.now(),
     });
     if (!outcome) return UNAVAILABLE;
@@ -230,7 +230,7 @@ export class Router implements Database {
     if (settings.stream) await this.#ifLevelRises('streams');
     const { billingMode } = settings;
     const isNewlyOnDemand = billingMode === 'PAY_PER_REQUEST' && billingMode !== spec.billingMode;
-    const onDemandSince = this.#client.clock.wall();
+    const onDemandSince = this.#client.timeOfDay();
     const set = isNewlyOnDemand ? { ...settings, onDemandSince } : settings;
     const request = this.#uuid();
     return this.#alter(spec.name, {

@@ -1,13 +1,20 @@
 import type { Table, TableId } from '../controller/index.ts';
+import { CLOCK_ERROR_MS } from '../ports/index.ts';
 
 /**
  * The newest stamp of the writes that this node has acknowledged. Later writes to archived tables get higher ones, so that a restore to any
  * time keeps their order, whatever the clocks of the leaders show (P5).
  */
 export class SeenStamps {
+  readonly #now: () => number;
   #newest = 0;
   /** The tables whose writes have had stamps. The map of this node may not show their archives yet. */
   readonly #tables = new Set<TableId>();
+
+  /** `now` gives the cluster's time. */
+  constructor(now: () => number) {
+    this.#now = now;
+  }
 
   get isEmpty(): boolean {
     return this.#newest === 0;
@@ -25,6 +32,9 @@ export class SeenStamps {
 
   /** The stamp that a write to the table has to exceed. Undefined: there is none, and the command stays as it is without archives. */
   before({ id, archive }: Table): number | undefined {
-    return this.#newest > 0 && (archive || this.#tables.has(id)) ? this.#newest : undefined;
+    if (this.#newest === 0 || !(archive || this.#tables.has(id))) return undefined;
+    // The stamp of a wrong clock would undo the rewind of a group (P13).
+    if (this.#newest > 1000 * (this.#now() + CLOCK_ERROR_MS)) this.#newest = 0;
+    return this.#newest || undefined;
   }
 }

@@ -13,8 +13,7 @@ export class StreamReader implements Streams {
   }
 
   now(): number {
-    const { cluster, clock } = this.#memory.client;
-    return cluster.clusterClock?.now() ?? Math.floor(clock.wall());
+    return this.#memory.client.timeOfDay();
   }
 
   known(): readonly Stream[] {

@@ -202,8 +202,8 @@ export class DataMachine {
 
   apply(data: Uint8Array, state: AppliedState): Applied {
     const group = this.#group;
-    const { sessionTime, wallTime, kind, command } = decodeCommand(data);
-    if (wallTime !== undefined) group.journal.time = wallTime;
+    const { sessionTime, wallTime, isTimeUncertain, kind, command } = decodeCommand(data);
+    if (wallTime !== undefined) group.journal.clock.set(wallTime, !isTimeUncertain);
     const before = Math.floor(group.sessions.time / DIGEST_INTERVAL_MS);
     group.sessions.advanceTime(sessionTime);
     group.retries.advance(group.sessions.time, group.level, group.extra);

@@ -71,7 +71,7 @@ export class GroupState {
     this.retries = new IdempotencyStore(retryBlockBytes);
     this.tokens = new IdempotencyStore(retryBlockBytes, REQUEST_TOKENS);
     this.changes = new ChangeLog(changes);
-    this.journal = new Journal(journalBlockBytes);
+    this.journal = new Journal(journalBlockBytes, () => supports(this.level, 'wrong-clocks'));
     this.removed = new IndexTombstones(entryLifeMs);
   }
 

@@ -166,8 +166,8 @@ export class ItemChange {
     { journal }: GroupState,
     writes: Write[],
   ): number {
-    const stamp = mark?.stamp || journal.nextStamp();
-    journal.raiseStamp(stamp);
+    const { clock } = journal;
+    const stamp = mark?.stamp ? clock.stampOfCommit(mark.stamp) : clock.nextStamp();
     const item = this.effect?.kind === 'put' ? this.effect.item : undefined;
     const change = {
       key: this.#storageKey,

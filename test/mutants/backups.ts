@@ -13,14 +13,14 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backups: each item of a transaction gets a stamp of its own',
     rule: 'P3',
     file: 'store/item-change.ts',
-    from: 'mark?.stamp || journal.nextStamp();',
-    to: '(mark && 0) || journal.nextStamp();',
+    from: 'mark?.stamp ? clock.stampOfCommit(mark.stamp) : clock.nextStamp();',
+    to: 'mark?.stamp ? clock.nextStamp() : clock.nextStamp();',
   },
   {
     name: "backups: a commit does not raise its group's stamp",
     rule: 'P5',
-    file: 'store/item-change.ts',
-    from: '    journal.raiseStamp(stamp);\n',
+    file: 'store/journal/group-clock.ts',
+    from: '    this.raise(agreed);\n',
     to: '',
   },
   {

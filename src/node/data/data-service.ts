@@ -11,6 +11,7 @@ import {
   type PartRequest,
   START,
 } from '../../store/index.ts';
+import { ownTimeOfDay } from '../cluster/cluster-clock.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
 import { Backlogs } from './backlogs.ts';
@@ -47,7 +48,7 @@ export class DataService {
     diskSpace?: Pick<DiskSpaceMonitor, 'fullNode' | 'hasCrowdedMember' | 'spareBytes'>,
     budgets = budgetsOf(),
     background = new BackgroundBudget(clock),
-    wallTime = () => Math.floor(clock.wall()),
+    timeOfDay = ownTimeOfDay(clock),
   ) {
     this.#background = background;
     this.#replicas = replicas;
@@ -55,7 +56,7 @@ export class DataService {
     this.#buggify = buggify;
     this.#proposer = new Proposer({
       clock,
-      wallTime,
+      timeOfDay,
       backlogs: new Backlogs({
         replicas: () => replicas.allData(),
         spareBytes: () => diskSpace?.spareBytes ?? Number.POSITIVE_INFINITY,

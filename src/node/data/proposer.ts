@@ -12,6 +12,7 @@ import {
   type WrittenItem,
   withWallTime,
 } from '../../store/index.ts';
+import type { TimeOfDay } from '../cluster/cluster-clock.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 import type { Backlogs } from './backlogs.ts';
 import { CutGate } from './cut-gate.ts';
@@ -38,8 +39,7 @@ interface SessionClock {
 
 export interface ProposerOptions {
   readonly clock: Clock;
-  /** The cluster's time of day, in whole milliseconds since the Unix epoch. */
-  readonly wallTime: () => number;
+  readonly timeOfDay: TimeOfDay;
   readonly backlogs: Pick<Backlogs, 'refusal'>;
   /** The memory for the writes that wait in all groups. */
   readonly waitingBytes: number;
@@ -127,9 +127,10 @@ export class Proposer {
     command: DataCommand,
     items: readonly WrittenItem[],
   ): GroupReply | undefined {
-    const { fullNode, notLeader, backlogs } = this.#options;
+    const { fullNode, notLeader, backlogs, timeOfDay } = this.#options;
     const { replica } = held;
     if (!replica.isLeader || replica.isClosed) return notLeader(replica);
+    if (!timeOfDay.isCertain && items.some(isJournaled) && timeOfDay.isAwaited()) return TOO_EARLY;
     const full = fullNode(replica.group);
     if (full !== undefined && !usesReserve(command)) return overloaded(held, full);
     if (full === undefined && items.length > 0 && replica.isLate) return overloaded(held, full);
@@ -150,7 +151,13 @@ export class Proposer {
   ): Uint8Array {
     if (kind === 'update-entries' || !supports(machine.level, 'streams')) return bytes;
     const hasNoRecord = items.length > 0 && replica.isCurrent && !items.some(isJournaled);
-    return hasNoRecord ? bytes : withWallTime(bytes, this.#options.wallTime());
+    if (hasNoRecord) return bytes;
+    const { timeOfDay } = this.#options;
+    if (timeOfDay.isCertain || supports(machine.level, 'wrong-clocks'))
+      return withWallTime(bytes, timeOfDay.now(), timeOfDay.isCertain);
+    // The group would take a guess for the truth, so it gets a time that is known to have passed.
+    const passed = Math.max(timeOfDay.confirmed() ?? 0, machine.journal.time);
+    return withWallTime(bytes, passed || timeOfDay.now());
   }
 
   #append(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
@@ -212,6 +219,8 @@ function isJournaled(item: WrittenItem): boolean {
   return item.isJournaled;
 }
 
+/** The router tries again after a short pause. */
+const TOO_EARLY: GroupReply = { kind: 'not-leader', leader: '' };
 const TRANSACTIONS_FULL: GroupReply = { kind: 'overloaded', reason: 'transactions' };
 const RESHARDING: GroupReply = { kind: 'overloaded', reason: 'resharding' };
 

@@ -1,5 +1,6 @@
 import {
   type ClusterMap,
+  type ControllerCommand,
   type ControllerReply,
   type ControllerRequest,
   decodeControllerOutcome,
@@ -11,7 +12,9 @@ import {
   RecentMaps,
 } from '../../controller/index.ts';
 import type { ProposalResult } from '../../group/index.ts';
-import type { Clock } from '../../ports/index.ts';
+import { supports } from '../../levels/index.ts';
+import { CLOCK_ERROR_MS, type Clock } from '../../ports/index.ts';
+import { ownTimeOfDay, type TimeOfDay } from '../cluster/cluster-clock.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { ClusterRecord } from '../records/identity.ts';
 
@@ -31,13 +34,15 @@ export type HeldController = Pick<Replicas, 'controller' | 'nodeOf' | 'confirm'>
 export class ControllerService {
   readonly #replicas: HeldController;
   readonly #clock: Clock;
+  readonly #timeOfDay: TimeOfDay;
   #watchers: Watcher[] = [];
   #forming = false;
   /** The newest map that this node has seen. */
   #map: ClusterMap | undefined;
   readonly #recent = new RecentMaps();
 
-  constructor(replicas: HeldController, clock: Clock) {
+  constructor(replicas: HeldController, clock: Clock, timeOfDay = ownTimeOfDay(clock)) {
+    this.#timeOfDay = timeOfDay;
     this.#replicas = replicas;
     this.#clock = clock;
   }
@@ -82,9 +87,14 @@ export class ControllerService {
           reply({ kind: 'unavailable' });
           return;
         }
+        const command = this.#dated(request.command, machine.map);
+        if (!command) {
+          reply({ kind: 'unavailable' });
+          return;
+        }
         // The command can only be judged when all entries of earlier terms are applied, because it may refer to them.
         if (replica.isCurrent) {
-          const reason = machine.mistakeIn(request.command);
+          const reason = machine.mistakeIn(command);
           if (reason !== undefined) {
             reply({ kind: 'outcome', outcome: { kind: 'refused', reason } });
             return;
@@ -100,7 +110,7 @@ export class ControllerService {
           }
         };
         // All commands may use the reserve of a full disk. They are small, and they delete tables and add nodes (L4).
-        replica.propose(encodeControllerCommand(request.command), settle, true);
+        replica.propose(encodeControllerCommand(command), settle, true);
         break;
       }
       case 'map':
@@ -133,6 +143,18 @@ export class ControllerService {
         break;
       }
     }
+  }
+
+  /**
+   * The sender may have dated the command by its own clock, as it does just after its start. The map keeps such times, and deletes by them
+   * (X1). Undefined: this node is about to know the time.
+   */
+  #dated(command: ControllerCommand, { level }: ClusterMap): ControllerCommand | undefined {
+    if (command.time === undefined || !supports(level, 'cluster-clock')) return command;
+    if (this.#timeOfDay.isAwaited()) return undefined;
+    const time = this.#timeOfDay.now();
+    if (Math.abs(time - command.time) <= CLOCK_ERROR_MS) return command;
+    return { ...command, time, ...(command.kind === 'create-table' && { createdAt: time }) };
   }
 
   /**

@@ -38,7 +38,7 @@ import {
   Relay,
   type Responder,
 } from '../../wire/index.ts';
-import { ClusterClock } from '../cluster/cluster-clock.ts';
+import { ClusterClock, type ShownTime } from '../cluster/cluster-clock.ts';
 import type { DataService } from '../data/data-service.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { Replicas } from '../hosting/replicas.ts';
@@ -336,8 +336,13 @@ export class Services {
     this.#options.peers.request(node, FORM, json(record), FORM_TIMEOUT_MS, () => {});
   }
 
-  #askForWallTime(node: NodeName, settle: (wall: number | undefined) => void): void {
-    const read = (reply: PeerReply) => settle(typeof reply === 'object' ? reply.f64() : undefined);
+  #askForWallTime(node: NodeName, settle: (shown: ShownTime | undefined) => void): void {
+    const read = (reply: PeerReply) =>
+      settle(
+        typeof reply === 'object'
+          ? { wall: reply.f64(), remembered: reply.remaining > 0 ? reply.f64() : undefined }
+          : undefined,
+      );
     this.#options.peers.request(node, WALL_TIME, () => {}, WALL_TIME_TIMEOUT_MS, read);
   }
 
@@ -396,7 +401,12 @@ export class Services {
       return;
     }
     if (service === WALL_TIME) {
-      respond((writer) => writer.f64(this.#options.clock.wall()));
+      const { remembered } = this.clusterClock;
+      respond((writer) => {
+        writer.f64(this.#options.clock.wall());
+        // Older builds do not read beyond the first number.
+        if (remembered !== undefined) writer.f64(remembered);
+      });
       return;
     }
     if (service === RELAYED) {

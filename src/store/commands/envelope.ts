@@ -16,11 +16,12 @@ import { type DataCommand, kindOf, kindWithCode } from './kinds.ts';
  *     apply-version, u8 · session time, u64 · code of the kind, u8 · fields of the kind · time of day, u64
  *
  * The proposing leader fills in the session time (`stampCommand`). It makes the second form of a command that may write to the journal
- * (`withWallTime`). A replica that meets an apply-version or a kind that it does not know stops, since guessing would make it differ from
+ * (`withWallTime`). Its apply-version says whether the leader was certain of the time. A replica that meets an apply-version or a kind that it does not know stops, since guessing would make it differ from
  * the others. The leader therefore checks each command first (`isApplicable`).
  */
 const APPLY_VERSION = 4;
 const WITH_WALL_TIME = 5;
+const WITH_UNCERTAIN_TIME = 6;
 const WALL_TIME_BYTES = 8;
 const TIME_OFFSET = 1;
 const CODE_OFFSET = 9;
@@ -29,6 +30,7 @@ export interface Entry {
   readonly sessionTime: number;
   /** Milliseconds since the Unix epoch. */
   readonly wallTime: number | undefined;
+  readonly isTimeUncertain: boolean;
   readonly kind: CommandKind<DataCommand>;
   readonly command: DataCommand;
 }
@@ -47,14 +49,21 @@ export function stampCommand(command: Uint8Array, sessionTime: number): void {
   writeU64(command, TIME_OFFSET, sessionTime);
 }
 
-/** A copy of an encoded command with the time of day, in whole milliseconds since the Unix epoch. Only for groups of level 4 or higher. */
-export function withWallTime(command: Uint8Array, wallTime: number): Uint8Array {
-  const end = command.length - (command[0] === WITH_WALL_TIME ? WALL_TIME_BYTES : 0);
+/**
+ * A copy of an encoded command with the time of day, in whole milliseconds since the Unix epoch. Only for groups of level 4 or higher, and
+ * an uncertain time only from level 5 on.
+ */
+export function withWallTime(command: Uint8Array, wallTime: number, isCertain = true): Uint8Array {
+  const end = command.length - (hasWallTime(command) ? WALL_TIME_BYTES : 0);
   const timed = allocateBytes(end + WALL_TIME_BYTES);
   timed.set(command);
-  timed[0] = WITH_WALL_TIME;
+  timed[0] = isCertain ? WITH_WALL_TIME : WITH_UNCERTAIN_TIME;
   writeU64(timed, end, wallTime);
   return timed;
+}
+
+function hasWallTime(data: Uint8Array): boolean {
+  return data[0] === WITH_WALL_TIME || data[0] === WITH_UNCERTAIN_TIME;
 }
 
 /** Whether an encoded command is of a kind that reads ranges. */
@@ -64,7 +73,7 @@ export function readsRanges(data: Uint8Array): boolean {
 
 /** Throws {@link MalformedError}. */
 export function decodeCommand(data: Uint8Array): Entry {
-  const isTimed = data[0] === WITH_WALL_TIME && data.length > WALL_TIME_BYTES;
+  const isTimed = hasWallTime(data) && data.length > WALL_TIME_BYTES;
   const end = data.length - (isTimed ? WALL_TIME_BYTES : 0);
   const reader = new ByteReader(data, 0, end);
   const version = reader.u8();
@@ -76,7 +85,7 @@ export function decodeCommand(data: Uint8Array): Entry {
   const command = kind.read(reader);
   reader.end();
   const wallTime = isTimed ? new ByteReader(data, end).u64() : undefined;
-  return { sessionTime, wallTime, kind, command };
+  return { sessionTime, wallTime, isTimeUncertain: version === WITH_UNCERTAIN_TIME, kind, command };
 }
 
 /** Whether a command that is applicable is proposed although disks are full (L4). */
@@ -95,8 +104,9 @@ export function isApplicable(data: Uint8Array, level: FeatureLevel): boolean {
 /** The decoded command if it {@link isApplicable}. Its bytes are views. */
 export function applicable(data: Uint8Array, level: FeatureLevel): DataCommand | undefined {
   try {
-    const { wallTime, kind, command } = decodeCommand(data);
+    const { wallTime, isTimeUncertain, kind, command } = decodeCommand(data);
     if (wallTime !== undefined && !supports(level, 'streams')) return undefined;
+    if (isTimeUncertain && !supports(level, 'wrong-clocks')) return undefined;
     return level >= kind.level && (kind.isApplicable?.(command, level) ?? true)
       ? command
       : undefined;

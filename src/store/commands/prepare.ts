@@ -128,7 +128,7 @@ export const prepare: CommandKind<PrepareCommand> = {
       const isBudgeted = !isLost && supports(group.level, 'work-budget');
       if (isBudgeted && !evaluateTogether(fresh, group)) return refused(group, 'too-heavy');
       const votes = isLost ? fresh.map(() => REFUSED) : ballot(fresh, command, group, state);
-      if (command.after) group.journal.raiseStamp(command.after);
+      if (command.after) group.journal.clock.raise(command.after);
       record(attempt, fresh, votes, group, writes);
     }
     const votes = known().map((vote) => vote ?? FORGOTTEN);

@@ -80,7 +80,7 @@ export const receivePart: CommandKind<ReceivePartCommand> = {
       Object.assign(shard, noContents());
       beginPurge(shard);
     } else if (end) complete(shard, end, isChecked);
-    if (end?.backups) group.journal.raiseStamp(end.backups.stamp);
+    if (end?.backups) group.journal.clock.raise(end.backups.stamp);
     if (end) group.expiry.review(shard);
     return done(group, writes);
   },

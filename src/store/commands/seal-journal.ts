@@ -1,5 +1,5 @@
 import { readList } from '../../item/index.ts';
-import { levelFor } from '../../levels/index.ts';
+import { levelFor, supports } from '../../levels/index.ts';
 import type { SegmentId } from '../journal/segment.ts';
 import { archiveOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
 import type { CommandKind } from './command-kind.ts';
@@ -13,6 +13,8 @@ export interface SealJournalCommand {
   readonly kind: 'seal-journal';
   readonly stamp: number;
   readonly archived: readonly ArchivedPosition[];
+  /** From level 5 on: a stamp that lies in the future goes back first. Only an archive that has sealed nothing may ask for it (P13). */
+  readonly rewinds?: true | undefined;
 }
 
 export interface ArchivedPosition {
@@ -20,18 +22,21 @@ export interface ArchivedPosition {
   readonly position: number;
 }
 
+const REWINDS = 1;
+
 export const sealJournal: CommandKind<SealJournalCommand> = {
   kind: 'seal-journal',
   code: 42,
   level: levelFor('backups'),
   usesReserve: () => true,
 
-  write(writer, { stamp, archived }) {
+  write(writer, { stamp, archived, rewinds }) {
     writer.varint(stamp).varint(archived.length);
     for (const { segment, position } of archived) {
       writeSegmentId(writer, segment);
       writer.varint(position);
     }
+    if (rewinds) writer.u8(REWINDS);
   },
 
   read: (reader) => ({
@@ -41,12 +46,16 @@ export const sealJournal: CommandKind<SealJournalCommand> = {
       segment: readSegmentId(reader),
       position: reader.varint(),
     })),
+    ...(reader.skip(REWINDS) && { rewinds: true }),
   }),
 
-  isApplicable: ({ archived }) => archived.every(({ segment }) => archiveOf(segment) !== undefined),
+  isApplicable: ({ archived, rewinds }, level) =>
+    (!rewinds || supports(level, 'wrong-clocks')) &&
+    archived.every(({ segment }) => archiveOf(segment) !== undefined),
 
-  apply({ stamp, archived }, group) {
-    group.journal.raiseStamp(stamp);
+  apply({ stamp, archived, rewinds }, group) {
+    if (rewinds) group.journal.clock.rewind();
+    group.journal.clock.raise(stamp);
     for (const { segment, position } of archived) group.journal.noteArchived(segment, position);
     return done(group);
   },

@@ -112,7 +112,7 @@ export const write: CommandKind<WriteCommand> = {
     const change = new ItemChange(command.key, place, shard, state);
     const outcome = change.evaluate(command.operation, group);
     const writes: Write[] = [];
-    if (command.after) group.journal.raiseStamp(command.after);
+    if (command.after) group.journal.clock.raise(command.after);
     const stamp = change.install(group, writes);
     const applied = done(group, writes, outcome, stamp);
     sessions.remember(command, place, applied.result);

@@ -3,6 +3,7 @@ import type { Reader, Write } from '../../engine/index.ts';
 import { invariant } from '../../invariant/index.ts';
 import { BLOCK_BYTES } from '../block-stream.ts';
 import { JOURNAL_KEY, journalBlockKey, SEGMENT_RANGE, segmentKey } from '../keys.ts';
+import { GroupClock } from './group-clock.ts';
 import { type Change, roomFor, writeRecord } from './record.ts';
 import {
   archiveOf,
@@ -35,7 +36,7 @@ export interface Trim {
 
 export type JournalView = Pick<
   Journal,
-  'isEmpty' | 'bytes' | 'stamp' | 'trimmedTime' | 'segments' | 'get'
+  'isEmpty' | 'bytes' | 'time' | 'stamp' | 'trimmedTime' | 'segments' | 'get'
 >;
 
 /**
@@ -44,8 +45,7 @@ export type JournalView = Pick<
  * memory, and is written to the engine with each flush.
  */
 export class Journal {
-  /** The time of day in the newest entry that had one, in milliseconds since the Unix epoch. 0: none had. */
-  time = 0;
+  readonly clock: GroupClock;
   readonly #blockBytes: number;
   /** By the ids of their shards. */
   readonly #segments = new Map<number, Segment[]>();
@@ -56,9 +56,10 @@ export class Journal {
   #tailBytes = 0;
   #positions = 0;
   #trimmedTime = 0;
-  #stamp = 0;
 
-  constructor(blockBytes = BLOCK_BYTES) {
+  /** See {@link GroupClock} for `distrusts`. */
+  constructor(blockBytes = BLOCK_BYTES, distrusts = () => true) {
+    this.clock = new GroupClock(distrusts);
     this.#blockBytes = blockBytes;
   }
 
@@ -72,21 +73,12 @@ export class Journal {
     return this.#bytes;
   }
 
-  /**
-   * The group's hybrid clock, in microseconds since the Unix epoch. No change of an archived table has a higher stamp, and every later
-   * write or prepare gets a higher one (P5). 0: the group never had such a table.
-   */
+  get time(): number {
+    return this.clock.time;
+  }
+
   get stamp(): number {
-    return this.#stamp;
-  }
-
-  nextStamp(): number {
-    this.#stamp = Math.max(this.#stamp + 1, 1000 * this.time);
-    return this.#stamp;
-  }
-
-  raiseStamp(least: number): void {
-    this.#stamp = Math.max(this.#stamp, least);
+    return this.clock.stamp;
   }
 
   /** The time of the newest record of a stream that was ever trimmed. 0: none was. */
@@ -102,7 +94,8 @@ export class Journal {
       this.#bytes,
       this.#tailBytes,
       this.#positions,
-      this.#stamp,
+      this.stamp,
+      ...this.clock.doubts,
     ];
   }
 
@@ -119,10 +112,11 @@ export class Journal {
   append(stream: number, shard: number, epoch: number, change: Change, writes: Write[]): void {
     const segment =
       this.#find(stream, shard, epoch) ?? this.#hold(newSegment({ stream, shard, epoch }));
-    const time = Math.max(this.time, segment.lastTime);
+    const time = this.clock.timeAfter(segment.lastTime);
     const room = roomFor(change);
     const isFull = (segment.tail?.length ?? 0) + room > this.#blockBytes;
-    if (isFull || time - segment.tailTime > BLOCK_SPAN_MS) this.#pack(segment, writes);
+    if (isFull || time < segment.lastTime || time - segment.tailTime > BLOCK_SPAN_MS)
+      this.#pack(segment, writes);
     if (!segment.tail) {
       segment.tail = new ByteWriter(isFull ? Math.max(room, this.#blockBytes) : room);
       segment.tailTime = time;
@@ -196,9 +190,9 @@ export class Journal {
     [this.#bytes, this.#tailBytes, this.#positions] = [0, 0, 0];
     const value = state.get(JOURNAL_KEY);
     const times = value && new ByteReader(value);
-    this.time = times?.u64() ?? 0;
+    const time = times?.u64() ?? 0;
     this.#trimmedTime = times?.u64() ?? 0;
-    this.#stamp = times?.remaining ? times.u64() : 0;
+    this.clock.read(time, times);
     const cursor = state.range(SEGMENT_RANGE);
     for (let pair = cursor.next(); pair; pair = cursor.next())
       this.#hold(decodeSegment(pair.value));
@@ -215,8 +209,8 @@ export class Journal {
       if (old && equalBytes(old, value)) this.#changed.delete(segment);
       else writes.push({ key, value });
     }
-    if (this.time === 0 && this.#stamp === 0) return writes;
-    const value = new ByteWriter(24).u64(this.time).u64(this.#trimmedTime).u64(this.#stamp).take();
+    if (this.time === 0 && this.stamp === 0) return writes;
+    const value = this.clock.write(new ByteWriter(40).u64(this.time).u64(this.#trimmedTime)).take();
     return [...writes, { key: JOURNAL_KEY, value }];
   }
 

@@ -10,7 +10,7 @@ import { ByteReader, type ByteWriter } from '../../bytes/index.ts';
 export interface JournalRecord {
   /** Counts the records of a segment, from 1 on. */
   readonly position: number;
-  /** Milliseconds since the Unix epoch. It never falls within a segment. */
+  /** Milliseconds since the Unix epoch. Within a segment, it falls only after a clock was wrong by more than a minute. */
   readonly time: number;
   /** The shard's sequence number of the change (S5). In the segments of an archive, it is the stamp. */
   readonly version: number;

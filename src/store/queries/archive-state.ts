@@ -15,8 +15,9 @@ export interface ArchiveStateRequest {
 
 export interface ArchiveState {
   readonly kind: 'archive-state';
-  /** See `Journal.stamp`. */
+  /** See `GroupClock`. Only groups of level 5 have misdated stamps, so that older builds are never sent one. */
   readonly stamp: number;
+  readonly misdated: number;
   /** The archived shards that the group serves. */
   readonly shards: readonly ResolvedShard[];
   readonly segments: readonly ArchiveSegment[];
@@ -31,13 +32,15 @@ export interface ResolvedShard extends ShardEpoch {
 export type ArchiveSegment = SegmentId & Readonly<Pick<Segment, 'trimmed' | 'archived' | 'last'>>;
 
 const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
-  const { stamp } = journal;
+  const { stamp, misdated } = journal.clock;
   // A transaction commits with a stamp that is at least that of each of its votes.
   const belowLocks = new Map<Shard | undefined, number>();
   for (const { place, vote, lock } of ledger.locks()) {
     if (!lock.effect) continue;
     const shard = shards.at(place);
-    const below = Math.max(0, (vote.mark?.stamp ?? 0) - 1);
+    const voted = vote.mark?.stamp ?? 0;
+    // A vote from before a rewind says nothing about the stamp of its commit.
+    const below = voted > stamp ? 0 : Math.max(0, voted - 1);
     belowLocks.set(shard, Math.min(below, belowLocks.get(shard) ?? stamp));
   }
   const served: ResolvedShard[] = [];
@@ -61,7 +64,7 @@ const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
       archived,
       last,
     }));
-  return { kind: 'archive-state', stamp, shards: served, segments };
+  return { kind: 'archive-state', stamp, misdated, shards: served, segments };
 };
 
 export const archiveState: QueryKind<ArchiveStateRequest, ArchiveState> = {
@@ -77,7 +80,7 @@ export const archiveState: QueryKind<ArchiveStateRequest, ArchiveState> = {
   reply: {
     kind: 'archive-state',
     code: 30,
-    write(writer, { stamp, shards, segments }) {
+    write(writer, { stamp, misdated, shards, segments }) {
       writer.varint(stamp).varint(shards.length);
       for (const shard of shards) {
         writeShardEpoch(writer, shard);
@@ -88,6 +91,7 @@ export const archiveState: QueryKind<ArchiveStateRequest, ArchiveState> = {
         writeSegmentId(writer, segment);
         writer.varint(segment.trimmed).varint(segment.archived).varint(segment.last);
       }
+      if (misdated > 0) writer.varint(misdated);
     },
     read: (reader) => ({
       kind: 'archive-state',
@@ -103,6 +107,7 @@ export const archiveState: QueryKind<ArchiveStateRequest, ArchiveState> = {
         archived: reader.varint(),
         last: reader.varint(),
       })),
+      misdated: reader.remaining > 0 ? reader.varint() : 0,
     }),
   },
 };

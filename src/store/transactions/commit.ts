@@ -38,5 +38,5 @@ export function newMark(shard: Shard, { journal, shards }: GroupState): Mark | u
   voidOpenCuts(shard);
   shards.touch(shard.id);
   const cuts = shard.cuts.filter(({ state }) => state === 'taken').map(({ id }) => id);
-  return { stamp: shard.settings.archive ? journal.nextStamp() : 0, cuts };
+  return { stamp: shard.settings.archive ? journal.clock.nextStamp() : 0, cuts };
 }
