@@ -24,10 +24,12 @@ interface Cursor {
 /** A batch ends with the record at which it has reached one of these. */
 const BATCH_RECORDS = 2_000;
 const BATCH_BYTES = 512 * 1024;
+/** The runs of a restore share so much memory. Up to twelve keep whole files in it, and more read each file several times. */
+const RUNS_BYTES = 32 * 1024 * 1024;
 
 export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
 
-/** Merges sorted sources in batches. A record that several of them have comes once. Each source has one file in memory. */
+/** Merges sorted sources in batches. A record that several of them have comes once. */
 export async function* merged(
   sources: readonly Source[],
 ): AsyncGenerator<readonly KeyVersion[], void> {
@@ -97,13 +99,14 @@ export async function* itemsFrom(
       (hashEnd === '' || hashEnd > range.hashStart) &&
       (range.hashEnd === '' || hashStart < range.hashEnd),
   );
-  const sources = [parts, ...runs.map((run) => [run])].map((lists) =>
+  const sources = [
     readRun(
       folder,
-      lists.map(({ files }) => files),
+      parts.map(({ files }) => files),
       range,
     ),
-  );
+    ...runs.map(({ files }) => readRun(folder, [files], range, RUNS_BYTES / runs.length)),
+  ];
   let newest: KeyVersion | undefined;
   for await (const batch of merged(sources)) {
     const items: KeyVersion[] = [];

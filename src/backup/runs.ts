@@ -38,6 +38,10 @@ const HASH_BYTES = 8;
 const INLINE_FILES_MAX = 1;
 /** A file is compressed in pieces of this size as it fills. All at once, it would take a processor from clients for a tenth of a second. */
 const PIECE_BYTES = 120 * 1024;
+/** So many records of a share are decoded at a time, since a small one takes several times its size as an object. */
+const DECODED_RECORDS = 32;
+/** The numbers of a record have no more bytes than this. */
+const NUMBERS_BYTES = 24;
 
 export function withoutTable(storageKey: Uint8Array): Uint8Array {
   return storageKey.subarray(TABLE_ID_BYTES);
@@ -56,6 +60,19 @@ export function hashOf({ key }: Pick<KeyVersion, 'key'>): string {
 
 export function compareVersions(a: KeyVersion, b: KeyVersion): number {
   return compareBytes(a.key, b.key) || a.stamp - b.stamp;
+}
+
+function writeRecord(writer: ByteWriter, { key, stamp, size, json }: KeyVersion): void {
+  writer.bytes(key).varint(stamp).varint(size).bytes(json);
+}
+
+function readRecord(reader: ByteReader): KeyVersion {
+  return {
+    key: reader.bytes(),
+    stamp: reader.varint(),
+    size: reader.varint(),
+    json: reader.bytes(),
+  };
 }
 
 /** Writes records in their order to data files. One file is uploaded while the next one is filled. */
@@ -90,14 +107,14 @@ export class RunWriter {
   async add(records: readonly KeyVersion[]): Promise<void> {
     const { totals } = this;
     for (const record of records) {
-      const { key, stamp, size, json } = record;
+      const { stamp, size } = record;
       invariant(
         !this.#last || compareVersions(this.#last, record) < 0,
         'the records of a run are out of order',
       );
       if (this.#records++ === 0) this.#firstHash = hashOf(record);
       this.#last = record;
-      this.#writer.bytes(key).varint(stamp).varint(size).bytes(json);
+      writeRecord(this.#writer, record);
       totals.records++;
       totals.size += size;
       totals.firstStamp = Math.min(totals.firstStamp, stamp);
@@ -162,12 +179,7 @@ export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyV
   const records: KeyVersion[] = [];
   try {
     for (let last: KeyVersion | undefined; reader.remaining > 0; ) {
-      const record = {
-        key: reader.bytes(),
-        stamp: reader.varint(),
-        size: reader.varint(),
-        json: reader.bytes(),
-      };
+      const record = readRecord(reader);
       if (last && compareVersions(last, record) >= 0)
         throw new MalformedError('they are out of order');
       records.push(record);
@@ -189,20 +201,76 @@ export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyV
   return records;
 }
 
-/** The records in a range of hashes, one file at a time. The lists must follow each other in the order of their keys. */
+/**
+ * The records in a range of hashes, one file at a time. The lists must follow each other in the order of their keys. With `shareBytes`, it
+ * keeps only so much of a file, but at least one record, and reads the file again for the rest.
+ */
 export async function* readRun(
   folder: Folder,
   lists: readonly FileList[],
-  { hashStart, hashEnd }: HashRange,
+  range: HashRange,
+  shareBytes?: number,
 ): AsyncGenerator<readonly KeyVersion[], void> {
-  const isBeforeEnd = (hash: string) => hashEnd === '' || hash < hashEnd;
   for (const list of lists) {
     for (const file of await filesOf(folder, list)) {
-      if (file.lastHash < hashStart || !isBeforeEnd(file.firstHash)) continue;
-      const records = await readDataFile(folder, file);
-      const from = firstNotBelow(records, (record) => hashOf(record) < hashStart);
-      const to = firstNotBelow(records, (record) => isBeforeEnd(hashOf(record)));
-      if (from < to) yield records.slice(from, to);
+      if (file.lastHash < range.hashStart || !isBeforeEnd(file.firstHash, range)) continue;
+      if (shareBytes === undefined) {
+        const records = await recordsIn(folder, file, range);
+        if (records.length > 0) yield records;
+        continue;
+      }
+      for (let from: number | undefined = 0; from !== undefined; ) {
+        const { bytes, next }: Share = await readShare(folder, file, range, from, shareBytes);
+        from = next;
+        yield* decoded(bytes);
+      }
     }
+  }
+}
+
+function isBeforeEnd(hash: string, { hashEnd }: HashRange): boolean {
+  return hashEnd === '' || hash < hashEnd;
+}
+
+async function recordsIn(folder: Folder, file: DataFile, range: HashRange): Promise<KeyVersion[]> {
+  const records = await readDataFile(folder, file);
+  return records.slice(
+    firstNotBelow(records, (record) => hashOf(record) < range.hashStart),
+    firstNotBelow(records, (record) => isBeforeEnd(hashOf(record), range)),
+  );
+}
+
+/** A copy of some records, which does not keep their file in memory, and the position of the next one unless they are the last. */
+interface Share {
+  readonly bytes: Uint8Array;
+  readonly next: number | undefined;
+}
+
+async function readShare(
+  folder: Folder,
+  file: DataFile,
+  range: HashRange,
+  from: number,
+  bytesMax: number,
+): Promise<Share> {
+  const records = await recordsIn(folder, file, range);
+  let [to, bytes] = [from, 0];
+  for (const { key, json } of records.slice(from)) {
+    const more = key.length + json.length + NUMBERS_BYTES;
+    if (to > from && bytes + more > bytesMax) break;
+    bytes += more;
+    to++;
+  }
+  const writer = new ByteWriter(bytes);
+  for (const record of records.slice(from, to)) writeRecord(writer, record);
+  return { bytes: writer.view(), next: to < records.length ? to : undefined };
+}
+
+function* decoded(bytes: Uint8Array): Generator<readonly KeyVersion[], void> {
+  for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
+    const records: KeyVersion[] = [];
+    while (reader.remaining > 0 && records.length < DECODED_RECORDS)
+      records.push(readRecord(reader));
+    yield records;
   }
 }

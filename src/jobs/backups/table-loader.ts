@@ -10,7 +10,7 @@ import type { LocalNode } from '../local-node.ts';
 import { isConfigured } from '../shard-steps.ts';
 import { servedHere, shardsServedHere } from './served-shard.ts';
 
-/** A node loads so many shards at a time. Each has one file of the base and of each run in memory. */
+/** A node loads so many shards at a time. Each has one file of the base in memory, and a bounded part of the runs. */
 const SHARDS_MAX = 2;
 /** One entry of the log has so many items or bytes. Applying it takes some milliseconds. */
 const BATCH_ITEMS = 400;
