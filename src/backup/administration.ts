@@ -6,6 +6,7 @@ import { deleteArchive } from './catalogue.ts';
 import type { PlanRequest, RestorePlan } from './cluster-restore.ts';
 import { ClusterRestore } from './cluster-restore.ts';
 import { DamagedError } from './folder.ts';
+import type { Manifest } from './format.ts';
 import { archiveFolder } from './format.ts';
 import type { ClusterSource } from './restore-source.ts';
 import { offeredWindows } from './snapshots.ts';
@@ -30,7 +31,7 @@ export type BackupRequest =
     };
 
 export interface BackupAnswers {
-  readonly create: { readonly id: string; readonly time: number };
+  readonly create: Pick<Manifest, 'id' | 'time' | 'leftOut'>;
   readonly delete: { readonly deleted: 'backup' | 'archive' | 'export' };
   readonly schedule: object;
   readonly plan: RestorePlan;
@@ -48,6 +49,7 @@ export interface BackupListing {
     readonly isScheduled: boolean;
     readonly isOwn: boolean;
     readonly tables: readonly string[];
+    readonly leftOut?: Manifest['leftOut'];
     readonly items: number;
     readonly bytes: number;
   }[];
@@ -98,16 +100,19 @@ export class BackupAdministration {
     const map = await this.#backups.map();
     const found = await catalogue.backups();
     const damaged = found.damaged.map(({ message }) => message);
-    const backups = found.manifests.map(({ id, name, time, isScheduled, clusterId, tables }) => ({
-      id,
-      name,
-      time,
-      isScheduled,
-      isOwn: clusterId === map.clusterId,
-      tables: tables.map((table) => table.name),
-      items: tables.reduce((sum, { items }) => sum + items, 0),
-      bytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
-    }));
+    const backups = found.manifests.map(
+      ({ id, name, time, isScheduled, clusterId, tables, leftOut }) => ({
+        id,
+        name,
+        time,
+        isScheduled,
+        isOwn: clusterId === map.clusterId,
+        tables: tables.map((table) => table.name),
+        leftOut,
+        items: tables.reduce((sum, { items }) => sum + items, 0),
+        bytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
+      }),
+    );
     const archives: BackupListing['archives'][number][] = [];
     for (const id of await catalogue.archives()) {
       const head = await catalogue.newestHead(id).catch((error: unknown) => {
@@ -169,8 +174,8 @@ export class BackupAdministration {
           throw new BackupRefusal('no-table', `there is no table ${one}`);
         return table;
       });
-    const { id, cutAt: time = 0 } = await this.#backups.create(name, tables);
-    return { id, time };
+    const { id, cutAt: time = 0, leftOut } = await this.#backups.create(name, tables);
+    return { id, time, leftOut };
   }
 
   async #delete(id: string): Promise<BackupAnswers['delete']['deleted']> {

@@ -16,6 +16,7 @@ import {
   THRESHOLDS,
   transfersOf,
 } from '../controller/index.ts';
+import { supports } from '../levels/index.ts';
 import type { BackupStore } from '../ports/index.ts';
 import { StoreError, wait } from '../ports/index.ts';
 import type { ClusterClient } from '../router/index.ts';
@@ -165,24 +166,23 @@ export class Backups {
     return randomHex(this.client.random, 16);
   }
 
-  /** Resolves when the cut is taken. Without `tables`, the backup has all ACTIVE tables, and the keys of the cluster. */
+  /** Resolves when the cut is taken. Without `tables`, the backup has the keys of the cluster, and all ACTIVE tables that have no hole. */
   async create(
     name: string,
     tables: readonly Table[] | undefined,
     isScheduled = false,
-  ): Promise<BackupJob> {
+  ): Promise<BackupJob & Pick<BackupHeader, 'leftOut'>> {
     const { access } = this.catalogue;
     await this.#needLevel();
     const map = await this.map();
-    const chosen =
-      tables ??
-      map.tables.filter(({ status, indexOf }) => status === 'ACTIVE' && indexOf === undefined);
+    const { chosen, leftOut } = tables ? { chosen: tables, leftOut: undefined } : allTablesOf(map);
     const id = idOf(this.now(), access.random.uint32());
     const folder = new Folder(access, folderOf({ clusterId: map.clusterId, id }));
     const contents: BackupHeader = {
       tables: chosen.map(definitionOf),
       cluster: tables ? undefined : settingsOf(map),
       keyIds: keyIdsOf(map, chosen),
+      leftOut,
     };
     const job = { id, name, isScheduled, header: await folder.putDocument('header', contents) };
     const outcome = await takeCut(this.client, {
@@ -191,7 +191,7 @@ export class Backups {
       tables: chosen.map((table) => table.id),
       now: () => this.now(),
     });
-    if (outcome.kind === 'cut') return outcome.job;
+    if (outcome.kind === 'cut') return { ...outcome.job, leftOut };
     if (outcome.kind === 'refused') throw new BackupRefusal('table-in-use', outcome.reason);
     throw outcome.kind === 'no-table'
       ? new BackupRefusal('no-table', 'A table of the backup has been deleted')
@@ -363,6 +363,24 @@ export function isBeingRestored(map: ClusterMap, folder: string): boolean {
 export function restoredSpec({ spec }: TableDefinition, name: string): TableSpec {
   const { stream, timeToLive, policy, onDemandSince, ...kept } = spec;
   return { ...kept, name, tags: [], deletionProtection: false };
+}
+
+/** Below the level, a node could restore the backup without naming what it lacks. A hole then makes the controller refuse it. */
+function allTablesOf({ tables, level }: ClusterMap) {
+  const all = tables.filter(({ status, indexOf }) => status === 'ACTIVE' && indexOf === undefined);
+  const isLeftOut = ({ shards }: Table) =>
+    supports(level, 'partial-backups') && shards.some(({ state }) => state === 'lost');
+  const leftOut = all
+    .filter(isLeftOut)
+    .map(({ spec, uuid }) => ({
+      name: spec.name,
+      uuid,
+      reason: 'it had a hole that was not reopened',
+    }));
+  return {
+    chosen: all.filter((table) => !isLeftOut(table)),
+    leftOut: leftOut.length > 0 ? leftOut : undefined,
+  };
 }
 
 function unavailable(): BackupRefusal {

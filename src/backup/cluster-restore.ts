@@ -190,7 +190,7 @@ export class ClusterRestore {
       time: manifest.time,
       offered: tables,
       tables,
-      omitted: () => [],
+      omitted: () => manifest.leftOut ?? [],
       heldBack: [],
       settings: header.cluster,
       clusterId: manifest.clusterId,

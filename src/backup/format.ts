@@ -61,11 +61,19 @@ export interface ClusterSettings {
   readonly schedule?: BackupSchedule | undefined;
 }
 
+/** A table that a backup of the whole cluster lacks. */
+export interface LeftOutTable {
+  readonly name: string;
+  readonly uuid: string;
+  readonly reason: string;
+}
+
 /** Written before the cut of a backup. Only a backup of the whole cluster has `cluster`. */
 export interface BackupHeader {
   readonly tables: readonly TableDefinition[];
   readonly cluster?: ClusterSettings | undefined;
   readonly keyIds: readonly KeyIds[];
+  readonly leftOut?: readonly LeftOutTable[] | undefined;
 }
 
 /** The ids that identify a key in any cluster. */
@@ -92,6 +100,8 @@ export interface Manifest {
   readonly header: FileRef;
   /** In the order of the header. */
   readonly tables: readonly (Base & { readonly name: string; readonly uuid: string })[];
+  /** As in the header. Undefined: no table is left out. */
+  readonly leftOut?: readonly LeftOutTable[] | undefined;
 }
 
 export function folderOf({ clusterId, id }: Pick<Manifest, 'clusterId' | 'id'>): string {

@@ -62,6 +62,7 @@ export {
 export { MemoryStore } from './memory-store.ts';
 export { ALL_HASHES, itemsFrom, merged, ownerOfCopy, putBase } from './merge.ts';
 export type { ClusterSource } from './restore-source.ts';
+export { beyondRetention } from './retention.ts';
 export type { KeyVersion } from './runs.ts';
 export {
   compareVersions,

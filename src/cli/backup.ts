@@ -75,7 +75,7 @@ export async function createBackup({
   readonly tables?: readonly string[];
   readonly wait: boolean;
 }): Promise<void> {
-  const { id, time } = await askBackups(endpoint, { kind: 'create', name, tables });
+  const { id, time, leftOut } = await askBackups(endpoint, { kind: 'create', name, tables });
   if (wait) {
     const print = progressPrinter();
     const { failures } = await awaitProgress(endpoint, ({ backups }) => {
@@ -91,9 +91,12 @@ export async function createBackup({
   }
   console.log(
     json
-      ? JSON.stringify({ id, name, time, isComplete: wait })
-      : `backup ${id} as of ${isoTime(time)} is ${wait ? 'complete' : 'being copied'}`,
+      ? JSON.stringify({ id, name, time, isComplete: wait, leftOut })
+      : `backup ${id} as of ${isoTime(time)} is ${wait ? (leftOut ? 'copied' : 'complete') : 'being copied'}`,
   );
+  if (!leftOut) return;
+  for (const one of leftOut) console.error(`table ${one.name} is left out: ${one.reason}`);
+  fail(`the backup lacks ${counted(leftOut.length, 'table')}`);
 }
 
 export async function listBackups({ endpoint, json }: Asking): Promise<void> {
@@ -108,11 +111,11 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
   const windowsText = (windows: readonly (readonly [number, number])[]) =>
     windows.map(([from, until]) => `${timeText(from)} to ${timeText(until)}`).join(', ') ||
     'not yet';
-  const backupRows = backups.map(({ id, name, time, tables, items, bytes, isOwn }) => [
+  const backupRows = backups.map(({ id, name, time, tables, leftOut, items, bytes, isOwn }) => [
     id,
     name,
     isoTime(time),
-    `${tables.length}`,
+    `${tables.length}${leftOut ? `, without ${leftOut.map((one) => one.name).join(', ')}` : ''}`,
     `${items}`,
     sizeText(bytes),
     own(isOwn),

@@ -74,6 +74,10 @@ export const FEATURES = {
 
   'wrong-clocks': [5, 'streams, archives and the schedule of backups recover from a wrong clock'],
   'store-claims': [5, 'a cluster notices another backup store, and copies of its data directories'],
+  'partial-backups': [
+    5,
+    'a backup of the cluster leaves out a table that has a hole, and names it',
+  ],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

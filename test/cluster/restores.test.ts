@@ -3,7 +3,7 @@ import type { BackupRequest, RestorePlan } from '../../src/backup/index.ts';
 import { Folder, headsFolder } from '../../src/backup/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import { BackupWorld, ON } from '../support/backups.ts';
-import { mapOf } from '../support/nodes.ts';
+import { forget, mapOf } from '../support/nodes.ts';
 import { arn, callerWith, EVERYTHING, policy } from '../support/policies.ts';
 import { tableNamed } from '../support/streams.ts';
 
@@ -226,4 +226,40 @@ describe('flotilla restore', () => {
     expect(await answersTo('guest')).toEqual(denied);
     expect(await answersTo('owner')).not.toContain('AccessDeniedException');
   });
+});
+
+it('[P14] a table with a hole is left out by name, and its last backup outlasts the retention', async () => {
+  const one = await BackupWorld.start(33, { nodes: 5 });
+  const { world } = one;
+  const manifests = async () => (await world.settle(one.catalogue.backups())).manifests;
+  await one.create('holed', 5);
+  const schedule = { everyMs: 30_000, keep: 1 };
+  await world.settle(one.administration.run({ kind: 'schedule', schedule }));
+  await world.run(3_000);
+  const [whole] = await manifests();
+  const lost = tableNamed(world, 'holed')
+    .shards.map(({ group }) => mapOf(world).groups.find(({ id }) => id === group)?.replicas ?? [])
+    .map((replicas) => replicas.map(({ node }) => node))
+    .find((nodes) => !nodes.includes('n1'));
+  for (const name of lost ?? []) world.takeAway(name);
+  await world.run(12_000);
+  expect(await forget(world, 'n1', lost ?? [], true, true)).toMatchObject({ kind: 'done' });
+  await world.run(10_000);
+  await one.create('intact', 2);
+  await world.run(65_000);
+
+  const [kept, partial, ...more] = await manifests();
+  expect([kept, more]).toEqual([whole, []]);
+  expect(partial).toMatchObject({ tables: [{ name: 'intact' }], leftOut: [{ name: 'holed' }] });
+  expect(await planOf(one, { backup: 'scheduled', suffix: '-old' })).toMatchObject({
+    tables: ['intact'],
+    omissions: [expect.stringMatching(`^table holed is left out: .*${whole?.id} --tables holed$`)],
+  });
+  expect(await world.settle(one.administration.run({ kind: 'create', name: 'all' }))).toMatchObject(
+    {
+      leftOut: [{ name: 'holed' }],
+    },
+  );
+  const named = one.administration.run({ kind: 'create', name: 'one', tables: ['holed'] });
+  expect(await world.settle(named.catch(String))).toContain('has a hole');
 });

@@ -1,5 +1,6 @@
 import {
   backupsFolder,
+  beyondRetention,
   CANCELLED,
   CATALOGUE,
   DamagedError,
@@ -85,7 +86,7 @@ export class BackupReconciler {
     const turns = new Turns(UPLOADS_MAX);
     try {
       const listed = new Set(await folder.sortedNames());
-      await catalogue.header(backup);
+      const { leftOut } = await catalogue.header(backup);
       const tables = await Promise.all(
         copiesOfCut(map, cut).map(async ({ table: { spec, uuid }, copy }) => ({
           name: spec.name,
@@ -96,7 +97,9 @@ export class BackupReconciler {
       // The backup may have been cancelled, or completed by another leader and deleted since.
       if (!(await this.#context.client.refreshMap())?.backups?.jobs.some((job) => job.cut === cut))
         return;
-      await catalogue.add({ ...backup, tables });
+      await catalogue.add({ ...backup, tables, leftOut });
+      for (const table of leftOut ?? [])
+        this.#context.warn(`the backup ${id} leaves out table ${table.name}: ${table.reason}`);
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
       const reason = `${error.message}${error.isMissing ? ': do all nodes have the same backup store?' : ''}`;
@@ -136,7 +139,7 @@ export class BackupReconciler {
     const own = manifests.filter(
       ({ isScheduled, clusterId }) => isScheduled && clusterId === map.clusterId,
     );
-    const old = own.slice(0, -keep);
+    const old = beyondRetention(own, keep);
     const unused = old.filter((manifest) => !isBeingRestored(map, folderOf(manifest)));
     for (const { id } of unused) await (await backups.delete(id)).files;
     if (unused.length === old.length) this.#retained = retained;
