@@ -1,22 +1,27 @@
 import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { checkAccess, masterKeyFileOf } from '../fixtures/access.ts';
+import { Era } from '../fixtures/era.ts';
 import { ENDS, itemsOf, type Kept, levelOf, shardsOf, unpack } from '../fixtures/kept.ts';
 import { checkLedger, locksOf, makeTransfers } from '../fixtures/ledger.ts';
+import { checkOldVoyages, checkVoyages, storeArguments } from '../fixtures/voyages.ts';
 import type { Item } from '../fixtures/writer.ts';
-import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
+import { RELEASED } from '../support/released.ts';
+import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from './processes.ts';
 
 /** Data directories that released builds wrote (test/fixtures/make.ts), opened by this one. */
-const LEVELS = [1, 3];
+const LEVELS = Object.keys(RELEASED).map(Number);
+/** The time from the end of a fixture to the first start and to the second, in milliseconds. */
+const [SOON_MS, LATER_MS] = [10_000, 400 * 86_400_000];
 const MORE = 50;
 
 let cluster: ProcessCluster;
 afterEach(() => cluster.stop());
 
-async function start(): Promise<void> {
-  for (const node of cluster.nodes) cluster.startNode(node);
+async function start(era: Era): Promise<void> {
+  for (const node of cluster.nodes) cluster.startNode(node, undefined, era.program);
   await cluster.ready();
 }
 
@@ -56,27 +61,36 @@ test.each(LEVELS.flatMap((level) => ENDS.map((end) => [level, end] as const)))(
   async (level, end) => {
     cluster = await ProcessCluster.create();
     const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
-    const { nodes, items, shards, transfers, access } = unpack(
+    const { nodes, items, shards, transfers, access, endedAt, voyages } = unpack(
       level,
       end,
       dirname(first.directory),
     );
     expect(cluster.nodes.map(({ name }) => name)).toEqual(nodes);
-    await start();
+    const other = await ProcessCluster.create(1);
+    onTestFinished(() => other.stop());
+    const eraAfter = (ms: number) => new Era(PROGRAM, endedAt ? endedAt + ms : Date.now());
+    if (voyages) cluster.nodeArguments = storeArguments(first);
+    const soon = eraAfter(SOON_MS);
+    await start(soon);
     await expectAll(items);
     expect(await shardsOf(second)).toEqual(shards);
     if (transfers) {
       await until('no item is locked', async () => (await locksOf(cluster.nodes)) === 0);
       for (const node of cluster.nodes) await checkLedger(node, transfers);
     }
+    if (voyages) await checkVoyages({ era: soon, source: second, other }, voyages);
+    await other.stop();
 
     const now = await write(first, items);
     await expectAll(now);
     await until('the level has risen', async () => (await levelOf(first)) === NEWEST_LEVEL);
     if (transfers) await makeTransfers(second, transfers.inFlight);
     await stop();
-    await start();
+    const later = eraAfter(LATER_MS);
+    await start(later);
     await expectAll(now);
+    if (voyages) await checkOldVoyages({ era: later, source: first, other }, voyages);
     if (transfers) {
       const acknowledged = [...transfers.acknowledged, ...transfers.inFlight];
       await checkLedger(first, { acknowledged, inFlight: [] });
