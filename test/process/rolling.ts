@@ -15,6 +15,7 @@ export class SdkClients {
   /** By each client, now. */
   readonly #asked: (ClusterNode | undefined)[] = [];
   #isStopped = false;
+  #pause: Promise<unknown> | undefined;
 
   constructor(nodes: readonly ClusterNode[]) {
     this.#inService = new Set(nodes);
@@ -46,6 +47,16 @@ export class SdkClients {
     await until(`${count} more writes`, () => this.acknowledged.size >= wanted);
   }
 
+  /** Runs `action` while no client has a request in flight. */
+  async paused<T>(action: () => Promise<T>): Promise<T> {
+    const isIdle = () => this.#asked.every((node) => node === undefined);
+    const done = Promise.resolve()
+      .then(() => until('the clients are idle', isIdle))
+      .then(action);
+    this.#pause = done.catch(() => {});
+    return done;
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#loops);
@@ -54,6 +65,7 @@ export class SdkClients {
 
   async #run(client: number): Promise<void> {
     for (let i = 0; !this.#isStopped; i++) {
+      await this.#pause;
       const nodes = [...this.#inService];
       const node = nodes[(client + i) % nodes.length] as ClusterNode;
       const sdk = this.#sdks.get(node);
@@ -72,8 +84,8 @@ export class SdkClients {
       } catch (error) {
         this.errors.push(`${error}`);
       }
+      this.#asked[client] = undefined;
     }
-    this.#asked[client] = undefined;
   }
 }
 

@@ -4,15 +4,17 @@ import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { checkAccess, grantAccess, masterKeyFileOf } from '../fixtures/access.ts';
 import { itemsOf, levelOf } from '../fixtures/kept.ts';
 import { checkLedger, createLedger, makeTransfers } from '../fixtures/ledger.ts';
+import { storeArguments } from '../fixtures/voyages.ts';
 import { Writer } from '../fixtures/writer.ts';
 import { RELEASED, releasedTree } from '../support/released.ts';
 import { type ClusterNode, FlotillaProcess, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { replace, SdkClients, TABLE } from './rolling.ts';
+import { Witness } from './witness.ts';
 
-const LEVEL = 3;
+const LEVEL = 4;
 const TRANSFERS_OF_A_STEP = 5;
 
-test('[V1] [V2] [V4] a cluster of 0.1.0 is upgraded under load, goes back from --max-level 3 with all that was written, and is upgraded for good', async () => {
+test('[V1] [V2] [V4] [Y1] [P7] a cluster of 0.2.0 is upgraded under load, goes back from --max-level 4 and is upgraded for good, with all that was written in its tables, its stream and its archive', async () => {
   const old = [process.execPath, join(releasedTree(RELEASED[LEVEL]), 'dist/cli/main.js')];
   const present = [process.execPath, PROGRAM];
   const cluster = await ProcessCluster.create();
@@ -21,15 +23,20 @@ test('[V1] [V2] [V4] a cluster of 0.1.0 is upgraded under load, goes back from -
   const [first, second, third] = nodes as [ClusterNode, ClusterNode, ClusterNode];
   const levels = () => Promise.all(nodes.map(levelOf));
   await new FlotillaProcess(['keys', 'master', masterKeyFileOf(first)], old).finished;
-  const usual = ['--master-key', masterKeyFileOf(first)];
+  const usual = ['--master-key', masterKeyFileOf(first), ...storeArguments(first)];
   cluster.nodeArguments = usual;
   for (const node of nodes) cluster.startNode(node, undefined, old);
   await cluster.ready();
-  await until('the level is 3', async () => (await levels()).every((level) => level === LEVEL));
+  await until('the level is 4', async () => (await levels()).every((level) => level === LEVEL));
   await cluster.createTable(TABLE);
   await createLedger(first);
+  // The third node will require a key at times.
+  const witness = await Witness.start([first, second]);
+  onTestFinished(() => witness.stop());
   const clients = new SdkClients(nodes);
   onTestFinished(() => clients.stop());
+  await clients.goOn(200);
+  await witness.mark('before', clients);
 
   // After each step, nodes of both builds run transactions and deliver updates to indexes.
   const acknowledged = [0];
@@ -75,12 +82,16 @@ test('[V1] [V2] [V4] a cluster of 0.1.0 is upgraded under load, goes back from -
   // On the node that is killed, the old build also replays a log of the present one.
   await replaceAll(old, [], second);
   await checkAll(old);
+  await witness.mark('back', clients);
 
   await replaceAll(present, []);
   await until('the level rises', async () => (await levels()).every((one) => one === NEWEST_LEVEL));
   await checkAll(present);
+  await witness.mark('after', clients);
+  await clients.goOn(100);
   await clients.stop();
   expect(clients.errors).toEqual([]);
+  await Promise.all([witness.checkStream(clients), witness.checkRestores()]);
 
   await cluster.process(first).end('SIGTERM');
   const refused = await cluster.startNode(first, undefined, old).finished;
