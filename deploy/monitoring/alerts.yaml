@@ -91,6 +91,14 @@ groups:
           summary: A backup or a restore was given up, or an archive has lost changes.
           description: flotilla status and the log name it. Check the store with flotilla backup verify.
 
+      - alert: FlotillaBackupDamaged
+        expr: max by (job) (flotilla_backups_damaged) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A complete backup has a missing or altered file.
+          description: flotilla doctor names it. Take another backup, and delete the damaged one.
+
       - alert: FlotillaArchiveBehind
         expr: max by (job, table) (flotilla_archive_lag_seconds) > 60
         for: 2m

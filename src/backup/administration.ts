@@ -1,14 +1,22 @@
 import type { BackupProgress, BackupSchedule, TableId } from '../controller/index.ts';
-import { backupProgressOf, backupsOf, lookupOf, transfersOf } from '../controller/index.ts';
+import {
+  backupProgressOf,
+  backupsOf,
+  lookupOf,
+  storeIdOf,
+  transfersOf,
+} from '../controller/index.ts';
 import type { Backups } from './backups.ts';
 import { BackupRefusal, CANCELLED, isBeingRestored } from './backups.ts';
+import type { NamedHead } from './catalogue.ts';
 import { deleteArchive } from './catalogue.ts';
 import type { PlanRequest, RestorePlan } from './cluster-restore.ts';
 import { ClusterRestore } from './cluster-restore.ts';
 import { DamagedError } from './folder.ts';
-import type { Manifest } from './format.ts';
+import type { EndedArchive, Manifest } from './format.ts';
 import { archiveFolder } from './format.ts';
 import type { ClusterSource } from './restore-source.ts';
+import { endsOf } from './restore-source.ts';
 import { offeredWindows } from './snapshots.ts';
 
 /** The requests of `flotilla backup` and `flotilla restore`. */
@@ -56,6 +64,10 @@ export interface BackupListing {
   readonly archives: readonly {
     readonly id: string;
     readonly isOwn: boolean;
+    /** The archive that this one branches off. */
+    readonly follows?: string | undefined;
+    /** Set if a later archive says why this one was left. From `ambiguousFrom` on, its times are not listed. */
+    readonly left?: Omit<EndedArchive, 'archive'> | undefined;
     readonly tables: readonly {
       readonly name: string;
       readonly isDeleted: boolean;
@@ -106,27 +118,39 @@ export class BackupAdministration {
         name,
         time,
         isScheduled,
-        isOwn: clusterId === map.clusterId,
+        isOwn: clusterId === storeIdOf(map),
         tables: tables.map((table) => table.name),
         leftOut,
         items: tables.reduce((sum, { items }) => sum + items, 0),
         bytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
       }),
     );
-    const archives: BackupListing['archives'][number][] = [];
+    const heads = new Map<string, NamedHead | undefined>();
     for (const id of await catalogue.archives()) {
-      const head = await catalogue.newestHead(id).catch((error: unknown) => {
+      const head = await catalogue.newestHead(id).catch((error: unknown): undefined => {
         if (!(error instanceof DamagedError)) throw error;
         damaged.push(error.message);
       });
       damaged.push(...(head?.skipped ?? []));
+      heads.set(id, head);
+    }
+    const ends = endsOf([...heads.values()].flatMap((head) => head ?? []));
+    const archives = Array.from(heads, ([id, head]) => {
+      const end = ends.get(id);
+      const { ambiguousFrom = Number.POSITIVE_INFINITY } = end ?? {};
       const tables = (head?.tables ?? []).map((table) => ({
         name: table.name,
         isDeleted: table.deletedAt !== undefined,
-        windows: offeredWindows(table),
+        windows: offeredWindows(table, 1000 * ambiguousFrom),
       }));
-      archives.push({ id, isOwn: id === map.backups?.archive?.name, tables });
-    }
+      return {
+        id,
+        isOwn: id === map.backups?.archive?.name,
+        follows: head?.after?.at(-1)?.archive,
+        left: end && { reason: end.reason, ambiguousFrom: end.ambiguousFrom },
+        tables,
+      };
+    });
     return {
       store: catalogue.access.store.location,
       backups,
@@ -214,7 +238,7 @@ export class BackupAdministration {
     const head = await catalogue.newestHead(id).catch((error: unknown) => {
       if (!(error instanceof DamagedError)) throw error;
     });
-    if (head && backups.now() - head.time < ACTIVE_MS)
+    if (head && Math.abs(backups.now() - head.time) < ACTIVE_MS)
       throw new BackupRefusal(
         'backup-in-use',
         `a cluster has written to the archive ${id} within the last ten minutes`,

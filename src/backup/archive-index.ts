@@ -1,6 +1,7 @@
 import type { Thresholds } from '../controller/index.ts';
 import type { ArchiveIndex, Run, Window } from './format.ts';
 import { DAY_MS, RECOVERY_DAYS_MAX } from './format.ts';
+import { undosFrom } from './settings-history.ts';
 
 // The rules by which the index of a table's archive changes. All functions are pure.
 
@@ -12,7 +13,11 @@ const SMALL_RUN_BYTES = 64 * 1024;
 const MERGED_RUN_BYTES_MAX = 1024 ** 3;
 
 /** The stamps to which the table can be restored, if its index is complete up to `sealed`. */
-export function windowsOf({ bases }: ArchiveIndex, sealed: number, earliest: number): Window[] {
+export function windowsOf(
+  { bases, ambiguous = [] }: ArchiveIndex,
+  sealed: number,
+  earliest: number,
+): Window[] {
   const windows: Window[] = [];
   for (const { from, until = sealed } of bases) {
     if (Math.max(from, earliest) > until) continue;
@@ -20,7 +25,44 @@ export function windowsOf({ bases }: ArchiveIndex, sealed: number, earliest: num
     if (last && from <= last[1]) windows[windows.length - 1] = [last[0], Math.max(last[1], until)];
     else windows.push([Math.max(from, earliest), until]);
   }
-  return windows;
+  return ambiguous.reduce((rest, gap) => rest.flatMap((window) => around(window, gap)), windows);
+}
+
+/** What is left of a window without the stamps between the two of a gap. */
+function around([from, until]: Window, [before, after]: Window): Window[] {
+  const parts: Window[] = [
+    [from, Math.min(until, before)],
+    [Math.max(from, after), until],
+  ];
+  return parts.filter(([first, last]) => first <= last);
+}
+
+/** The stamps between the two are not offered any more (P13). The changes are all there, so that no new base is needed. */
+export function withAmbiguous(index: ArchiveIndex, [before, after]: Window): ArchiveIndex {
+  const { ambiguous: old = [] } = index;
+  const joined = old.filter(([first, last]) => first <= after && before <= last);
+  const gap = [
+    Math.min(before, ...joined.map(([first]) => first)),
+    Math.max(after, ...joined.map(([, last]) => last)),
+  ] as const;
+  const ambiguous = [...old.filter((one) => !joined.includes(one)), gap];
+  return { ...index, ambiguous: ambiguous.sort((a, b) => a[0] - b[0]) };
+}
+
+/** Whether some base, or the one that is being copied after the stamp `pending`, needs the changes that are made from now on. */
+export function needsChanges({ bases }: ArchiveIndex, pending: number | undefined): boolean {
+  return pending !== undefined || bases.some(({ until }) => until === undefined);
+}
+
+/** Drops a base or a run whose files are damaged, and with it the stamps that need it (P16). */
+export function withoutDamaged(index: ArchiveIndex, owner: string, sealed: number): ArchiveIndex {
+  const run = index.runs.find((one) => one.owner === owner);
+  if (run) {
+    const runs = index.runs.filter((one) => one !== run);
+    return withLoss({ ...index, runs }, Math.min(sealed, run.firstStamp - 1), run.lastStamp);
+  }
+  const bases = index.bases.filter((base) => base.owner !== owner);
+  return bases.length === index.bases.length ? index : { ...index, bases };
 }
 
 /** Changes after `intact` and up to `upTo` may be lost. The window ends there, and the next one begins with a newer base (P6). */
@@ -52,9 +94,14 @@ export function withoutExpired(
     lastStamp > pending ||
     bases.some(({ after, until = firstStamp }) => lastStamp > after && firstStamp <= until);
   const runs = index.runs.filter(isNeeded);
-  return bases.length === index.bases.length && runs.length === index.runs.length
-    ? index
-    : { ...index, bases, runs };
+  const ambiguous = index.ambiguous?.filter(([, after]) => after > earliest);
+  const earlier = undosFrom(index.earlier, earliest);
+  const isSame =
+    bases.length === index.bases.length &&
+    runs.length === index.runs.length &&
+    ambiguous?.length === index.ambiguous?.length &&
+    earlier === index.earlier;
+  return isSame ? index : { ...index, bases, runs, ambiguous, earlier };
 }
 
 /**

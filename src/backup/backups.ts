@@ -13,12 +13,13 @@ import {
   copiesOfCut,
   lookupOf,
   shardsOfNewTable,
+  storeIdOf,
   THRESHOLDS,
   transfersOf,
 } from '../controller/index.ts';
 import { supports } from '../levels/index.ts';
 import type { BackupStore } from '../ports/index.ts';
-import { StoreError, wait } from '../ports/index.ts';
+import { CLOCK_SKEW_MS, StoreError, wait } from '../ports/index.ts';
 import type { ClusterClient } from '../router/index.ts';
 import { ControllerClient, newUuid, oldNodesOf } from '../router/index.ts';
 import type { NamedHead } from './catalogue.ts';
@@ -133,6 +134,11 @@ export class Backups {
     return this.client.timeOfDay();
   }
 
+  /** Whether the clock has gone back since the head was written. Its times name no state until a round has dealt with that (P13). */
+  isAhead({ time }: Pick<NamedHead, 'time'>): boolean {
+    return time > (this.client.cluster.clusterClock?.confirmed() ?? this.now()) + CLOCK_SKEW_MS;
+  }
+
   /** A map that is not older than the call. */
   async map(): Promise<ClusterMap> {
     const map = await this.client.refreshMap();
@@ -177,7 +183,7 @@ export class Backups {
     const map = await this.map();
     const { chosen, leftOut } = tables ? { chosen: tables, leftOut: undefined } : allTablesOf(map);
     const id = idOf(this.now(), access.random.uint32());
-    const folder = new Folder(access, folderOf({ clusterId: map.clusterId, id }));
+    const folder = new Folder(access, folderOf({ clusterId: storeIdOf(map), id }));
     const contents: BackupHeader = {
       tables: chosen.map(definitionOf),
       cluster: tables ? undefined : settingsOf(map),
@@ -245,7 +251,7 @@ export class Backups {
     const job = backupsOf(map).jobs.find((one) => one.id === id);
     if (job) {
       const entry = entriesOfJob(job, map).find(isIt);
-      const { tables } = await catalogue.header({ ...job, clusterId: map.clusterId });
+      const { tables } = await catalogue.header({ ...job, clusterId: storeIdOf(map) });
       const definition = tables.find(({ uuid }) => uuid === entry?.uuid);
       return (
         entry &&
@@ -370,13 +376,11 @@ function allTablesOf({ tables, level }: ClusterMap) {
   const all = tables.filter(({ status, indexOf }) => status === 'ACTIVE' && indexOf === undefined);
   const isLeftOut = ({ shards }: Table) =>
     supports(level, 'partial-backups') && shards.some(({ state }) => state === 'lost');
-  const leftOut = all
-    .filter(isLeftOut)
-    .map(({ spec, uuid }) => ({
-      name: spec.name,
-      uuid,
-      reason: 'it had a hole that was not reopened',
-    }));
+  const leftOut = all.filter(isLeftOut).map(({ spec, uuid }) => ({
+    name: spec.name,
+    uuid,
+    reason: 'it had a hole that was not reopened',
+  }));
   return {
     chosen: all.filter((table) => !isLeftOut(table)),
     leftOut: leftOut.length > 0 ? leftOut : undefined,
@@ -402,7 +406,7 @@ function entriesOf({ id, name, time, tables }: Manifest): BackupEntry[] {
 
 /** A client cannot tell whose backup an entry is. Those of other clusters are left out where they could be taken for this one's (P14). */
 function listedOf(manifests: readonly Manifest[], map: ClusterMap): BackupEntry[] {
-  const isOwn = ({ clusterId }: Manifest) => clusterId === map.clusterId;
+  const isOwn = ({ clusterId }: Manifest) => clusterId === storeIdOf(map);
   const own = manifests.filter(isOwn).flatMap(entriesOf);
   const taken = new Set(own.map(({ name, tableName }) => `${name} ${tableName}`));
   const others = manifests.filter((manifest) => !isOwn(manifest)).flatMap(entriesOf);

@@ -3,7 +3,15 @@ import type { ArchivePointer } from '../controller/index.ts';
 import type { StoreAccess } from './folder.ts';
 import { DamagedError, Folder } from './folder.ts';
 import type { BackupHeader, Head, Manifest } from './format.ts';
-import { ARCHIVES, archiveFolder, CATALOGUE, folderOf, headsFolder, isId } from './format.ts';
+import {
+  ARCHIVES,
+  archiveFolder,
+  CATALOGUE,
+  folderOf,
+  headsFolder,
+  isId,
+  numberOfName,
+} from './format.ts';
 
 export interface NamedHead extends Head {
   /** The name of the archive, and that of the file. */
@@ -17,8 +25,6 @@ export interface NamedHead extends Head {
 const READS_MAX = 8;
 /** Each damaged head takes half a second, since it is read three times, and a request has 25 s. */
 const DAMAGED_HEADS_MAX = 20;
-/** A folder of heads may have other files, such as one that is being written. */
-const HEAD_NAME = /^\d{12}-[\da-f]{8}$/;
 
 /** Finds the backups and archives in a store, of whichever cluster they are. It needs nothing but the store. */
 export class Catalogue {
@@ -50,7 +56,8 @@ export class Catalogue {
     await Promise.all(
       [...ids].filter((id) => !this.#manifests.has(id)).map((id) => turns.run(() => read(id))),
     );
-    return { manifests: [...ids].flatMap((id) => this.#manifests.get(id) ?? []), damaged };
+    const manifests = [...ids].flatMap((id) => this.#manifests.get(id) ?? []);
+    return { manifests: inSequence(manifests), damaged };
   }
 
   /** Undefined: there is no complete backup with this id. */
@@ -113,6 +120,15 @@ export class Catalogue {
     return named;
   }
 
+  /**
+   * The highest number of a head in the archive. A round whose head was not committed leaves one number more than the map has, and only
+   * another cluster with the same past leaves a higher one (P15).
+   */
+  async highestHead(name: string): Promise<number> {
+    const names = await new Folder(this.access, headsFolder(name)).sortedNames();
+    return names.flatMap((one) => numberOfName(one) ?? []).at(-1) ?? 0;
+  }
+
   /** The head that was read last, if it belongs to this archive. It may be outdated. */
   knownHead(name: string | undefined): NamedHead | undefined {
     return this.#head?.archive === name ? this.#head : undefined;
@@ -143,9 +159,22 @@ export class Catalogue {
     if (committed !== undefined) yield committed;
     const names = await new Folder(this.access, headsFolder(name)).sortedNames();
     yield* names
-      .filter((one) => HEAD_NAME.test(one) && (committed === undefined || one < committed))
+      .filter(
+        (one) => numberOfName(one) !== undefined && (committed === undefined || one < committed),
+      )
       .reverse();
   }
+}
+
+/** Ids begin with a time, which a wrong clock may have given. The backups of each cluster take the places of its ids in their true order. */
+function inSequence(byId: readonly Manifest[]): Manifest[] {
+  const ofClusters = new Map<string, Manifest[]>();
+  for (const manifest of byId.toSorted((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0))) {
+    const others = ofClusters.get(manifest.clusterId) ?? [];
+    ofClusters.set(manifest.clusterId, others);
+    others.push(manifest);
+  }
+  return byId.flatMap(({ clusterId }) => ofClusters.get(clusterId)?.shift() ?? []);
 }
 
 /** Deletes an archive that no cluster writes to. Its heads go first, oldest first, so that it never shows an earlier state. */

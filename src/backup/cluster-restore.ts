@@ -11,6 +11,7 @@ import type { ClusterSource, SourceRequest } from './restore-source.ts';
 import { findSource } from './restore-source.ts';
 import type { KeysOfSource } from './restored-policy.ts';
 import { isSameKey, NO_KEY, rebound, renamed } from './restored-policy.ts';
+import { settingsAt } from './settings-history.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { snapshotInArchive, snapshotInBackup, tablesAt } from './snapshots.ts';
 
@@ -61,7 +62,7 @@ export class ClusterRestore {
   async plan(request: PlanRequest): Promise<RestorePlan> {
     const map = await this.#backups.map();
     const { catalogue } = this.#backups;
-    const { source, warnings } = await findSource(catalogue, map, request);
+    const { source, warnings } = await findSource(this.#backups, map, request);
     const open = await this.#open(source);
     const { time, offered, settings } = open;
     const { tables = open.tables } = request;
@@ -206,10 +207,8 @@ export class ClusterRestore {
   }: Exclude<ClusterSource, { backup: string }>): Promise<OpenSource> {
     const { catalogue } = this.#backups;
     const head = await catalogue.head({ name: archive, head: file });
-    const settings = await new Folder(
-      catalogue.access,
-      archiveFolder(archive),
-    ).getDocument<HeadSettings>(head.settings);
+    const folder = new Folder(catalogue.access, archiveFolder(archive));
+    const settings = settingsAt(await folder.getDocument<HeadSettings>(head.settings), stamp);
     const tables = new Map(tablesAt(head.tables, stamp).map((table) => [table.name, table]));
     const time = stamp / 1000;
     // A deleted table can be asked for until the end of its last second, but is no part of the cluster then.

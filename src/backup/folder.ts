@@ -190,6 +190,37 @@ export class Folder {
   }
 }
 
+/** A folder that remembers what is written through it, so that work which fails leaves no garbage in a store that is nearly full (P8). */
+export class DraftFolder extends Folder {
+  #writes: { readonly name: string; readonly done: Promise<unknown> }[] = [];
+
+  override putNamed(name: string, bytes: Uint8Array): Promise<void> {
+    const done = super.putNamed(name, bytes);
+    // A write that fails may have taken effect.
+    this.#writes.push({ name, done: done.catch(() => {}) });
+    return done;
+  }
+
+  /** The files so far may be named by something else from now on. */
+  keep(): void {
+    this.#writes = [];
+  }
+
+  /** Deletes the other files. Resolves with false if the store has refused: the rest is then found as garbage. */
+  async discard(): Promise<boolean> {
+    try {
+      for (const { name, done } of this.#writes.splice(0).reverse()) {
+        await done;
+        await this.delete(name);
+      }
+      return true;
+    } catch (error) {
+      if (error instanceof StoreError) return false;
+      throw error;
+    }
+  }
+}
+
 /** Makes a call to a store up to three times. */
 export async function repeated<T>(clock: StoreAccess['clock'], call: () => Promise<T>): Promise<T> {
   for (const pauseMs of PAUSES_MS) {

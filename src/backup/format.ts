@@ -21,6 +21,20 @@ export const RECOVERY_DAYS_MAX = 35;
 export const CATALOGUE = 'catalogue';
 export const ARCHIVES = 'archives';
 
+export function claimFolder(clusterId: string): string {
+  return `claims/${clusterId}`;
+}
+
+/** The name of a head or of a claim's file: its number in 12 digits, a dash and 8 random hexadecimal digits. */
+export function numberedName(number: number, suffix: string): string {
+  return `${String(number).padStart(12, '0')}-${suffix}`;
+}
+
+/** The number in such a name. Undefined for another file, such as one that is being written. */
+export function numberOfName(name: string): number | undefined {
+  return /^\d{12}-[\da-f]{8}$/.test(name) ? Number(name.slice(0, 12)) : undefined;
+}
+
 export function backupsFolder(clusterId: string): string {
   return `backups/${clusterId}`;
 }
@@ -96,6 +110,8 @@ export interface Manifest {
   readonly clusterId: string;
   /** The instant that the backup shows. */
   readonly time: number;
+  /** From level 5 on. It rises with each backup of the same `clusterId`, whatever the clocks show. */
+  readonly sequence?: number | undefined;
   readonly isScheduled: boolean;
   readonly header: FileRef;
   /** In the order of the header. */
@@ -137,6 +153,18 @@ export interface ArchiveIndex {
   readonly runs: readonly Run[];
   /** Changes up to this stamp may be missing. 0: none was ever lost. */
   readonly lostUpTo: number;
+  /** The stamps between the two of each pair do not say when their changes were made, and are not offered (P13). Oldest first. */
+  readonly ambiguous?: readonly Window[] | undefined;
+  /** The changes of the table's `spec`. */
+  readonly earlier?: readonly Undo[] | undefined;
+}
+
+/** What an object was before a change. A list of these is in the order of their stamps. */
+export interface Undo {
+  readonly stamp: number;
+  /** The members that had other values, and the names of those that did not exist. */
+  readonly had: Readonly<Record<string, unknown>>;
+  readonly lacked: readonly string[];
 }
 
 /** A table can be restored to every stamp from the first to the second, both included. */
@@ -168,11 +196,36 @@ export interface Head {
   /** A `HeadSettings`. */
   readonly settings: FileRef;
   readonly tables: readonly ArchivedTable[];
+  /** The number of the map that the round has read. This and the following members are missing in the heads of 0.2.0. */
+  readonly map?: number | undefined;
+  /** The archives that this one follows, oldest first. */
+  readonly after?: readonly EndedArchive[] | undefined;
+  /** The last times that no round has seen pass, since the cluster was down or its clock has jumped. */
+  readonly leaps?: readonly Leap[] | undefined;
+  /** The clock has gone back from this time, and may be behind. That is proved if it leaps over it again. */
+  readonly behindUntil?: number | undefined;
+}
+
+export interface Leap {
+  readonly from: number;
+  readonly to: number;
+  /** The number of the first head after it. */
+  readonly head: number;
+}
+
+/** An archive that its cluster has stopped writing to. */
+export interface EndedArchive {
+  readonly archive: string;
+  readonly reason: string;
+  /** Its times from this one on may have been dated by a wrong clock. */
+  readonly ambiguousFrom?: number | undefined;
 }
 
 export interface HeadSettings extends ClusterSettings {
   /** The names of the tables that have no point-in-time recovery. */
   readonly unarchived: readonly string[];
+  /** The changes of the keys and the schedule, as `flatSettings` has them. */
+  readonly earlier?: readonly Undo[] | undefined;
 }
 
 /** Indexes that are being deleted are left out, and those that are being filled count as complete. */

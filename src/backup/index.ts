@@ -15,10 +15,13 @@ export type { BackupAnswers, BackupListing, BackupRequest } from './administrati
 export { BackupAdministration } from './administration.ts';
 export {
   needsBase,
+  needsChanges,
   ownersOf,
   runsToMerge,
   windowsOf,
+  withAmbiguous,
   withLoss,
+  withoutDamaged,
   withoutExpired,
 } from './archive-index.ts';
 export type { BackupEntry, FoundBackup } from './backups.ts';
@@ -35,32 +38,39 @@ export { Catalogue } from './catalogue.ts';
 export type { RestorePlan } from './cluster-restore.ts';
 export { isDoneIn } from './cut.ts';
 export type { StoreAccess } from './folder.ts';
-export { DamagedError, Folder, ownerOf, randomHex } from './folder.ts';
+export { DamagedError, DraftFolder, Folder, ownerOf, randomHex } from './folder.ts';
 export type {
   ArchivedTable,
   ArchiveIndex,
+  Base,
+  ClusterSettings,
+  EndedArchive,
   Head,
   HeadSettings,
   Manifest,
   Run,
   TableDefinition,
+  Window,
 } from './format.ts';
 export {
   archiveFolder,
   backupsFolder,
   CATALOGUE,
+  claimFolder,
   DAY_MS,
   definitionOf,
   folderOf,
   headsFolder,
   idOf,
   isId,
+  numberedName,
+  numberOfName,
   RECOVERY_DAYS_MAX,
   settingsOf,
   timeOfId,
 } from './format.ts';
 export { MemoryStore } from './memory-store.ts';
-export { ALL_HASHES, itemsFrom, merged, ownerOfCopy, putBase } from './merge.ts';
+export { ALL_HASHES, itemsFrom, merged, ownerOfCopy, partsOf, putBase } from './merge.ts';
 export type { ClusterSource } from './restore-source.ts';
 export { beyondRetention } from './retention.ts';
 export type { KeyVersion } from './runs.ts';
@@ -73,6 +83,8 @@ export {
   withoutTable,
   withTable,
 } from './runs.ts';
+export type { Dated, FlatSettings } from './settings-history.ts';
+export { flatSettings, undosFrom, withUndos } from './settings-history.ts';
 export type { TableSnapshot } from './snapshots.ts';
 export {
   isRestorableTo,
@@ -85,6 +97,8 @@ export {
   timeText,
   wholeSeconds,
 } from './snapshots.ts';
+export type { Timeline } from './timeline.ts';
+export { advanced, afterSetback, agedTo } from './timeline.ts';
 export { NamedBucket, TransferError } from './transfers/buckets.ts';
 export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './transfers/documents.ts';
 export { exportFolderOf, TransferFolders } from './transfers/documents.ts';

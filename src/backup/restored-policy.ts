@@ -1,4 +1,5 @@
 import type { ClusterMap, TablePolicy } from '../controller/index.ts';
+import { storeIdOf } from '../controller/index.ts';
 import type { KeyIds } from './format.ts';
 
 // The policy of a restored table has to mean what it meant in the source, with other names of tables and other ids of keys.
@@ -29,7 +30,7 @@ export function rebound(
     const old = keyIds.find((key) => key.id === id);
     const key = map.keys?.find((one) => one.name === name);
     const isSame =
-      key && ((clusterId === map.clusterId && key.id === id) || (old && isSameKey(key, old)));
+      key && ((clusterId === storeIdOf(map) && key.id === id) || (old && isSameKey(key, old)));
     return { name, id: isSame ? key.id : NO_KEY };
   });
   return { ...policy, keys };

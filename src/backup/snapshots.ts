@@ -12,6 +12,7 @@ import type {
 } from './format.ts';
 import { archiveFolder, folderOf } from './format.ts';
 import { baseFor } from './merge.ts';
+import { undone } from './settings-history.ts';
 
 /** A table as a backup or an archive has it at one instant: everything that a restore needs. */
 export interface TableSnapshot {
@@ -67,7 +68,8 @@ export async function snapshotInArchive(
   const source = { folder: folder.path, index: table.index, stamp: Math.min(stamp, table.sealed) };
   const { bytes = 0, items = 0 } = baseFor(index, source.stamp) ?? {};
   const origin = { tableName: table.name, time: stamp / 1000 };
-  return { definition: index.table, source, origin, bytes, items };
+  const definition = { ...index.table, spec: undone(index.table.spec, index.earlier, stamp) };
+  return { definition, source, origin, bytes, items };
 }
 
 /** The newest stamp to which all these tables can be restored, as far as they can be at all. Deleted ones count only if there is no other. */
@@ -108,10 +110,15 @@ export function wholeSeconds(table: ArchivedTable): (readonly [number, number])[
   return reachOf(table).flatMap((window) => within(window, SECOND));
 }
 
-/** The same for operators, who can also name the times of a shorter window. */
-export function offeredWindows(table: ArchivedTable): (readonly [number, number])[] {
-  return reachOf(table).flatMap((window) =>
-    [SECOND, MILLISECOND, 1].flatMap((unit) => within(window, unit)).slice(0, 1),
+/** The same for operators, who can also name the times of a shorter window. Only stamps `below` one are offered. */
+export function offeredWindows(
+  table: ArchivedTable,
+  below = Number.POSITIVE_INFINITY,
+): (readonly [number, number])[] {
+  return reachOf(table).flatMap(([from, until]) =>
+    [SECOND, MILLISECOND, 1]
+      .flatMap((unit) => within([from, Math.min(until, below - 1)], unit))
+      .slice(0, 1),
   );
 }
 

@@ -1,5 +1,5 @@
 import type { BackupProgress } from '../controller/index.ts';
-import { archiveTroubles, FAILURE_SHOWN_MS, failureText, isoTime } from '../doctor/index.ts';
+import { backupTroubles, failureText, isoTime, isRecent } from '../doctor/index.ts';
 import type { ClusterStatus } from '../node/index.ts';
 import { styled } from './style.ts';
 
@@ -23,9 +23,7 @@ export function progressLines(progress: BackupProgress): string[] {
       ({ table, done }) =>
         `table ${table} is being restored: ${done < 1 ? percent(done) : 'its indexes are being filled'}`,
     ),
-    ...failures
-      .filter(({ time }) => Date.now() - time < FAILURE_SHOWN_MS)
-      .map((failure) => styled('yellow', failureText(failure))),
+    ...failures.filter(isRecent).map((failure) => styled('yellow', failureText(failure))),
     ...transferLines(progress),
   ];
 }
@@ -43,7 +41,7 @@ function transferLines({ transfers, transferFailures }: BackupProgress): string[
       return `the ${kind} ${id} of table ${table} ${doing}${errors > 0 ? `; bad rows: ${errors}` : ''}`;
     }),
     ...transferFailures
-      .filter(({ time }) => Date.now() - time < FAILURE_SHOWN_MS)
+      .filter(isRecent)
       .map(({ kind, id, table, time, reason }) =>
         styled(
           'yellow',
@@ -63,6 +61,6 @@ export function backupLines(status: ClusterStatus): string[] {
   return [
     ...away,
     ...(status.backups ? progressLines(status.backups) : []),
-    ...archiveTroubles(status).map(({ text }) => styled('yellow', text)),
+    ...backupTroubles(status).map(({ text }) => styled('yellow', text)),
   ];
 }

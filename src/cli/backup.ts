@@ -128,12 +128,22 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
       windowsText(windows),
     ]),
   );
+  const histories = archives.flatMap(({ id, follows, left }) => [
+    ...(follows ? [`archive ${id} branches off ${follows}`] : []),
+    ...(left ? [`archive ${id} was left since ${left.reason}`] : []),
+    ...(left?.ambiguousFrom === undefined
+      ? []
+      : [
+          `archive ${id} is ambiguous from ${timeText(left.ambiguousFrom)} on: only --archive reaches those times`,
+        ]),
+  ]);
   const sections = [
     `store ${store}`,
     backupRows.length > 0
       ? table(['backup', 'name', 'as of', 'tables', 'items', 'size', 'cluster'], backupRows)
       : 'no backups',
     archiveRows.length > 0 ? table(['archive', 'cluster', 'table', 'restorable'], archiveRows) : '',
+    histories.join('\n'),
     [...progressLines(progress), ...damaged.map((problem) => styled('red', problem))].join('\n'),
   ];
   console.log(sections.filter(Boolean).join('\n\n'));

@@ -1,5 +1,5 @@
 import type { BackupState, TableArchive, TableCopy } from './backup-types.ts';
-import { backupsOf, headWith, withCopies, withoutCopies } from './backups.ts';
+import { backupsOf, headWith, withCopies, withFailure, withoutCopies } from './backups.ts';
 import type { Change, ControllerState } from './change.ts';
 import { DONE, refused } from './change.ts';
 import type { Command } from './command.ts';
@@ -40,9 +40,10 @@ export function setRecovery(
 
 export function archiveAdvanced(
   { map, nextTable }: ControllerState,
-  { from, to, begun, ended, restorable, drained }: Command<'archive-advanced'>,
+  { from, to, begun, ended, restorable, drained, failures = [] }: Command<'archive-advanced'>,
 ): Change {
-  const { archive, deleted } = backupsOf(map);
+  const state = backupsOf(map);
+  const { archive, deleted, claim } = state;
   if (archive?.name !== from?.name || archive?.head !== from?.head)
     return refused('The archive has another head');
   let id = nextTable;
@@ -66,6 +67,8 @@ export function archiveAdvanced(
   const head = headWith(map, {
     archive: to,
     deleted: deleted.filter((one) => !drained.includes(one.id)),
+    failures: failures.reduce((all, one) => withFailure({ failures: all }, one), state.failures),
+    ...(claim?.leftArchive !== undefined && { claim: { ...claim, leftArchive: undefined } }),
   });
   return { ...DONE, head: { ...head, nextTable: id }, tables: changed(tables) };
 }

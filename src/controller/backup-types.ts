@@ -102,15 +102,31 @@ export interface ArchivePointer {
   readonly head: string;
 }
 
-/** A backup or a restore that was given up. */
+/** A backup or a restore that was given up. From level 5 on, also a loss in an archive, or a change of the store. */
 export interface BackupFailure {
-  readonly kind: 'backup' | 'restore';
-  /** The id of the backup, or the name of the table. */
+  readonly kind: 'backup' | 'restore' | 'archive' | 'store';
+  /** The id of the backup or the archive, the name of the table of a restore, or the cluster's id in the store. */
   readonly name: string;
   /** Set if the table of a restore stays, although it may be incomplete. */
   readonly table?: number | undefined;
   readonly time: number;
   readonly reason: string;
+}
+
+/** What the cluster knows of its claim to its files in the backup store (P15). It exists from level 5 on. */
+export interface StoreClaim {
+  /** The cluster's id in the store. A cluster that turns out to be a copy takes a new one. */
+  readonly id: string;
+  /** The names of the last files of the claim, oldest first. Each is in the map before it is written. */
+  readonly files: readonly string[];
+  /** The newest of them that was found in the store. */
+  readonly found?: string | undefined;
+  /** Where each node's data directory lies, by its incarnation. */
+  readonly places: Readonly<Record<string, string>>;
+  /** The incarnations whose directories were found to be copies since the last file. */
+  readonly copied: readonly string[];
+  /** The archive that was left with the former id, until the next one has a head. */
+  readonly leftArchive?: string | undefined;
 }
 
 export interface BackupState {
@@ -120,6 +136,7 @@ export interface BackupState {
   /** The archives of deleted tables whose last records are not in the store yet. */
   readonly deleted: readonly (Pick<TableArchive, 'id' | 'groups'> & { readonly time: number })[];
   readonly archive?: ArchivePointer | undefined;
+  readonly claim?: StoreClaim | undefined;
   /** Undefined until an export or an import is first asked for. */
   readonly transfers?: TransferState | undefined;
   /** `newestAt` is the instant of the newest scheduled backup that is complete, or the time at which the schedule was set. */

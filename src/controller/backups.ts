@@ -1,3 +1,5 @@
+import { supports } from '../levels/index.ts';
+import { CLOCK_ERROR_MS } from '../ports/index.ts';
 import type { BackupFailure, BackupState, HashRange, TableCopy } from './backup-types.ts';
 import type { Change, ControllerState } from './change.ts';
 import { DONE, refused } from './change.ts';
@@ -79,15 +81,27 @@ export function obstacleToBackup(
     : `Table has ${others.length} backups in progress: ${spec.name}`;
 }
 
+/** Whether the schedule asks for a backup. It does not wait for a time that a wrong clock has left. */
+export function isBackupDue(map: Pick<ClusterMap, 'backups' | 'level'>, time: number): boolean {
+  const { dueAt = Number.POSITIVE_INFINITY } = backupsOf(map).schedule ?? {};
+  return dueAt <= time || isMisdated(map, time);
+}
+
+/** Whether the schedule has times that can only come from a clock that was ahead. */
+function isMisdated(map: Pick<ClusterMap, 'backups' | 'level'>, time: number): boolean {
+  const { schedule } = backupsOf(map);
+  if (!schedule || !supports(map.level, 'wrong-clocks')) return false;
+  return Math.max(schedule.dueAt - schedule.everyMs, schedule.newestAt) > time + CLOCK_ERROR_MS;
+}
+
 export function beginBackup(
   { map, nextTable }: ControllerState,
   { request, job, folder, tables: ids, time }: Command<'begin-backup'>,
 ): Change {
-  const { jobs, schedule } = backupsOf(map);
+  const { jobs } = backupsOf(map);
   const earlier = jobs.find(({ id }) => id === job.id);
   if (earlier?.cutAt !== undefined) return refused(`Backup ${job.id} has its cut already`);
-  const isDue =
-    schedule && schedule.dueAt <= time && !jobs.some((one) => one.isScheduled && one !== earlier);
+  const isDue = isBackupDue(map, time) && !jobs.some((one) => one.isScheduled && one !== earlier);
   if (job.isScheduled && !isDue) return refused('No scheduled backup is due');
   const cut = nextTable;
   const tables: Table[] = [];
@@ -127,10 +141,11 @@ export function backupCut({ map }: ControllerState, { cut, time }: Command<'back
   const tables = copiesOfCut(map, cut).map(({ table, copy }) =>
     withCopy(table, copy, { ...copy, isCut: true }),
   );
+  const dated =
+    schedule && isMisdated(map, time) ? { ...schedule, dueAt: time, newestAt: time } : schedule;
   const head = headWith(map, {
     jobs: jobs.map((one) => (one === job ? { ...job, cutAt: time } : one)),
-    schedule:
-      schedule && job.isScheduled ? { ...schedule, dueAt: nextDue(schedule, time) } : schedule,
+    schedule: dated && job.isScheduled ? { ...dated, dueAt: nextDue(dated, time) } : schedule,
   });
   return { ...DONE, head, tables: changed(tables) };
 }

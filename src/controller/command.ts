@@ -3,6 +3,7 @@ import { InvariantError } from '../invariant/index.ts';
 import type { FeatureLevel } from '../levels/index.ts';
 import type {
   ArchivePointer,
+  BackupFailure,
   BackupJob,
   BackupSchedule,
   CopiedPart,
@@ -133,8 +134,12 @@ type UntimedCommand =
       readonly shards: readonly ShardEpoch[];
       readonly time: number;
     }
-  /** Forgets the segments of streams that were closed before this time. */
-  | { readonly kind: 'expire-segments'; readonly before: number }
+  /** Forgets the segments of streams that were closed before a time. From level 5 on, also those that a wrong clock has closed at one of the `misdated` times. */
+  | {
+      readonly kind: 'expire-segments';
+      readonly before: number;
+      readonly misdated?: readonly number[] | undefined;
+    }
   | BackupCommand
   /** A group now serves the shard. */
   | { readonly kind: 'shard-serving'; readonly shard: ShardId; readonly epoch: number }
@@ -346,7 +351,22 @@ type BackupCommand =
       readonly restorable: readonly number[];
       /** Deleted tables whose last records are in the store. */
       readonly drained: readonly number[];
+      /** From level 5 on: what the round has found to be lost. */
+      readonly failures?: readonly BackupFailure[] | undefined;
     }
+  /** Adds a file to the cluster's claim in the backup store, unless `after` is not its last one. From level 5 on. */
+  | {
+      readonly kind: 'claim-store';
+      readonly request: RequestToken;
+      readonly after: string | undefined;
+      readonly file: string;
+      readonly found: string | undefined;
+      /** The claim begins anew for this reason: in another store, or under a new `id`, which leaves all files to the former one. */
+      readonly anew?: { readonly reason: string; readonly id?: string | undefined } | undefined;
+      readonly time: number;
+    }
+  /** Says where the data directory of a node lies. From level 5 on. */
+  | { readonly kind: 'place-directory'; readonly incarnation: string; readonly place: string }
   | ({ readonly kind: 'range-loaded'; readonly table: TableId; readonly time: number } & HashRange)
   /** Begins an export, or an import into a new table of this `spec`. `known` has the ids with the same ending that the sender has examined. */
   | {

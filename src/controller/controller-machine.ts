@@ -43,6 +43,7 @@ import { isRecoveryCommand, RECOVERING, Recovery } from './recovery/recovery.ts'
 import { mergeShards, shardReshaped, splitShard } from './resharding.ts';
 import { rangeLoaded, restoreFailed, withRestores } from './restores.ts';
 import { addGroup, place, stateAfter } from './steps.ts';
+import { claimStore, placeDirectory } from './store-claims.ts';
 import { expireSegments, segmentsSettled, withStreams } from './streams.ts';
 import { lookupOf } from './table-lookup.ts';
 import { advanceTransfer, beginTransfer, transferRecorded, withImports } from './transfers.ts';
@@ -262,6 +263,10 @@ function decide(state: ControllerState, command: ControllerCommand): Change {
       return setRecovery(state, command);
     case 'archive-advanced':
       return archiveAdvanced(state, command);
+    case 'claim-store':
+      return claimStore(state, command);
+    case 'place-directory':
+      return placeDirectory(state, command);
     case 'range-loaded':
       return rangeLoaded(state, command);
     case 'restore-failed':

@@ -38,6 +38,7 @@ export type {
   FileRef,
   HashRange,
   RestoreSource,
+  StoreClaim,
   TableArchive,
   TableCopy,
   TableOrigin,
@@ -47,7 +48,7 @@ export type {
   TransferJob,
   TransferKind,
 } from './backup-types.ts';
-export { backupsOf, copiesOfCut, isCopied, obstacleToBackup } from './backups.ts';
+export { backupsOf, copiesOfCut, isBackupDue, isCopied, obstacleToBackup } from './backups.ts';
 export { balance, type ShardMove, type WeighedShard } from './balance.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './catalogue.ts';
 export type { ControllerState } from './change.ts';
@@ -111,6 +112,7 @@ export {
 export { commandsFor, isRecoveryCommand, RECOVERING } from './recovery/recovery.ts';
 export { awaitsCopy, changesIndexes, isShardAtRest } from './rest.ts';
 export { arrivingOf, nextSteps, type Step, type Troubles } from './spread.ts';
+export { claimOf, isSamePlace, storeIdOf } from './store-claims.ts';
 export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './streams.ts';
 export { lookupOf } from './table-lookup.ts';
 export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf } from './transfers.ts';

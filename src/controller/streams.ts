@@ -92,13 +92,13 @@ export function segmentsSettled(
 /** Forgets the segments that were closed before a time, and the disabled streams that have no others. */
 export function expireSegments(
   { map }: ControllerState,
-  { before }: Command<'expire-segments'>,
+  { before, misdated }: Command<'expire-segments'>,
 ): Change {
-  const due = (map.streams ?? []).filter((stream) => hasExpiredSegments(stream, before));
+  const due = (map.streams ?? []).filter((stream) => hasExpiredSegments(stream, before, misdated));
   if (due.length === 0) return DONE;
   const rest = due.map((stream) => ({
     ...stream,
-    segments: stream.segments.filter((segment) => !isExpired(segment, before)),
+    segments: stream.segments.filter((segment) => !isExpired(segment, before, misdated)),
   }));
   const isGone = ({ segments }: Stream) => segments.length === 0;
   const gone = rest.filter(isGone).map(({ id }) => id);
@@ -109,8 +109,12 @@ export function expireSegments(
   );
 }
 
-export function hasExpiredSegments({ segments }: Stream, before: number): boolean {
-  return segments.length === 0 || segments.some((segment) => isExpired(segment, before));
+export function hasExpiredSegments(
+  { segments }: Stream,
+  before: number,
+  misdated?: readonly number[],
+): boolean {
+  return segments.length === 0 || segments.some((segment) => isExpired(segment, before, misdated));
 }
 
 /** Whether the table's shards are to write their changes to the stream. */
@@ -229,8 +233,12 @@ function closed(segment: SegmentRecord, time: number): SegmentRecord {
   return { ...segment, state: 'closed', closedAt: Math.max(Math.floor(time), segment.bornAt) };
 }
 
-function isExpired({ closedAt }: SegmentRecord, before: number): boolean {
-  return closedAt !== undefined && closedAt < before;
+function isExpired(
+  { closedAt }: SegmentRecord,
+  before: number,
+  misdated: readonly number[] = [],
+): boolean {
+  return closedAt !== undefined && (closedAt < before || misdated.includes(closedAt));
 }
 
 function changeOf(map: ClusterMap, changed: readonly Stream[], gone: readonly number[]): Change {

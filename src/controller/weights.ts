@@ -50,6 +50,8 @@ export interface Thresholds {
   readonly rebaseMs: number;
   /** For how long a file of the store must have been unused before it is deleted. */
   readonly garbageMs: number;
+  /** After the cluster's time has leapt by more than a day, archives drop nothing by its age for so long. */
+  readonly leapHoldMs: number;
 }
 
 export const THRESHOLDS: Thresholds = {
@@ -65,6 +67,7 @@ export const THRESHOLDS: Thresholds = {
   rebaseBytes: 64 * 1024 ** 2,
   rebaseMs: 60 * 60_000,
   garbageMs: 60 * 60_000,
+  leapHoldMs: 24 * 60 * 60_000,
 };
 
 /**

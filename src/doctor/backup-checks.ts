@@ -1,10 +1,22 @@
 import type { ClusterStatus } from '../node/index.ts';
-import { archiveTroubles, FAILURE_SHOWN_MS, failureText, isoTime } from './backup-troubles.ts';
+import type { Trouble } from './backup-troubles.ts';
+import { backupTroubles, failureText, isoTime, isRecent } from './backup-troubles.ts';
 import type { Finding } from './finding.ts';
 import { orOk, problem, skipped, warning } from './finding.ts';
 
 /** A file may take so long to show on another machine of a network file system, in milliseconds. */
 const VISIBLE_MS = 3_000;
+
+const PASSES = 'This passes by itself, and takes as long as a backup of the table.';
+const ADVICE: Readonly<Record<Trouble['kind'], string>> = {
+  behind: 'Changes are kept in the journals until these are full. Remove the cause before that.',
+  ahead:
+    'One of the clocks is wrong. Until it is set, a restore to a time may bring another state than you expect.',
+  first: PASSES,
+  lost: PASSES,
+  damaged:
+    'Put the file back, or take another backup and remove this one with flotilla backup delete.',
+};
 
 export function checkBackups(status: ClusterStatus): readonly Finding[] {
   const nodes = status.nodes.flatMap(({ name, vitals }) =>
@@ -47,13 +59,8 @@ export function checkBackups(status: ClusterStatus): readonly Finding[] {
           ),
     ),
     ...unshared,
-    ...archiveTroubles(status).map(({ isBehind, text }) =>
-      isBehind
-        ? problem(
-            text,
-            'Changes are kept in the journals until these are full. Remove the cause before that.',
-          )
-        : warning(text, 'This passes by itself, and takes as long as a backup of the table.'),
+    ...backupTroubles(status).map(({ kind, text }) =>
+      (kind === 'first' ? warning : problem)(text, ADVICE[kind]),
     ),
     ...(isLate
       ? [
@@ -64,16 +71,18 @@ export function checkBackups(status: ClusterStatus): readonly Finding[] {
         ]
       : []),
     ...failures
-      .filter(({ time }) => Date.now() - time < FAILURE_SHOWN_MS)
+      .filter(isRecent)
       .map((failure) =>
         warning(
           failureText(failure),
-          'Check the store with flotilla backup verify, and repeat it.',
+          failure.kind === 'archive' || failure.kind === 'store'
+            ? 'flotilla backup list shows what can be restored. Remove the cause, and take a backup.'
+            : 'Check the store with flotilla backup verify, and repeat it.',
         ),
       ),
   ];
   return orOk(
     findings,
-    `the nodes can use the backup store ${first?.location}, and no backup or archive is behind`,
+    `the nodes can use the backup store ${first?.location}, and no backup or archive is behind or damaged`,
   );
 }

@@ -5,10 +5,10 @@
  * Promised: a check changes nothing, and takes the status of every released build.
  */
 export {
-  archiveTroubles,
-  FAILURE_SHOWN_MS,
+  backupTroubles,
   failureText,
   isoTime,
+  isRecent,
 } from './backup-troubles.ts';
 export { type CheckFinding, checkStatus, NO_MAP } from './check-status.ts';
 export { CHECKS, type CheckName, type Finding, ok, problem, skipped, warning } from './finding.ts';

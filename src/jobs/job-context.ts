@@ -1,5 +1,5 @@
 import type { Backups } from '../backup/index.ts';
-import type { Thresholds } from '../controller/index.ts';
+import type { ClusterMap, Thresholds } from '../controller/index.ts';
 import type { Buggify, Clock } from '../ports/index.ts';
 import type { ClusterClient, ControllerClient } from '../router/index.ts';
 import type { JobRunner } from './job-runner.ts';
@@ -10,6 +10,8 @@ export interface JobContext {
   /** Asks the leaders of groups on other nodes. */
   readonly client: ClusterClient;
   readonly backups: Backups;
+  /** Says whether the cluster may write to its files in the backup store, and delete them. */
+  readonly claim: { isDue(): boolean; keep(): Promise<void>; check(): Promise<ClusterMap> };
   readonly clock: Clock;
   /** The sizes and loads at which shards are split and merged. */
   readonly thresholds: Thresholds;

@@ -4,6 +4,8 @@ import { type ClusterClient, ControllerClient } from '../router/index.ts';
 import { AddressReconciler } from './address-reconciler.ts';
 import { Archiver } from './backups/archiver.ts';
 import { BackupReconciler } from './backups/backup-reconciler.ts';
+import { BackupScrubber } from './backups/backup-scrubber.ts';
+import { ClaimKeeper } from './backups/claim-keeper.ts';
 import { CutSweeper } from './backups/cut-sweeper.ts';
 import { StoreProbe } from './backups/store-probe.ts';
 import { TableCopier } from './backups/table-copier.ts';
@@ -58,6 +60,7 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   restores: TableLoader,
   transfers: TransferReconciler,
   'backup-store': StoreProbe,
+  'backup-scrub': BackupScrubber,
   members: MemberReconciler,
   addresses: AddressReconciler,
   level: LevelReconciler,
@@ -66,6 +69,8 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
 export interface JobOptions extends FailureOptions {
   /** The sizes and loads at which shards are split and merged, if they differ from the defaults. */
   readonly resharding?: Partial<Thresholds> | undefined;
+  /** Marks of the data directory that a copy of it does not have, with blanks between them. Undefined: copies are not recognized by them. */
+  readonly directoryMarks?: (() => string | undefined) | undefined;
 }
 
 /** Starts the part of the background work that this node does. */
@@ -73,7 +78,7 @@ export function startJobs(
   node: LocalNode,
   client: ClusterClient,
   backups: Backups,
-  { resharding, ...options }: JobOptions,
+  { resharding, directoryMarks, ...options }: JobOptions,
 ): void {
   const context = {
     client,
@@ -85,11 +90,12 @@ export function startJobs(
     notice: options.notice,
     warn: options.warn ?? options.notice,
   };
+  const claim = new ClaimKeeper(node, context, directoryMarks?.());
   const { background, monitor } = node;
   const running = { ...options, clock: client.clock, background, isStopped: () => node.isStopped };
   const jobs = Object.entries(JOBS).map(([name, Job]) => {
     const runner = new JobRunner(monitor.job(name), running);
-    return new Job(node, { ...context, runner });
+    return new Job(node, { ...context, claim, runner });
   });
   let known: readonly Table[] = [];
   let completeAt = 0;

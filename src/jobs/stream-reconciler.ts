@@ -6,7 +6,9 @@ import {
   recordWith,
   type Stream,
 } from '../controller/index.ts';
+import { supports } from '../levels/index.ts';
 import type { ControllerClient } from '../router/index.ts';
+import { FutureDates } from './future-dates.ts';
 import type { JobContext } from './job-context.ts';
 import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
@@ -26,6 +28,7 @@ export class StreamReconciler {
   readonly #steps: ShardSteps;
   readonly #runner: JobRunner;
   readonly #context: JobContext;
+  readonly #ahead: FutureDates;
   #known: readonly Stream[] = [];
   #changing: readonly Stream[] = [];
   #expiresAt = 0;
@@ -36,6 +39,7 @@ export class StreamReconciler {
     this.#steps = new ShardSteps(context);
     this.#runner = context.runner;
     this.#context = context;
+    this.#ahead = new FutureDates(context.clock, context.thresholds.journalMs);
   }
 
   run(): void {
@@ -92,9 +96,15 @@ export class StreamReconciler {
     if (now === undefined || clock.monotonic() < this.#expiresAt) return;
     this.#expiresAt = clock.monotonic() + thresholds.journalMs / LOOKS_PER_RETENTION;
     const before = now - thresholds.journalMs;
-    if (!streams.some((stream) => hasExpiredSegments(stream, before))) return;
+    const ends = streams.flatMap(({ segments }) =>
+      segments.flatMap(({ closedAt }) => closedAt ?? []),
+    );
+    const old = this.#ahead.outlived(ends, now);
+    const misdated =
+      old.length > 0 && supports(this.#node.map.level, 'wrong-clocks') ? old : undefined;
+    if (!streams.some((stream) => hasExpiredSegments(stream, before, misdated))) return;
     this.#runner.begin('expire', () =>
-      this.#controller.command({ kind: 'expire-segments', before }),
+      this.#controller.command({ kind: 'expire-segments', before, misdated }),
     );
   }
 }

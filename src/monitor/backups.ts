@@ -16,8 +16,24 @@ export interface ArchiveReport {
   readonly completeAt: number;
   /** False while the base for the present changes is still to be copied. */
   readonly isRestorable: boolean;
+  /** Whether it could be restored at some earlier time. Nodes of 0.2.0 do not say. */
+  readonly wasRestorable?: boolean | undefined;
   /** Why the last round has not advanced it. */
   readonly obstacle: string | null;
+}
+
+/** A complete backup that cannot be restored. */
+export interface DamagedBackup {
+  readonly id: string;
+  readonly problem: string;
+}
+
+export interface BackupVitals {
+  /** Only on a node that has a backup store. */
+  readonly backupStore?: StoreReport | undefined;
+  /** Only the controller's leader has these two. */
+  readonly archives?: readonly ArchiveReport[] | undefined;
+  readonly damagedBackups?: readonly DamagedBackup[] | undefined;
 }
 
 /** So many archives are reported to other nodes. */
@@ -30,6 +46,20 @@ export class BackupMonitor {
   archives: readonly ArchiveReport[] = [];
   /** How often an archive has lost changes since the start. */
   gaps = 0;
+  /** Empty unless the node leads the controller. */
+  damaged: readonly DamagedBackup[] = [];
+  /** On the controller's leader: why the store is not taken for the cluster's. */
+  unclaimed: string | undefined;
+
+  /** What other nodes are told. Members that say nothing are left out. */
+  report(): BackupVitals {
+    const { store, unclaimed, archives, damaged } = this;
+    return {
+      ...(store && { backupStore: { ...store, error: store.error ?? unclaimed ?? null } }),
+      ...(archives.length > 0 && { archives: this.worstArchives() }),
+      ...(damaged.length > 0 && { damagedBackups: damaged.slice(0, REPORTS_MAX) }),
+    };
+  }
 
   /** The archives that cannot be restored, and then those that are furthest behind. */
   worstArchives(): ArchiveReport[] {

@@ -1,5 +1,5 @@
 import type { Clock } from '../ports/index.ts';
-import type { ArchiveReport, StoreReport } from './backups.ts';
+import type { BackupVitals } from './backups.ts';
 import { BackupMonitor } from './backups.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { History } from './history.ts';
@@ -41,7 +41,7 @@ export interface JobReport {
 }
 
 /** The measurements that a node reports to the others. */
-export interface Vitals extends HostVitals {
+export interface Vitals extends HostVitals, BackupVitals {
   /** The time of the report, in milliseconds since 1970. */
   readonly time: number;
   readonly logWrites: Pick<WriteTimes, 'meanMs' | 'pendingMs'>;
@@ -51,10 +51,6 @@ export interface Vitals extends HostVitals {
   readonly jobs?: readonly Readonly<JobReport>[];
   /** The tables whose expiry is behind, or that have values which never expire. Older builds report none. */
   readonly expiry?: readonly Readonly<ExpiryReport>[];
-  /** Only on a node that has a backup store. */
-  readonly backupStore?: StoreReport | undefined;
-  /** Only on the controller's leader, if tables have point-in-time recovery. */
-  readonly archives?: readonly ArchiveReport[] | undefined;
 }
 
 /** The reads of global indexes that waited for writes of this node, and those that were served without all of them (D3). */
@@ -102,8 +98,7 @@ export class Monitor {
       logWrites: { meanMs, pendingMs },
       slowRequests: this.slowRequests.slowest(),
       expiry: this.expiry.notable(),
-      ...(this.backups.store && { backupStore: this.backups.store }),
-      ...(this.backups.archives.length > 0 && { archives: this.backups.worstArchives() }),
+      ...this.backups.report(),
       hotKeys: this.hotKeys.rates(),
       jobs: this.jobs
         .filter(({ running, done, failures }) => running + done + failures > 0)

@@ -159,7 +159,11 @@ async function openOn(
       return options.wrapEngine?.(engine) ?? engine;
     },
   };
-  return openService(ports, { ...options, limits: { ...storage.limits, ...options.limits } });
+  return openService(ports, {
+    ...options,
+    directoryMarks: storage.directoryMarks,
+    limits: { ...storage.limits, ...options.limits },
+  });
 }
 
 /** The node's administration as http/ calls it. */

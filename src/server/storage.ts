@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { budgetsOf } from '../budgets/index.ts';
 import type { Engine } from '../engine/index.ts';
@@ -29,6 +30,8 @@ export interface Storage {
   readonly lock: DirectoryLock | undefined;
   readonly limits: NodeLimits;
   openEngine(): Promise<Engine>;
+  /** See `JobOptions`. */
+  readonly directoryMarks?: () => string | undefined;
 }
 
 /**
@@ -77,7 +80,13 @@ async function openDirectory(
         await quarantineAll(disk, name, found);
       },
     });
-  return { disk, lock, limits: {}, openEngine };
+  return { disk, lock, limits: {}, openEngine, directoryMarks: () => marksOf(directory) };
+}
+
+/** The root of a file system has the same inode on every disk, and files are replaced. The folder of the log is made once. */
+function marksOf(directory: string): string | undefined {
+  const folder = statSync(join(directory, 'log'), { bigint: true, throwIfNoEntry: false });
+  return folder && `${folder.ino} ${folder.birthtimeNs}`;
 }
 
 /** This skips the file system's own entries, such as root's lost+found, and the folders of other processes. The node opens neither. */

@@ -104,6 +104,8 @@ export class Machine {
   maxLevel: FeatureLevel | undefined;
   /** Used by the next process. See `NodeOptions`. */
   skippedEntries: readonly EntryName[] = [];
+  /** A copy of the data directory has others, unless it is one of the whole disk. */
+  directoryMarks = 'original';
   #wallErrorMs = 0;
   #mostAheadMs = 0;
   /**
@@ -267,6 +269,7 @@ export class Machine {
           ...(replaceAfterMs !== undefined && { replaceAfterMs }),
           limits,
           waitForIndexes: true,
+          directoryMarks: () => this.directoryMarks,
           resharding: this.#options.resharding,
           onCreated: (created) => {
             this.created = created;

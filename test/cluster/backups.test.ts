@@ -315,7 +315,7 @@ describe('point-in-time recovery', () => {
   it('[P5] restores each time across merged runs and new bases, and a table that was deleted', async () => {
     const one = await BackupWorld.start(11, {
       nodes: 1,
-      resharding: { rebaseBytes: 6_000, rebaseMs: 0, garbageMs: 4_000 },
+      resharding: { leapHoldMs: 40_000, rebaseBytes: 6_000, rebaseMs: 0, garbageMs: 4_000 },
     });
     const { world } = one;
     await one.create('orders', 10);
@@ -365,6 +365,9 @@ describe('point-in-time recovery', () => {
     // The clock jumps, and the cluster follows it after a minute.
     world.machine('n1').wallErrorMs = 36 * DAY_MS;
     await world.run(80_000);
+    // The clock may be wrong, so that nothing is dropped right after its leap.
+    expect((await one.ok('ListBackups', { BackupType: 'ALL' })).BackupSummaries).toHaveLength(1);
+    await world.run(40_000);
     expect((await one.ok('ListBackups', { BackupType: 'ALL' })).BackupSummaries).toEqual([]);
     expect(
       [...one.store.plain.files.keys()].filter((name) => /\/(base|run|index)-/.test(name)),

@@ -6,6 +6,10 @@ import { WorkList, workOf } from './work.tsx';
 
 const WORK_SHOWN = 100;
 const FAILURE_SHOWN_MS = 86_400_000;
+const TITLES: Readonly<Record<string, string>> = {
+  archive: 'Some times cannot be restored',
+  store: 'Backups begin anew',
+};
 
 const PURPOSES = new Map([
   ['shards', 'Creates and deletes shards'],
@@ -38,13 +42,17 @@ export function Jobs(snapshot: Snapshot) {
   const { failures: ofBackups = [], transferFailures = [] } = status.backups ?? {};
   const ofTransfers = transferFailures.map((one) => ({ ...one, name: `of ${one.table}` }));
   const failures = [...ofBackups, ...ofTransfers].filter(
-    ({ time }) => Date.now() - time < FAILURE_SHOWN_MS,
+    ({ time }) => Math.abs(Date.now() - time) < FAILURE_SHOWN_MS,
   );
   const limit = status.backgroundLimit;
   return (
     <>
       {failures.map(({ kind, name, time, reason }) => (
-        <Notice key={`${name} ${time}`} tone="warning" title={`The ${kind} ${name} was given up`}>
+        <Notice
+          key={`${name} ${time}`}
+          tone="warning"
+          title={TITLES[kind] ?? `The ${kind} ${name} was given up`}
+        >
           {formatTime(time)}: {reason}
         </Notice>
       ))}

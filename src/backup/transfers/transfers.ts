@@ -1,6 +1,6 @@
 import { crc32c, utf8 } from '../../bytes/index.ts';
 import type { ClusterMap, TableSpec, TransferJob, TransferKind } from '../../controller/index.ts';
-import { TOO_MANY_TRANSFERS, transfersOf } from '../../controller/index.ts';
+import { storeIdOf, TOO_MANY_TRANSFERS, transfersOf } from '../../controller/index.ts';
 import type { Backups } from '../backups.ts';
 import { BackupRefusal } from '../backups.ts';
 import { DamagedError } from '../folder.ts';
@@ -161,8 +161,8 @@ export class Transfers {
     return transfersOf(map).jobs.filter(({ kind }) => kind === this.#kind);
   }
 
-  #folders({ clusterId }: ClusterMap): TransferFolders {
-    return new TransferFolders(this.#backups.catalogue.access, clusterId);
+  #folders(map: ClusterMap): TransferFolders {
+    return new TransferFolders(this.#backups.catalogue.access, storeIdOf(map));
   }
 }
 

@@ -113,7 +113,8 @@ async function describeRecovery({ backups }: Call, table: Table, waitMs: number)
           throw error;
         }),
     ));
-  const archived = head?.tables.find(({ id }) => id === archive?.id);
+  const isOffered = head && !backups?.isAhead(head);
+  const archived = isOffered ? head.tables.find(({ id }) => id === archive?.id) : undefined;
   const [earliest, latest] =
     (archived &&
       wholeSeconds(archived)
@@ -201,6 +202,11 @@ async function findSnapshot(
       `Point in time recovery ${reason} for table '${name}'`,
     );
   }
+  if (backups.isAhead(head))
+    throw new ApiError(
+      'PointInTimeRecoveryUnavailableException',
+      `Point in time recovery is being prepared again for table '${name}', since the clock has gone back`,
+    );
   const stamp =
     seconds === undefined
       ? (latestOffered(head, tables, SECOND) ?? 0)

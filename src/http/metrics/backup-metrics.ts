@@ -6,7 +6,8 @@ import { counter, gauge } from './metric.ts';
 
 /** The metrics of backups. A node without a store has none, unless its cluster uses one. */
 export function backupMetrics({ map, monitor, clusterClock, replicas }: Node): readonly Metric[] {
-  const { store, archives, gaps } = monitor.backups;
+  const { archives, gaps, damaged } = monitor.backups;
+  const { backupStore: store } = monitor.backups.report();
   const { jobs, schedule, failures } = backupsOf(map);
   const now = clusterClock.now();
   const age = (time: number) => Math.max(0, now - time) / 1000;
@@ -20,7 +21,7 @@ export function backupMetrics({ map, monitor, clusterClock, replicas }: Node): r
   return [
     gauge(
       'flotilla_backup_store_up',
-      '1 if this node could write to its backup store and list it at the last look, which is once a minute.',
+      '1 if this node could write to its backup store and list it at the last look, which is once a minute, and the store has the files of the cluster.',
       only(store && Number(store.error === null)),
     ),
     gauge(
@@ -40,8 +41,13 @@ export function backupMetrics({ map, monitor, clusterClock, replicas }: Node): r
     ),
     gauge(
       'flotilla_backup_recent_failures',
-      'Backups and restores of the cluster that were given up within the last hour.',
-      used(failures.filter(({ time }) => age(time) < 3_600).length),
+      'Backups and restores of the cluster that were given up, and losses in its archives, within the last hour.',
+      used(failures.filter(({ time }) => Math.abs(now - time) < 3_600_000).length),
+    ),
+    gauge(
+      'flotilla_backups_damaged',
+      "Complete backups of the cluster with a missing or altered file; on the controller's leader.",
+      used(damaged.length),
     ),
     gauge(
       'flotilla_archive_lag_seconds',
@@ -55,7 +61,7 @@ export function backupMetrics({ map, monitor, clusterClock, replicas }: Node): r
     ),
     counter(
       'flotilla_archive_gaps_total',
-      'Times that this node has found an archive to have lost changes.',
+      'Times that this node has found an archive to have lost changes or times, or has begun a new one.',
       used(gaps),
     ),
     gauge(

@@ -1,13 +1,26 @@
-import type { ArchivedTable, ArchiveIndex, Head, HeadSettings, Run } from '../../backup/index.ts';
+import type {
+  ArchivedTable,
+  ArchiveIndex,
+  Head,
+  HeadSettings,
+  Run,
+  Timeline,
+  Window,
+} from '../../backup/index.ts';
 import {
+  advanced,
+  agedTo,
   archiveFolder,
   DAY_MS,
   DamagedError,
+  DraftFolder,
   definitionOf,
-  Folder,
+  flatSettings,
   headsFolder,
   isRestorableTo,
   needsBase,
+  needsChanges,
+  numberedName,
   ownerOf,
   ownerOfCopy,
   putBase,
@@ -15,9 +28,14 @@ import {
   RunWriter,
   randomHex,
   settingsOf,
+  timeText,
+  undosFrom,
   windowsOf,
+  withAmbiguous,
   withLoss,
+  withoutDamaged,
   withoutExpired,
+  withUndos,
 } from '../../backup/index.ts';
 import { Turns } from '../../budgets/index.ts';
 import type {
@@ -26,44 +44,42 @@ import type {
   ClusterMap,
   Command,
   FileRef,
+  GroupId,
   Table,
   TableArchive,
   TableCopy,
 } from '../../controller/index.ts';
-import { backupsOf, isCopied } from '../../controller/index.ts';
+import { backupsOf, isCopied, storeIdOf } from '../../controller/index.ts';
 import type { ArchiveReport } from '../../monitor/index.ts';
 import type { JobContext } from '../job-context.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import type { GroupSurvey } from './group-survey.ts';
-import type { Drained } from './journal-drain.ts';
-import { drainJournals } from './journal-drain.ts';
+import type { Allowance, Drained } from './journal-drain.ts';
+import { drainJournals, skipJournals } from './journal-drain.ts';
+import type { SettingsChanges } from './settings-log.ts';
 
 /** So many tables are read and uploaded at a time. */
 const TABLES_MAX = 4;
 
-/** The archives as of a head that the controller has committed. */
-export interface ArchiveSnapshot {
-  readonly name: string;
-  /** Undefined before the first round. */
-  readonly head: Head | undefined;
-  readonly settings: string;
-  /** By the ids of the archives. */
-  readonly indexes: ReadonlyMap<number, ArchiveIndex>;
-}
-
-/** The result of a merge: the run that replaces others, or the one that has turned out to be damaged. */
-export type MergeResult = { readonly archive: number } & (
+/** What the work between the rounds has found: a run that replaces others, or the owner of a damaged file. */
+export type Finding = { readonly archive: number } & (
   | { readonly inputs: readonly Run[]; readonly output: Run }
-  | { readonly damaged: Run }
+  | { readonly damaged: string; readonly problem: string }
 );
 
 export interface RoundInput {
   readonly before: ArchiveSnapshot;
   readonly map: ClusterMap;
   readonly survey: GroupSurvey;
-  readonly merges: readonly MergeResult[];
-  /** The time of day, and one that is safe for deleting. 0 if there is none. */
-  readonly now: number;
+  readonly findings: readonly Finding[];
+  readonly changes: SettingsChanges;
+  /** The time of day after the survey. Undefined: it is uncertain, and the survey has an obstacle. */
+  readonly time: number | undefined;
+  /** A time that is safe for deleting. 0 if there is none. */
   readonly confirmed: number;
+  /** The stamps that the cluster's time has skipped or repeated. */
+  readonly gaps: readonly Window[];
+  readonly allowance: Allowance;
   /** The beginning of the names of new files. They are no garbage until the round has ended. */
   readonly newOwner: (kind: string) => string;
 }
@@ -78,23 +94,45 @@ export class ArchiveRound {
   readonly drained: number[] = [];
   readonly positions: Drained['positions'][number][] = [];
   readonly reports: ArchiveReport[] = [];
-  /** The names of the tables that have lost changes. */
-  readonly gaps: string[] = [];
+  /** What can no longer be restored, in one line each. */
+  readonly losses: string[] = [];
+  /** Whether records are left for the next round. */
+  isCutShort = false;
   readonly #context: JobContext;
   readonly #input: RoundInput;
-  readonly #folder: Folder;
+  readonly #folder: DraftFolder;
+  readonly #heads: DraftFolder;
+  readonly #number: number;
+  readonly #timeline: Timeline;
+  readonly #gaps: readonly Window[];
+  /** The time by which old changes are dropped. */
+  readonly #agedTo: number;
   readonly #indexes = new Map<number, ArchiveIndex>();
   #listed: Promise<ReadonlySet<string>> | undefined;
 
   constructor(context: JobContext, input: RoundInput) {
+    const { backups, thresholds } = context;
+    const { name, head, inherited } = input.before;
     this.#context = context;
     this.#input = input;
-    this.#folder = new Folder(context.backups.catalogue.access, archiveFolder(input.before.name));
+    this.#folder = new DraftFolder(backups.catalogue.access, archiveFolder(name));
+    this.#heads = new DraftFolder(backups.catalogue.access, headsFolder(name));
+    this.#number = (head?.number ?? 0) + 1;
+    const time = input.time ?? head?.time ?? backups.now();
+    const { timeline, misdated } = advanced(head, time, inherited?.behindUntil);
+    this.#timeline = timeline;
+    this.#gaps = misdated ? [...input.gaps, misdated] : input.gaps;
+    const heldHeads = thresholds.leapHoldMs / thresholds.archiveMs;
+    this.#agedTo = agedTo(timeline, this.#number, Math.min(time, input.confirmed), heldHeads);
+  }
+
+  /** Deletes what the round has written. Its head must not have been committed. */
+  async discard(): Promise<void> {
+    if (await this.#heads.discard()) await this.#folder.discard();
   }
 
   async run(): Promise<ArchiveSnapshot & { readonly pointer: ArchivePointer }> {
-    const { before, map, now, newOwner } = this.#input;
-    const { access } = this.#context.backups.catalogue;
+    const { before, map } = this.#input;
     const known = new Map(before.head?.tables.map((entry) => [entry.id, entry]));
     const turns = new Turns(TABLES_MAX);
     const tasks: Promise<ArchivedTable | undefined>[] = [];
@@ -121,30 +159,53 @@ export class ArchiveRound {
     await Promise.allSettled(tasks);
     const tables = (await Promise.all(tasks)).flatMap((entry) => entry ?? []);
 
+    const { settings, file } = await this.#settings();
+    const head: Head = {
+      clusterId: storeIdOf(map),
+      number: this.#number,
+      ...this.#timeline,
+      map: map.number,
+      after: before.head?.after ?? before.inherited?.after,
+      settings: file,
+      tables,
+    };
+    const suffix = randomHex(this.#context.client.random, 4);
+    const pointer = { name: before.name, head: numberedName(head.number, suffix) };
+    await this.#heads.putRoot(pointer.head, head);
+    return { name: before.name, pointer, head, settings, indexes: this.#indexes };
+  }
+
+  /** The keys and the schedule with their history. They are uploaded if they have changed, or their file is damaged. */
+  async #settings(): Promise<{ readonly settings: HeadSettings; readonly file: FileRef }> {
+    const { before, map, changes, newOwner } = this.#input;
     const unarchived = map.tables
       .filter(
         ({ archive, indexOf, status }) => !archive && indexOf === undefined && status === 'ACTIVE',
       )
       .map(({ spec }) => spec.name);
-    const contents: HeadSettings = { ...settingsOf(map), unarchived };
-    const settings = JSON.stringify(contents);
-    const file =
-      before.head && settings === before.settings
-        ? before.head.settings
-        : await this.#folder.putDocument(newOwner('settings'), contents);
-    const head = {
-      clusterId: map.clusterId,
-      number: (before.head?.number ?? 0) + 1,
-      time: now,
-      settings: file,
-      tables,
-    };
-    const pointer = {
-      name: before.name,
-      head: `${String(head.number).padStart(12, '0')}-${randomHex(access.random, 4)}`,
-    };
-    await new Folder(access, headsFolder(before.name)).putRoot(pointer.head, head);
-    return { name: before.name, head, settings, indexes: this.#indexes, pointer };
+    const present = settingsOf(map);
+    const steps = [...changes.settings, this.#unseen(flatSettings(present))];
+    const all =
+      before.settings && withUndos(before.settings.earlier, flatSettings(before.settings), steps);
+    // A deleted table can be restored to the beginning of its period for as long again.
+    const earlier = undosFrom(all, 1000 * (this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS));
+    const settings = { ...present, unarchived, earlier };
+    const known = this.#unlessDamaged(before.head?.settings);
+    if (known && JSON.stringify(settings) === JSON.stringify(before.settings))
+      return { settings, file: known };
+    return { settings, file: await this.#folder.putDocument(newOwner('settings'), settings) };
+  }
+
+  /** A change that this node has not seen was made before its start, and so right after the last round. */
+  #unseen<Value>(value: Value) {
+    return { stamp: 1000 * (this.#input.before.head?.time ?? 0) + 1, value };
+  }
+
+  #unlessDamaged(file: FileRef | undefined): FileRef | undefined {
+    const owner = file && ownerOf(file.name);
+    return this.#input.findings.some((one) => 'damaged' in one && one.damaged === owner)
+      ? undefined
+      : file;
   }
 
   async #advance(
@@ -152,7 +213,7 @@ export class ArchiveRound {
     archive: TableArchive,
     entry: ArchivedTable | undefined,
   ): Promise<ArchivedTable> {
-    const { before, survey, now } = this.#input;
+    const { before, survey } = this.#input;
     const definition = definitionOf(table);
     const old = before.indexes.get(archive.id) ?? {
       table: definition,
@@ -160,27 +221,29 @@ export class ArchiveRound {
       runs: [],
       lostUpTo: 0,
     };
-    const isSame = JSON.stringify(old.table) === JSON.stringify(definition);
     let sealed = entry?.sealed ?? 0;
-    let { index, silent } = await this.#withChanges(
-      archive.id,
-      isSame ? old : { ...old, table: definition },
+    const copy = table.copies?.find((one) => one.kind === 'base');
+    const isCopiedHere = copy?.kind === 'base' && copy.folder === this.#folder.path;
+    let { index, unfinished } = await this.#withChanges(
+      archive,
+      this.#withDefinition(archive.id, old, definition),
       sealed,
+      isCopiedHere ? copy.after : undefined,
     );
-    const resolved =
-      silent === undefined ? survey.resolved(table, archive) : `group ${silent} does not answer`;
-    const obstacle =
+    const resolved = unfinished ?? survey.resolved(table, archive);
+    let obstacle =
       typeof resolved === 'string'
         ? resolved
         : resolved.stamp <= sealed
           ? `shard ${resolved.lowest} waits for a transaction`
           : null;
     if (typeof resolved !== 'string') sealed = Math.max(sealed, resolved.stamp);
+    if (index.ambiguous?.some(([from, until]) => from < sealed && sealed < until))
+      obstacle ??= "the cluster's time has jumped";
 
     let pending = sealed;
-    const copy = table.copies?.find((one) => one.kind === 'base');
     if (copy?.kind === 'base') {
-      const isUseless = copy.folder !== this.#folder.path || copy.after < index.lostUpTo;
+      const isUseless = !isCopiedHere || copy.after < index.lostUpTo;
       if (isUseless || isCopied(copy.parts)) this.ended.push(copy.id);
       else pending = copy.after;
       if (!isUseless && isCopied(copy.parts)) index = await this.#withBase(index, copy);
@@ -199,15 +262,16 @@ export class ArchiveRound {
       sealed,
       pending,
       known: entry?.index,
-      periodEnd: this.#input.confirmed,
+      periodEnd: this.#agedTo,
     });
     const isRestorable = isRestorableTo(next, sealed);
     if (isRestorable && !archive.isRestorable) this.restorable.push(archive.id);
     if (table.status === 'ACTIVE')
       this.reports.push({
         table: spec.name,
-        completeAt: sealed > 0 ? Math.floor(sealed / 1000) : now,
+        completeAt: sealed > 0 ? Math.floor(sealed / 1000) : this.#timeline.time,
         isRestorable,
+        wasRestorable: archive.isRestorable,
         obstacle,
       });
     return next;
@@ -218,55 +282,121 @@ export class ArchiveRound {
     entry: ArchivedTable,
     deletion: BackupState['deleted'][number] | undefined,
   ): Promise<ArchivedTable | undefined> {
-    const { before, survey, confirmed } = this.#input;
-    const old = before.indexes.get(entry.id);
-    if (!old || (!deletion && (entry.deletedAt === undefined || isExpired(entry, confirmed))))
+    const { before, survey } = this.#input;
+    const known = before.indexes.get(entry.id);
+    if (!known || (!deletion && (entry.deletedAt === undefined || isExpired(entry, this.#agedTo))))
       return undefined;
-    if (!deletion) {
-      this.#indexes.set(entry.id, old);
-      return entry;
-    }
-    const { index, silent = survey.silentAmong(deletion.groups) } = await this.#withChanges(
-      entry.id,
+    const time = deletion?.time ?? entry.deletedAt ?? 0;
+    const old = this.#withDefinition(entry.id, known, undefined);
+    const { index, unfinished } = await this.#withChanges(
+      deletion ?? { id: entry.id, groups: [] },
       old,
       entry.sealed,
+      undefined,
     );
-    const isFinal = silent === undefined;
+    const isFinal = !deletion || (unfinished ?? survey.obstacleFor(deletion.groups)) === undefined;
     // Nothing changes any more, so that the archive is complete up to any stamp.
     const stamps = [
-      1000 * deletion.time,
+      1000 * time,
       ...index.runs.map(({ lastStamp }) => lastStamp),
       ...index.bases.map(({ from }) => from),
     ];
-    const sealed = isFinal ? stamps.reduce((a, b) => Math.max(a, b), entry.sealed) : entry.sealed;
-    const next = await this.#entryOf(entry, index, {
+    const sealed =
+      isFinal && deletion ? stamps.reduce((a, b) => Math.max(a, b), entry.sealed) : entry.sealed;
+    const next = await this.#entryOf(entry, isFinal ? withLastState(index, sealed) : index, {
       sealed,
       pending: sealed,
       known: entry.index,
-      periodEnd: Math.min(confirmed, deletion.time),
+      periodEnd: Math.min(this.#agedTo, time),
     });
     if (!isFinal) return next;
-    this.drained.push(entry.id);
-    return { ...next, deletedAt: deletion.time };
+    if (deletion) this.drained.push(entry.id);
+    return { ...next, deletedAt: time };
   }
 
-  /** The index with the records of the journals, and with the results of merges. */
-  async #withChanges(archive: number, old: ArchiveIndex, sealed: number) {
-    const { survey, merges, newOwner } = this.#input;
+  /** The index with the changes of the table's settings. `present` is undefined if the table is gone. */
+  #withDefinition(
+    archive: number,
+    old: ArchiveIndex,
+    present: ArchiveIndex['table'] | undefined,
+  ): ArchiveIndex {
+    const seen = this.#input.changes.specs.get(archive) ?? [];
+    const table = present ?? { ...old.table, spec: seen.at(-1)?.value ?? old.table.spec };
+    const earlier = withUndos(old.earlier, old.table.spec, [...seen, this.#unseen(table.spec)]);
+    const isSame = earlier === old.earlier && JSON.stringify(old.table) === JSON.stringify(table);
+    return isSame ? old : { ...old, table, earlier };
+  }
+
+  /**
+   * The index with the findings and with the records of the journals. `pending` is the `after` of a base that is being copied. `unfinished`
+   * says why records are left.
+   */
+  async #withChanges(
+    { id, groups }: { readonly id: number; readonly groups: readonly GroupId[] },
+    old: ArchiveIndex,
+    sealed: number,
+    pending: number | undefined,
+  ) {
+    const { survey, allowance, newOwner } = this.#input;
+    let index = this.#withGaps(this.#withFindings(id, old, sealed), groups, sealed);
     const newWriter = () =>
       new RunWriter(this.#folder, newOwner('run'), this.#context.thresholds.backupFileBytes);
-    const { runs, positions, lostUpTo, silent } = await drainJournals(
-      this.#context,
-      survey.segmentsOf(archive),
-      newWriter,
-    );
+    const segments = groups.length > 0 ? survey.segmentsOf(id) : [];
+    const { runs, positions, lostUpTo, silent, isCutShort } = needsChanges(index, pending)
+      ? await drainJournals(this.#context, segments, newWriter, allowance)
+      : skipJournals(segments);
     for (const position of positions) this.positions.push(position);
-    let index = runs.length > 0 ? { ...old, runs: [...old.runs, ...runs] } : old;
+    if (runs.length > 0) index = { ...index, runs: [...index.runs, ...runs] };
+    if (lostUpTo > index.lostUpTo)
+      this.losses.push(
+        `the archive of table ${old.table.spec.name} has lost changes: it cannot be restored to the time until its next base is copied`,
+      );
     if (lostUpTo > 0) index = withLoss(index, sealed, lostUpTo);
-    for (const merge of merges)
-      if (merge.archive === archive) index = withMerge(index, merge, sealed);
-    if (index.lostUpTo > old.lostUpTo) this.gaps.push(old.table.spec.name);
-    return { index, silent };
+    this.isCutShort ||= isCutShort;
+    const unread = isCutShort ? 'the store has failed, and is given small rounds' : undefined;
+    return { index, unfinished: silent === undefined ? unread : `group ${silent} does not answer` };
+  }
+
+  #withFindings(archive: number, old: ArchiveIndex, sealed: number): ArchiveIndex {
+    let index = old;
+    for (const finding of this.#input.findings) {
+      if (finding.archive !== archive) continue;
+      if ('output' in finding) {
+        index = withMerge(index, finding.inputs, finding.output);
+        continue;
+      }
+      const next = withoutDamaged(index, finding.damaged, sealed);
+      if (next !== index)
+        this.losses.push(
+          `the archive of table ${old.table.spec.name} has lost the times that need a damaged file: ${finding.problem}`,
+        );
+      index = next;
+    }
+    return index;
+  }
+
+  /** Changes whose stamps do not say when they were made lie between the last seal and the present (P13). */
+  #withGaps(old: ArchiveIndex, groups: readonly GroupId[], sealed: number): ArchiveIndex {
+    const { survey, time } = this.#input;
+    if (time === undefined || sealed === 0) return old;
+    const present = Math.max(1000 * time, survey.highestStamp) + 1;
+    const misdated: Window[] = survey.hasMisdated(groups, sealed) ? [[sealed, present]] : [];
+    const gaps = [...this.#gaps, ...misdated].filter(
+      ([from]) => groups.length > 0 || from < sealed,
+    );
+    const index = gaps.reduce(withAmbiguous, old);
+    const isKnown = ([from]: Window) =>
+      old.ambiguous?.some((one) => one[0] <= from && from <= one[1]);
+    const fresh = gaps.find((gap) => !isKnown(gap));
+    if (fresh) {
+      const [from, until] = [Math.max(fresh[0], old.bases[0]?.from ?? 0), fresh[1]].map((stamp) =>
+        timeText(Math.floor(stamp / 1000)),
+      );
+      this.losses.push(
+        `table ${old.table.spec.name} cannot be restored to the times from ${from} to ${until}, since a clock was wrong`,
+      );
+    }
+    return index;
   }
 
   /** A copy whose files are not all there is given up, so that the next round begins another. */
@@ -316,10 +446,8 @@ export class ArchiveRound {
     const earliest =
       1000 * Math.max(0, periodEnd - (changed.table.recoveryDays ?? RECOVERY_DAYS_MAX) * DAY_MS);
     const index = withoutExpired(changed, earliest, sealed, pending);
-    const file =
-      known && index === before.indexes.get(id)
-        ? known
-        : await this.#folder.putDocument(newOwner('index'), index);
+    const isStored = known && this.#unlessDamaged(known) && index === before.indexes.get(id);
+    const file = isStored ? known : await this.#folder.putDocument(newOwner('index'), index);
     this.#indexes.set(id, index);
     const bytes = index.bases.at(-1)?.bytes ?? 0;
     return {
@@ -336,13 +464,20 @@ export class ArchiveRound {
 }
 
 /** A merge has no effect if one of its runs has left the index meanwhile. */
-function withMerge(index: ArchiveIndex, merge: MergeResult, sealed: number): ArchiveIndex {
-  const gone = 'output' in merge ? merge.inputs : [merge.damaged];
-  const runs = index.runs.filter((run) => !gone.includes(run));
-  if (runs.length + gone.length !== index.runs.length) return index;
-  if ('output' in merge) return { ...index, runs: [...runs, merge.output] };
-  const { firstStamp, lastStamp } = merge.damaged;
-  return withLoss({ ...index, runs }, Math.min(sealed, firstStamp - 1), lastStamp);
+function withMerge(index: ArchiveIndex, inputs: readonly Run[], output: Run): ArchiveIndex {
+  const runs = index.runs.filter((run) => !inputs.includes(run));
+  return runs.length + inputs.length === index.runs.length
+    ? { ...index, runs: [...runs, output] }
+    : index;
+}
+
+/** The last state of a deleted table stays restorable, whatever its time was. */
+function withLastState(index: ArchiveIndex, sealed: number): ArchiveIndex {
+  if (!index.ambiguous?.some(([, until]) => until > sealed)) return index;
+  const ambiguous = index.ambiguous.flatMap(([from, until]): Window[] =>
+    from < sealed ? [[from, Math.min(until, sealed)]] : [],
+  );
+  return { ...index, ambiguous };
 }
 
 /** Whether the archive of a deleted table has been kept for long enough. */

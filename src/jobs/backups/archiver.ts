@@ -1,54 +1,53 @@
-import type { ArchiveIndex } from '../../backup/index.ts';
-import {
-  archiveFolder,
-  DamagedError,
-  Folder,
-  headsFolder,
-  idOf,
-  isDoneIn,
-  ownerOf,
-  ownerOfCopy,
-  ownersOf,
-  randomHex,
-  sourcesIn,
-} from '../../backup/index.ts';
-import { Turns } from '../../budgets/index.ts';
-import type { ArchivePointer, ClusterMap, GroupId, Table } from '../../controller/index.ts';
+import type { Window } from '../../backup/index.ts';
+import { afterSetback, isDoneIn, randomHex, timeText } from '../../backup/index.ts';
+import type { ClusterMap, GroupId, Table } from '../../controller/index.ts';
 import { archivingGroups, backupsOf, isCopied } from '../../controller/index.ts';
+import { supports } from '../../levels/index.ts';
 import type { ArchiveReport } from '../../monitor/index.ts';
+import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../ports/index.ts';
 import type { ArchivedPosition, ArchiveState } from '../../store/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import type { ArchiveSnapshot } from './archive-round.ts';
 import { ArchiveRound, isExpired } from './archive-round.ts';
-import { Garbage } from './garbage.ts';
+import { ArchiveScrubber } from './archive-scrubber.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import { hasSealed, loadArchive, newArchive } from './archive-snapshot.ts';
+import { ArchiveSweeper } from './archive-sweeper.ts';
+import { ClockWatch } from './clock-watch.ts';
 import { GroupSurvey } from './group-survey.ts';
 import { RunMerger } from './run-merger.ts';
+import { SettingsLog } from './settings-log.ts';
 
 /** After a round that has left a table behind, as while a shard moves, the next one comes after this part of the interval. */
 const RETRY_SHARE = 1 / 5;
 const LOOK_MS = 1_000;
-/** So many rounds may follow each other at once while tables wait for their first bases, with this pause between them. */
+/** So many rounds may follow each other at once while tables wait for their bases, with this pause between them. */
 const QUICK_ROUNDS = 10;
 const QUICK_MS = 40;
-const READS_MAX = 8;
-
-type Committed = ArchiveSnapshot & { readonly pointer: ArchivePointer | undefined };
+/** The bounds for the bytes of records in a round. One that fails lowers the allowance, and one that succeeds doubles it. */
+const ALLOWANCE_MIN = 32 * 1024;
+const ALLOWANCE_MAX = 2 ** 40;
+/** The map is told of so many losses of one round. */
+const FAILURES_MAX = 3;
 
 /**
  * On the controller's leader: keeps the archives of the tables that have point-in-time recovery (P5, P6). Each round seals the groups, moves
  * their records to the store, writes a head, and has the controller commit it. Only then do the groups learn that they may trim. Between
- * rounds, small runs are merged and unused files are deleted.
+ * rounds, small runs are merged, files are checked, and unused ones are deleted.
  */
 export class Archiver {
   readonly #node: LocalNode;
   readonly #context: JobContext;
-  readonly #garbage: Garbage;
   readonly #merger: RunMerger;
-  #committed: Committed | undefined;
+  readonly #scrubber: ArchiveScrubber;
+  readonly #sweeper: ArchiveSweeper;
+  readonly #settings = new SettingsLog();
+  readonly #clockWatch = new ClockWatch();
+  #committed: ArchiveSnapshot | undefined;
   /** What the groups have yet to learn. If it is lost, records are archived twice. */
   readonly #archived = new Map<GroupId, ArchivedPosition[]>();
   #highestStamp = 0;
+  #allowance = ALLOWANCE_MAX;
   #roundAt = 0;
   #quickRounds = 0;
   #hasRetried = false;
@@ -59,35 +58,58 @@ export class Archiver {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
-    this.#garbage = new Garbage(context.clock, context.thresholds.garbageMs);
     this.#merger = new RunMerger(node, context);
+    this.#scrubber = new ArchiveScrubber(node, context);
+    this.#sweeper = new ArchiveSweeper(node, context, {
+      committed: () => this.#committed,
+      owners: () => [...this.#owners, ...this.#merger.owners],
+    });
   }
 
   run(changed?: readonly Table[]): void {
-    const { map, leadsController, monitor } = this.#node;
+    const { map, leadsController, monitor, clusterClock } = this.#node;
+    const hasNewSettings = this.#settings.note(map, clusterClock.now());
     if (!map.backups) return;
     if (!leadsController) {
       this.#committed = undefined;
-      this.#garbage.forget();
+      this.#sweeper.garbage.forget();
+      this.#clockWatch.forget();
       monitor.backups.archives = [];
       return;
     }
-    if (changed?.some(awaitsFirstRound)) {
-      this.#quickRounds = QUICK_ROUNDS;
-      this.#roundAt = 0;
-      this.#wake?.();
-    }
+    if (hasNewSettings) this.#hurry(0);
+    if (this.#hasJumped() || changed?.some(awaitsRound)) this.#hurry(QUICK_ROUNDS);
     const { runner } = this.#context;
     if (this.#hasWork()) runner.begin('rounds', () => this.#rounds());
-    if (!changed && this.#committed?.head && this.#garbage.isDue)
-      runner.begin('garbage', () => this.#sweep());
+    const committed = this.#committed;
+    if (changed || !committed?.head) return;
+    if (this.#sweeper.garbage.isDue) runner.begin('garbage', () => this.#sweeper.sweep());
+    if (this.#scrubber.isDue && committed.head.tables.length > 0)
+      runner.begin('scrub', async () => {
+        await this.#scrubber.pass(committed);
+        if (this.#scrubber.findings.length > 0) this.#hurry(QUICK_ROUNDS);
+      });
+  }
+
+  /** The next round begins at once, and so many more while some table cannot be restored. */
+  #hurry(quickRounds: number): void {
+    this.#quickRounds = Math.max(this.#quickRounds, quickRounds);
+    this.#roundAt = 0;
+    this.#wake?.();
+  }
+
+  #hasJumped(): boolean {
+    const { clusterClock } = this.#node;
+    const at = this.#context.clock.monotonic();
+    return clusterClock.isCertain && this.#clockWatch.look(clusterClock.now(), at);
   }
 
   #hasWork(): boolean {
     const { map, clusterClock } = this.#node;
     const { deleted, archive } = backupsOf(map);
     if (deleted.length > 0 || map.tables.some((table) => table.archive)) return true;
-    if (!this.#committed?.head) return archive !== undefined;
+    if (!archive) return false;
+    if (!this.#committed?.head || this.#scrubber.findings.length > 0) return true;
     const now = clusterClock.confirmed() ?? 0;
     return this.#committed.head.tables.some(
       (table) => table.deletedAt === undefined || isExpired(table, now),
@@ -149,15 +171,21 @@ export class Archiver {
 
   /** Resolves with undefined if nothing is known to be committed. */
   async #round(): Promise<readonly ArchiveReport[] | undefined> {
-    const { client, controller, backups, warn } = this.#context;
-    const { clusterClock, monitor } = this.#node;
-    const map = await client.refreshMap();
-    if (!map) return undefined;
-    const from = map.backups?.archive;
-    const before = await this.#loaded(from);
+    const { client, claim } = this.#context;
+    const { clusterClock } = this.#node;
+    const map = await claim.check();
+    this.#settings.note(map, clusterClock.now());
+    const loaded = await this.#loaded(map);
     if (!this.#hasWork()) return [];
-    const survey = await this.#survey(map);
+    const { before, survey, time, ahead } = this.#judged(
+      map,
+      loaded,
+      await this.#survey(map, loaded),
+    );
     const merges = this.#merger.results;
+    const damage = this.#scrubber.findings;
+    const jumps = time === undefined ? [] : this.#clockWatch.gaps;
+    const allowance = { bytes: this.#allowance };
     this.#owners = [];
     const newOwner = (kind: string) => {
       const owner = `${kind}-${randomHex(client.random, 8)}`;
@@ -168,13 +196,52 @@ export class Archiver {
       before,
       map,
       survey,
-      merges,
-      now: clusterClock.now(),
+      findings: [...merges, ...damage],
+      changes: this.#settings.between(before.head?.map ?? map.number, map.number),
+      time,
       confirmed: clusterClock.confirmed() ?? 0,
+      gaps: [...jumps, ...ahead],
+      allowance,
       newOwner,
     });
-    const next = await round.run();
-    if (!this.#node.leadsController) return undefined;
+    const next = await round.run().catch(async (error: unknown) => {
+      this.#allowance = Math.max(ALLOWANCE_MIN, (this.#allowance - allowance.bytes) / 4);
+      await round.discard();
+      throw error;
+    });
+    if (!(await this.#commit(map, before, round, next))) return undefined;
+    this.#allowance = Math.min(ALLOWANCE_MAX, 2 * this.#allowance);
+    if (round.isCutShort) this.#hurry(0);
+    this.#clockWatch.settle(jumps);
+    this.#scrubber.settle(damage);
+    // A merge would take the space that the rounds need to catch up.
+    if (!round.isCutShort) this.#merger.committed(next, merges);
+    return round.reports;
+  }
+
+  /** Resolves with whether the controller is known to have taken the head. */
+  async #commit(
+    map: ClusterMap,
+    { pointer: from, inherited }: ArchiveSnapshot,
+    round: ArchiveRound,
+    next: Awaited<ReturnType<ArchiveRound['run']>>,
+  ): Promise<boolean> {
+    const { controller, backups, warn } = this.#context;
+    if (!this.#node.leadsController) return false;
+    const left = from && inherited?.after?.at(-1);
+    const losses = [
+      ...(left
+        ? [
+            `point-in-time recovery begins anew in the archive ${next.name}, and flotilla restore --archive ${left.archive} reaches the time before: ${left.reason}`,
+          ]
+        : []),
+      ...round.losses,
+    ];
+    const failures = losses
+      .slice(0, supports(map.level, 'store-claims') ? FAILURES_MAX : 0)
+      .map(
+        (reason) => ({ kind: 'archive', name: next.name, time: backups.now(), reason }) as const,
+      );
     const { begun, ended, restorable, drained } = round;
     const outcome = await controller.command({
       kind: 'archive-advanced',
@@ -185,8 +252,9 @@ export class Archiver {
       ended,
       restorable,
       drained,
+      ...(failures.length > 0 && { failures }),
     });
-    if (outcome?.kind !== 'done') return undefined;
+    if (outcome?.kind !== 'done') return false;
 
     this.#committed = next;
     for (const { group, ...position } of round.positions) {
@@ -194,59 +262,40 @@ export class Archiver {
       this.#archived.set(group, others);
       others.push(position);
     }
-    monitor.backups.gaps += round.gaps.length;
-    for (const table of round.gaps)
-      warn(
-        `the archive of table ${table} has lost changes: it cannot be restored to the time until its next base is copied`,
-      );
-    this.#merger.committed(next, merges);
-    return round.reports;
+    this.#node.monitor.backups.gaps += losses.length;
+    for (const loss of losses) warn(loss);
+    if (losses.length > 0 || inherited) this.#hurry(QUICK_ROUNDS);
+    return true;
   }
 
   /** Reads the archives from the store, unless this node has committed their head itself. */
-  async #loaded(pointer: ArchivePointer | undefined): Promise<Committed> {
+  async #loaded(map: ClusterMap): Promise<ArchiveSnapshot> {
     const known = this.#committed;
-    if (known && known.pointer?.name === pointer?.name && known.pointer?.head === pointer?.head)
-      return known;
-    const { backups, client, warn } = this.#context;
-    const { catalogue } = backups;
-    const name = idOf(this.#node.clusterClock.now(), client.random.uint32());
-    let loaded: Committed = { name, pointer, head: undefined, settings: '', indexes: new Map() };
-    try {
-      if (pointer) {
-        const head = await catalogue.head(pointer);
-        const folder = new Folder(catalogue.access, archiveFolder(pointer.name));
-        const turns = new Turns(READS_MAX);
-        const indexes = head.tables.map(
-          async ({ id, index }) =>
-            [id, await turns.run(() => folder.getDocument<ArchiveIndex>(index))] as const,
-        );
-        loaded = {
-          name: pointer.name,
-          pointer,
-          head,
-          settings: '',
-          indexes: new Map(await Promise.all(indexes)),
-        };
-      }
-    } catch (error) {
-      if (!(error instanceof DamagedError)) throw error;
-      // The store may be another one now, or may come back. Nothing of the old archive is touched again.
-      this.#node.monitor.backups.gaps++;
-      warn(`point-in-time recovery begins anew in the archive ${name}, since ${error.message}`);
-    }
-    this.#committed = loaded;
-    return loaded;
+    const pointer = map.backups?.archive;
+    const isSame = known?.pointer?.name === pointer?.name && known?.pointer?.head === pointer?.head;
+    this.#committed = known && isSame ? known : await loadArchive(this.#context, map);
+    return this.#committed;
   }
 
-  /** Seals each group, and asks it afterwards. The stamp is not below that of any group, so that a restore to the latest time misses nothing. */
-  async #survey(map: ClusterMap): Promise<GroupSurvey> {
+  /**
+   * Seals each group, and asks it afterwards. The stamp is not below that of any group, so that a restore to the latest time misses nothing.
+   * A time that is uncertain goes into no stamp.
+   */
+  async #survey(map: ClusterMap, before: ArchiveSnapshot): Promise<GroupSurvey> {
     const { client } = this.#context;
-    const stamp = Math.max(1000 * this.#node.clusterClock.now(), this.#highestStamp + 1);
+    const { clusterClock } = this.#node;
+    const mayRewind = supports(map.level, 'wrong-clocks');
+    if (mayRewind && this.#highestStamp > 1000 * (clusterClock.now() + CLOCK_ERROR_MS))
+      this.#highestStamp = 0;
+    const stamp = clusterClock.isCertain
+      ? Math.max(1000 * clusterClock.now(), this.#highestStamp + 1)
+      : 0;
+    const rewinds = (mayRewind && before.head && !hasSealed(before)) || undefined;
     const states = new Map<GroupId, ArchiveState>();
     const ask = async (group: GroupId) => {
       const archived = this.#archived.get(group) ?? [];
-      if (!(await isDoneIn(client, group, { kind: 'seal-journal', stamp, archived }))) return;
+      if (!(await isDoneIn(client, group, { kind: 'seal-journal', stamp, archived, rewinds })))
+        return;
       this.#archived.delete(group);
       const reply = await client.askLeader({ kind: 'archive-state', group });
       if (reply?.kind === 'archive-state') states.set(group, reply);
@@ -254,60 +303,56 @@ export class Archiver {
     await Promise.all(Array.from(archivingGroups(map), ask));
     const survey = new GroupSurvey(states);
     this.#highestStamp = Math.max(stamp, survey.highestStamp);
-    return survey;
+    return stamp === 0 ? survey.withObstacle(UNCERTAIN) : survey;
   }
 
-  /** Deletes the other heads, and the files that neither the committed head nor a restore or an export in progress needs. */
-  async #sweep(): Promise<void> {
-    const { backups } = this.#context;
-    const name = this.#committed?.name ?? '';
-    const [heads, files] = [headsFolder(name), archiveFolder(name)].map(
-      (path) => new Folder(backups.catalogue.access, path),
-    ) as [Folder, Folder];
-    const oldHeads = await heads.sortedNames();
-    const map = await backups.map();
-    const { head, indexes, pointer } = this.#committed ?? {};
-    if (!head || !indexes || pointer?.name !== name || pointer.head !== map.backups?.archive?.head)
-      return;
-    const used = new Set([
-      ...[head.settings, ...head.tables.map(({ index }) => index)].map((file) =>
-        ownerOf(file.name),
-      ),
-      ...[...indexes.values()].flatMap(ownersOf),
-      ...map.tables.flatMap(({ copies = [] }) => copies.map(ownerOfCopy)),
-      ...this.#owners,
-      ...this.#merger.owners,
-    ]);
-    for (const owner of await ownersInUse(files, map)) used.add(owner);
-    // A head that was never committed may sort after the committed one, and must not outlive its files.
-    const unused = oldHeads
-      .filter((one) => one !== pointer.head)
-      .map((one) => `${heads.path}/${one}`);
-    for await (const file of files.names())
-      if (!used.has(ownerOf(file))) unused.push(`${files.path}/${file}`);
-    for (const path of this.#garbage.ripe(unused)) {
-      if (!this.#node.leadsController) return;
-      await backups.catalogue.access.store.delete(path);
+  /**
+   * Compares the stamps with the time (P13). If they are a little ahead, the times up to them are left out. If they are far ahead, a new
+   * archive begins, which seals nothing until the groups are rewound.
+   */
+  #judged(map: ClusterMap, before: ArchiveSnapshot, survey: GroupSurvey) {
+    const { clusterClock } = this.#node;
+    const ahead: Window[] = [];
+    this.#hasJumped();
+    if (!clusterClock.isCertain)
+      return { before, survey: survey.withObstacle(UNCERTAIN), time: undefined, ahead };
+    const time = clusterClock.now();
+    const aheadMs = survey.highestStamp / 1000 - time;
+    if (aheadMs <= CLOCK_ERROR_MS || !supports(map.level, 'wrong-clocks')) {
+      const from = 1000 * (time - this.#context.thresholds.archiveMs - CLOCK_SKEW_MS);
+      if (aheadMs > CLOCK_SKEW_MS) ahead.push([from, survey.highestStamp + 1]);
+      return { before, survey, time, ahead };
     }
+    let next = before;
+    if (before.head && hasSealed(before)) {
+      const { ambiguousFrom, behindUntil } = afterSetback(before.head, time);
+      const reason = `the clock has gone back from ${timeText(Math.floor(time + aheadMs))} to ${timeText(time)}`;
+      next = newArchive(
+        this.#context,
+        before,
+        { archive: before.name, reason, ambiguousFrom },
+        behindUntil,
+      );
+      this.#committed = next;
+    }
+    this.#quickRounds = Math.max(this.#quickRounds, next.head ? 0 : QUICK_ROUNDS);
+    return {
+      before: next,
+      survey: survey.withObstacle('its groups have stamps from a clock that was ahead'),
+      time,
+      ahead,
+    };
   }
 }
 
-/** The owners of the files that restores and exports are reading. These may have begun with any earlier head. */
-async function ownersInUse(files: Folder, map: ClusterMap): Promise<string[]> {
-  const owners: string[][] = [];
-  for (const source of sourcesIn(map, files.path)) {
-    if (!('index' in source)) continue;
-    const index = await files.getDocument<ArchiveIndex>(source.index);
-    owners.push([ownerOf(source.index.name), ...ownersOf(index)]);
-  }
-  return owners.flat();
-}
+const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';
 
-/** Whether a round would bring the table's first window nearer. */
-function awaitsFirstRound({ archive, copies = [], status }: Table): boolean {
+/** Whether a round would bring the table's next window nearer. */
+function awaitsRound({ archive, copies = [], status }: Table): boolean {
+  const bases = copies.filter(({ kind }) => kind === 'base');
   return (
-    archive?.isRestorable === false &&
     status === 'ACTIVE' &&
-    copies.every(({ kind, parts }) => kind !== 'base' || isCopied(parts))
+    (archive?.isRestorable === false || bases.length > 0) &&
+    bases.every(({ parts }) => isCopied(parts))
   );
 }

@@ -12,7 +12,14 @@ import {
 } from '../../backup/index.ts';
 import { Turns } from '../../budgets/index.ts';
 import type { BackupJob, ClusterMap, Command, Table } from '../../controller/index.ts';
-import { backupsOf, copiesOfCut, isCopied } from '../../controller/index.ts';
+import {
+  backupsOf,
+  copiesOfCut,
+  isBackupDue,
+  isCopied,
+  storeIdOf,
+} from '../../controller/index.ts';
+import { supports } from '../../levels/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../router/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -67,12 +74,21 @@ export class BackupReconciler {
     for (const id of cancelled)
       if (!this.#discarded.includes(id)) runner.begin(id, () => this.#discard(id));
     if (changed) return;
-    if (schedule && schedule.dueAt <= time && !jobs.some(({ isScheduled }) => isScheduled))
-      runner.begin('schedule', () => backups.create(SCHEDULED_NAME, undefined, true));
+    if (
+      clusterClock.isCertain &&
+      isBackupDue(map, time) &&
+      !jobs.some(({ isScheduled }) => isScheduled)
+    )
+      runner.begin('schedule', () => this.#beginScheduled());
     const retained = schedule ? `${schedule.newestAt} ${schedule.keep}` : '';
     if (schedule && retained !== this.#retained)
       runner.begin('retention', () => this.#retain(schedule.keep, retained));
     if (backups.hasStore && this.#garbage.isDue) runner.begin('garbage', () => this.#sweep());
+  }
+
+  async #beginScheduled(): Promise<void> {
+    await this.#context.claim.check();
+    await this.#context.backups.create(SCHEDULED_NAME, undefined, true);
   }
 
   async #complete(
@@ -81,7 +97,10 @@ export class BackupReconciler {
     map: ClusterMap,
   ): Promise<void> {
     const { catalogue } = this.#context.backups;
-    const backup = { id, name, clusterId: map.clusterId, time, isScheduled, header };
+    // A store that is not mounted yet would seem to have lost the files.
+    if (!backupsOf(await this.#context.claim.check()).jobs.some((job) => job.cut === cut)) return;
+    const sequence = supports(map.level, 'wrong-clocks') ? cut : undefined;
+    const backup = { sequence, id, name, clusterId: storeIdOf(map), time, isScheduled, header };
     const folder = new Folder(catalogue.access, folderOf(backup));
     const turns = new Turns(UPLOADS_MAX);
     try {
@@ -120,24 +139,33 @@ export class BackupReconciler {
 
   /** This does not wait for the sweep, since the backup may have been cancelled for filling the store. */
   async #discard(id: string): Promise<void> {
-    const { backups } = this.#context;
-    const map = await backups.map();
-    const folder = new Folder(backups.catalogue.access, folderOf({ clusterId: map.clusterId, id }));
+    const { backups, claim } = this.#context;
+    const map = await claim.check();
+    const folder = new Folder(
+      backups.catalogue.access,
+      folderOf({ clusterId: storeIdOf(map), id }),
+    );
     if (backupsOf(map).jobs.some((job) => job.id === id) || isBeingRestored(map, folder.path))
       return;
-    await backups.catalogue.remove(id);
+    // The original of a cluster that was copied may have completed the backup.
+    const manifest = await backups.catalogue.manifest(id).catch((error: unknown) => {
+      if (!(error instanceof DamagedError)) throw error;
+    });
+    if (!manifest || manifest.clusterId === storeIdOf(map)) await backups.catalogue.remove(id);
     await folder.deleteAll();
     this.#discarded = [...this.#discarded, id];
   }
 
-  /** Only complete backups count, so that a schedule which fails deletes nothing. */
+  /** Only complete backups without known damage count, so that a schedule which fails deletes nothing. */
   async #retain(keep: number, retained: string): Promise<void> {
-    const { backups } = this.#context;
+    const { backups, claim } = this.#context;
     const { manifests } = await backups.catalogue.backups();
-    const map = await backups.map();
+    const map = await claim.check();
+    const { damaged } = this.#node.monitor.backups;
     if (map.backups?.schedule?.keep !== keep) return;
     const own = manifests.filter(
-      ({ isScheduled, clusterId }) => isScheduled && clusterId === map.clusterId,
+      ({ id, isScheduled, clusterId }) =>
+        isScheduled && clusterId === storeIdOf(map) && !damaged.some((one) => one.id === id),
     );
     const old = beyondRetention(own, keep);
     const unused = old.filter((manifest) => !isBeingRestored(map, folderOf(manifest)));
@@ -147,9 +175,9 @@ export class BackupReconciler {
 
   /** Deletes the folders of this cluster that belong neither to a complete backup nor to one in progress. */
   async #sweep(): Promise<void> {
-    const { backups } = this.#context;
+    const { backups, claim } = this.#context;
     const { catalogue } = backups;
-    const { clusterId } = this.#node.map;
+    const clusterId = storeIdOf(await claim.check());
     const ids = (await new Folder(catalogue.access, backupsFolder(clusterId)).sortedNames()).filter(
       isId,
     );

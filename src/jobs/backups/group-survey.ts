@@ -6,11 +6,14 @@ import type { ReportedSegment } from './journal-drain.ts';
 /** The answers of the groups in one round. All were asked after the map of the round was read. */
 export class GroupSurvey {
   readonly #states: ReadonlyMap<GroupId, ArchiveState>;
+  /** Why no table can advance in this round. */
+  readonly #obstacle: string | undefined;
   readonly #resolved = new Map<string, number>();
   readonly #segments = new Map<number | undefined, ReportedSegment[]>();
 
-  constructor(states: ReadonlyMap<GroupId, ArchiveState>) {
+  constructor(states: ReadonlyMap<GroupId, ArchiveState>, obstacle?: string) {
     this.#states = states;
+    this.#obstacle = obstacle;
     for (const [group, { stamp, shards, segments }] of states) {
       for (const { archive, shard, epoch, resolved } of shards)
         this.#resolved.set(`${archive} ${shard} ${epoch}`, resolved);
@@ -26,13 +29,24 @@ export class GroupSurvey {
     return [...this.#states.values()].reduce((highest, { stamp }) => Math.max(highest, stamp), 0);
   }
 
+  /** The same answers, with which no table advances. */
+  withObstacle(obstacle: string): GroupSurvey {
+    return new GroupSurvey(this.#states, obstacle);
+  }
+
+  /** Whether one of these groups has given a stamp above this one that does not say when its change was made. */
+  hasMisdated(groups: readonly GroupId[], after: number): boolean {
+    return groups.some((group) => (this.#states.get(group)?.misdated ?? 0) > after);
+  }
+
   segmentsOf(archive: number): readonly ReportedSegment[] {
     return this.#segments.get(archive) ?? [];
   }
 
-  /** One of these groups that has not answered. */
-  silentAmong(groups: readonly GroupId[]): GroupId | undefined {
-    return groups.find((group) => !this.#states.has(group));
+  /** Why the reported segments may lack changes of an archive that these groups write. */
+  obstacleFor(groups: readonly GroupId[]): string | undefined {
+    const silent = groups.find((group) => !this.#states.has(group));
+    return this.#obstacle ?? (silent === undefined ? undefined : `group ${silent} does not answer`);
   }
 
   /**
@@ -43,8 +57,8 @@ export class GroupSurvey {
     { shards }: Table,
     { id: archive, groups }: TableArchive,
   ): { readonly stamp: number; readonly lowest: ShardId } | string {
-    const silent = this.silentAmong(groups);
-    if (silent !== undefined) return `group ${silent} does not answer`;
+    const obstacle = this.obstacleFor(groups);
+    if (obstacle !== undefined) return obstacle;
     let found = { stamp: Number.POSITIVE_INFINITY, lowest: 0 };
     for (const { id, epoch } of shards) {
       const stamp = this.#resolved.get(`${archive} ${id} ${epoch}`);

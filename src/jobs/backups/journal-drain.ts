@@ -18,6 +18,21 @@ export interface Drained {
   readonly lostUpTo: number;
   /** A group that has stopped answering before its last record. */
   readonly silent: GroupId | undefined;
+  /** Whether records were left for the next round, since this one has had its share. */
+  readonly isCutShort: boolean;
+}
+
+/** The bytes of records that a round may still read. */
+export interface Allowance {
+  bytes: number;
+}
+
+/** Passes over the records of an archive that nothing needs, since the next base will have their changes. */
+export function skipJournals(segments: readonly ReportedSegment[]): Drained {
+  const positions = segments.flatMap(({ group, segment }) =>
+    segment.last > segment.archived ? { group, segment, position: segment.last } : [],
+  );
+  return { runs: [], positions, lostUpTo: 0, silent: undefined, isCutShort: false };
 }
 
 /** A segment as its group has reported it, together with the group's stamp at that moment. */
@@ -32,11 +47,13 @@ export async function drainJournals(
   { client, runner }: Pick<JobContext, 'client' | 'runner'>,
   segments: readonly ReportedSegment[],
   newWriter: () => RunWriter,
+  allowance: Allowance,
 ): Promise<Drained> {
   const runs: Run[] = [];
   const positions: Drained['positions'][number][] = [];
   let [lostUpTo, bytes] = [0, 0];
   let silent: GroupId | undefined;
+  let isCutShort = false;
   let records: KeyVersion[] = [];
   const writeRun = async () => {
     const writer = newWriter();
@@ -47,6 +64,8 @@ export async function drainJournals(
   for (const { group, stamp, segment } of segments) {
     let position = segment.archived;
     while (position < segment.last) {
+      isCutShort ||= allowance.bytes <= 0;
+      if (isCutShort) break;
       const limit = Math.min(segment.last - position, RUN_RECORDS);
       const reply = await client.askLeader({
         kind: 'records',
@@ -71,6 +90,8 @@ export async function drainJournals(
       )) {
         records.push({ key: withoutTable(key), stamp: version, size, json: newImage });
         position = record.position;
+        allowance.bytes -= key.length + newImage.length;
+        if (allowance.bytes <= 0) break;
       }
       bytes += reply.records.length;
       // The archive has to keep up with the writes, like an index.
@@ -80,7 +101,7 @@ export async function drainJournals(
     if (position > segment.archived) positions.push({ group, segment, position });
   }
   if (records.length > 0) await writeRun();
-  return { runs, positions, lostUpTo, silent };
+  return { runs, positions, lostUpTo, silent, isCutShort };
 }
 
 const DELETED = new Uint8Array(0);

@@ -3,7 +3,7 @@ import {
   ALL_HASHES,
   archiveFolder,
   DamagedError,
-  Folder,
+  DraftFolder,
   merged,
   RunWriter,
   randomHex,
@@ -12,7 +12,8 @@ import {
 } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import type { ArchiveSnapshot, MergeResult } from './archive-round.ts';
+import type { Finding } from './archive-round.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
 
 /** So many merges run at a time, which is enough to keep up with the rounds. Each has one file of each of its inputs in memory. */
 const MERGES_MAX = 3;
@@ -30,7 +31,7 @@ export class RunMerger {
   readonly #context: JobContext;
   #due: Merge[] = [];
   /** The merges that have begun and are not committed yet, by the owners of their files. */
-  readonly #begun = new Map<string, Merge & { result?: MergeResult }>();
+  readonly #begun = new Map<string, Merge & { result?: Finding }>();
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
@@ -42,13 +43,13 @@ export class RunMerger {
     return this.#begun.keys();
   }
 
-  get results(): MergeResult[] {
+  get results(): Finding[] {
     return [...this.#begun.values()].flatMap(({ result }) => result ?? []);
   }
 
   /** Must be called with each head that is committed, and with the results that its round was given. */
-  committed({ name, indexes }: ArchiveSnapshot, results: readonly MergeResult[]): void {
-    const taken = new Set<MergeResult | undefined>(results);
+  committed({ name, indexes }: ArchiveSnapshot, results: readonly Finding[]): void {
+    const taken = new Set<Finding | undefined>(results);
     for (const [owner, { result }] of this.#begun) if (taken.has(result)) this.#begun.delete(owner);
     const busy = new Set([...this.#begun.values()].flatMap(({ inputs }) => inputs));
     // The tables with the most runs are at the end, and are merged first.
@@ -73,9 +74,9 @@ export class RunMerger {
   async #merge(due: Merge): Promise<void> {
     const { name, archive, inputs } = due;
     const { backups, client, thresholds, runner } = this.#context;
-    const folder = new Folder(backups.catalogue.access, archiveFolder(name));
+    const folder = new DraftFolder(backups.catalogue.access, archiveFolder(name));
     const owner = `run-${randomHex(client.random, 8)}`;
-    const merge: Merge & { result?: MergeResult } = { ...due };
+    const merge: Merge & { result?: Finding } = { ...due };
     this.#begun.set(owner, merge);
     try {
       const writer = new RunWriter(folder, owner, thresholds.backupFileBytes);
@@ -90,13 +91,17 @@ export class RunMerger {
         );
       }
       merge.result = { archive, inputs, output: await writer.run() };
+      folder.keep();
     } catch (error) {
       const damaged =
         error instanceof DamagedError && inputs.find((run) => error.file.includes(run.owner));
-      if (damaged) merge.result = { archive, damaged };
+      // A store that is not mounted has lost nothing.
+      if (damaged) await this.#context.claim.check();
+      if (damaged) merge.result = { archive, damaged: damaged.owner, problem: error.message };
       throw error;
     } finally {
       if (!merge.result) this.#begun.delete(owner);
+      await folder.discard();
     }
   }
 }

@@ -9,7 +9,7 @@ const QUICK_PROBES = 10;
 
 /**
  * Writes a file for this node to the backup store once a minute, and looks for those of the others. This shows a store that is away before a
- * backup needs it, and a directory that the nodes do not share.
+ * backup needs it, and a directory that the nodes do not share. It also keeps the cluster's claim while no other job uses the store.
  */
 export class StoreProbe {
   readonly #node: LocalNode;
@@ -23,7 +23,8 @@ export class StoreProbe {
   }
 
   run(changed?: unknown): void {
-    const { backups, clock, runner } = this.#context;
+    const { backups, claim, clock, runner } = this.#context;
+    if (claim.isDue()) runner.begin('claim', () => claim.keep());
     if (changed || !backups.hasStore || this.#node.map.number === 0) return;
     if (clock.monotonic() >= this.#probeAt) runner.begin('probe', () => this.#probe());
   }

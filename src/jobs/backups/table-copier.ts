@@ -1,5 +1,5 @@
 import type { KeyVersion } from '../../backup/index.ts';
-import { Folder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backup/index.ts';
+import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backup/index.ts';
 import { Turns } from '../../budgets/index.ts';
 import type { HashRange, ShardId, Table, TableCopy, TableId } from '../../controller/index.ts';
 import { firstNotBelow, lookupOf, missingIn, recordWith, united } from '../../controller/index.ts';
@@ -79,7 +79,7 @@ export class TableCopier {
   /** Resolves with false if it has not come to the end of the range. */
   async #copyRange({ table, copy, shard, range }: Work): Promise<boolean> {
     const { controller, backups, thresholds, runner } = this.#context;
-    const folder = new Folder(backups.catalogue.access, copy.folder);
+    const folder = new DraftFolder(backups.catalogue.access, copy.folder);
     const writer = new RunWriter(folder, ownerOfCopy(copy), thresholds.backupFileBytes);
     const verifier = new ScanVerifier(runner, 'deferrable');
     const view = copy.kind === 'backup' ? { cut: copy.id } : { archive: table.archive?.id ?? 0 };
@@ -111,6 +111,7 @@ export class TableCopier {
       if (hashEnd !== '' && lastHash >= hashEnd) return;
       const { records: items, size: bytes } = writer.totals;
       const part = { hashStart, hashEnd, files: await writer.files(), items, bytes, stamp };
+      folder.keep();
       const outcome = await controller.command({
         kind: 'part-copied',
         table: table.id,
@@ -119,14 +120,15 @@ export class TableCopier {
       });
       isRefused = outcome?.kind === 'refused';
     };
-    return scanRange(this.#node, this.#context, {
+    const scan = {
       table: table.id,
       shard,
       range,
       priority: 'deferrable',
       step,
       checkpoint,
-    });
+    } as const;
+    return scanRange(this.#node, this.#context, scan).finally(() => folder.discard());
   }
 
   #giveUp(cut: number, reason: string): Promise<unknown> {

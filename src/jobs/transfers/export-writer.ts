@@ -41,7 +41,8 @@ export async function sourceOfExport(
       'PointInTimeRecoveryUnavailable',
       'The archive of the table has ended before it reached the time of the export',
     );
-  if (table.sealed < asked && table.deletedAt === undefined) return undefined;
+  if (table.deletedAt === undefined && (table.sealed < asked || backups.isAhead(head)))
+    return undefined;
   const stamp = Math.min(asked, table.sealed);
   if (!isRestorableTo(table, stamp))
     throw new TransferError(

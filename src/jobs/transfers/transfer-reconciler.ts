@@ -9,7 +9,7 @@ import {
 } from '../../backup/index.ts';
 import { Turns } from '../../budgets/index.ts';
 import type { ClusterMap, Table, TransferJob } from '../../controller/index.ts';
-import { recordWith, transfersOf } from '../../controller/index.ts';
+import { recordWith, storeIdOf, transfersOf } from '../../controller/index.ts';
 import { StoreError } from '../../ports/index.ts';
 import { Garbage } from '../backups/garbage.ts';
 import type { JobContext } from '../job-context.ts';
@@ -78,7 +78,7 @@ export class TransferReconciler {
       const job = map && transfersOf(map).jobs.find((one) => one.id === id);
       if (!map || !job || !this.#hasWork(job, map)) return;
       const task = new TransferTask(this.#node, this.#context, job);
-      if (job.end) return this.#record(task);
+      if (job.end) return this.#record(job);
       try {
         await this.#step(task, map).catch((error: unknown) => this.#fail(task, error));
       } catch (error) {
@@ -90,6 +90,7 @@ export class TransferReconciler {
 
   async #step(task: TransferTask, map: ClusterMap): Promise<void> {
     const { id, request, source } = task.job;
+    if (storeIdOf(await this.#context.claim.check()) !== storeIdOf(map)) throw new Superseded();
     const { plan } = await task.folder.getDocument<TransferRequest>(request);
     const inTurn = (work: () => Promise<void>) => this.#turns.run(() => task.pause().then(work));
     if (plan.kind === 'import') return inTurn(() => new ImportReader(task, plan).run());
@@ -126,7 +127,9 @@ export class TransferReconciler {
     return new TransferError('S3Unavailable', message, error);
   }
 
-  async #record({ job, folder, folders }: TransferTask): Promise<void> {
+  async #record(job: TransferJob): Promise<void> {
+    await this.#context.claim.check();
+    const { folder, folders } = new TransferTask(this.#node, this.#context, job);
     const request = await folder
       .getDocument<TransferRequest>(job.request)
       .catch((error: unknown) => {
@@ -145,8 +148,8 @@ export class TransferReconciler {
 
   /** Deletes the folders of jobs that are not in the map, and old records. */
   async #sweep(): Promise<void> {
-    const { backups } = this.#context;
-    const folders = new TransferFolders(backups.catalogue.access, this.#node.map.clusterId);
+    const { backups, claim } = this.#context;
+    const folders = new TransferFolders(backups.catalogue.access, storeIdOf(await claim.check()));
     const ids = (await folders.work.sortedNames()).filter(isId);
     const { jobs } = transfersOf(await backups.map());
     for (const id of this.#garbage.ripe(ids.filter((one) => !jobs.some((job) => job.id === one))))

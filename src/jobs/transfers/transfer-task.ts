@@ -1,7 +1,7 @@
 import type { Folder, ItemFormats } from '../../backup/index.ts';
 import { BackupRefusal, NamedBucket, TransferError, TransferFolders } from '../../backup/index.ts';
 import type { Command, TransferJob } from '../../controller/index.ts';
-import { transfersOf } from '../../controller/index.ts';
+import { storeIdOf, transfersOf } from '../../controller/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 
@@ -31,7 +31,7 @@ export class TransferTask {
     this.#node = node;
     this.context = context;
     this.job = job;
-    this.folders = new TransferFolders(context.backups.catalogue.access, node.map.clusterId);
+    this.folders = new TransferFolders(context.backups.catalogue.access, storeIdOf(node.map));
     this.folder = this.folders.workOf(job.id);
     this.#pausedAt = context.clock.monotonic();
   }

@@ -75,7 +75,7 @@ export class GroupClock {
 
   /** Brings a stamp that a wrong clock has left in the future back to the present. No archive may rely on the stamps before. */
   rewind(): void {
-    if (!this.#isCertain || !this.#isAhead(this.#stamp, CLOCK_SKEW_MS)) return;
+    if (!this.#isCertain || !this.#isAhead(this.#stamp, CLOCK_ERROR_MS)) return;
     this.#stamp = 1000 * this.#time;
     this.#misdated = 0;
   }

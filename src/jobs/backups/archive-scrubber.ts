@@ -1,0 +1,54 @@
+import { archiveFolder, Folder, ownerOf } from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+import type { Finding } from './archive-round.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import type { FileSet } from './store-scrubber.ts';
+import { StoreScrubber } from './store-scrubber.ts';
+
+/** Checks the files of the committed head between the rounds. The next round drops what is damaged, or writes it again (P16). */
+export class ArchiveScrubber {
+  /** No committed round has taken them yet. */
+  findings: readonly Finding[] = [];
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #scrubber: StoreScrubber;
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    this.#scrubber = new StoreScrubber(context);
+  }
+
+  get isDue(): boolean {
+    return this.#scrubber.isDue && this.findings.length === 0;
+  }
+
+  async pass({ name, head, indexes }: ArchiveSnapshot): Promise<void> {
+    if (!head) return;
+    const { backups, claim } = this.#context;
+    const folder = new Folder(backups.catalogue.access, archiveFolder(name));
+    const sets: (FileSet & { readonly archive: number })[] = [
+      { archive: 0, key: ownerOf(head.settings.name), folder, documents: [head.settings] },
+    ];
+    for (const { id: archive, index: file } of head.tables) {
+      const { bases = [], runs = [] } = indexes.get(archive) ?? {};
+      sets.push({ archive, key: ownerOf(file.name), folder, documents: [file] });
+      for (const base of bases) sets.push({ archive, key: base.owner, folder, bases: [base] });
+      for (const run of runs) sets.push({ archive, key: run.owner, folder, lists: [run.files] });
+    }
+    await claim.check();
+    const damage = await this.#scrubber.pass(sets, () => this.#node.leadsController);
+    // A store that was unmounted meanwhile has lost nothing.
+    if (damage.size > 0) await claim.check();
+    this.findings = sets.flatMap(({ archive, key }) => {
+      const error = damage.get(key);
+      return error ? { archive, damaged: key, problem: error.message } : [];
+    });
+  }
+
+  /** Must be called with the findings that a committed round was given. */
+  settle(taken: readonly Finding[]): void {
+    this.findings = this.findings.filter((finding) => !taken.includes(finding));
+  }
+}

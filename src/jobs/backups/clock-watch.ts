@@ -1,0 +1,34 @@
+import type { Window } from '../../backup/index.ts';
+import { CLOCK_SKEW_MS } from '../../ports/index.ts';
+
+/** The monotonic clock may gain or lose this share on the time of day. */
+const DRIFT = 1 / 4;
+
+/** Notices jumps of the cluster's time. The times that a jump has skipped, or shows a second time, do not name one state (P13). */
+export class ClockWatch {
+  /** In stamps, oldest first. The archives have yet to learn of them. */
+  gaps: readonly Window[] = [];
+  #last: { readonly now: number; readonly at: number } | undefined;
+
+  /** Must be called every few seconds with a certain time and the monotonic one. Returns whether the time has jumped since the last call. */
+  look(now: number, at: number): boolean {
+    const last = this.#last ?? { now, at };
+    this.#last = { now, at };
+    const passedMs = at - last.at;
+    if (Math.abs(now - last.now - passedMs) <= CLOCK_SKEW_MS + DRIFT * passedMs) return false;
+    const from = Math.floor(Math.min(last.now, now - passedMs));
+    const until = Math.ceil(Math.max(last.now + passedMs, now));
+    this.gaps = [...this.gaps, [1000 * from, 1000 * until]];
+    return true;
+  }
+
+  /** The archives have taken these gaps. */
+  settle(taken: readonly Window[]): void {
+    this.gaps = this.gaps.filter((gap) => !taken.includes(gap));
+  }
+
+  /** Another node is in charge. The monotonic clock of this one may stand still without any effect on the archives. */
+  forget(): void {
+    [this.gaps, this.#last] = [[], undefined];
+  }
+}
