@@ -21,7 +21,7 @@ export function newMasterKey(random: Random): string {
   return `${randomBytes(random, KEY_BYTES).toString('hex')}\n`;
 }
 
-/** One master key. It encrypts the secrets of access keys, and the credentials of `root` are derived from it. */
+/** One master key. It encrypts the secrets of access keys, and the credentials of `root` and the keys of backups are derived from it. */
 export class MasterKey {
   /** Names the key without telling anything about it. */
   readonly id: string;
@@ -63,8 +63,13 @@ export class MasterKey {
     }
   }
 
-  #derived(purpose: string, length: number): Buffer {
-    return Buffer.from(hkdfSync('sha256', this.#material, '', `flotilla ${purpose}`, length));
+  /** The key of one file in the backup store. */
+  fileKey(salt: Uint8Array): Buffer {
+    return this.#derived('backup file', KEY_BYTES, salt);
+  }
+
+  #derived(purpose: string, length: number, salt: Uint8Array | string = ''): Buffer {
+    return Buffer.from(hkdfSync('sha256', this.#material, salt, `flotilla ${purpose}`, length));
   }
 }
 
@@ -73,8 +78,15 @@ export class MasterKeys {
   readonly all: readonly MasterKey[];
   readonly oldest: MasterKey;
   readonly newest: MasterKey;
+  /** Those of the lines that begin with `retired`. They are not among the others, and only decrypt backups and archives. */
+  readonly retired: readonly MasterKey[];
 
-  private constructor(oldest: MasterKey, newer: readonly MasterKey[]) {
+  private constructor(
+    oldest: MasterKey,
+    newer: readonly MasterKey[],
+    retired: readonly MasterKey[],
+  ) {
+    this.retired = retired;
     this.all = [oldest, ...newer];
     this.oldest = oldest;
     this.newest = newer.at(-1) ?? oldest;
@@ -83,12 +95,20 @@ export class MasterKeys {
   /** Returns the mistake if the text is not such a file. The mistake quotes nothing of it. */
   static parse(text: string): MasterKeys | string {
     const lines = text.split('\n').map((line) => line.trim());
-    const wrong = lines.findIndex((line) => !/^([0-9a-f]{64})?$/i.test(line));
+    const wrong = lines.findIndex((line) => !/^((retired +)?[0-9a-f]{64})?$/i.test(line));
     if (wrong >= 0) return `line ${wrong + 1} is not 64 hexadecimal digits`;
-    const [oldest, ...newer] = lines
-      .filter((line) => line !== '')
-      .map((line) => new MasterKey(line));
-    return oldest ? new MasterKeys(oldest, newer) : 'it is empty';
+    const keysOf = (form: RegExp) =>
+      lines
+        .filter((line) => form.test(line))
+        .map((line) => new MasterKey(line.slice(-2 * KEY_BYTES)));
+    const [oldest, ...newer] = keysOf(/^[0-9a-f]/i);
+    const retired = keysOf(/^retired/i);
+    if (oldest) return new MasterKeys(oldest, newer, retired);
+    return retired.length > 0 ? 'all its keys are retired' : 'it is empty';
+  }
+
+  forBackups(keyId: string): MasterKey | undefined {
+    return [...this.all, ...this.retired].find(({ id }) => id === keyId);
   }
 
   open(secret: SealedSecret): string | undefined {

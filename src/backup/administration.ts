@@ -6,6 +6,7 @@ import {
   storeIdOf,
   transfersOf,
 } from '../controller/index.ts';
+import { MissingKeyError } from '../ports/index.ts';
 import type { Backups } from './backups.ts';
 import { BackupRefusal, CANCELLED, isBeingRestored } from './backups.ts';
 import type { NamedHead } from './catalogue.ts';
@@ -76,6 +77,8 @@ export interface BackupListing {
   }[];
   /** The manifests and heads that cannot be read. */
   readonly damaged: readonly string[];
+  /** Those that need a master key which the node lacks. Nodes of 0.2.0 leave this out. */
+  readonly locked?: readonly string[];
   readonly progress: BackupProgress;
 }
 
@@ -112,6 +115,7 @@ export class BackupAdministration {
     const map = await this.#backups.map();
     const found = await catalogue.backups();
     const damaged = found.damaged.map(({ message }) => message);
+    const locked = found.locked.map(({ message }) => message);
     const backups = found.manifests.map(
       ({ id, name, time, isScheduled, clusterId, tables, leftOut }) => ({
         id,
@@ -128,8 +132,9 @@ export class BackupAdministration {
     const heads = new Map<string, NamedHead | undefined>();
     for (const id of await catalogue.archives()) {
       const head = await catalogue.newestHead(id).catch((error: unknown): undefined => {
-        if (!(error instanceof DamagedError)) throw error;
-        damaged.push(error.message);
+        if (error instanceof DamagedError) damaged.push(error.message);
+        else if (error instanceof MissingKeyError) locked.push(error.message);
+        else throw error;
       });
       damaged.push(...(head?.skipped ?? []));
       heads.set(id, head);
@@ -156,6 +161,7 @@ export class BackupAdministration {
       backups,
       archives,
       damaged,
+      locked,
       progress: backupProgressOf(map),
     };
   }

@@ -1,11 +1,13 @@
 import { Turns } from '../budgets/index.ts';
 import type { ArchivePointer } from '../controller/index.ts';
+import { MissingKeyError } from '../ports/index.ts';
 import type { StoreAccess } from './folder.ts';
 import { DamagedError, Folder } from './folder.ts';
 import type { BackupHeader, Head, Manifest } from './format.ts';
 import {
   ARCHIVES,
   archiveFolder,
+  backupsFolder,
   CATALOGUE,
   folderOf,
   headsFolder,
@@ -43,21 +45,25 @@ export class Catalogue {
   async backups(): Promise<{
     readonly manifests: readonly Manifest[];
     readonly damaged: readonly DamagedError[];
+    /** These may belong to a cluster with other master keys. */
+    readonly locked: readonly MissingKeyError[];
   }> {
     const ids = new Set((await this.#folder.sortedNames()).filter(isId));
     for (const id of this.#manifests.keys()) if (!ids.has(id)) this.#manifests.delete(id);
     const damaged: DamagedError[] = [];
+    const locked: MissingKeyError[] = [];
     const turns = new Turns(READS_MAX);
     const read = (id: string) =>
       this.manifest(id).catch((error: unknown) => {
-        if (!(error instanceof DamagedError)) throw error;
-        damaged.push(error);
+        if (error instanceof DamagedError) damaged.push(error);
+        else if (error instanceof MissingKeyError) locked.push(error);
+        else throw error;
       });
     await Promise.all(
       [...ids].filter((id) => !this.#manifests.has(id)).map((id) => turns.run(() => read(id))),
     );
     const manifests = [...ids].flatMap((id) => this.#manifests.get(id) ?? []);
-    return { manifests: inSequence(manifests), damaged };
+    return { manifests: inSequence(manifests), damaged, locked };
   }
 
   /** Undefined: there is no complete backup with this id. */
@@ -76,22 +82,36 @@ export class Catalogue {
   }
 
   /**
-   * The backup with this id, or the newest one with this name, of one cluster or of any. Rejects if a newer manifest is damaged, since it may
-   * have the name (P4).
+   * The backup with this id, or the newest one with this name, of one cluster or of any. Rejects if a newer manifest cannot be read, since it
+   * may have the name (P4).
    */
   async named(name: string, clusterId?: string): Promise<Manifest | undefined> {
     if (isId(name)) return this.manifest(name);
-    const { manifests, damaged } = await this.backups();
+    const { manifests, damaged, locked } = await this.backups();
     const found = manifests.findLast(
       (one) => one.name === name && one.clusterId === (clusterId ?? one.clusterId),
     );
-    const newer = damaged.find(({ file }) => file > `${CATALOGUE}/${found?.id ?? ''}`);
+    const isNewer = ({ file }: { readonly file: string }) =>
+      file > `${CATALOGUE}/${found?.id ?? ''}`;
+    const unread = locked.find(isNewer);
+    if (unread && (await this.#mayBeOf(clusterId, locked.filter(isNewer)))) throw unread;
+    const newer = damaged.find(isNewer);
     if (!newer) return found;
     const problem = newer.message.slice(newer.file.length + 1);
     throw new DamagedError(
       newer.file,
       `${problem}; it may be the newest backup named ${name}, so give an id instead`,
     );
+  }
+
+  /** The names of the folders show whose backups they are, also without the key. */
+  async #mayBeOf(
+    clusterId: string | undefined,
+    locked: readonly MissingKeyError[],
+  ): Promise<boolean> {
+    if (clusterId === undefined) return true;
+    const ids = await new Folder(this.access, backupsFolder(clusterId)).sortedNames();
+    return locked.some(({ file }) => ids.includes(file.slice(CATALOGUE.length + 1)));
   }
 
   header(backup: Pick<Manifest, 'clusterId' | 'id' | 'header'>): Promise<BackupHeader> {

@@ -43,6 +43,11 @@ interface OpenSource extends KeysOfSource {
   snapshot(table: string): Promise<TableSnapshot | undefined>;
 }
 
+export type SourceContents = Pick<
+  OpenSource,
+  'time' | 'tables' | 'omitted' | 'heldBack' | 'snapshot' | 'settings'
+>;
+
 /**
  * The steps of `flotilla restore`, which brings back tables with all their settings, and keys. Each step is short and may be repeated, so
  * that the command keeps nothing but the source.
@@ -82,6 +87,11 @@ export class ClusterRestore {
           ...(await omissionLines(catalogue, open, open.omitted(isLatest))),
         ];
     return { source, time, tables, omissions, warnings, schedule: settings?.schedule };
+  }
+
+  /** What a drill needs of a source: its tables without their policies, streams and recovery, and what it lacks. */
+  contents(source: ClusterSource): Promise<SourceContents> {
+    return this.#open(source);
   }
 
   /** Creates the keys whose names are free. Resolves with what the operator has to know. */

@@ -7,6 +7,8 @@ import { offeredWindows, tablesAt, timeText } from './snapshots.ts';
 export interface Omission {
   readonly name: string;
   readonly reason: string;
+  /** Set if the archive is not meant to have the table. */
+  readonly isUnarchived?: boolean;
   /** The command that restores the table to another time of the same archive. */
   readonly command?: string | undefined;
 }
@@ -47,7 +49,7 @@ export function omittedFromArchive(
   }
   for (const name of unarchived)
     if (!omissions.has(name))
-      omissions.set(name, { name, reason: 'it has no point-in-time recovery' });
+      omissions.set(name, { name, reason: 'it has no point-in-time recovery', isUnarchived: true });
   return [...omissions.values()].filter(({ name }) => !restored.has(name));
 }
 

@@ -1,5 +1,6 @@
 import type { ClusterMap } from '../controller/index.ts';
 import { storeIdOf } from '../controller/index.ts';
+import { MissingKeyError } from '../ports/index.ts';
 import type { Backups } from './backups.ts';
 import { BackupRefusal } from './backups.ts';
 import type { Catalogue, NamedHead } from './catalogue.ts';
@@ -101,7 +102,8 @@ async function inArchives(
   const unreadable: Error[] = [];
   for (const name of await catalogue.archives()) {
     const head = await headOf(name).catch((error: unknown) => {
-      if (!(error instanceof DamagedError) || name === archive) throw error;
+      const isUnreadable = error instanceof DamagedError || error instanceof MissingKeyError;
+      if (!isUnreadable || name === archive) throw error;
       if (archive === undefined) unreadable.push(error);
     });
     if (head) heads.push(head);

@@ -1,4 +1,5 @@
 import type { DataFile, FileList, FileRef } from '../controller/index.ts';
+import { MissingKeyError } from '../ports/index.ts';
 import type { NamedHead } from './catalogue.ts';
 import { Catalogue } from './catalogue.ts';
 import type { StoreAccess } from './folder.ts';
@@ -14,6 +15,8 @@ export interface Verification {
   bytes: number;
   records: number;
   readonly problems: string[];
+  /** The number of files that were not checked, since their master key is missing. Nor were the files that they name. */
+  locked: number;
 }
 
 /** Reads every file of a backup (P4). Rejects with `StoreError` if the store fails. */
@@ -66,7 +69,7 @@ export async function verifyArchive(access: StoreAccess, first: NamedHead): Prom
 
 class Verifier {
   /** The root has been read. */
-  readonly result: Verification = { files: 1, bytes: 0, records: 0, problems: [] };
+  readonly result: Verification = { files: 1, bytes: 0, records: 0, problems: [], locked: 0 };
   readonly #folder: Folder;
 
   constructor(folder: Folder) {
@@ -103,8 +106,9 @@ class Verifier {
     try {
       return await read();
     } catch (error) {
-      if (!(error instanceof DamagedError)) throw error;
-      this.result.problems.push(error.message);
+      if (error instanceof DamagedError) this.result.problems.push(error.message);
+      else if (error instanceof MissingKeyError) this.result.locked++;
+      else throw error;
       return undefined;
     }
   }

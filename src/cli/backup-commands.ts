@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { asking, duration, lazily, names, wholeNumber } from './arguments.ts';
-import { addStoreFlags } from './store-flags.ts';
+import { addReaderFlags } from './store-flags.ts';
 
 const backup = () => import('./backup.ts');
 const AS_JSON = ['--json', 'print JSON'] as const;
@@ -38,12 +38,31 @@ export function addBackupCommands(program: Command): void {
     .option('--keep <n>', 'number of scheduled backups that are kept', wholeNumber(1, 100_000), 7)
     .addOption(new Option('--off', 'end the schedule; its backups stay').conflicts('every'))
     .action(lazily(async () => (await backup()).scheduleBackups));
-  addStoreFlags(command.command('verify'))
+  addReaderFlags(command.command('verify'))
     .description(
-      'read and check every file of backups and archives; it needs only the store, and the exit code is 1 if one is damaged',
+      'read and check every file of backups and archives; it needs only the store, and the exit code is 1 if one is damaged or its master key is missing',
     )
     .argument('[ids...]', 'ids or names of backups, or ids of archives (default: all)')
     .action(lazily(async () => (await import('./verify-backups.ts')).verifyBackups));
+  addReaderFlags(command.command('drill'))
+    .description(
+      'restore the newest backups and archive into a scratch cluster and check them; it only reads the store, and the exit code is 1 unless all is well',
+    )
+    .option(
+      '--scratch <directory>',
+      'where the scratch cluster keeps one table at a time (default: the temporary directory)',
+    )
+    .option(
+      '--cluster <id>',
+      'only the data of this cluster (default: of each cluster in the store)',
+    )
+    .option('--tables <list>', 'only these tables', names)
+    .option(
+      '--max-age <duration>',
+      'fail if the newest state of a table is older: 1h, 26h',
+      duration,
+    )
+    .action(lazily(async () => (await import('./drill/drill.ts')).drill));
 
   asking(program.command('restore'))
     .description(

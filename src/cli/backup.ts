@@ -106,7 +106,7 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
     ...listing
   } = await answerTo<BackupListing & CommandAnswer>(endpoint, PATH);
   if (json) return console.log(JSON.stringify(listing));
-  const { backups, archives, damaged, progress, store } = listing;
+  const { backups, archives, damaged, locked = [], progress, store } = listing;
   const own = (isOwn: boolean) => (isOwn ? 'this' : 'other');
   const windowsText = (windows: readonly (readonly [number, number])[]) =>
     windows.map(([from, until]) => `${timeText(from)} to ${timeText(until)}`).join(', ') ||
@@ -144,7 +144,11 @@ export async function listBackups({ endpoint, json }: Asking): Promise<void> {
       : 'no backups',
     archiveRows.length > 0 ? table(['archive', 'cluster', 'table', 'restorable'], archiveRows) : '',
     histories.join('\n'),
-    [...progressLines(progress), ...damaged.map((problem) => styled('red', problem))].join('\n'),
+    [
+      ...progressLines(progress),
+      ...locked,
+      ...damaged.map((problem) => styled('red', problem)),
+    ].join('\n'),
   ];
   console.log(sections.filter(Boolean).join('\n\n'));
 }

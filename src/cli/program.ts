@@ -139,7 +139,7 @@ const start = program
   .option('--auth', 'refuse requests that are not signed with an access key (docs/security.md)')
   .option(
     '--master-key <file>',
-    'key that encrypts the secrets of access keys, the same on each node',
+    'key that encrypts the secrets of access keys and backups, the same on each node',
   )
   .option(
     '--auth-region <name>',
@@ -231,6 +231,10 @@ const start = program
 addTlsFlags(start);
 addAuditFlags(start);
 addStoreFlags(start)
+  .option(
+    '--encrypt-backups',
+    'encrypt new files of backups and archives with the master key; the same on each node',
+  )
   .addOption(bucketsOption())
   .addOption(
     new Option(

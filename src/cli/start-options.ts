@@ -21,6 +21,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags {
   readonly waitForIndexes?: boolean;
   readonly auth?: boolean;
   readonly masterKey?: string;
+  readonly encryptBackups?: boolean;
   readonly authRegion?: string;
   readonly peer: string;
   readonly initialCluster?: readonly { readonly name: string; readonly address: string }[];
@@ -76,6 +77,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
       archiveMs: options.archiveInterval,
     },
     backupStore: storeOf(options),
+    encryptBackups: options.encryptBackups,
     buckets: bucketsOf(options),
     stopDelayMs: options.stopDelay,
     initialGroups: options.initialGroups,

@@ -9,8 +9,14 @@ export interface StoreFlags {
   readonly buckets?: ReadonlyMap<string, string>;
 }
 
-/** The names of these flags. Commands take them from the environment, too. */
-export const STORE_FLAGS = ['backup-store', 's3-endpoint', 's3-region', 's3-credentials'];
+/** The names of the flags of commands that read the store themselves. They take them from the environment, too. */
+export const STORE_FLAGS = [
+  'backup-store',
+  's3-endpoint',
+  's3-region',
+  's3-credentials',
+  'master-key',
+];
 
 export function addStoreFlags(command: Command): Command {
   return command
@@ -24,6 +30,14 @@ export function addStoreFlags(command: Command): Command {
       '--s3-credentials <file>',
       'file with aws_access_key_id and aws_secret_access_key for the bucket',
     );
+}
+
+/** For a command that reads the store itself. */
+export function addReaderFlags(command: Command): Command {
+  return addStoreFlags(command).option(
+    '--master-key <file>',
+    'the keys of encrypted backups and archives',
+  );
 }
 
 export function storeOf({

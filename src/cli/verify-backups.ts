@@ -1,3 +1,4 @@
+import type { MasterKeys } from '../auth/index.ts';
 import type { Verification } from '../backup/index.ts';
 import {
   CATALOGUE,
@@ -9,41 +10,60 @@ import {
   verifyArchive,
   verifyBackup,
 } from '../backup/index.ts';
-import { openStore } from '../object-store/index.ts';
+import { EncryptedStore } from '../object-store/index.ts';
 import { nodeClock, nodeRandom } from '../platform/index.ts';
-import { StoreError } from '../ports/index.ts';
+import { MissingKeyError, StoreError } from '../ports/index.ts';
 import { counted } from './backup.ts';
 import { fail } from './fail.ts';
 import { sizeText } from './progress.ts';
-import type { StoreFlags } from './store-flags.ts';
-import { storeOf } from './store-flags.ts';
+import { openForReading, type ReaderFlags } from './store-reader.ts';
+
+/** The ids of the master keys of the files that were read. Undefined stands for plain files. */
+type KeyUse = Set<string | undefined>;
 
 /** `flotilla backup verify`: reads the store itself, so that it loads no node and works when the cluster is gone. */
-export async function verifyBackups(wanted: readonly string[], flags: StoreFlags): Promise<void> {
-  const options = storeOf(flags) ?? fail('give --backup-store, or set FLOTILLA_BACKUP_STORE');
-  const store = await openStore(options);
-  if (typeof store === 'string') fail(store);
+export async function verifyBackups(wanted: readonly string[], flags: ReaderFlags): Promise<void> {
+  const { store: stored, keys } = await openForReading(flags);
+  const use: KeyUse = new Set();
+  const onRead = (id: string | undefined) => use.add(id);
+  const store = new EncryptedStore(stored, { keys: () => keys, onRead });
   const catalogue = new Catalogue({ store, clock: nodeClock, random: nodeRandom });
   try {
-    const damaged = await verifyAll(catalogue, wanted);
-    if (damaged > 0) fail(`${damaged} ${damaged === 1 ? 'is' : 'are'} damaged`);
+    const { damaged, locked } = await verifyAll(catalogue, wanted, use, keys);
+    const reasons = [
+      ...(damaged > 0 ? [`${damaged} ${damaged === 1 ? 'is' : 'are'} damaged`] : []),
+      ...(locked > 0
+        ? [`${locked} cannot be read: give --master-key with a file that has the missing keys`]
+        : []),
+    ];
+    if (reasons.length > 0) fail(reasons.join('; '));
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     fail(error.message);
   }
 }
 
-/** Resolves with the number of backups and archives that are damaged. */
-async function verifyAll(catalogue: Catalogue, wanted: readonly string[]): Promise<number> {
+/** Resolves with the numbers of backups and archives that are damaged, and that need a missing key. */
+async function verifyAll(
+  catalogue: Catalogue,
+  wanted: readonly string[],
+  use: KeyUse,
+  keys: MasterKeys | undefined,
+) {
   const { access } = catalogue;
   const archives = await catalogue.archives();
   const backups = (await new Folder(access, CATALOGUE).sortedNames()).filter(isId);
   const all = wanted.length > 0 ? await idsOf(catalogue, wanted) : [...backups, ...archives];
   if (all.length === 0) fail(`${access.store.location} has no backup and no archive`);
-  let damaged = 0;
+  const failures = { damaged: 0, locked: 0 };
   for (const name of all) {
     const isArchive = archives.includes(name);
-    const { files, bytes, records, problems } = await verified(catalogue, name, isArchive);
+    const { files, bytes, records, problems, locked } = await verified(
+      catalogue,
+      name,
+      isArchive,
+      use,
+    );
     // The retention of a schedule may delete a backup while it is read.
     const mayBeDeleted = problems.length > 0 && wanted.length === 0 && !isArchive;
     if (mayBeDeleted && !(await new Folder(access, CATALOGUE).sortedNames()).includes(name)) {
@@ -53,13 +73,31 @@ async function verifyAll(catalogue: Catalogue, wanted: readonly string[]): Promi
     const verdict =
       problems.length > 0
         ? 'DAMAGED'
-        : `ok, ${counted(files, 'file')}, ${sizeText(bytes)}, ${counted(records, 'record')}`;
+        : locked > 0
+          ? 'NOT CHECKED'
+          : `ok, ${counted(files, 'file')}, ${sizeText(bytes)}, ${counted(records, 'record')}`;
     console.log(
-      [`${isArchive ? 'archive' : 'backup'} ${name}: ${verdict}`, ...problems].join('\n  '),
+      [
+        `${isArchive ? 'archive' : 'backup'} ${name}: ${verdict}`,
+        ...problems,
+        ...keyLines(use, keys),
+      ].join('\n  '),
     );
-    if (problems.length > 0) damaged++;
+    if (problems.length > 0) failures.damaged++;
+    if (locked > 0) failures.locked++;
   }
-  return damaged;
+  return failures;
+}
+
+function keyLines(use: KeyUse, keys: MasterKeys | undefined): string[] {
+  const lines = [...use].flatMap((id) =>
+    id === undefined
+      ? []
+      : `needs the master key ${id}${keys?.forBackups(id) ? '' : ', which is missing'}`,
+  );
+  return lines.length > 0 && use.has(undefined)
+    ? [...lines, 'has files that are not encrypted']
+    : lines;
 }
 
 /** Without a cluster, a name stands for the newest such backup of each. A name that only one cluster has stays as it is. */
@@ -76,8 +114,11 @@ async function verified(
   catalogue: Catalogue,
   name: string,
   isArchive: boolean,
+  use: KeyUse,
 ): Promise<Verification> {
-  const failed = (problem: string) => ({ files: 0, bytes: 0, records: 0, problems: [problem] });
+  const nothing = { files: 0, bytes: 0, records: 0, problems: [], locked: 0 };
+  const failed = (problem: string) => ({ ...nothing, problems: [problem] });
+  use.clear();
   try {
     if (isArchive) {
       const head = await catalogue.newestHead(name);
@@ -85,12 +126,16 @@ async function verified(
         ? await verifyArchive(catalogue.access, head)
         : failed(`${headsFolder(name)} has no head`);
     }
-    const manifest = await catalogue.named(name);
+    const named = await catalogue.named(name);
+    // The search for a name has read the manifests of other backups, too.
+    if (!isId(name)) use.clear();
+    const manifest = named && !isId(name) ? await catalogue.manifest(named.id) : named;
     return manifest
       ? await verifyBackup(catalogue.access, manifest)
       : failed(`${CATALOGUE} has no manifest for it`);
   } catch (error) {
     if (error instanceof DamagedError) return failed(error.message);
+    if (error instanceof MissingKeyError) return { ...nothing, locked: 1 };
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 import type { ClusterStatus } from '../node/index.ts';
 import { checkBackups } from './backup-checks.ts';
 import { checkGroups, checkLevels, checkNodes, checkShards } from './cluster-checks.ts';
+import { checkEncryption } from './encryption-checks.ts';
 import { checkExpiry } from './expiry-checks.ts';
 import { type CheckName, type Finding, problem } from './finding.ts';
 import {
@@ -22,7 +23,7 @@ const OF_STATUS = {
   disks: checkDisks,
   files: checkFiles,
   certificates: checkCertificates,
-  access: checkAccess,
+  access: (status: ClusterStatus) => [...checkAccess(status), ...checkEncryption(status)],
   ttl: checkExpiry,
   backups: checkBackups,
 };

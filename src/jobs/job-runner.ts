@@ -3,7 +3,7 @@ import type { BackgroundBudget, Priority } from '../budgets/index.ts';
 import { EngineDamagedError } from '../engine/index.ts';
 import { InvariantError } from '../invariant/index.ts';
 import type { JobReport } from '../monitor/index.ts';
-import { type Clock, DiskError, StoreError, wait } from '../ports/index.ts';
+import { type Clock, DiskError, MissingKeyError, StoreError, wait } from '../ports/index.ts';
 
 /** The backoff after a task has failed, in milliseconds. It doubles with each failure of the job in a row. */
 const BACKOFF_MS = 2_000;
@@ -12,7 +12,7 @@ const BACKOFF_MS_MAX = 60_000;
 const FATAL = [InvariantError, EngineDamagedError, DiskError];
 
 /** These are to be expected, since the backup store may fail in any way (P8). */
-const EXTERNAL = [StoreError, DamagedError, BackupRefusal];
+const EXTERNAL = [StoreError, DamagedError, MissingKeyError, BackupRefusal];
 
 export interface FailureOptions {
   /** Tells an operator something, in one line. */

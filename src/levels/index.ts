@@ -78,6 +78,7 @@ export const FEATURES = {
     5,
     'a backup of the cluster leaves out a table that has a hole, and names it',
   ],
+  'encrypted-backups': [5, '`--encrypt-backups`'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -19,6 +19,7 @@ export interface HostVitals {
   readonly access?: {
     readonly requiresKeys: boolean;
     readonly requiresTls: boolean;
+    readonly encryptsBackups?: boolean | undefined;
     readonly masterKeys: readonly string[];
   };
   /** `notAfter` is in milliseconds since 1970. */

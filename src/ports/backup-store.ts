@@ -10,6 +10,19 @@ export class StoreError extends Error {
   }
 }
 
+/** A file is encrypted with a master key that is not at hand. Neither the file nor the store is at fault, and the key may be added later. */
+export class MissingKeyError extends Error {
+  override readonly name = 'MissingKeyError';
+  readonly file: string;
+
+  constructor(file: string, keyId: string) {
+    super(
+      `${file} is encrypted with the master key ${keyId}: add that to the file of --master-key`,
+    );
+    this.file = file;
+  }
+}
+
 export type Refusal = 'denied' | 'no-bucket' | 'changed';
 
 export interface BucketObject {
@@ -49,7 +62,10 @@ export interface FileCodec {
  */
 export interface BackupStore extends Bucket {
   readonly codec: FileCodec;
-  /** Resolves with undefined if there is no such file. Of a file that has more than `bytesMax` bytes, the rest may be left out. */
+  /**
+   * Resolves with undefined if there is no such file. Of a file that has more than `bytesMax` bytes, the rest may be left out. Only this
+   * call may also reject with {@link MissingKeyError}.
+   */
   get(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
   /** It is no error if there is no such file. */
   delete(name: string): Promise<void>;

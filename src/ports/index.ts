@@ -6,7 +6,13 @@
  */
 
 export type { BackupStore, Bucket, BucketObject, FileCodec, Refusal } from './backup-store.ts';
-export { isKeyPrefix, isObjectKey, isStoreName, StoreError } from './backup-store.ts';
+export {
+  isKeyPrefix,
+  isObjectKey,
+  isStoreName,
+  MissingKeyError,
+  StoreError,
+} from './backup-store.ts';
 export { BUGGIFY_SITES, type Buggify, type BuggifySite, NEVER } from './buggify.ts';
 export { CLOCK_ERROR_MS, CLOCK_SKEW_MS, type Clock, type Timer, wait } from './clock.ts';
 export {

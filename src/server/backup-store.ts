@@ -2,12 +2,14 @@ import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { MemoryStore } from '../backup/index.ts';
 import { Turns } from '../budgets/index.ts';
+import { type FeatureLevel, supports } from '../levels/index.ts';
 import { StartError } from '../node/index.ts';
-import { NODE_CODEC, openStore } from '../object-store/index.ts';
+import { EncryptedStore, NODE_CODEC, openStore } from '../object-store/index.ts';
 import { nodeClock } from '../platform/index.ts';
 import type { BackupStore, Bucket } from '../ports/index.ts';
 import type { ServicePorts } from '../service/index.ts';
 import { ITEM_FORMATS } from './item-formats.ts';
+import type { MasterKeyFile } from './master-key-file.ts';
 import type { ServerOptions } from './options.ts';
 
 export type Stores = Pick<ServicePorts, 'store' | 'transfers'>;
@@ -16,15 +18,28 @@ export type Stores = Pick<ServicePorts, 'store' | 'transfers'>;
 const RESOLVE_MS_MAX = 2_000;
 
 /** The backup store and the buckets that the options name. Rejects with `StartError` if they cannot be used. */
-export async function storesOf(options: ServerOptions): Promise<Stores> {
+export async function storesOf(
+  options: ServerOptions,
+  masterKey: MasterKeyFile | undefined,
+  level: () => FeatureLevel,
+): Promise<Stores> {
   const store = await backupStoreOf(options);
   if (!store && options.buckets)
     throw new StartError(
       '--buckets needs --backup-store, where exports and imports keep their progress',
     );
-  return store
-    ? { store, transfers: { formats: ITEM_FORMATS, buckets: await bucketsOf(options, store) } }
-    : {};
+  if (options.encryptBackups && !(store && masterKey))
+    throw new StartError('--encrypt-backups needs --backup-store and --master-key');
+  if (!store) return {};
+  const mayEncrypt = () => supports(level(), 'encrypted-backups');
+  return {
+    // Even a node without a key must tell an encrypted file from a damaged one.
+    store: new EncryptedStore(store, {
+      keys: () => masterKey?.keys,
+      mayEncrypt: options.encryptBackups ? mayEncrypt : undefined,
+    }),
+    transfers: { formats: ITEM_FORMATS, buckets: await bucketsOf(options, store) },
+  };
 }
 
 async function bucketsOf(

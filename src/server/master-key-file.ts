@@ -76,6 +76,6 @@ async function read(path: string): Promise<MasterKeys | string> {
   return typeof found === 'string' ? `the master key ${path} cannot be used: ${found}` : found;
 }
 
-function idsOf({ all }: MasterKeys): string {
-  return all.map(({ id }) => id).join(', ');
+function idsOf({ all, retired }: MasterKeys): string {
+  return [...all.map(({ id }) => id), ...retired.map(({ id }) => `${id} (retired)`)].join(', ');
 }

@@ -47,6 +47,8 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly audit?: AuditOptions | undefined;
   /** Where the store is, or the store itself. Without one, the node refuses backups. */
   readonly backupStore?: StoreOptions | BackupStore | undefined;
+  /** Encrypt what the node writes to backups and archives. It needs `masterKey`, which is enough for reading them. */
+  readonly encryptBackups?: boolean | undefined;
   /** The places that `S3Bucket` in a request stands for. By default, each bucket is a folder of the backup store. */
   readonly buckets?: ReadonlyMap<string, StoreOptions> | undefined;
   /** See `HttpLimits`. */

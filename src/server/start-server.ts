@@ -1,4 +1,4 @@
-import { BackupAdministration } from '../backup/index.ts';
+import { BackupAdministration, type Backups } from '../backup/index.ts';
 import { type ApiRequest, type ApiResponse, handle } from '../dynamodb/index.ts';
 import {
   type Administration,
@@ -11,6 +11,7 @@ import {
   nodeMetrics,
   ownMetrics,
 } from '../http/index.ts';
+import { FIRST_LEVEL } from '../levels/index.ts';
 import type { Node } from '../node/index.ts';
 import { nodeClock, nodeNetwork, nodeRandom } from '../platform/index.ts';
 import { wait } from '../ports/index.ts';
@@ -38,6 +39,7 @@ export interface Server {
   /** The address of the DynamoDB API. */
   readonly http: string;
   readonly node: Node;
+  readonly backups: Backups;
   /** Answers a request of the API from this process, which is neither authenticated nor throttled. */
   handle(request: ApiRequest): Promise<ApiResponse>;
   /**
@@ -66,7 +68,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   await checkAddresses(shared ? [peer] : [http, peer, admin]);
   const protection = await loadProtection(options);
   const { masterKey, tls } = protection;
-  const stores = await storesOf(options);
+  let started: Node | undefined;
+  const stores = await storesOf(options, masterKey, () => started?.map.level ?? FIRST_LEVEL);
   const storage = await openStorage(options);
   // In the order in which they were opened. They are closed in the opposite order, also if the rest
   // of the start fails.
@@ -84,6 +87,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const service = await openOn(storage, options, opened, protection, stores);
     opened.push(() => service.node.stop());
     const { node } = service;
+    started = node;
     if (masterKey) opened.push(masterKey.watch());
     const authentication =
       masterKey &&
@@ -114,6 +118,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     return {
       http: options.http,
       node,
+      backups: service.backups,
       handle: (request) =>
         handle(request, {
           database: service.router,

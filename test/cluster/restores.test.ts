@@ -246,7 +246,8 @@ it('[P14] a table with a hole is left out by name, and its last backup outlasts 
   expect(await forget(world, 'n1', lost ?? [], true, true)).toMatchObject({ kind: 'done' });
   await world.run(10_000);
   await one.create('intact', 2);
-  await world.run(65_000);
+  // This ends halfway between two backups, when the retention has done its work.
+  await world.run(80_000);
 
   const [kept, partial, ...more] = await manifests();
   expect([kept, more]).toEqual([whole, []]);

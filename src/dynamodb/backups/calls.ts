@@ -1,7 +1,7 @@
 import type { BackupEntry, Backups, FoundBackup, TableDefinition } from '../../backup/index.ts';
 import { BackupRefusal, DamagedError, isId } from '../../backup/index.ts';
 import type { Table } from '../../controller/index.ts';
-import { StoreError } from '../../ports/index.ts';
+import { MissingKeyError, StoreError } from '../../ports/index.ts';
 import { authorizeItems } from '../access/authorize.ts';
 import { tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
@@ -52,6 +52,8 @@ export function backupOperation<I>(
             'InternalServerError',
             'The backup store cannot be used now: try again. flotilla doctor shows why.',
           );
+        if (error instanceof MissingKeyError)
+          throw validationError(`A master key is missing: ${error.message}`);
         if (error instanceof DamagedError)
           throw validationError(`The backup store is damaged: ${error.message}`);
         throw error;

@@ -12,7 +12,7 @@ import {
 } from '../../backup/index.ts';
 import type { Table } from '../../controller/index.ts';
 import { recordWith } from '../../controller/index.ts';
-import { StoreError, wait } from '../../ports/index.ts';
+import { MissingKeyError, StoreError, wait } from '../../ports/index.ts';
 import {
   authorizeStored,
   backupOperation,
@@ -108,7 +108,7 @@ async function describeRecovery({ backups }: Call, table: Table, waitMs: number)
       backups
         .within(HEAD_MS_MAX, backups.head(backups.client.cluster.map))
         .catch((error: unknown) => {
-          if (error instanceof StoreError || error instanceof DamagedError)
+          if ([StoreError, DamagedError, MissingKeyError].some((kind) => error instanceof kind))
             return backups.catalogue.knownHead(backups.client.cluster.map.backups?.archive?.name);
           throw error;
         }),

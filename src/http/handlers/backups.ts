@@ -1,6 +1,6 @@
 import { BackupRefusal, DamagedError } from '../../backup/index.ts';
 import { mayAdminister } from '../../policy/index.ts';
-import { StoreError } from '../../ports/index.ts';
+import { MissingKeyError, StoreError } from '../../ports/index.ts';
 import { errorReply, jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';
@@ -54,6 +54,7 @@ async function replyTo(work: Promise<object>): Promise<HttpReply> {
       !(
         error instanceof BackupRefusal ||
         error instanceof StoreError ||
+        error instanceof MissingKeyError ||
         error instanceof DamagedError
       )
     )

@@ -3,6 +3,7 @@ import { DamagedError, hashOf, itemsFrom, withoutTable, withTable } from '../../
 import { Turns } from '../../budgets/index.ts';
 import type { HashRange, ShardId, Table, TableId } from '../../controller/index.ts';
 import { lookupOf, missingIn, recordWith } from '../../controller/index.ts';
+import { MissingKeyError } from '../../ports/index.ts';
 import type { LoadItemsCommand } from '../../store/index.ts';
 import { encodeCommand } from '../../store/index.ts';
 import type { JobContext } from '../job-context.ts';
@@ -55,7 +56,7 @@ export class TableLoader {
         if (!isDone) await this.#context.runner.pause(PAUSE_MS);
       }
     } catch (error) {
-      if (!(error instanceof DamagedError)) throw error;
+      if (!(error instanceof DamagedError || error instanceof MissingKeyError)) throw error;
       const { map, clusterClock } = this.#node;
       const { spec, restore, origin } = recordWith(map.tables, table) ?? {};
       if (!restore) return;

@@ -10,7 +10,7 @@ import {
 import { Turns } from '../../budgets/index.ts';
 import type { ClusterMap, Table, TransferJob } from '../../controller/index.ts';
 import { recordWith, storeIdOf, transfersOf } from '../../controller/index.ts';
-import { StoreError } from '../../ports/index.ts';
+import { MissingKeyError, StoreError } from '../../ports/index.ts';
 import { Garbage } from '../backups/garbage.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -117,6 +117,8 @@ export class TransferReconciler {
     if (error instanceof TransferError) return error;
     if (error instanceof DamagedError)
       return new TransferError('BackupStoreDamaged', error.message);
+    if (error instanceof MissingKeyError)
+      return new TransferError('MasterKeyMissing', error.message);
     if (!(error instanceof StoreError)) return undefined;
     const now = this.#context.clock.monotonic();
     const known = this.#stuck.get(id);

@@ -87,6 +87,8 @@ export interface ClusterStatus {
   readonly backups?: BackupProgress | undefined;
   /** The ids of the master keys that valid access keys need. Undefined if there are no access keys. */
   readonly masterKeys?: readonly string[] | undefined;
+  /** The number of tables that have an SSESpecification. Undefined if there are none. */
+  readonly tablesWithSse?: number | undefined;
   readonly nodes: readonly {
     readonly name: NodeName;
     readonly http: string;
@@ -453,6 +455,9 @@ export function clusterStatus(
     backgroundLimit: map.backgroundLimit,
     backups: map.backups && backupProgressOf(map),
     masterKeys: map.keys && mastersInUse(map.keys, now),
+    tablesWithSse:
+      map.tables.filter(({ spec, indexOf }) => spec.encryption && indexOf === undefined).length ||
+      undefined,
     nodes: map.nodes.map(({ name, http, peer, zone, host = name, draining }) => ({
       name,
       http,

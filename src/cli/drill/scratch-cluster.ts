@@ -1,0 +1,125 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { newMasterKey } from '../../auth/index.ts';
+import { type Backups, restoredSpec, type TableSnapshot } from '../../backup/index.ts';
+import type { ApiClient } from '../../client/index.ts';
+import { recordWith } from '../../controller/index.ts';
+import { type LocalNode, layOut } from '../../local-layout.ts';
+import { nodeRandom } from '../../platform/index.ts';
+import type { BackupStore } from '../../ports/index.ts';
+import { type Server, startServer } from '../../server/index.ts';
+import { localClient } from '../../tables/index.ts';
+import { fail } from '../fail.ts';
+import { ItemsDigest } from './digest.ts';
+
+const MEMORY_BYTES = 512 * 1024 * 1024;
+const LOOK_MS = 50;
+/** A restore that has made no progress for so long is given up, as when the store is away or the disk is full. Milliseconds. */
+const STALLED_MS_MAX = 10 * 60_000;
+
+interface Page {
+  readonly Items: readonly unknown[];
+  readonly LastEvaluatedKey?: unknown;
+}
+
+/** A cluster of one node in this process, which has one restored table at a time. */
+export class ScratchCluster {
+  readonly #server: Server;
+  readonly #api: ApiClient;
+  #tables = 0;
+
+  private constructor(server: Server) {
+    this.#server = server;
+    this.#api = localClient(async (target, text) => {
+      const { status, body } = await server.handle({ target, body: Buffer.from(text) });
+      return { status, text: Buffer.from(body).toString() };
+    });
+  }
+
+  /** `files` has the node's data and its master key. */
+  static async start(files: string, backupStore: BackupStore): Promise<ScratchCluster> {
+    const [{ name, http, peer }] = (await layOut(1, undefined, undefined)) as [LocalNode];
+    // Other users of the machine can reach loopback, so the API needs a key that nobody else has, and no port for peers is opened.
+    const masterKey = join(files, 'master.key');
+    await writeFile(masterKey, newMasterKey(nodeRandom), { mode: 0o600 });
+    const server = await startServer({
+      name,
+      directory: join(files, name),
+      http,
+      peer,
+      admin: undefined,
+      zone: 'default',
+      initialCluster: [{ name, address: peer }],
+      auth: true,
+      masterKey,
+      wrapNetwork: (network) => ({
+        connect: (address, handler) => network.connect(address, handler),
+        listen: async (address) => ({ address, close: async () => {} }),
+      }),
+      backupStore,
+      memoryLimit: MEMORY_BYTES,
+      notice: () => {},
+      warn: (message) => console.error(`scratch cluster: ${message}`),
+      refuse: fail,
+      fatal: (error) => fail(`the scratch cluster has failed: ${String(error)}`),
+    });
+    await server.node.whenReady();
+    return new ScratchCluster(server);
+  }
+
+  get backups(): Backups {
+    return this.#server.backups;
+  }
+
+  /** Restores a table with its indexes, reads it, and deletes it. Resolves with the reason if it does not become ACTIVE. */
+  async restored(snapshot: TableSnapshot): Promise<ItemsDigest | string> {
+    const TableName = `drill-${++this.#tables}`;
+    const { id } = await this.backups.restore(
+      snapshot,
+      restoredSpec(snapshot.definition, TableName),
+    );
+    const failure = await this.#whenActive(id, TableName);
+    const result = failure ?? (await this.#scan(TableName));
+    const exists = () => recordWith(this.#server.node.map.tables, id) !== undefined;
+    if (exists())
+      await this.#api.call('DeleteTable', { TableName }).catch((error: unknown) => {
+        if (failure === undefined) throw error;
+      });
+    return result;
+  }
+
+  stop(): Promise<void> {
+    return this.#server.stop();
+  }
+
+  async #whenActive(id: number, name: string): Promise<string | undefined> {
+    let [progress, progressAt] = ['', performance.now()];
+    for (; ; await setTimeout(LOOK_MS)) {
+      const { tables, backups } = await this.backups.map();
+      const table = recordWith(tables, id);
+      const failure = backups?.failures.find((one) => one.name === name);
+      if (failure || !table) return failure?.reason ?? 'the table is gone';
+      if (table.status === 'ACTIVE') return undefined;
+      const now = JSON.stringify([table.restore?.loaded, table.spec.globalIndexes]);
+      if (now !== progress) [progress, progressAt] = [now, performance.now()];
+      if (performance.now() - progressAt > STALLED_MS_MAX)
+        return `the restore has made no progress for ${STALLED_MS_MAX / 60_000} minutes`;
+    }
+  }
+
+  async #scan(TableName: string): Promise<ItemsDigest> {
+    const digest = new ItemsDigest();
+    let ExclusiveStartKey: unknown;
+    do {
+      const page = await this.#api.call<Page>('Scan', {
+        TableName,
+        ConsistentRead: true,
+        ExclusiveStartKey,
+      });
+      for (const item of page.Items) digest.add(item);
+      ExclusiveStartKey = page.LastEvaluatedKey;
+    } while (ExclusiveStartKey);
+    return digest;
+  }
+}

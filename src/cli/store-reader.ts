@@ -1,0 +1,23 @@
+import type { MasterKeys } from '../auth/index.ts';
+import { openStore } from '../object-store/index.ts';
+import type { BackupStore } from '../ports/index.ts';
+import { readMasterKeys } from './credentials.ts';
+import { fail } from './fail.ts';
+import { type StoreFlags, storeOf } from './store-flags.ts';
+
+export interface ReaderFlags extends StoreFlags {
+  readonly masterKey?: string;
+}
+
+/** The store as it is, and the keys that decrypt it. The process exits with one line if the flags cannot be used. */
+export async function openForReading(
+  flags: ReaderFlags,
+): Promise<{ readonly store: BackupStore; readonly keys: MasterKeys | undefined }> {
+  const options = storeOf(flags) ?? fail('give --backup-store, or set FLOTILLA_BACKUP_STORE');
+  const store = await openStore(options);
+  if (typeof store === 'string') fail(store);
+  return {
+    store,
+    keys: flags.masterKey === undefined ? undefined : await readMasterKeys(flags.masterKey),
+  };
+}
