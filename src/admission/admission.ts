@@ -28,7 +28,12 @@ export interface AdmissionOptions<Request> {
   readonly classifier: Classifier<Request>;
   readonly loop: EventLoop;
   readonly counters: AdmissionCounters;
-  readonly budgets: Pick<Budgets, 'admissionQueue' | 'heldRefusals'>;
+  readonly budgets: Pick<Budgets, 'admissionQueue' | 'heldRefusals' | 'requests'>;
+  /**
+   * What the transport has left of `budgets.requests`. It is negative while clients do not read their responses. By default, the transport
+   * holds nothing.
+   */
+  readonly freeBytes?: (() => number) | undefined;
 }
 
 /**
@@ -56,7 +61,7 @@ export class Admission<Request extends Arrival> {
   #hasTimer = false;
 
   constructor(handler: Handler<Request>, options: AdmissionOptions<Request>) {
-    const { classifier, loop, counters, budgets } = options;
+    const { classifier, loop, counters, budgets, freeBytes = () => budgets.requests } = options;
     this.#handler = handler;
     this.#classifier = classifier;
     this.#counters = counters;
@@ -67,6 +72,7 @@ export class Admission<Request extends Arrival> {
       counters,
       loop,
       bytesMax: budgets.admissionQueue,
+      freeBytes,
       onAnswer: this.#wake,
     };
     const lanes = Object.entries(CLASSES).map(([name, row]) => [name, new Lane(row, shared)]);

@@ -18,6 +18,8 @@ export interface RequestClass {
    * would send its body again.
    */
   readonly adaptsToOverload: boolean;
+  /** The memory that is set aside for the response while it is made, at least. 0: the response is made at once, or has a budget of its own. */
+  readonly responseBytes: number;
 }
 
 /** The cost of a smaller body is mostly that of any request. */
@@ -31,11 +33,14 @@ const SINGLE: RequestClass = {
   lateMs: 1_000,
   waitMsMax: 8_000,
   adaptsToOverload: true,
+  responseBytes: 0,
 };
 
-/** Batches and large requests have classes of their own, so that a bulk load does not hold up single requests. */
+/** Pages, batches and large requests have classes of their own, so that bulk work does not hold up single requests. */
 export const CLASSES = {
   single: SINGLE,
+  // Pages are read in slices, so that all which have begun are in memory together. A request does not show how large its page will be.
+  page: { ...SINGLE, responseBytes: 1024 * 1024 },
   'batch-read': { ...SINGLE, unitBytes: 64 },
   'batch-write': { ...SINGLE, unitBytes: 256 },
   // Parsing, forwarding, logging and applying each cost in proportion to the body. Two MiB in flight keep log, network and engine busy.
@@ -47,6 +52,7 @@ export const CLASSES = {
     lateMs: 2_000,
     waitMsMax: 4_000,
     adaptsToOverload: false,
+    responseBytes: 0,
   },
 } satisfies Record<string, RequestClass>;
 
@@ -55,6 +61,7 @@ export type ClassName = keyof typeof CLASSES;
 /** `target` is the request's X-Amz-Target. */
 export function classOf(target: string | undefined, bodyBytes: number): ClassName {
   if (bodyBytes >= LARGE_BYTES) return 'large';
-  const { admission } = operationOf(target);
+  const { admission, hasLongResponse } = operationOf(target);
+  if (admission === 'single' && hasLongResponse) return 'page';
   return admission === 'control' ? 'single' : admission;
 }

@@ -12,25 +12,42 @@ export const COHORT_MS = 250;
 const PACE_MS = 400;
 const PACED_MIN = 128;
 const IDLE_SHARE = 0.6;
+/** A response of at least this size shows that requests of its class really need the memory that is set aside for them. */
+const LARGE_RESPONSE_BYTES = 64 * 1024;
+/** While there are no such responses, a request that takes longer than this probably waits for a group, and needs no memory (Q1). */
+const SET_ASIDE_MS = 2 * COHORT_MS;
 
 interface Cohort {
   readonly since: number;
   weight: number;
+  requests: number;
 }
 
-/** Limits the requests of one class that have begun and have no response yet. */
+export interface LimiterOptions {
+  readonly loop: Pick<EventLoop, 'idleMs'>;
+  /** See `AdmissionOptions`. */
+  readonly freeBytes: () => number;
+  /** Called when a request stops counting. */
+  readonly onAnswer: () => void;
+}
+
+/** Limits the requests of one class that have begun and have no response yet, by their work and by the memory for their responses. */
 export class ConcurrencyLimiter {
   readonly #class: RequestClass;
   readonly #loop: Pick<EventLoop, 'idleMs'>;
+  readonly #freeBytes: () => number;
   readonly #onAnswer: () => void;
   /** Oldest first. */
   readonly #cohorts: Cohort[] = [];
   /** The measurement of the pace that is going on, and the limit that the last one gave. */
-  #period = { since: 0, idleMs: 0, answered: 0, requests: 0 };
+  #period = { since: 0, idleMs: 0, answered: 0, requests: 0, largestBytes: 0 };
   #paced = IN_FLIGHT_MAX;
   #requestsPerMs = 0;
+  /** The size of the largest response of late. It is halved in each period that has only smaller ones. */
+  #largestBytes = 0;
 
-  constructor(requestClass: RequestClass, loop: EventLoop, onAnswer: () => void) {
+  constructor(requestClass: RequestClass, { loop, freeBytes, onAnswer }: LimiterOptions) {
+    this.#freeBytes = freeBytes;
     this.#class = requestClass;
     this.#loop = loop;
     this.#onAnswer = onAnswer;
@@ -43,7 +60,18 @@ export class ConcurrencyLimiter {
     while (now - (cohorts[0]?.since ?? now) >= countedMs) cohorts.shift();
     let weight = 0;
     for (const cohort of cohorts) weight += cohort.weight;
-    return weight < (isOverloaded ? this.#paced : IN_FLIGHT_MAX);
+    if (weight >= (isOverloaded ? this.#paced : IN_FLIGHT_MAX)) return false;
+    return this.#setAsideBytes(now) <= this.#freeBytes();
+  }
+
+  #setAsideBytes(now: number): number {
+    const { responseBytes } = this.#class;
+    if (responseBytes === 0) return 0;
+    const areLarge = this.#largestBytes >= LARGE_RESPONSE_BYTES;
+    let requests = 0;
+    for (const cohort of this.#cohorts)
+      if (areLarge || now - cohort.since < SET_ASIDE_MS) requests += cohort.requests;
+    return requests * Math.max(responseBytes, this.#largestBytes);
   }
 
   /** The requests that are answered in this time, at the recent pace. */
@@ -52,8 +80,15 @@ export class ConcurrencyLimiter {
   }
 
   #measure(now: number): void {
-    const { since, idleMs, answered, requests } = this.#period;
-    this.#period = { since: now, idleMs: this.#loop.idleMs(), answered: 0, requests: 0 };
+    const { since, idleMs, answered, requests, largestBytes } = this.#period;
+    this.#period = {
+      since: now,
+      idleMs: this.#loop.idleMs(),
+      answered: 0,
+      requests: 0,
+      largestBytes: 0,
+    };
+    if (requests > 0) this.#largestBytes = Math.max(largestBytes, this.#largestBytes >>> 1);
     this.#requestsPerMs = (this.#requestsPerMs + requests / (now - since)) / 2;
     // A node that is mostly idle waits for others, and fewer requests would not make them faster.
     const isIdle = this.#period.idleMs - idleMs > (now - since) * IDLE_SHARE;
@@ -65,16 +100,20 @@ export class ConcurrencyLimiter {
   add(request: Arrival, responder: Responder, now: number): Responder {
     let cohort = this.#cohorts.at(-1);
     if (cohort === undefined || now - cohort.since >= COHORT_MS) {
-      cohort = { since: now, weight: 0 };
+      cohort = { since: now, weight: 0, requests: 0 };
       this.#cohorts.push(cohort);
     }
     const { weightMax, unitBytes } = this.#class;
     const weight = Math.min(weightMax, 1 + Math.floor(request.body.length / unitBytes));
     cohort.weight += weight;
-    let counted = weight;
+    cohort.requests++;
+    let isCounted = true;
     const release = () => {
-      cohort.weight -= counted;
-      counted = 0;
+      if (isCounted) {
+        cohort.weight -= weight;
+        cohort.requests--;
+      }
+      isCounted = false;
       this.#onAnswer();
     };
     request.onBackoff = release;
@@ -82,6 +121,8 @@ export class ConcurrencyLimiter {
       respond: (reply: Response) => {
         this.#period.answered += weight;
         this.#period.requests++;
+        this.#period.largestBytes = Math.max(this.#period.largestBytes, reply.body.length);
+        this.#largestBytes = Math.max(this.#largestBytes, reply.body.length);
         release();
         responder.respond(reply);
       },

@@ -1,6 +1,6 @@
 import { ApiError, errorResponse } from '../dynamodb/index.ts';
 import type { RequestClass } from './classes.ts';
-import { ConcurrencyLimiter } from './concurrency-limiter.ts';
+import { ConcurrencyLimiter, type LimiterOptions } from './concurrency-limiter.ts';
 import {
   type AdmissionCounters,
   type Arrival,
@@ -21,14 +21,12 @@ export const OVERLOADED = errorResponse(
   new ApiError('ThrottlingException', 'The node is overloaded: try again'),
 );
 
-export interface LaneOptions<Request> {
+export interface LaneOptions<Request> extends LimiterOptions {
   readonly handler: Handler<Request>;
   readonly counters: AdmissionCounters;
   readonly loop: EventLoop;
   /** The bound for the waiting requests. */
   readonly bytesMax: number;
-  /** Called when a request stops counting. */
-  readonly onAnswer: () => void;
 }
 
 interface Waiting<Request> {
@@ -61,7 +59,7 @@ export class Lane<Request extends Arrival> {
     this.#class = requestClass;
     this.#handler = options.handler;
     this.#counters = options.counters;
-    this.#limiter = new ConcurrencyLimiter(requestClass, options.loop, options.onAnswer);
+    this.#limiter = new ConcurrencyLimiter(requestClass, options);
     this.#clock = options.loop;
     this.#bytesMax = options.bytesMax;
     this.#waitMsMax = requestClass.waitMsMax;

@@ -17,14 +17,16 @@ export interface PipelineOptions<Request> {
   readonly loop: EventLoop;
   readonly counters: AdmissionCounters;
   readonly budgets: Budgets;
+  /** See `AdmissionOptions`. */
+  readonly freeBytes?: () => number;
 }
 
 /** Composes the stages of a request, for the server and for the simulator. A request passes them from the last line to the first. */
 export function requestPipeline<Request extends Arrival>(
   options: PipelineOptions<Request>,
 ): Admission<Request> {
-  const { front, api, loop, counters, budgets } = options;
-  const withinKeyRates = withKeyRates(api, loop);
+  const { front, api, ...rest } = options;
+  const withinKeyRates = withKeyRates(api, rest.loop);
   const authenticated = front.serve(withinKeyRates);
-  return new Admission(authenticated, { classifier: front, loop, counters, budgets });
+  return new Admission(authenticated, { classifier: front, ...rest });
 }

@@ -169,6 +169,7 @@ export class HttpListener {
       loop: this.#shared?.loop ?? EVENT_LOOP,
       counters: this.#options.counters,
       budgets: this.#options.budgets ?? budgetsOf(),
+      freeBytes: () => budget.free,
     });
     this.#admission = admission;
     const parts = {

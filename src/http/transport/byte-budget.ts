@@ -17,6 +17,11 @@ export class ByteBudget {
     return this.#used;
   }
 
+  /** Negative if more was forced than there is room for. */
+  get free(): number {
+    return this.#limit - this.#used;
+  }
+
   /** Whether more than half of the budget is taken. */
   get isTight(): boolean {
     return this.#used > this.#limit / 2;
