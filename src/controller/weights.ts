@@ -41,6 +41,8 @@ export interface Thresholds {
   /** The bound for the records of streams in a group, and how long they are kept within it. */
   readonly journalBytes: number;
   readonly journalMs: number;
+  /** On a full disk, each journal keeps so many bytes for the readers that keep up. */
+  readonly journalBytesMin: number;
   /** The time between two rounds of the archives. */
   readonly archiveMs: number;
   /** The size of the records in a data file of the backup store. */
@@ -62,6 +64,7 @@ export const THRESHOLDS: Thresholds = {
   mergeAfterMs: 60 * 60_000,
   journalBytes: 1024 ** 3,
   journalMs: 24 * 60 * 60_000,
+  journalBytesMin: 2 * 1024 ** 2,
   archiveMs: 10_000,
   backupFileBytes: 2 * 1024 ** 2,
   rebaseBytes: 64 * 1024 ** 2,

@@ -14,8 +14,6 @@ import type { LedGroup, LocalNode } from './local-node.ts';
 
 /** A journal that has reached its budget is trimmed by this part of it besides, so that it needs few commands. */
 const SLACK = 1 / 32;
-/** On a full disk, each journal keeps so many bytes for the readers that keep up. */
-const BUDGET_BYTES_MIN = 2 * 1024 * 1024;
 /** While a journal grows by this part of its budget within `QUICK_MS`, it is looked at more often than the jobs run. */
 const QUICK_GROWTH = 1 / 256;
 const QUICK_MS = 2_000;
@@ -42,6 +40,9 @@ export class JournalTrimmer {
     this.#node = node;
     this.#context = context;
     this.#runner = context.runner;
+    node.diskSpace.onTightJournal(() => {
+      for (const group of node.led()) this.#watchSize(group);
+    });
   }
 
   run(changed?: unknown): void {
@@ -49,13 +50,9 @@ export class JournalTrimmer {
     const now = this.#node.clusterClock.confirmed();
     const before = now === undefined ? 0 : now - this.#context.thresholds.journalMs;
     const groups = [...this.#node.led()].filter(({ journal }) => !journal.isEmpty);
-    const allBytes = groups.length > 0 ? this.#node.journalBytes : 0;
     for (const group of groups) {
       const { id, journal } = group;
-      const budget = this.#budgetOf(group, allBytes);
-      if (this.#needsLook(group, budget))
-        this.#runner.begin(`${id} size`, () => this.#keepWithinBudget(id));
-      else this.#seenBytes.set(id, journal.bytes);
+      if (!this.#watchSize(group)) this.#seenBytes.set(id, journal.bytes);
       const old = [...journal.segments()].filter(
         (one) =>
           archiveOf(one) === undefined && (hasOldBlock(one, before) || this.#isOver(one, before)),
@@ -66,6 +63,14 @@ export class JournalTrimmer {
       if (done.length > 0) this.#runner.begin(`${id} archived`, () => this.#release(group, done));
       if (old.length > 0) this.#runner.begin(`${id} age`, () => this.#expire(group, old, before));
     }
+  }
+
+  /** Returns false if the journal is within its budget and grows slowly. */
+  #watchSize(group: LedGroup): boolean {
+    const { id } = group;
+    if (!this.#needsLook(group, this.#budgetOf(id))) return false;
+    this.#runner.begin(`${id} size`, () => this.#keepWithinBudget(id));
+    return true;
   }
 
   #needsLook({ id, journal: { bytes } }: LedGroup, budget: number): boolean {
@@ -80,7 +85,7 @@ export class JournalTrimmer {
       group = this.#led(id)
     ) {
       const { journal } = group;
-      const budget = this.#budgetOf(group, this.#node.journalBytes);
+      const budget = this.#budgetOf(id);
       quietMs = this.#needsLook(group, budget) ? 0 : quietMs + QUICK_LOOK_MS;
       const target = journal.bytes > budget ? Math.floor(budget * (1 - SLACK)) : budget;
       for (let excess = journal.bytes - target; excess > 0; ) {
@@ -161,17 +166,10 @@ export class JournalTrimmer {
     return (await group.propose(command)) ? trim.bytes : 0;
   }
 
-  /**
-   * The journals of a node together take no more space than is still free. The excess is halved with each look, since space that was freed
-   * shows only after a flush.
-   */
-  #budgetOf({ id, journal }: LedGroup, all: number): number {
-    const { diskSpace } = this.#node;
-    const { journalBytes: budget } = this.#context.thresholds;
-    const spare = diskSpace.fullNode(id) === undefined ? Math.max(0, diskSpace.spareBytes) : 0;
-    if (all <= spare) return budget;
-    const share = (journal.bytes * (all + spare)) / (2 * all);
-    return Math.min(budget, Math.max(BUDGET_BYTES_MIN, share));
+  #budgetOf(id: GroupId): number {
+    const { journalBytes, journalBytesMin } = this.#context.thresholds;
+    const { bytes } = this.#node.diskSpace.journalBound(id);
+    return Math.min(journalBytes, Math.max(journalBytesMin, bytes));
   }
 
   #warn({ id }: LedGroup, budget: number): void {
@@ -181,7 +179,7 @@ export class JournalTrimmer {
     this.#warnedAt.set(id, now);
     const reason =
       budget < thresholds.journalBytes
-        ? 'the disk is filling up'
+        ? `the disk of node ${this.#node.diskSpace.journalBound(id).node} is filling up`
         : `they exceed ${budget} bytes (--stream-size)`;
     warn(`group ${id} deletes stream records early, since ${reason}`);
   }

@@ -71,13 +71,11 @@ export interface LocalNode {
   /** Says whether some group takes no more data, since disks are full. */
   readonly diskSpace: {
     readonly isAnyGroupFull: boolean;
-    /** The free space of this node that writes may still use, in bytes. */
-    readonly spareBytes: number;
-    /** The node whose full disk keeps a group that is led here from taking more data. */
-    fullNode(group: GroupId): NodeName | undefined;
+    /** The size that the journal of a group may have, and the member whose disk allows no more. */
+    journalBound(group: GroupId): { readonly bytes: number; readonly node: NodeName };
+    /** Calls back ten times a second while the journal of a group that is led here is near that bound. */
+    onTightJournal(listener: () => void): void;
   };
-  /** The size of the journals in all replicas of this node. */
-  readonly journalBytes: number;
   weights(thresholds: Thresholds): Promise<Weighing>;
   /** The highest level that a node supports; undefined if there is no connection to it. */
   levelOf(node: NodeName): FeatureLevel | undefined;

@@ -79,6 +79,8 @@ export const FEATURES = {
     'a backup of the cluster leaves out a table that has a hole, and names it',
   ],
   'encrypted-backups': [5, '`--encrypt-backups`'],
+  'journal-room': [5, "the smallest disk among a group's members bounds its stream records"],
+  'flush-waits': [5, 'a write waits, and is not refused, while stream records are flushed'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

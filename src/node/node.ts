@@ -20,7 +20,7 @@ import type { ClusterClock } from './cluster/cluster-clock.ts';
 import { newestMap } from './cluster/newest-map.ts';
 import { watchMap } from './cluster/watch-map.ts';
 import type { DataService } from './data/data-service.ts';
-import { journalBytesOf, ledGroups, quarantinedMembers, settledGroups } from './data/led-groups.ts';
+import { ledGroups, quarantinedMembers, settledGroups } from './data/led-groups.ts';
 import { giveUp } from './give-up.ts';
 import type { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
 import type { Replicas } from './hosting/replicas.ts';
@@ -251,10 +251,6 @@ export class Node {
     const { log, replicas, data } = this.#parts;
     const commandBytesMax = log.segmentBytes / COMMANDS_PER_SEGMENT;
     return ledGroups(replicas, data, commandBytesMax);
-  }
-
-  get journalBytes(): number {
-    return journalBytesOf(this.#parts.replicas);
   }
 
   settled() {

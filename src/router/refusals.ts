@@ -14,6 +14,7 @@ export type RefusalReason =
 
 const MESSAGES = {
   'table-writes': 'The table has more writes waiting than its group can apply in time.',
+  'journal-flush': "The disks of a group have not stored the table's recent changes for seconds.",
   'stored-responses':
     "The responses to the table's recent writes, which are kept for retries, have reached their limit. Writes that return no attributes are not affected.",
   transactions: 'Too many large transactions are open in the group of an item.',

@@ -18,6 +18,9 @@ import {
 } from './shard-request.ts';
 import type { Failure } from './types.ts';
 
+/** A write is sent again for this long while the records of streams and archives wait for a flush (Y5), in milliseconds. */
+const FLUSH_PATIENCE_MS = 5_500;
+
 /** A write of one item, which takes effect once however often it is sent (S1). */
 export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | Failure> {
   readonly #memory: RouterMemory;
@@ -81,6 +84,7 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
       case 'overloaded':
       case 'index-behind':
       case 'disk-full':
+        if (awaitsFlush(reply) && attempts.ageMs < FLUSH_PATIENCE_MS) return AGAIN;
         return overloaded(pending, this.#memory.client.refusals.of(reply));
       case 'locked': {
         // The error says that nothing was done, which is not known of an earlier attempt of the client.
@@ -170,4 +174,8 @@ export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | F
 /** The client is told that nothing was done only if no earlier attempt may have taken effect. */
 function overloaded({ isUncertain }: PendingWrite, answer: Failure): Verdict<Failure> {
   return isUncertain ? AGAIN : { kind: 'answer', answer };
+}
+
+function awaitsFlush(reply: GroupReply): boolean {
+  return reply.kind === 'overloaded' && reply.reason === 'journal-flush';
 }

@@ -33,6 +33,7 @@ const OVERLOAD_REASONS = [
   'unknown-command',
   'resharding',
   'disk-reads',
+  'journal-flush',
 ] as const;
 
 export type OverloadReason = (typeof OVERLOAD_REASONS)[number];

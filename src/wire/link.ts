@@ -46,6 +46,8 @@ const HEALTH = 8;
 const POSITION = 9;
 /** The state of the sender's disk. It is sent only to peers whose hello has `levels`, for the same reason. */
 const DISK_STATE = 10;
+/** The size that the journal of a group may have on the sender's disk. It is sent only to peers that know the feature `journal-room`. */
+const JOURNAL_ROOM = 11;
 
 /** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
 const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
@@ -113,6 +115,7 @@ export class Link {
   #closed = false;
   #canLead = true;
   #diskState: DiskState = 'roomy';
+  #journalRoom: number | undefined;
   #toldPosition = -1;
   /** Undefined until the disk of this node has lacked room. */
   #toldDiskState: DiskState | undefined;
@@ -180,6 +183,16 @@ export class Link {
     this.#toldDiskState = state;
     const isKnown = state !== 'crowded' || supports(newestLevelOf(this.#peer), 'crowded-disks');
     this.#add(DISK_STATE, (writer) => writer.u8(DISK_STATES.indexOf(isKnown ? state : 'roomy')));
+  }
+
+  /** The size in bytes that the journal of a group may have on the peer's disk (Y5). Undefined if the peer has not said. */
+  get journalRoom(): number | undefined {
+    return this.#journalRoom;
+  }
+
+  sendJournalRoom(bytes: number): void {
+    if (this.#peer && supports(newestLevelOf(this.#peer), 'journal-room'))
+      this.#add(JOURNAL_ROOM, (writer) => writer.varint(bytes));
   }
 
   /** The node has joined a cluster. From now on, frames have the cluster's id. */
@@ -414,6 +427,9 @@ export class Link {
         this.#diskState = state;
         break;
       }
+      case JOURNAL_ROOM:
+        this.#journalRoom = reader.varint();
+        break;
       case POSITION:
         this.#handler.onPosition(reader.varint(), reader.varint());
         break;

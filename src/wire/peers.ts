@@ -113,6 +113,7 @@ export class Peers {
   #closed = false;
   #fit = true;
   #diskState: DiskState = 'roomy';
+  #journalRoom: number | undefined;
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -216,6 +217,18 @@ export class Peers {
   sendDiskState(state: DiskState): void {
     this.#diskState = state;
     for (const link of this.#links.values()) link.sendDiskState(state);
+  }
+
+  /** See `Link.journalRoom`. Undefined also if the peer is not connected. */
+  journalRoom(name: string): number | undefined {
+    const link = this.#links.get(name);
+    return link?.isUp ? link.journalRoom : undefined;
+  }
+
+  /** Tells all peers, including those that connect later. */
+  sendJournalRoom(bytes: number): void {
+    this.#journalRoom = bytes;
+    for (const link of this.#links.values()) link.sendJournalRoom(bytes);
   }
 
   sendRaft(name: string, group: number, message: Message): void {
@@ -367,6 +380,7 @@ export class Peers {
           if (this.#links.get(greeting.name) !== link) return;
           if (!this.#fit) link.sendHealth(false);
           if (this.#diskState !== 'roomy') link.sendDiskState(this.#diskState);
+          if (this.#journalRoom !== undefined) link.sendJournalRoom(this.#journalRoom);
           handler.onUp(greeting);
         });
         return undefined;

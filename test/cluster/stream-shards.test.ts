@@ -4,6 +4,7 @@ import { areCaughtUp } from '../../src/sim/check/contents.ts';
 import { RebuiltTable, StreamFollower, type World } from '../../src/sim/index.ts';
 import { ask, forget, growingWorld, holds, mapOf } from '../support/nodes.ts';
 import {
+  journalBytesOn,
   STREAM_OFF,
   StreamApi,
   tableNamed,
@@ -130,7 +131,7 @@ describe('the shards of a stream', () => {
     world.isolate(slow);
     for (const key of 'abc') await api.put(TableName, key);
     await api.ok('UpdateTable', { TableName, ...STREAM_OFF });
-    expect(nodeOf(world, slow).journalBytes).toBe(0);
+    expect(journalBytesOn(world, slow)).toBe(0);
     // A map may come by another way than the entries of the group.
     nodeOf(world, slow).learnMap(mapOf(world));
     world.time.after(200, () => world.heal());

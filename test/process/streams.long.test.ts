@@ -193,7 +193,7 @@ test.runIf(fileSystem)(
   async () => {
     vi.stubEnv('TMPDIR', fileSystem?.directory);
     cluster = await ProcessCluster.start(1).finally(() => vi.unstubAllEnvs());
-    await overflow(901, /deletes stream records early, since the disk is filling up/);
+    await overflow(901, /deletes stream records early, since the disk of node \S+ is filling up/);
   },
   120_000,
 );

@@ -3,7 +3,7 @@ import { nodeMetrics } from '../../src/http/index.ts';
 import { exposition } from '../../src/http/metrics/metric.ts';
 import { differences } from '../../src/sim/check/contents.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { StreamApi } from '../support/streams.ts';
+import { journalBytesOn, StreamApi } from '../support/streams.ts';
 import { formedWorld, nodeOf } from '../support/world.ts';
 
 const TableName = 'tab';
@@ -11,7 +11,8 @@ const MIB = 1024 * 1024;
 const HOUR = 60 * 60_000;
 
 describe('records are deleted', () => {
-  const journalBytes = (world: World) => world.machines.map(({ node }) => node?.journalBytes);
+  const journalBytes = (world: World) =>
+    world.machines.map(({ name }) => journalBytesOn(world, name));
   const warnings = (world: World) =>
     world.machines
       .flatMap(({ notices }) => notices)
@@ -115,7 +116,7 @@ describe('records are deleted', () => {
       else await api.put(TableName, 'a', large(i));
       await world.run(300);
     }
-    expect(warnings(world)).toEqual([expect.stringContaining('the disk is filling up')]);
+    expect(warnings(world)).toEqual([expect.stringContaining('is filling up')]);
     expect(await retentionSeconds(world)).toBeLessThan(15);
     expect(
       world.machines.flatMap(({ notices }) => notices).filter((text) => text.includes('disk full')),

@@ -11,7 +11,7 @@ import {
   type World,
 } from '../../src/sim/index.ts';
 import { mapOf } from './nodes.ts';
-import { routerOf } from './world.ts';
+import { nodeOf, routerOf } from './world.ts';
 
 export function streamOn(StreamViewType = 'NEW_AND_OLD_IMAGES') {
   return { StreamSpecification: { StreamEnabled: true, StreamViewType } };
@@ -124,4 +124,10 @@ export function tableNamed(world: World, name: string): Table {
 export async function untilAtRest(world: World, name: string): Promise<void> {
   await world.until(() => tableNamed(world, name).shards.every(isShardAtRest));
   await world.run(50);
+}
+
+/** The size of the journals in all replicas of a node. */
+export function journalBytesOn(world: World, name: string): number {
+  const replicas = [...nodeOf(world, name).replicas.allData()];
+  return replicas.reduce((sum, { machine }) => sum + machine.journal.bytes, 0);
 }

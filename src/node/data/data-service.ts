@@ -45,7 +45,10 @@ export class DataService {
     replicas: HeldGroups,
     clock: Clock,
     buggify: Buggify = NEVER,
-    diskSpace?: Pick<DiskSpaceMonitor, 'fullNode' | 'hasCrowdedMember' | 'spareBytes'>,
+    diskSpace?: Pick<
+      DiskSpaceMonitor,
+      'fullNode' | 'isNewlyFull' | 'hasCrowdedMember' | 'spareBytes'
+    >,
     budgets = budgetsOf(),
     background = new BackgroundBudget(clock),
     timeOfDay = ownTimeOfDay(clock),
@@ -66,6 +69,7 @@ export class DataService {
       }),
       waitingBytes: budgets.waitingWrites,
       fullNode: (group) => diskSpace?.fullNode(group),
+      isNewlyFull: () => diskSpace?.isNewlyFull ?? false,
       hasCrowdedMember: (group) => diskSpace?.hasCrowdedMember(group) ?? false,
       notLeader: (replica) => this.#notLeader(replica),
     });

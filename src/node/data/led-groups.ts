@@ -65,10 +65,3 @@ export function* quarantinedMembers(replicas: Replicas) {
     for (const replica of quarantined) yield { group, replica };
   }
 }
-
-/** The size of the journals in all replicas of this node. */
-export function journalBytesOf(replicas: Replicas): number {
-  let bytes = 0;
-  for (const { machine } of replicas.allData()) bytes += machine.journal.bytes;
-  return bytes;
-}

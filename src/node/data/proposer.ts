@@ -45,6 +45,8 @@ export interface ProposerOptions {
   readonly waitingBytes: number;
   /** See `DiskSpaceMonitor.fullNode`. */
   readonly fullNode: (group: GroupId) => NodeName | undefined;
+  /** See `DiskSpaceMonitor.isNewlyFull`. */
+  readonly isNewlyFull: () => boolean;
   /** See `DiskSpaceMonitor.hasCrowdedMember`. */
   readonly hasCrowdedMember: (group: GroupId) => boolean;
   readonly notLeader: (replica: Replica) => GroupReply;
@@ -104,7 +106,8 @@ export class Proposer {
         else if (!this.resharding.admits(held.machine, command)) refuse(RESHARDING);
         else this.#append(held, this.#timed(held, bytes, command, items), command, settle);
       },
-      throttle: () => reply({ kind: 'overloaded', reason: 'table-writes' }),
+      throttle: (awaitsFlush) =>
+        reply(awaitsFlush && mayAwaitFlush(held, command, items) ? JOURNAL_FLUSH : TABLE_WRITES),
     });
   }
 
@@ -127,12 +130,15 @@ export class Proposer {
     command: DataCommand,
     items: readonly WrittenItem[],
   ): GroupReply | undefined {
-    const { fullNode, notLeader, backlogs, timeOfDay } = this.#options;
+    const { fullNode, isNewlyFull, notLeader, backlogs, timeOfDay } = this.#options;
     const { replica } = held;
     if (!replica.isLeader || replica.isClosed) return notLeader(replica);
     if (!timeOfDay.isCertain && items.some(isJournaled) && timeOfDay.isAwaited()) return TOO_EARLY;
     const full = fullNode(replica.group);
-    if (full !== undefined && !usesReserve(command)) return overloaded(held, full);
+    if (full !== undefined && !usesReserve(command)) {
+      const mayPass = isNewlyFull() && mayAwaitFlush(held, command, items);
+      return mayPass ? JOURNAL_FLUSH : overloaded(held, full);
+    }
     if (full === undefined && items.length > 0 && replica.isLate) return overloaded(held, full);
     // A restore would fill the memtables until applying pauses for all tables. It tries again after a pause.
     if (command.kind === 'load-items' && replica.state.isNearlyFull) return overloaded(held, full);
@@ -221,6 +227,20 @@ function isJournaled(item: WrittenItem): boolean {
 
 /** The router tries again after a short pause. */
 const TOO_EARLY: GroupReply = { kind: 'not-leader', leader: '' };
+/**
+ * Records fill the memtables, and so claim the disk, even if the writes keep replacing the same items. A stream must not throttle its table
+ * (Y5), so that the router sends such a write again.
+ */
+function mayAwaitFlush(
+  { machine }: DataReplica,
+  { kind }: DataCommand,
+  items: readonly WrittenItem[],
+): boolean {
+  return kind === 'write' && items.some(isJournaled) && supports(machine.level, 'flush-waits');
+}
+
+const JOURNAL_FLUSH: GroupReply = { kind: 'overloaded', reason: 'journal-flush' };
+const TABLE_WRITES: GroupReply = { kind: 'overloaded', reason: 'table-writes' };
 const TRANSACTIONS_FULL: GroupReply = { kind: 'overloaded', reason: 'transactions' };
 const RESHARDING: GroupReply = { kind: 'overloaded', reason: 'resharding' };
 

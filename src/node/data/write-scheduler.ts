@@ -29,8 +29,8 @@ export interface ScheduledWrite {
   estimate(): number;
   /** Proposes the write. `done` must be called once, when it has a result of any kind, and not within this call. */
   propose(done: () => void): void;
-  /** Refuses the write because too many others are before it. */
-  throttle(): void;
+  /** Refuses the write because too many others are before it. `awaitsFlush` says that they have waited for memory or disk space. */
+  throttle(awaitsFlush: boolean): void;
 }
 
 interface Waiting {
@@ -66,6 +66,8 @@ export class WriteScheduler {
   readonly #ofTable = new Map<number, number>();
   #inFlight = 0;
   #isDue = false;
+  /** The last time at which a write had to wait for a flush. */
+  #heldAt = Number.NEGATIVE_INFINITY;
   #timerAt = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -90,7 +92,7 @@ export class WriteScheduler {
     }
     const since = this.#clock.monotonic();
     if (first && (since - first.since >= LATE_MS || this.#budget.freeBytes < write.bytes)) {
-      write.throttle();
+      write.throttle(first.since <= this.#heldAt);
       return;
     }
     this.#budget.freeBytes -= write.bytes + WAITING_OVERHEAD_BYTES;
@@ -102,8 +104,11 @@ export class WriteScheduler {
   #mayBegin(table: number, work: number, hasTurn: boolean): boolean {
     const own = this.#ofTable.get(table) ?? 0;
     // While flushes fall behind or a disk is nearly full, the room that is left goes to a few small writes of each table at a time.
-    if (this.#replica.state.isNearlyFull || this.#hasCrowdedMember())
-      return own + work <= (own === 0 ? TABLE_SHARE : 2 * EXPENSIVE);
+    if (this.#replica.state.isNearlyFull || this.#hasCrowdedMember()) {
+      const fits = own + work <= (own === 0 ? TABLE_SHARE : 2 * EXPENSIVE);
+      if (!fits) this.#heldAt = this.#clock.monotonic();
+      return fits;
+    }
     if (own + work <= TABLE_SHARE) return true;
     if (!hasTurn || (work > EXPENSIVE && this.#restMs > 0)) return false;
     // A write that fills the window must not wait for ever behind the small ones of quiet tables.
@@ -173,7 +178,7 @@ export class WriteScheduler {
     const { write, since } = first;
     if (write.isRefused()) return this.#leave(table, write);
     if (now - since >= WAIT_MS_MAX) {
-      write.throttle();
+      write.throttle(since <= this.#heldAt);
       return this.#leave(table, write);
     }
     if (this.#isBlocked) return false;

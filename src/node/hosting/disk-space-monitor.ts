@@ -5,17 +5,32 @@ import { DiskError } from '../../ports/index.ts';
 import type { DiskState, Peers } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { replicasOn } from '../records/roster.ts';
-import type { Replicas } from './replicas.ts';
+import { JournalRoom } from './journal-room.ts';
+import type { DataReplica, Replicas } from './replicas.ts';
 
 /** A node that writes nothing asks for the free space once in this many ticks. */
 const IDLE_TICKS = 10;
+/** Peers are told the room for journals when it has changed by this part, and once in this many ticks besides. */
+const ROOM_STEP = 1 / 16;
+const ROOM_TICKS = 50;
+/** For so many ticks, a full disk may only be waiting for a flush and for trimmed journals. */
+const NEWLY_FULL_TICKS = 50;
+
+/** The size that the journal of a group may have, and the node whose disk allows no more. */
+export interface JournalBound {
+  readonly bytes: number;
+  readonly node: NodeName;
+}
 
 export interface DiskSpaceMonitorOptions {
   readonly node: Pick<NodeOptions, 'identity' | 'background' | 'notice' | 'warn' | 'fatal'>;
   readonly log: WriteAheadLog;
   readonly states: ReplicaStates;
   readonly replicas: Replicas;
-  readonly peers: Pick<Peers, 'isUp' | 'diskState' | 'sendDiskState'>;
+  readonly peers: Pick<
+    Peers,
+    'isUp' | 'diskState' | 'sendDiskState' | 'journalRoom' | 'sendJournalRoom'
+  >;
   readonly map: () => ClusterMap;
   readonly isStopped: () => boolean;
 }
@@ -28,7 +43,13 @@ export class DiskSpaceMonitor {
   #announced: DiskState = 'roomy';
   #isDeleting = false;
   #isAnyPeerFull = false;
+  /** The ticks since no disk was full. */
+  #fullTicks = 0;
   #crowdedPeers: readonly NodeName[] = [];
+  readonly #journalRoom = new JournalRoom();
+  #roomBytes = Number.POSITIVE_INFINITY;
+  #toldRoomBytes = Number.POSITIVE_INFINITY;
+  #onTightJournal = () => {};
 
   constructor(options: DiskSpaceMonitorOptions) {
     this.#options = options;
@@ -56,12 +77,35 @@ export class DiskSpaceMonitor {
     return this.#isAnyPeerFull ? this.#missedBy(group) : undefined;
   }
 
+  /** Whether it is only a few seconds since all disks had room. */
+  get isNewlyFull(): boolean {
+    return this.#fullTicks < NEWLY_FULL_TICKS;
+  }
+
   /** Whether a burst of writes to the group would fill the disk of another member, which would then refuse those of all tables (Q1). */
   hasCrowdedMember(group: GroupId): boolean {
     if (this.#crowdedPeers.length === 0) return false;
     return this.#crowdedPeers.some(
       (name) => this.#options.replicas.replicaOn(group, name) !== undefined,
     );
+  }
+
+  /** The smallest disk among the group's members that are connected bounds its journal, since every replica has all records (Y5). */
+  journalBound(group: GroupId): JournalBound {
+    const { node, replicas, peers } = this.#options;
+    let bound = { bytes: this.#roomBytes, node: node.identity.name };
+    for (const { name } of replicas.roster.nodes) {
+      // An older build tells only when its disk is full.
+      const bytes = peers.journalRoom(name) ?? (peers.diskState(name) === 'full' ? 0 : bound.bytes);
+      if (bytes < bound.bytes && replicas.replicaOn(group, name) !== undefined)
+        bound = { bytes, node: name };
+    }
+    return bound;
+  }
+
+  /** Calls back in each tick in which a journal of a group that is led here has more than half of its bound. */
+  onTightJournal(listener: () => void): void {
+    this.#onTightJournal = listener;
   }
 
   tick(): void {
@@ -74,7 +118,9 @@ export class DiskSpaceMonitor {
     const names = replicas.roster.nodes.map(({ name }) => name);
     this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
     this.#crowdedPeers = names.filter((name) => peers.diskState(name) === 'crowded');
+    this.#fullTicks = this.#isAnyPeerFull || this.isFull ? this.#fullTicks + 1 : 0;
     this.#announce();
+    this.#boundJournals();
     if (this.#isDeleting || !states.hasDeletedSpaces) return;
     if (!this.#isBeingDrained || this.#needsSpace) this.#deleteSpaces();
   }
@@ -119,6 +165,22 @@ export class DiskSpaceMonitor {
     const { identity, notice, warn = notice } = this.#options.node;
     if (isFull) warn(`disk full on node ${identity.name}: delete items or tables, or enlarge it`);
     else notice(`the disk of node ${identity.name} has room again`);
+  }
+
+  #boundJournals(): void {
+    const { replicas, peers } = this.#options;
+    const journaled = [...replicas.allData()].filter(({ machine }) => machine.journal.bytes > 0);
+    const sizes = journaled.map(({ machine }) => machine.journal.bytes);
+    const bytes = this.#journalRoom.look(sizes, this.spareBytes, this.#announced !== 'roomy');
+    this.#roomBytes = bytes;
+    const isNews = Math.abs(bytes - this.#toldRoomBytes) > ROOM_STEP * bytes;
+    if (isNews || this.#ticks % ROOM_TICKS === 0) {
+      this.#toldRoomBytes = bytes;
+      peers.sendJournalRoom(bytes);
+    }
+    const isTight = ({ replica, machine }: DataReplica) =>
+      replica.isLeader && 2 * machine.journal.bytes > this.journalBound(replica.group).bytes;
+    if (journaled.some(isTight)) this.#onTightJournal();
   }
 
   /** Deletes the states of replicas that were replaced or removed. If the disk is full, a later tick tries again. */

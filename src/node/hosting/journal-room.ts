@@ -1,0 +1,43 @@
+/** When the disk has been short of room for writes for so many looks, which one flush does not explain, each takes a part from the bound. */
+const PATIENT_LOOKS = 5;
+const YIELDED = 1 / 4;
+/** The journals may grow again when the disk has had room for so many looks. */
+const CALM_LOOKS = 300;
+
+/**
+ * How large the journal of one group may be on this node's disk (Y5). All journals together take no more space than is still free, and the
+ * largest ones give way first. They give way further while writes wait for the disk, since a stream must not throttle its table.
+ */
+export class JournalRoom {
+  #yieldedTo = Number.POSITIVE_INFINITY;
+  #shortLooks = 0;
+  #calmLooks = 0;
+
+  /**
+   * Returns the bound in bytes, and must be called once a tick. `sizes` are those of the journals in all replicas of the node. `isShort` says
+   * that writes wait, or are refused, for lack of space.
+   */
+  look(sizes: readonly number[], spareBytes: number, isShort: boolean): number {
+    const descending = sizes.toSorted((a, b) => b - a);
+    this.#calmLooks = isShort ? 0 : this.#calmLooks + 1;
+    this.#shortLooks = isShort ? this.#shortLooks + 1 : 0;
+    if (this.#shortLooks > PATIENT_LOOKS)
+      this.#yieldedTo = (1 - YIELDED) * Math.min(this.#yieldedTo, descending[0] ?? 0);
+    else if (this.#calmLooks >= CALM_LOOKS) this.#yieldedTo = Number.POSITIVE_INFINITY;
+    return Math.floor(
+      Math.min(this.#yieldedTo, boundWithin(descending, spareBytes), Number.MAX_SAFE_INTEGER),
+    );
+  }
+}
+
+/** The size to which the largest journals may grow, or must shrink, so that all of them have half of the space that they could have. */
+function boundWithin(descending: readonly number[], spareBytes: number): number {
+  let rest = descending.reduce((sum, size) => sum + size, 0);
+  const allowed = (rest + Math.max(0, spareBytes)) / 2;
+  for (const [i, size] of descending.entries()) {
+    rest -= size;
+    const bound = (allowed - rest) / (i + 1);
+    if (bound >= (descending[i + 1] ?? 0)) return bound;
+  }
+  return allowed;
+}
