@@ -11,6 +11,7 @@ import type { ArchiveIndex, Manifest } from './format.ts';
 import { CATALOGUE } from './format.ts';
 import { baseFor, partsOf } from './merge.ts';
 import type { ClusterSource } from './restore-source.ts';
+import { endsOf } from './restore-source.ts';
 import { filesOf } from './runs.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { latestOffered, MILLISECOND } from './snapshots.ts';
@@ -77,14 +78,17 @@ class Planner {
     for (const { file, message } of [...damaged, ...locked])
       if (file > `${CATALOGUE}/${oldest}`) problems.push(message);
 
-    const newest = new Map<string, NamedHead>();
+    const heads: NamedHead[] = [];
     for (const name of await catalogue.archives()) {
       await this.#attempt(async () => {
         const head = await catalogue.newestHead(name);
-        if (head && isChosen(head) && head.time >= (newest.get(head.clusterId)?.time ?? 0))
-          newest.set(head.clusterId, head);
+        if (head && isChosen(head)) heads.push(head);
       });
     }
+    // An archive that has ended may have been dated by a clock that was ahead.
+    const ends = endsOf(heads);
+    const open = heads.filter(({ archive }) => !ends.has(archive)).sort((a, b) => a.time - b.time);
+    const newest = new Map(open.map((head) => [head.clusterId, head]));
     for (const head of newest.values()) await this.#attempt(() => this.#addArchive(head));
 
     for (const name of this.#request.tables ?? [])
