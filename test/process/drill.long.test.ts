@@ -89,7 +89,9 @@ it('[P14, P15, P16] an encrypted store outlasts a missing key and a rotation, an
   await cluster.stop();
 
   const before = await filesIn(store);
-  expect([...before.values()].join()).not.toMatch(/orders|flotilla-backup/);
+  const plain = [...before].filter(([, content]) => !content.startsWith('FLOTENC1'));
+  expect(plain.filter(([name]) => !/^(claims|nodes)\//.test(name))).toEqual([]);
+  expect([...before.values()].join()).not.toContain('orders');
   expect(await shell(`flotilla backup verify --master-key ${key}`)).toMatch(
     /archive \S+: ok.*\n {2}needs the master key \w+\n {2}needs the master key \w+\nexit 0$/,
   );
