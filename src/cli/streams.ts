@@ -49,7 +49,8 @@ export async function tail(
   table: string,
   flags: ReadingFlags & { readonly follow: boolean },
 ): Promise<void> {
-  const running = await start({
+  let hasLost = false;
+  const options: TriggerOptions = {
     ...(await readingOptions(table, flags)),
     batchSize: 1_000,
     // A reader of the output, such as a pager, may wait for hours.
@@ -58,10 +59,15 @@ export async function tail(
       const lines = Records.map((record) => `${JSON.stringify(record)}\n`).join('');
       return new Promise((written) => process.stdout.write(lines, written));
     },
+  };
+  const running = await start(options, () => {
+    hasLost = true;
   });
   if (flags.follow) notice(`following the changes of ${table}`);
   await (flags.follow ? interrupted() : running.caughtUp());
   await running.stop();
+  if (hasLost && !flags.follow)
+    fail('the output lacks records that were deleted before they were read');
 }
 
 export async function trigger(table: string, flags: TriggerFlags): Promise<void> {
@@ -173,8 +179,8 @@ function destinationOf({
   };
 }
 
-function start(options: TriggerOptions): Promise<Trigger> {
-  return startTrigger(options).catch((error: Error) => fail(error.message));
+function start(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
+  return startTrigger(options, onLoss).catch((error: Error) => fail(error.message));
 }
 
 /** Resolves at the first signal. A later one ends the process at once. */

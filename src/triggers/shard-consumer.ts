@@ -13,8 +13,8 @@ const POLL_MS_MAX = 250;
 
 export interface ConsumerHost extends Omit<DeliveryHost, 'checkpoint'> {
   save(position: Position): Promise<void>;
-  /** Every record is done that the shard had at this monotonic time. */
-  onCaughtUp(at: number): void;
+  /** A page that was asked for at this monotonic time was empty, and all records before it are done. */
+  onEmptied(at: number): void;
 }
 
 interface Waiting {
@@ -57,7 +57,7 @@ export async function consumeShard(reader: ShardReader, host: ConsumerHost): Pro
       pollMs = POLL_MS_MIN;
       continue;
     }
-    if (waiting.length === 0) host.onCaughtUp(at);
+    if (waiting.length === 0) host.onEmptied(at);
     await pause(pollMs, signal);
     pollMs = Math.min(2 * pollMs, POLL_MS_MAX);
   }

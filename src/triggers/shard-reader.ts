@@ -8,6 +8,9 @@ export interface ShardOfStream {
   readonly shardId: string;
 }
 
+/** Why records of a shard can no longer be read: they were trimmed, or the whole shard is gone. */
+export type Loss = 'trimmed' | 'gone';
+
 /** A record as GetRecords has it. */
 type ApiRecord = Omit<StreamRecord, 'eventSourceARN' | 'userIdentity'> & {
   readonly userIdentity?: { readonly Type: string; readonly PrincipalId: string };
@@ -25,7 +28,7 @@ export class ShardReader {
   readonly #client: ApiClient;
   readonly #shard: ShardOfStream;
   readonly #isClosed: boolean;
-  readonly #onLoss: () => void;
+  readonly #onLoss: (loss: Loss) => void;
   #iterator: string | undefined;
 
   /** `onLoss` is called if records were trimmed before they were read. */
@@ -34,7 +37,7 @@ export class ShardReader {
     streamArn: string,
     shard: ListedShard,
     position: Position,
-    onLoss: () => void,
+    onLoss: (loss: Loss) => void,
   ) {
     this.#client = client;
     this.#shard = { streamArn, shardId: shard.ShardId };
@@ -54,7 +57,8 @@ export class ShardReader {
         // After a recovery, a shard may end before records that were delivered (Y7).
         const isPastEnd = this.#isClosed && isRefusal(error, 'Validation');
         const isTrimmed = isRefusal(error, 'TrimmedDataAccess');
-        if (isTrimmed || isRefusal(error, 'ResourceNotFound')) this.#onLoss();
+        if (isTrimmed || isRefusal(error, 'ResourceNotFound'))
+          this.#onLoss(isTrimmed ? 'trimmed' : 'gone');
         else if (!isPastEnd) throw error;
         this.position = isTrimmed ? OLDEST : END;
       }
@@ -113,10 +117,22 @@ export async function startPosition(
   return next === undefined ? END : (positionOf(next) ?? firstPosition(listed));
 }
 
-/** Flotilla's iterators name the record before them (dynamodb/streams/names.ts). Undefined: there is none, or it is not decided yet. */
+/** The sequence number of the newest record of a shard, or an empty text if it has had none. Undefined: the endpoint is not Flotilla. */
+export async function newestSequence(
+  client: ApiClient,
+  shard: ShardOfStream,
+): Promise<string | undefined> {
+  return sequenceIn(await iteratorAt(client, shard, { ShardIteratorType: 'LATEST' }));
+}
+
+/** Flotilla's iterators name the record before them (dynamodb/streams/names.ts). The text is empty if there is none, or it is not decided yet. */
+function sequenceIn(iterator: string): string | undefined {
+  return /\|\d+\|(\d{35}|)\|[0-9a-f]{1,8}$/.exec(iterator)?.[1];
+}
+
 function positionOf(iterator: string): Position | undefined {
-  const sequence = /\|(\d{35})\|[0-9a-f]+$/.exec(iterator)?.[1];
-  return sequence === undefined ? undefined : { kind: 'after', sequence };
+  const sequence = sequenceIn(iterator);
+  return sequence ? { kind: 'after', sequence } : undefined;
 }
 
 function placeOf(position: Position): object {

@@ -19,8 +19,8 @@ const RETRIES = { pauseMsFirst: 100, pauseMsMax: 400, attemptsMax: 4 };
 const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
   Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
-/** See `startTrigger` in src/index.ts. */
-export async function startTrigger(options: TriggerOptions): Promise<Trigger> {
+/** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost. */
+export async function startTrigger(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
   const settings = settingsOf(options);
   const { endpoint, credentials, ca } = options;
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint))
@@ -36,7 +36,7 @@ export async function startTrigger(options: TriggerOptions): Promise<Trigger> {
         name === undefined
           ? checkpointsInMemory()
           : new CheckpointTable(client, checkpointTable, `${table}/${name}`, stopping);
-      return { client, checkpoints, close: () => client.close() };
+      return { client, checkpoints, onLoss, close: () => client.close() };
     }),
   );
 }
@@ -53,7 +53,7 @@ interface Parts {
   readonly client: ApiClient;
   readonly checkpoints: Checkpoints;
   /** Is called when records may be lost, before later ones are delivered. */
-  readonly onLoss?: () => void;
+  readonly onLoss?: (() => void) | undefined;
   /** Is called when the stream cannot be read, before the trigger begins again. */
   readonly onError?: (error: unknown) => void;
   readonly close?: () => void;
@@ -81,6 +81,7 @@ class RunningTrigger {
   readonly #stopping = new AbortController();
   readonly #parts: Parts;
   readonly #waiters = new Set<Waiter>();
+  #follower: StreamFollower | undefined;
   #isStandby = false;
   #running = Promise.resolve();
 
@@ -105,6 +106,7 @@ class RunningTrigger {
     return new Promise((resolve, reject) => {
       this.#stopping.signal.throwIfAborted();
       this.#waiters.add({ at: performance.now(), resolve, reject });
+      this.#follower?.wake();
     });
   }
 
@@ -151,11 +153,10 @@ class RunningTrigger {
         if (waiter.at <= at && this.#waiters.delete(waiter)) waiter.resolve();
       }
     };
-    return new StreamFollower(
-      { client, settings, checkpoints, onCaughtUp, onLoss },
-      start,
-      progress.shards,
-    );
+    const awaitedAt = () => [...this.#waiters].at(-1)?.at ?? Number.NEGATIVE_INFINITY;
+    const host = { client, settings, checkpoints, onCaughtUp, awaitedAt, onLoss };
+    this.#follower = new StreamFollower(host, start, progress.shards);
+    return this.#follower;
   }
 
   async #close(): Promise<void> {

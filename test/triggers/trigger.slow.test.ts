@@ -1,11 +1,16 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { ApiClient, connect } from '../../src/client/index.ts';
 import {
   type Cluster,
   type StreamEvent,
   startCluster,
   type TriggerFailure,
 } from '../../src/index.ts';
+import { type Checkpoints, checkpointsInMemory } from '../../src/triggers/checkpoints.ts';
+import { startTriggerWith } from '../../src/triggers/index.ts';
 import { definitionOf, numberIn, POLL, Scene } from './scene.ts';
+
+const ONCE = { pauseMsFirst: 0, pauseMsMax: 0, attemptsMax: 1 };
 
 let cluster: Cluster;
 
@@ -146,4 +151,62 @@ test('a start with wrong options is refused with the reason', async () => {
     [{ name: 'a', checkpointTable: scene.table }, 'another table'],
   ] as const)
     await expect(scene.trigger(options)).rejects.toThrow(reason);
+});
+
+test('[X5] caughtUp() waits for the writes before the call, and for no later ones', async () => {
+  const scene = await Scene.on(cluster);
+  // Each call of the handler makes another record, so that no page is ever empty.
+  const { caughtUp, batches } = await scene.trigger({
+    batchSize: 1,
+    handler: ({ Records }) => scene.write(Records.map((record) => numberIn(record) + 3)),
+  });
+  await scene.write([1, 2, 3]);
+  await caughtUp();
+  expect(batches.flat()).toEqual(expect.arrayContaining([1, 2, 3]));
+});
+
+test('[X5] caughtUp() waits for the children of a shard that has ended, while their checkpoints are saved', async () => {
+  const scene = await Scene.on(cluster);
+  const ids = Array.from({ length: 12 }, (_, i) => `item ${i}`);
+  const seen = new Set<number>();
+  const client = new ApiClient(connect(cluster.clientConfig), ONCE);
+  onTestFinished(() => client.close());
+  const inMemory = checkpointsInMemory();
+  const known = new Set<string>();
+  let held: Promise<unknown> | undefined;
+  let polls = 0;
+  const call = client.call.bind(client);
+  vi.spyOn(client, 'call').mockImplementation((operation, ...rest) => {
+    if (operation === 'GetRecords') polls++;
+    return call(operation, ...rest);
+  });
+  const save: Checkpoints['save'] = async (shardId, position) => {
+    if (!known.has(shardId)) await held;
+    known.add(shardId);
+    return inMemory.save(shardId, position);
+  };
+  const trigger = await startTriggerWith(
+    {
+      table: scene.table,
+      handler: ({ Records }) => {
+        for (const record of Records) seen.add(numberIn(record));
+      },
+    },
+    { client, checkpoints: { ...inMemory, save } },
+  );
+  onTestFinished(trigger.stop);
+  for (let round = 0; round < 2; round++) {
+    let release = () => {};
+    held = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    await scene.command({ kind: 'split-shard', shard: (await scene.shards())[0]?.id });
+    for (const [i, id] of ids.entries()) await scene.write([100 * round + i], id);
+    const counted = trigger.caughtUp().then(() => seen.size);
+    // In the second round, another shard is polled meanwhile.
+    const before = polls;
+    if (round > 0) await expect.poll(() => polls, POLL).toBeGreaterThan(before + 3);
+    release();
+    expect(await counted).toBe(ids.length * (round + 1));
+  }
 });
