@@ -116,9 +116,9 @@ export class JournalTrimmer {
     }
   }
 
-  /** Deletes what archives no longer need. This is not paced either. */
+  /** Deletes what archives no longer need, and what nobody can read any more. This is not paced either. */
   async #release(group: LedGroup, segments: readonly Readonly<Segment>[]): Promise<void> {
-    // A shard may have its archive from a newer map than this node has.
+    // A shard may have its stream or archive from a newer map than this node has.
     const hasOrphans = segments.some((one) => this.#isOrphan(one, this.#node.map));
     const map = hasOrphans ? await this.#context.client.refreshMap() : undefined;
     for (const segment of segments) {
@@ -139,10 +139,10 @@ export class JournalTrimmer {
     return archived > trimmed && bytes > ARCHIVED_BYTES_MIN;
   }
 
-  /** Whether the segment belongs to an archive that the map does not have. */
+  /** Whether the segment belongs to a stream or an archive that the map does not have. */
   #isOrphan(segment: Readonly<Segment>, map: ClusterMap): boolean {
     const archive = archiveOf(segment);
-    if (archive === undefined) return false;
+    if (archive === undefined) return recordWith(map.streams ?? [], segment.stream) === undefined;
     if (this.#archives?.map !== map) {
       const all = [
         ...map.tables.flatMap((table) => table.archive ?? []),
@@ -162,7 +162,9 @@ export class JournalTrimmer {
   ): Promise<number> {
     const trim = await group.inSlices(oldestRecords(segment, before, bytes));
     if (!trim) return 0;
-    const command = encodeCommand({ kind: 'trim-journal', segment, ...trim });
+    // The records of a stream that is gone say nothing about the retention of the others.
+    const time = before === Number.POSITIVE_INFINITY ? 0 : trim.time;
+    const command = encodeCommand({ kind: 'trim-journal', segment, ...trim, time });
     return (await group.propose(command)) ? trim.bytes : 0;
   }
 
@@ -199,7 +201,11 @@ export class JournalTrimmer {
 
 function isWrittenTo(group: LedGroup, segment: Readonly<Segment>): boolean {
   const shard = group.shard(segment.shard);
-  return shard?.epoch === segment.epoch && shard.settings.archive === archiveOf(segment);
+  if (shard?.epoch !== segment.epoch) return false;
+  const { stream, archive } = shard.settings;
+  return archiveOf(segment) === undefined
+    ? stream?.id === segment.stream
+    : archive === archiveOf(segment);
 }
 
 function hasOldBlock({ bytes, oldestTime, lastTime }: Readonly<Segment>, before: number): boolean {

@@ -134,7 +134,7 @@ class LocalCluster {
     for (const { isolation } of this.#members) isolation.end();
     await this.#startAll();
     const apis = this.#apis();
-    await deleteAllTables(apis);
+    await this.#members[0]?.forgetPast(() => deleteAllTables(apis));
     const [made] = await createTables(apis, this.#tables, this.#notice);
     if (made) throw new Error(`a client has created the table ${made} during the reset`);
   }

@@ -116,6 +116,11 @@ export class Member {
     return { status, text: Buffer.from(body).toString() };
   };
 
+  /** See `Server.forgetPast`. */
+  forgetPast(deleteTables: () => Promise<void>): Promise<void> {
+    return this.#running().server.forgetPast(deleteTables);
+  }
+
   #running(): Run {
     if (!this.#run) throw new Error(`${this.layout.name} does not run`);
     return this.#run;

@@ -15,7 +15,7 @@ import { FIRST_LEVEL } from '../levels/index.ts';
 import type { Node } from '../node/index.ts';
 import { nodeClock, nodeNetwork, nodeRandom } from '../platform/index.ts';
 import { wait } from '../ports/index.ts';
-import { IndexCheck, openService, type Service } from '../service/index.ts';
+import { forgetPast, IndexCheck, openService, type Service } from '../service/index.ts';
 import { type Stores, storesOf } from './backup-store.ts';
 import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
 import { sampleHistory } from './history-sampler.ts';
@@ -42,6 +42,8 @@ export interface Server {
   readonly backups: Backups;
   /** Answers a request of the API from this process, which is neither authenticated nor throttled. */
   handle(request: ApiRequest): Promise<ApiResponse>;
+  /** See `forgetPast` in service/. */
+  forgetPast(deleteTables: () => Promise<void>): Promise<void>;
   /**
    * Hands leadership to other nodes and serves on until load balancers know that the node goes. Then
    * it answers the requests in flight, and makes everything durable. `isWatched` says that
@@ -125,6 +127,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
           backups: service.backups,
           address: options.http,
         }),
+      forgetPast: (deleteTables) => forgetPast(service.backups, deleteTables),
       stop,
       state: () => ({
         hasMap: node.map.number > 0,
