@@ -88,6 +88,24 @@ test.each([
   await expectRoom(world);
 });
 
+test('[L4] [F7] transactions that only delete and check make room on full disks, and others are refused', async () => {
+  const { world, count } = await filledWorld(4, ALL);
+  const on = (i: number) => ({ TableName: 'large', Key: { id: { S: `${i}` } } });
+  const transact = (...TransactItems: object[]) =>
+    call(world, 'TransactWriteItems', { TransactItems });
+  const check = { ConditionCheck: { ...on(0), ConditionExpression: 'attribute_exists(id)' } };
+  const deletes = Array.from({ length: count - 1 }, (_, i) => ({ Delete: on(i + 1) }));
+  const putting = { Put: { TableName: 'large', Item: on(count).Key } };
+  expect(await transact(...deletes.slice(0, 8), putting)).toMatch(/The disk of node n\d is full/);
+  expect(
+    await call(world, 'Scan', { TableName: 'large', Select: 'COUNT', ConsistentRead: true }),
+  ).toContain(`"Count":${count},`);
+  // The first one is applied at once, and the others take locks in several groups.
+  expect(await transact(...deletes.splice(0, 1))).toBe('{}');
+  while (deletes.length > 0) expect(await transact(check, ...deletes.splice(0, 8))).toBe('{}');
+  await expectRoom(world);
+});
+
 test('[L4] [F7] [F20] DeleteTable makes room on full disks, also after a restart of all nodes', async () => {
   const { world } = await filledWorld(3, ALL);
   for (const machine of world.machines) machine.kill();

@@ -1,6 +1,12 @@
 import { nameOf } from '../../bytes/index.ts';
 import type { Reader, Write } from '../../engine/index.ts';
-import { compareHash, decodeAction, readList, storagePlace } from '../../item/index.ts';
+import {
+  type Action,
+  compareHash,
+  decodeAction,
+  readList,
+  storagePlace,
+} from '../../item/index.ts';
 import { levelFor, supports } from '../../levels/index.ts';
 import { unitedMarks } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
@@ -55,6 +61,7 @@ const LEDGER_BYTES_MAX = 32 * 1024 * 1024;
 const TOKEN_BYTES_MAX = 128 * 1024 * 1024;
 /** A command evaluates more than one stored item only up to this size, since an entry is applied in one turn (E9). */
 export const READ_BYTES_MAX = 1024 * 1024;
+const STORING_NOTHING: ReadonlySet<Action['kind']> = new Set(['delete', 'check', 'get']);
 
 export const prepare: CommandKind<PrepareCommand> = {
   kind: 'prepare',
@@ -99,6 +106,10 @@ export const prepare: CommandKind<PrepareCommand> = {
   }),
 
   items: ({ items }) => items.map(({ key }) => key),
+
+  // If the transaction stores an item in another group, that group decides for itself.
+  usesReserve: ({ items }) =>
+    items.every(({ action }) => STORING_NOTHING.has(decodeAction(action).kind)),
 
   isApplicable({ attempt, items, after }, level) {
     if (after !== undefined && !supports(level, 'backups')) return false;
