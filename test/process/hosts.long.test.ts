@@ -15,11 +15,11 @@ import { Writers } from './writers.ts';
 
 const PATIENCE_MS = 60_000;
 
-/** Hosts whose peer ports leave room for a second process. The API port after that of each host is free, too. */
-async function hostsOf(count: number) {
-  const cluster = await ProcessCluster.create(2 * count);
+/** Hosts whose peer ports leave room for so many processes. The API port after that of each host is free, too. */
+async function hostsOf(count: number, processes = 2) {
+  const cluster = await ProcessCluster.create(processes * count);
   onTestFinished(() => cluster.stop());
-  const hosts = cluster.nodes.filter((_, i) => i % 2 === 0);
+  const hosts = cluster.nodes.filter((_, i) => i % processes === 0);
   const list = hosts.map(({ name, peerPort }) => `${name}=127.0.0.1:${peerPort}`).join(',');
   const start = (host: ClusterNode, more: readonly string[], program?: readonly string[]) =>
     cluster.startWith(host, [...cluster.argumentsOf(host, list), ...more], program);
@@ -68,14 +68,37 @@ async function scanWhileStopping(host: ClusterNode, running: FlotillaProcess, ta
   const request = http.request(options);
   const responded = once(request, 'response');
   await once(request, 'continue');
-  running.child.kill('SIGTERM');
-  await until(
-    'the port is closed',
-    async () => (await get(host.httpPort, '/metrics')).status === 0,
-  );
+  await beginStop(host, running);
   request.end(JSON.stringify({ TableName: table, ConsistentRead: true }));
   const [response] = await responded;
   return json(response);
+}
+
+function beginStop(host: ClusterNode, running: FlotillaProcess): Promise<void> {
+  running.child.kill('SIGTERM');
+  return until(
+    'the port is closed',
+    async () => (await get(host.httpPort, '/metrics')).status === 0,
+  );
+}
+
+/** Sends the head of an operator's command to one process. The result sends the body, and resolves with the response. */
+async function beginCommand(host: ClusterNode, name: string) {
+  for (;;) {
+    const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
+    onTestFinished(() => agent.destroy());
+    const to = { host: '127.0.0.1', port: host.httpPort, agent };
+    const [settings] = await once(
+      http.get({ ...to, path: '/_flotilla/console/settings' }),
+      'response',
+    );
+    if (((await json(settings)) as { node: string }).node !== name) continue;
+    const headers = { 'content-type': 'application/json', expect: '100-continue' };
+    const request = http.request({ ...to, path: '/_flotilla/commands', method: 'POST', headers });
+    await once(request, 'continue');
+    return async (command: object) =>
+      json((await once(request.end(JSON.stringify(command)), 'response'))[0]);
+  }
 }
 
 function pidOf({ stderr }: FlotillaProcess, name: string): number {
@@ -126,7 +149,7 @@ test('[C14] [O3] of three hosts with two processes, one is killed just after the
 }, 240_000);
 
 test('[O3] [H5] a released directory grows to two processes, survives the death of one, and shrinks only when that one is removed', async () => {
-  const { cluster, hosts, start } = await hostsOf(1);
+  const { cluster, hosts, start } = await hostsOf(1, 3);
   const [host] = hosts as [ClusterNode];
   const released = [process.execPath, join(releasedTree(RELEASED[3]), 'dist/cli/main.js')];
   const old = start(host, [], released);
@@ -162,18 +185,25 @@ test('[O3] [H5] a released directory grows to two processes, survives the death 
       /^flotilla: .* the data of n1\.2, which --processes 1 would abandon.*\n$/,
     ),
   });
-  const again = start(host, ['--processes', '2']);
-  await untilStatus(host, (status) => holdAll(status, 2));
+  const again = start(host, ['--processes', '3']);
+  await untilStatus(host, (status) => holdAll(status, 3));
   const endpoint = ['--endpoint', `http://127.0.0.1:${host.httpPort}`];
-  expect(
-    await new FlotillaProcess(['nodes', 'drain', 'n1.2', '--wait', ...endpoint]).finished,
-  ).toMatchObject({ code: 0 });
-  expect(
-    await new FlotillaProcess(['nodes', 'remove', 'n1.2', ...endpoint]).finished,
-  ).toMatchObject({ code: 0 });
+  const nodes = async (...args: string[]) =>
+    expect(await new FlotillaProcess(['nodes', ...args, ...endpoint]).finished).toMatchObject({
+      code: 0,
+    });
+  await nodes('drain', 'n1.2', '--wait');
+  await nodes('remove', 'n1.2');
   await until('n1.2 has left', () => again.stderr.includes('is not started again'), PATIENCE_MS);
-  await untilStatus(host, ({ nodes }) => nodes.length === 1);
-  expect(await again.end('SIGTERM')).toMatchObject({ code: 0 });
+
+  // The third process is removed while the host stops. The second request keeps it stopping until that process has ended.
+  await nodes('drain', 'n1.3', '--wait');
+  const [removal, last] = [await beginCommand(host, 'n1'), await beginCommand(host, 'n1')];
+  await beginStop(host, again);
+  expect(await removal({ kind: 'remove-node', node: 'n1.3' })).toMatchObject({ outcome: 'done' });
+  await until('n1.3 has ended', () => !existsSync(`/proc/${pidOf(again, 'n1.3')}`), PATIENCE_MS);
+  expect(await last({})).toMatchObject({ outcome: 'malformed' });
+  expect(await again.finished).toMatchObject({ code: 0 });
   start(host, []);
   await cluster.ready(hosts, PATIENCE_MS);
   expect(await cluster.lost(host, 'kept', items)).toEqual([]);

@@ -236,8 +236,9 @@ class Supervisor {
     slot.child = undefined;
     for (const port of Object.values(this.#ports)) port.onExit(child);
     if (this.#isStopping) {
-      // A node that was still starting has ended by the signal.
-      this.#hasFailed ||= child.state !== undefined && how !== '0';
+      // A node that was still starting has ended by the signal, and one that was removed as its operator wanted.
+      const isExcused = child.state === undefined || REMOVED.test(child.refusal ?? '');
+      this.#hasFailed ||= how !== '0' && !isExcused;
       this.#release();
       this.#exitIfStopped();
     } else if (child.refusal === undefined) {
