@@ -98,7 +98,7 @@ export class GroupState {
       ...this.sessions.cacheWrites(persisted),
       ...this.retries.cacheWrites(persisted),
       ...this.journal.cacheWrites(persisted),
-      ...this.ledger.cacheWrites(persisted),
+      ...this.ledger.cacheWrites(persisted, this.sessions.time),
       ...this.tokens.cacheWrites(persisted),
       ...(supports(this.level, 'level-records')
         ? [{ key: LEVEL_KEY, value: Uint8Array.of(this.level) }]

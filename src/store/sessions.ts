@@ -3,6 +3,7 @@ import { SequenceMap } from '../collections/index.ts';
 import type { Reader, Write } from '../engine/index.ts';
 import { invariant } from '../invariant/index.ts';
 import type { StoragePlace } from '../item/index.ts';
+import { CachedRecords } from './cached-records.ts';
 import { SESSION_RANGE, SESSION_TIME_KEY, sessionKey } from './keys.ts';
 
 /** A deadline may lie at most this far ahead, and a session is kept this long after its last deadline, in milliseconds. */
@@ -50,6 +51,8 @@ interface Session {
   lowestUnanswered: number;
   deadlineMax: number;
   nextRank: number;
+  /** See `CachedRecord`. Each change clears it, and the next flush makes another one. */
+  version: object | undefined;
   /** The responses by sequence, from `lowestUnanswered` on. There are few, one for each command that is in flight. */
   readonly answers: SequenceMap<Answer>;
 }
@@ -67,6 +70,7 @@ export type Admission =
  */
 export class Sessions {
   readonly #sessions = new Map<number, Session>();
+  readonly #cached = new CachedRecords(SESSION_RANGE);
   readonly #answerBytesMax: number;
   #time = 0;
   #bytes = 0;
@@ -112,6 +116,8 @@ export class Sessions {
     for (let pair = cursor.next(); pair; pair = cursor.next()) {
       const router = new ByteReader(pair.key, 1).u64();
       const session = decodeSession(pair.value);
+      session.version = {};
+      this.#cached.restored(session.version);
       this.#sessions.set(router, session);
       for (const [, answer] of session.answers.entries()) this.#count(answer, 1);
     }
@@ -154,7 +160,13 @@ export class Sessions {
     let session = this.#sessions.get(tag.router);
     if (!session) {
       this.dropExpired();
-      session = { lowestUnanswered: 0, deadlineMax: 0, nextRank: 0, answers: new SequenceMap() };
+      session = {
+        lowestUnanswered: 0,
+        deadlineMax: 0,
+        nextRank: 0,
+        version: undefined,
+        answers: new SequenceMap(),
+      };
       this.#sessions.set(tag.router, session);
     }
     this.#forgetAnswered(session, tag.lowestUnanswered);
@@ -163,6 +175,7 @@ export class Sessions {
     invariant(tag.sequence >= session.lowestUnanswered, 'an answer comes after its release');
     invariant(!session.answers.has(tag.sequence), 'a command was evaluated twice');
     session.answers.set(tag.sequence, answer);
+    session.version = undefined;
     this.#count(answer, 1);
   }
 
@@ -200,21 +213,12 @@ export class Sessions {
 
   /** The writes that bring the sessions in `persisted` up to date. */
   cacheWrites(persisted: Reader): Write[] {
-    const writes: Write[] = [];
-    const kept = new Set<number>();
-    const cursor = persisted.range(SESSION_RANGE);
-    for (let pair = cursor.next(); pair; pair = cursor.next()) {
-      const router = new ByteReader(pair.key, 1).u64();
-      const session = this.#sessions.get(router);
-      if (!session) writes.push({ key: pair.key, value: undefined });
-      else if (isSameAs(session, pair.value)) kept.add(router);
-    }
-    cursor.close();
-    for (const [router, session] of this.#sessions) {
-      if (!kept.has(router)) {
-        writes.push({ key: sessionKey(router), value: encodeSession(session) });
-      }
-    }
+    const records = Array.from(this.#sessions, ([router, session]) => {
+      session.version ??= {};
+      const { version } = session;
+      return { key: sessionKey(router), version, encode: () => encodeSession(session) };
+    });
+    const writes = this.#cached.writes(persisted, this.#time, records);
     writes.push({ key: SESSION_TIME_KEY, value: new ByteWriter(8).u64(this.#time).take() });
     return writes;
   }
@@ -223,6 +227,7 @@ export class Sessions {
     if (lowestUnanswered <= session.lowestUnanswered) return;
     const { answers } = session;
     session.lowestUnanswered = lowestUnanswered;
+    session.version = undefined;
     for (let at = answers.lowest; at !== undefined && at < lowestUnanswered; at = answers.lowest) {
       this.#count(answers.take(at) as Answer, -1);
     }
@@ -256,17 +261,6 @@ function costOf({ result }: Answer): number {
   return result.length + ANSWER_OVERHEAD_BYTES;
 }
 
-/**
- * Compares a session with its encoded form by three numbers. Every change raises `lowestUnanswered` or the number of responses, and a session
- * that was dropped and began again has a later deadline.
- */
-function isSameAs(session: Session, encoded: Uint8Array): boolean {
-  const reader = new ByteReader(encoded);
-  const { lowestUnanswered, deadlineMax, answers } = session;
-  if (reader.varint() !== lowestUnanswered) return false;
-  return reader.varint() === deadlineMax && reader.varint() === answers.size;
-}
-
 function encodeSession(session: Session): Uint8Array {
   const writer = new ByteWriter()
     .varint(session.lowestUnanswered)
@@ -285,6 +279,7 @@ function decodeSession(bytes: Uint8Array): Session {
     lowestUnanswered: reader.varint(),
     deadlineMax: reader.varint(),
     nextRank: 0,
+    version: undefined,
     answers: new SequenceMap(),
   };
   const count = reader.varint();

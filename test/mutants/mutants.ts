@@ -201,8 +201,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a session is forgotten when a replica happens to flush',
     rule: 'G20',
     file: 'store/sessions.ts',
-    from: '    const kept = new Set<number>();\n',
-    to: '    const kept = new Set<number>();\n    for (const router of this.#sessions.keys()) this.#sessions.delete(router);\n',
+    from: '    const records = Array.from(this.#sessions,',
+    to: '    this.#sessions.clear();\n    const records = Array.from(this.#sessions,',
   },
   {
     name: 'a request that a client sends again takes effect again',

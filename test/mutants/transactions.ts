@@ -48,8 +48,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     name: 'a transaction loses its lock at a restart',
     rule: 'T8',
     file: 'store/transactions/ledger.ts',
-    from: 'if (kept.has(record)) continue;',
-    to: 'if (kept.has(record) || record.lock) continue;',
+    from: 'writes(persisted, time, records)',
+    to: 'writes(persisted, time, records.filter(({ version }) => !version.lock))',
   },
   {
     name: 'a transaction is not seen by reads until it is settled',

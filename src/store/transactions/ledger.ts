@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter, equalBytes, nameOf } from '../../bytes/index.ts
 import type { Reader, Write } from '../../engine/index.ts';
 import { InvariantError } from '../../invariant/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
+import { CachedRecords } from '../cached-records.ts';
 import { FLOORS_KEY, LEDGER_RANGE, ledgerKey } from '../keys.ts';
 import type { AttemptId, ItemId } from './attempt.ts';
 import {
@@ -51,6 +52,7 @@ export class Ledger {
   onChange: () => void = () => {};
   readonly #routers = new Map<number, OfRouter>();
   readonly #locks = new Map<string, PreparedRecord>();
+  readonly #cached = new CachedRecords(LEDGER_RANGE);
   #bytes = 0;
 
   /** The size of all records in memory. It depends on the records alone. */
@@ -161,31 +163,26 @@ export class Ledger {
     }
     const cursor = state.range(LEDGER_RANGE);
     for (let pair = cursor.next(); pair; pair = cursor.next()) {
-      this.put(readRecord(new ByteReader(pair.value)));
+      const record = readRecord(new ByteReader(pair.value));
+      this.#cached.restored(record);
+      this.put(record);
     }
     cursor.close();
     this.onChange();
   }
 
-  /** The writes that bring the ledger in `persisted` up to date. */
-  cacheWrites(persisted: Reader): Write[] {
-    const writes: Write[] = [];
-    const kept = new Set<ItemRecord>();
-    const cursor = persisted.range(LEDGER_RANGE);
-    for (let pair = cursor.next(); pair; pair = cursor.next()) {
-      const { id, vote, attempt } = readRecord(new ByteReader(pair.value));
-      const record = this.find(id, id.position);
-      if (!record) writes.push({ key: pair.key, value: undefined });
-      // Every change of a record changes its vote or closes it.
-      else if (record.vote.kind === vote.kind && !record.attempt === !attempt) kept.add(record);
-    }
-    cursor.close();
+  /** The writes that bring the ledger in `persisted` up to date. `time` is the session time. */
+  cacheWrites(persisted: Reader, time: number): Write[] {
     const writer = new ByteWriter(64);
-    for (const record of this.records()) {
-      if (kept.has(record)) continue;
-      writeRecord(writer.reset(), record);
-      writes.push({ key: ledgerKey(record.id), value: writer.take() });
-    }
+    const records = Array.from(this.records(), (record) => ({
+      key: ledgerKey(record.id),
+      version: record,
+      encode() {
+        writeRecord(writer.reset(), record);
+        return writer.take();
+      },
+    }));
+    const writes = this.#cached.writes(persisted, time, records);
     writer.reset();
     for (const floor of this.floors(0)) writeFloor(writer, floor);
     const isSame = equalBytes(persisted.get(FLOORS_KEY) ?? new Uint8Array(0), writer.view());
