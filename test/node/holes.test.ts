@@ -12,7 +12,7 @@ const table = {
 };
 const map = { number: 9, tables: [table] } as unknown as ClusterMap;
 
-// World 334: the map that a recovery had kept was from before the end of a move.
+// Worlds 334 and 906: the map that a recovery had kept was from before the end of a move.
 test.each([
   ['the source has it', { 4: { epoch: 3, state: 'serving' } }, []],
   ['the target has all of it', { 5: { epoch: 4, state: 'serving' } }, []],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Processors } from '../../src/sim/run/processors.ts';
 import { createTable, makeWorld } from '../support/world.ts';
 
-// World 256 of five nodes: a leader whose work took no time never rested for its follower.
+// World 256 of five nodes, and 359 and 1585 of three: a leader whose work took no time never rested for its follower.
 test('work also takes time on a node that gets its first replica later', async () => {
   const world = makeWorld(1, { nodes: 4, firstNodes: 3 });
   await world.start();
