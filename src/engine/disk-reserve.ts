@@ -2,7 +2,7 @@ import { DiskError } from '../ports/index.ts';
 import type { Engine } from './engine.ts';
 import type { MemtableBudget } from './memtable-budget.ts';
 
-const RESERVE_BYTES = 64 * 1024 * 1024;
+export const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 /** A flush stores its data twice, and pages may be half empty. So much free space is kept for each live byte in memtables. */
 const ROOM_PER_BYTE = 4;
 /** Writes begin again when there is this part more than the reserve, so that a node does not change its mind with each flush. */
@@ -27,7 +27,7 @@ export class DiskReserve {
   constructor(
     engine: Pick<Engine, 'freeSpace'>,
     memtables: Pick<MemtableBudget, 'liveBytes'>,
-    bytes = RESERVE_BYTES,
+    bytes = DISK_RESERVE_BYTES,
   ) {
     this.#engine = engine;
     this.#memtables = memtables;

@@ -34,6 +34,7 @@
 
 export { CacheModel } from './cache-model.ts';
 export { SLICE_DELETED_MAX } from './deleted-keys.ts';
+export { DISK_RESERVE_BYTES } from './disk-reserve.ts';
 export {
   type Commit,
   type Cursor,

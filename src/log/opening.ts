@@ -58,7 +58,7 @@ function withMore(recovered: RecoveredLog, { onFound }: LogOptions): RecoveredLo
 async function openSegments(
   files: SegmentFiles,
   recovered: RecoveredLog,
-  { random, segmentBytes = SEGMENT_BYTES }: LogOptions,
+  { random, segmentBytes = SEGMENT_BYTES, reserveBytes = 0 }: LogOptions,
 ): Promise<OpenSegments> {
   if (segmentBytes % 512 !== 0) throw new RangeError(`segmentBytes ${segmentBytes}`);
   const newest = recovered.segments.at(-1);
@@ -83,7 +83,11 @@ async function openSegments(
     active = (await files.create(name, bytes, () => true)) as OpenSegment;
     segments.push(name);
   }
-  const supply = new SegmentSupply({ files, segmentBytes, random }, nextGeneration, spare);
+  const supply = new SegmentSupply(
+    { files, segmentBytes, reserveBytes, random },
+    nextGeneration,
+    spare,
+  );
   return { segments, active, supply };
 }
 

@@ -30,6 +30,8 @@ export interface LogOptions {
   readonly segmentBytes?: number;
   /** If there are more segments than this, `pinnedThrough` reports the replicas that need the older ones. The default is 2. */
   readonly segmentsMax?: number;
+  /** The free space of the file system that a segment may take only if the log cannot go on without it, in bytes. The default is 0. */
+  readonly reserveBytes?: number;
   /** Gives a new segment its length without writing zeros. That is for a disk in memory, where they would only take time and space. */
   readonly isSparse?: boolean | undefined;
   /** The maximum size of one write, in bytes, which a single large append may exceed. The default is 4 MiB. */

@@ -6,6 +6,8 @@ import type { OpenSegment, SegmentFiles } from './segments.ts';
 export interface SupplyOptions {
   readonly files: SegmentFiles;
   readonly segmentBytes: number;
+  /** See `LogOptions`. */
+  readonly reserveBytes: number;
   readonly random: Random | undefined;
 }
 
@@ -26,6 +28,7 @@ export class SegmentSupply {
   /** In the order in which they are taken. */
   readonly #spares: OpenSegment[];
   #isDiskFull = false;
+  #isAtReserve = false;
   #looking = false;
 
   /** `generation` is that of the next segment. */
@@ -44,6 +47,11 @@ export class SegmentSupply {
     return this.#isDiskFull;
   }
 
+  /** Whether another file would have taken from the reserve of the file system. `look` finds out when that has changed. */
+  get isAtReserve(): boolean {
+    return this.#isAtReserve;
+  }
+
   take(): OpenSegment {
     const spare = this.#spares.shift();
     if (!spare) throw new InvariantError('no spare segment');
@@ -56,7 +64,8 @@ export class SegmentSupply {
    */
   async letGo(name: SegmentName, isDiskTight: boolean): Promise<void> {
     const { files, segmentBytes } = this.#options;
-    if (this.#spares.length >= (isDiskTight ? 1 : SPARES_MAX)) return files.remove(name);
+    if (this.#spares.length >= (isDiskTight || this.#isAtReserve ? 1 : SPARES_MAX))
+      return files.remove(name);
     let segment: OpenSegment;
     try {
       segment = await files.recycle(name, this.#newName());
@@ -77,9 +86,17 @@ export class SegmentSupply {
     this.#isDiskFull = false;
   }
 
-  /** Makes a new file as a spare segment. Takes note if the disk is full. */
-  async make(needed: () => boolean, isUrgent: (done: number) => boolean): Promise<void> {
-    const { files, segmentBytes } = this.#options;
+  /** Makes a new file as a spare segment. Takes note if the disk is full, or if the file would take from a reserve that it may not use. */
+  async make(
+    needed: () => boolean,
+    isUrgent: (done: number) => boolean,
+    usesReserve: boolean,
+  ): Promise<void> {
+    const { files, segmentBytes, reserveBytes } = this.#options;
+    if (!usesReserve && reserveBytes > 0) {
+      this.#isAtReserve = (await files.disk.freeBytes()) < segmentBytes + reserveBytes;
+      if (this.#isAtReserve) return;
+    }
     try {
       const made = await files.create(this.#newName(), segmentBytes, needed, isUrgent);
       if (made) await this.#accept(made);
@@ -89,17 +106,20 @@ export class SegmentSupply {
     }
   }
 
-  /** Returns whether a disk that was full has free space again. It only asks for the free space and writes nothing. */
+  /** Returns whether a disk that was full, or at its reserve, has more free space now. It only asks for the free space and writes nothing. */
   async look(): Promise<boolean> {
-    if (this.#looking || !this.#isDiskFull) return false;
+    if (this.#looking || !(this.#isDiskFull || this.#isAtReserve)) return false;
     this.#looking = true;
+    const { files, segmentBytes, reserveBytes } = this.#options;
     try {
-      const free = await this.#options.files.disk.freeBytes();
-      if (free >= this.#options.segmentBytes) this.#isDiskFull = false;
+      const free = await files.disk.freeBytes();
+      const hasRoom = free >= segmentBytes + (this.#isDiskFull ? 0 : reserveBytes);
+      if (free >= segmentBytes) this.#isDiskFull = false;
+      if (free >= segmentBytes + reserveBytes) this.#isAtReserve = false;
+      return hasRoom;
     } finally {
       this.#looking = false;
     }
-    return !this.#isDiskFull;
   }
 
   async close(): Promise<void> {

@@ -189,7 +189,12 @@ export class WriteAheadLog {
   /** Whether there will be no new file. On a tight disk, the log makes do with two segments, which it uses in turn. */
   get cannotGrow(): boolean {
     if (this.#supply.isDiskFull) return true;
-    return this.#isDiskTight && this.#segments.length > 1 && !this.#waitsForSegment;
+    return (this.#isDiskTight || this.#supply.isAtReserve) && !this.#needsFile;
+  }
+
+  /** Whether the log cannot make do with the segments that it has. */
+  get #needsFile(): boolean {
+    return this.#segments.length <= 1 || this.#waitsForSegment;
   }
 
   /** Whether there is space for so many bytes. The part `spared` of the last segment must remain free. */
@@ -210,7 +215,7 @@ export class WriteAheadLog {
     if (isChanged && this.#state === 'open') this.#tend();
     // Trims free a segment only when they are written.
     if (this.cannotGrow) this.flush();
-    if (this.#state !== 'open' || !this.#supply.isDiskFull) {
+    if (this.#state !== 'open' || !(this.#supply.isDiskFull || this.#supply.isAtReserve)) {
       this.#sendRefused();
       return;
     }
@@ -509,7 +514,8 @@ export class WriteAheadLog {
     // it could delay, and waits for the file before it joins.
     const isUrgent = (done: number) =>
       this.#live.size === 0 || this.#offset / this.#active.capacity > 1 / 16 + done / 2;
-    return () => this.#supply.make(() => this.#waitsForSegment || this.#state === 'open', isUrgent);
+    const isNeeded = () => this.#waitsForSegment || this.#state === 'open';
+    return () => this.#supply.make(isNeeded, isUrgent, this.#needsFile);
   }
 
   /**

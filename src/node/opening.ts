@@ -1,4 +1,4 @@
-import type { ReplicaStates } from '../engine/index.ts';
+import { DISK_RESERVE_BYTES, type ReplicaStates } from '../engine/index.ts';
 import {
   type FoundLog,
   type LogDamage,
@@ -108,6 +108,7 @@ export async function openDirectory(
       },
       random,
       buggify,
+      reserveBytes: limits.diskReserveBytes ?? DISK_RESERVE_BYTES,
       isSparse: limits.isLogSparse,
       ...(limits.logSegmentBytes !== undefined && { segmentBytes: limits.logSegmentBytes }),
       ...(limits.logSegmentsMax !== undefined && { segmentsMax: limits.logSegmentsMax }),

@@ -49,6 +49,21 @@ describe('a full disk', () => {
     expect(log.hasRoom).toBe(true);
   });
 
+  // After large deletes the engine has room within its file, so that the node does not call the disk tight.
+  it('[L4] a further segment leaves the reserve of the file system alone', async () => {
+    const disk = new MemoryDisk({ capacityBytes: 3 * SEGMENT + 1000 });
+    const { log } = await opened(disk, { reserveBytes: SEGMENT });
+    await appendWhileRoom(log);
+    log.tick();
+    await settle();
+    expect(await disk.freeBytes()).toBeGreaterThanOrEqual(SEGMENT);
+    expect([log.isFull, log.liveSegments]).toEqual([true, 2]);
+    disk.capacityBytes += SEGMENT;
+    log.tick();
+    await settle();
+    expect(log.hasRoom).toBe(true);
+  });
+
   it('[L4] room on the disk heals it without a restart', async () => {
     const disk = new MemoryDisk({ capacityBytes: 2 * SEGMENT });
     const { log, fatal } = await opened(disk);
