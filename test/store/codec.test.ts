@@ -287,8 +287,8 @@ describe('commands', () => {
 
   test('[F32] of another apply-version stop the replica', () => {
     const encoded = encodeCommand({ kind: 'fence-shard', shard: 1, epoch: 1 });
-    encoded[0] = 6;
-    expect(() => decodeCommand(encoded)).toThrow(/apply-version 6/);
+    encoded[0] = 200;
+    expect(() => decodeCommand(encoded)).toThrow(/apply-version 200/);
   });
 });
 
