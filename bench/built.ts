@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import type { nodeHost } from '../src/platform/index.ts';
-import type { PRESENT, runWorld } from '../src/sim/index.ts';
+import type { PRESENT, runOutsideWorld, runWorld } from '../src/sim/index.ts';
 
 /** The simulator from the built files (`npm run build`). Running the source through tsx would make it a third slower. */
 export interface Built {
   readonly nodeHost: typeof nodeHost;
   readonly runWorld: typeof runWorld;
+  readonly runOutsideWorld: typeof runOutsideWorld;
   readonly PRESENT: typeof PRESENT;
 }
 
@@ -13,5 +14,5 @@ export interface Built {
 export async function built(directory = join(import.meta.dirname, '../dist')): Promise<Built> {
   const platform = (await import(join(directory, 'platform/index.js'))) as Pick<Built, 'nodeHost'>;
   const sim = (await import(join(directory, 'sim/index.js'))) as Omit<Built, 'nodeHost'>;
-  return { nodeHost: platform.nodeHost, runWorld: sim.runWorld, PRESENT: sim.PRESENT };
+  return { ...sim, nodeHost: platform.nodeHost };
 }

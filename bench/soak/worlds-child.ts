@@ -1,4 +1,4 @@
-/** Runs simulated worlds. Each line of the input has a seed and a number of nodes, and each result is a line of JSON. */
+/** Runs simulated worlds. Each line of the input has a seed, a number of nodes and perhaps the word `outside`, and each result is a line of JSON. */
 
 import { createInterface } from 'node:readline';
 import type { Outcome } from '../../src/sim/index.ts';
@@ -33,7 +33,7 @@ export interface WorldResult {
 process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
-const { nodeHost, runWorld, PRESENT } = await built();
+const { nodeHost, runWorld, runOutsideWorld, PRESENT } = await built();
 const { minutes, transactions, large, released, build } = JSON.parse(
   process.argv[2] ?? '',
 ) as WorldKind;
@@ -48,7 +48,10 @@ const drawn = {
 };
 for await (const line of createInterface({ input: process.stdin })) {
   const [seed = 0, nodes = 3] = line.split(' ').map(Number);
-  const report = await runWorld({ seed, nodes, minutes, host: nodeHost(), ...builds, drawn });
+  const options = { seed, nodes, minutes, host: nodeHost(), ...builds };
+  const report = await (line.endsWith('outside')
+    ? runOutsideWorld(options)
+    : runWorld({ ...options, drawn }));
   const { outcome, wrong, simulatedMs, trace, occurred } = report;
   const happened = [...occurred].filter(([, count]) => count > 0);
   const result: WorldResult = {

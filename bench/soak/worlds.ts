@@ -4,7 +4,8 @@
  * `--write` it also writes docs/internals/worlds.md. With `--released` all worlds begin with nodes of the last released build, which are
  * upgraded; `--level` names an earlier one by its level. With `--never-upgraded` that build runs in the place of the present one. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
- * With `--backups` the seeds of worlds without backups are skipped, and do not count.
+ * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
+ * and directories, which one in seven has without any of these flags.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import { BUGGIFY_SITES } from '../../src/ports/index.ts';
-import { FAULTS } from '../../src/sim/index.ts';
+import { FAULTS, MISHAP_KINDS } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { drawBackups } from '../../src/sim/run/drawn.ts';
 import { RELEASED, type ReleasedLevel, releasedTree } from '../../test/support/released.ts';
@@ -27,6 +28,7 @@ const PROGRESS_MS = 30_000;
 /** Only few worlds take these paths. In a run with many seeds, each of them should occur. */
 const RARE = [
   ...FAULTS.map((kind) => `fault: ${kind}`),
+  ...MISHAP_KINDS.map((kind) => `outside: ${kind}`),
   ...BUGGIFY_SITES.map((site) => `buggify: ${site}`),
   'a log ended in a torn write',
   'a snapshot was installed',
@@ -80,6 +82,7 @@ export async function worlds(): Promise<boolean> {
       released: { type: 'boolean', default: false },
       'never-upgraded': { type: 'boolean', default: false },
       level: { type: 'string', default: Object.keys(RELEASED).at(-1) as string },
+      outside: { type: 'boolean', default: false },
       backups: { type: 'boolean', default: false },
     },
   });
@@ -95,9 +98,9 @@ export async function worlds(): Promise<boolean> {
     released: values.released && !values['never-upgraded'] ? level : undefined,
     build: values['never-upgraded'] ? level : undefined,
   };
-  const flags: string[] = (['released', 'never-upgraded', 'transactions', 'large'] as const).filter(
-    (flag) => values[flag],
-  );
+  const flags: string[] = (
+    ['released', 'never-upgraded', 'transactions', 'large', 'outside'] as const
+  ).filter((flag) => values[flag]);
   if (kind.released ?? kind.build) {
     flags.push(`level ${level}`);
     // Otherwise each child would build it.
@@ -114,6 +117,8 @@ export async function worlds(): Promise<boolean> {
     console.log('the worlds under way are the last ones');
   });
 
+  const isOutside = (seed: number) =>
+    values.outside || (flags.length === 0 && !values.backups && seed % 7 === 0);
   const take = (result: WorldResult) => {
     done++;
     simulatedMs += result.simulatedMs;
@@ -125,7 +130,7 @@ export async function worlds(): Promise<boolean> {
     console.log(`seed ${result.seed}: ${result.outcome}: ${result.wrong[0]?.split('\n')[0]}`);
     console.log(
       flags.length === 0
-        ? `  flotilla sim --seed ${result.seed} --nodes ${result.nodes} --minutes ${values.minutes}`
+        ? `  flotilla sim --seed ${result.seed} --nodes ${result.nodes} --minutes ${values.minutes}${isOutside(result.seed) ? ' --outside' : ''}`
         : `  npm run soak -- --seeds 1 --from ${result.seed} --minutes ${values.minutes} --${flags.join(' --')}`,
     );
     appendFileSync(values.keep, `${JSON.stringify(result)}\n`);
@@ -147,7 +152,7 @@ export async function worlds(): Promise<boolean> {
         begun++;
         // There are three worlds with three nodes for each one with five, because a majority is lost most easily with three.
         const nodes = seed % 4 === 0 ? 5 : 3;
-        const result = await runner.run(seed, nodes);
+        const result = await runner.run(seed, nodes, isOutside(seed));
         // The signal may have ended the child, too.
         if (!result && isStopped) break;
         if (!result) runner = new Runner(kind);
@@ -187,8 +192,8 @@ class Runner {
   }
 
   /** Undefined if the world has ended the process, which has printed the reason itself. */
-  async run(seed: number, nodes: number): Promise<WorldResult | undefined> {
-    this.#child.stdin?.write(`${seed} ${nodes}\n`);
+  async run(seed: number, nodes: number, isOutside: boolean): Promise<WorldResult | undefined> {
+    this.#child.stdin?.write(`${seed} ${nodes}${isOutside ? ' outside' : ''}\n`);
     const { value, done } = await this.#answers.next();
     return done ? undefined : (JSON.parse(value) as WorldResult);
   }

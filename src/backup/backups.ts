@@ -139,6 +139,11 @@ export class Backups {
     return time > (this.client.cluster.clusterClock?.confirmed() ?? this.now()) + CLOCK_SKEW_MS;
   }
 
+  /** The same, or the clocks are in doubt, so that the head may be about to lose some of its times. Its latest state is still exact. */
+  isInDoubt(head: Pick<NamedHead, 'time'>): boolean {
+    return this.isAhead(head) || this.client.cluster.clusterClock?.isSteady === false;
+  }
+
   /** A map that is not older than the call. */
   async map(): Promise<ClusterMap> {
     const map = await this.client.refreshMap();

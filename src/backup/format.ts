@@ -202,8 +202,8 @@ export interface Head {
   readonly after?: readonly EndedArchive[] | undefined;
   /** The last times that no round has seen pass, since the cluster was down or its clock has jumped. */
   readonly leaps?: readonly Leap[] | undefined;
-  /** The clock has gone back from this time, and may be behind. That is proved if it leaps over it again. */
-  readonly behindUntil?: number | undefined;
+  /** Later times that the clock has shown before it went back. It may be behind now, which is proved if it leaps over one of them. */
+  readonly passed?: readonly number[] | undefined;
 }
 
 export interface Leap {

@@ -99,7 +99,7 @@ export {
   wholeSeconds,
 } from './snapshots.ts';
 export type { Timeline } from './timeline.ts';
-export { advanced, afterSetback, agedTo } from './timeline.ts';
+export { advanced, afterSetback, agedTo, wasBehind } from './timeline.ts';
 export { NamedBucket, TransferError } from './transfers/buckets.ts';
 export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './transfers/documents.ts';
 export { exportFolderOf, TransferFolders } from './transfers/documents.ts';

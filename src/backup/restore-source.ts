@@ -90,10 +90,12 @@ async function inArchives(
     return stamp === undefined || tablesAt(tables, stamp).length === 0 ? [] : [{ head, stamp }];
   };
   const present = own && (archive ?? own.name) === own.name ? await headOf(own.name) : undefined;
-  if (present && archive === undefined && backups.isAhead(present))
+  const isInDoubt =
+    present && (time === 'latest' ? backups.isAhead(present) : backups.isInDoubt(present));
+  if (present && isInDoubt && archive === undefined)
     throw new BackupRefusal(
       'no-backup',
-      `the clock has gone back since the archive ${present.archive} was written: try again in a moment, or choose it with --archive`,
+      `the clocks disagree or have just jumped, so that times are ambiguous: try again in a minute, or give --archive ${present.archive}`,
     );
   const [preferred] = candidatesIn(present);
   if (preferred) return sourceOf(preferred, undefined);

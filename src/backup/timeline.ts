@@ -1,33 +1,34 @@
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../ports/index.ts';
-import type { Head, Leap, Window } from './format.ts';
+import type { Head, Leap } from './format.ts';
 import { DAY_MS } from './format.ts';
 
 // What the heads of an archive remember of the cluster's clock, and what follows from it (P13). A single host cannot tell a clock that is
 // wrong from a time in which it was down, until the clock is corrected. All functions are pure.
 
-export type Timeline = Pick<Head, 'time' | 'leaps' | 'behindUntil'>;
+export type Timeline = Pick<Head, 'time' | 'leaps' | 'passed'>;
 
 const LEAPS_KEPT = 16;
 
-/** The timeline of the next head, and the stamps that have turned out to be dated by a clock that was behind. */
+/** The timeline of the next head. `inherited` is for the first head of an archive. */
 export function advanced(
   head: Head | undefined,
   time: number,
-  behindFrom: number | undefined,
-): { readonly timeline: Timeline; readonly misdated: Window | undefined } {
-  if (!head) return { timeline: { time, behindUntil: behindFrom }, misdated: undefined };
-  const { leaps = [], behindUntil = 0 } = head;
-  const isLeap = time - head.time > CLOCK_ERROR_MS;
-  const isOver = time + CLOCK_SKEW_MS >= behindUntil;
-  const leap = { from: head.time, to: time, head: head.number + 1 };
-  return {
-    timeline: {
-      time,
-      leaps: isLeap ? [...leaps.slice(1 - LEAPS_KEPT), leap] : head.leaps,
-      behindUntil: isOver ? undefined : behindUntil,
-    },
-    misdated: isLeap && isOver && behindUntil > 0 ? [0, 1000 * time] : undefined,
-  };
+  inherited: Timeline['passed'],
+): Timeline {
+  const passed = (head ? head.passed : inherited)?.filter((mark) => mark > time + CLOCK_SKEW_MS);
+  const isLeap = head && time - head.time > CLOCK_ERROR_MS;
+  const leaps = isLeap
+    ? [
+        ...(head.leaps ?? []).slice(1 - LEAPS_KEPT),
+        { from: head.time, to: time, head: head.number + 1 },
+      ]
+    : head?.leaps;
+  return { time, leaps, passed: passed?.length ? passed : undefined };
+}
+
+/** Whether the clock has leapt over a time from which it had gone back. It was behind then, and all times of the archive are wrong. */
+export function wasBehind({ time, passed = [] }: Timeline, now: number): boolean {
+  return now - time > CLOCK_ERROR_MS && passed.some((mark) => mark <= now + CLOCK_SKEW_MS);
 }
 
 /**
@@ -35,16 +36,15 @@ export function advanced(
  * it is behind now, it shows times that the archive has already.
  */
 export function afterSetback(
-  { time, leaps = [], behindUntil = 0 }: Timeline,
+  { time, leaps = [], passed = [] }: Timeline,
   now: number,
-): { readonly ambiguousFrom: number; readonly behindUntil: number | undefined } {
+): { readonly ambiguousFrom: number; readonly passed: readonly number[] } {
   const isLongEnough = ({ from, to }: Leap) => 2 * (to - from) >= time - now;
   const suspects = [leaps.find(({ to }) => to > now), leaps.findLast(isLongEnough)];
-  const trusted = Math.min(time, ...suspects.flatMap((leap) => leap?.from ?? []));
-  const highest = Math.max(trusted, behindUntil);
+  const starts = suspects.flatMap((leap) => leap?.from ?? []);
   return {
-    ambiguousFrom: Math.min(trusted, now),
-    behindUntil: highest > now + CLOCK_ERROR_MS ? highest : undefined,
+    ambiguousFrom: Math.min(now, ...starts),
+    passed: [...passed, ...starts, time].slice(-LEAPS_KEPT),
   };
 }
 

@@ -352,5 +352,6 @@ program
   .option('--nodes <n>', 'number of nodes', wholeNumber(1, 9), 5)
   .option('--minutes <m>', 'simulated minutes with clients and faults', minutes, 1)
   .option('--faults <list>', 'only these faults, or none; a wrong name lists all names', names)
+  .option('--outside', 'let clocks, the backup store and copies of directories be wrong instead')
   .option('--trace <file>', 'write every event to this file, as JSON lines')
   .action(lazily(async () => (await import('./sim.ts')).sim));

@@ -1,13 +1,23 @@
 import { randomInt } from 'node:crypto';
 import { createWriteStream, type WriteStream } from 'node:fs';
 import { nodeHost } from '../platform/index.ts';
-import { FAULTS, type FaultKind, type Outcome, type Report, runWorld } from '../sim/index.ts';
+import {
+  FAULTS,
+  MISHAP_KINDS,
+  type Outcome,
+  type OutsideReport,
+  type Report,
+  type RunOptions,
+  runOutsideWorld,
+  runWorld,
+} from '../sim/index.ts';
 
 export interface SimFlags {
   readonly seed?: number;
   readonly nodes: number;
   readonly minutes: number;
   readonly faults?: readonly string[];
+  readonly outside?: boolean;
   readonly trace?: string;
 }
 
@@ -22,11 +32,14 @@ const SEEDS = 2 ** 32;
 
 /** `flotilla sim`: runs one simulated cluster, which the seed determines. */
 export async function sim({ seed = randomInt(SEEDS), nodes, minutes, trace, ...flags }: SimFlags) {
-  const faults = flags.faults?.map(faultKind);
+  const faults = flags.outside ? undefined : flags.faults?.map((name) => kindOf(name, FAULTS));
+  const mishaps = flags.outside
+    ? flags.faults?.map((name) => kindOf(name, MISHAP_KINDS))
+    : undefined;
   const file = trace === undefined ? undefined : createWriteStream(trace);
   const began = performance.now();
   console.log(`seed ${seed}: ${nodes} nodes, ${minutes} simulated minutes`);
-  const only = faults ? ` --faults ${faults.join(',')}` : '';
+  const only = `${flags.outside ? ' --outside' : ''}${flags.faults ? ` --faults ${flags.faults.join(',')}` : ''}`;
   const again = `to see it again: flotilla sim --seed ${seed} --nodes ${nodes} --minutes ${minutes}${only}`;
   // An error that was not caught would have ended a node. It does not say which one.
   process.once('unhandledRejection', (error) => {
@@ -34,7 +47,7 @@ export async function sim({ seed = randomInt(SEEDS), nodes, minutes, trace, ...f
     console.log(again);
     process.exit(EXIT_CODES.crash);
   });
-  const report = await runWorld({
+  const options: RunOptions = {
     seed,
     nodes,
     minutes,
@@ -48,7 +61,10 @@ export async function sim({ seed = randomInt(SEEDS), nodes, minutes, trace, ...f
       onEvent: (event) => write(file, event),
       onHappening: (happening) => write(file, happening),
     }),
-  });
+  };
+  const report = await (flags.outside
+    ? runOutsideWorld({ ...options, mishaps })
+    : runWorld(options));
   const seconds = (performance.now() - began) / 1000;
   if (file) await new Promise<void>((resolve) => file.end(resolve));
   print(report);
@@ -64,7 +80,15 @@ function write(file: WriteStream, line: object): void {
   file.write(`${JSON.stringify(line)}\n`);
 }
 
-function print({ drawn, outcome, wrong, last, events, occurred, outcomes }: Report): void {
+function print({
+  drawn,
+  outcome,
+  wrong,
+  last,
+  events,
+  occurred,
+  outcomes,
+}: Report | OutsideReport): void {
   for (const [option, value] of Object.entries(drawn)) {
     console.log(`  ${option}: ${Array.isArray(value) ? value.join(', ') : value}`);
   }
@@ -81,9 +105,9 @@ function print({ drawn, outcome, wrong, last, events, occurred, outcomes }: Repo
   for (const text of wrong) console.log(text);
 }
 
-function faultKind(name: string): FaultKind {
-  const kind = FAULTS.find((candidate) => candidate === name);
+function kindOf<Kind extends string>(name: string, kinds: readonly Kind[]): Kind {
+  const kind = kinds.find((candidate) => candidate === name);
   if (kind) return kind;
-  console.error(`flotilla: There is no fault ${name}, but ${FAULTS.join(', ')}`);
+  console.error(`flotilla: There is no fault ${name}, but ${kinds.join(', ')}`);
   process.exit(1);
 }

@@ -21,7 +21,11 @@ export interface Cluster {
   /** Before its restart, the node has confirmed newer keys than those of {@link map} (A7). */
   readonly hasOldKeys?: boolean;
   /** The cluster's time of day, in whole milliseconds since the Unix epoch. Without it, the router takes its own clock. */
-  readonly clusterClock?: { now(): number; confirmed(): number | undefined };
+  readonly clusterClock?: {
+    now(): number;
+    confirmed(): number | undefined;
+    readonly isSteady: boolean;
+  };
   /** Takes a map that came with a reply, if it is newer. */
   learnMap(map: ClusterMap): void;
   /** The highest level that a node supports; undefined if there is no connection to it. */

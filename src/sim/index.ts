@@ -38,6 +38,13 @@ export { FAULTS, type FaultKind } from './faults/faults.ts';
 export { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
 export type { Arrival, SimNetworkOptions } from './network.ts';
 export { FAIR, SimNetwork, type Weather } from './network.ts';
+export type { MishapKind } from './outside/mishaps.ts';
+export {
+  MISHAP_KINDS,
+  type OutsideOptions,
+  type OutsideReport,
+  runOutsideWorld,
+} from './outside/run.ts';
 export { SimProcess, type SimProcessOptions } from './process.ts';
 export { SimRandom } from './random.ts';
 export { SimBuggify } from './run/buggify.ts';

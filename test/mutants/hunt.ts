@@ -5,7 +5,7 @@ import type { Drawn } from '../../src/sim/index.ts';
 import { TRANSACTING } from '../support/transacting.ts';
 
 const [directory = '', nodes = '3', seeds = '1', from = '1', kind = 'any'] = process.argv.slice(2);
-const { nodeHost, runWorld } = await built(directory);
+const { nodeHost, runWorld, runOutsideWorld } = await built(directory);
 
 const KINDS: Readonly<Record<string, Partial<Drawn>>> = {
   large: { hasLargeItems: true, beginsOld: false },
@@ -36,12 +36,9 @@ const found = (what: string) => {
 process.on('unhandledRejection', (error) => found(`crash: ${String(error)}`));
 process.on('uncaughtException', (error) => found(`crash: ${String(error)}`));
 for (current = Number(from); current < Number(from) + Number(seeds); current++) {
-  const { outcome, wrong } = await runWorld({
-    seed: current,
-    nodes: Number(nodes),
-    minutes: 1,
-    host: nodeHost(),
-    drawn: KINDS[kind] ?? {},
-  });
+  const options = { seed: current, nodes: Number(nodes), minutes: 1, host: nodeHost() };
+  const { outcome, wrong } = await (kind === 'outside'
+    ? runOutsideWorld(options)
+    : runWorld({ ...options, drawn: KINDS[kind] ?? {} }));
   if (outcome !== 'clean') found(`${outcome}: ${wrong[0]}`);
 }

@@ -14,6 +14,7 @@ import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { MUTANTS } from './mutants.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
+import { OUTSIDE_MUTANTS } from './outside.ts';
 import { STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
@@ -92,6 +93,7 @@ function kindFor(mutant: Mutant): string {
   if (NEIGHBOUR_MUTANTS.includes(mutant)) return 'large';
   if (EXPIRY_MUTANTS.includes(mutant)) return 'expiry';
   if (STREAM_MUTANTS.includes(mutant)) return 'streams';
+  if (OUTSIDE_MUTANTS.includes(mutant)) return 'outside';
   if (BACKUP_MUTANTS.includes(mutant)) return 'backups';
   return TRANSACTION_MUTANTS.includes(mutant) ? 'transactions' : 'any';
 }

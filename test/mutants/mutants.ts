@@ -2,6 +2,7 @@ import { BACKUP_MUTANTS } from './backups.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
+import { OUTSIDE_MUTANTS } from './outside.ts';
 import { STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
@@ -684,4 +685,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...TRANSACTION_MUTANTS,
   ...STREAM_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...OUTSIDE_MUTANTS,
 ];

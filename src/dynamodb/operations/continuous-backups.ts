@@ -202,10 +202,10 @@ async function findSnapshot(
       `Point in time recovery ${reason} for table '${name}'`,
     );
   }
-  if (backups.isAhead(head))
+  if (seconds === undefined ? backups.isAhead(head) : backups.isInDoubt(head))
     throw new ApiError(
       'PointInTimeRecoveryUnavailableException',
-      `Point in time recovery is being prepared again for table '${name}', since the clock has gone back`,
+      `Point in time recovery is not available for table '${name}' while the clocks disagree or have just jumped`,
     );
   const stamp =
     seconds === undefined

@@ -104,7 +104,6 @@ export class ArchiveRound {
   readonly #heads: DraftFolder;
   readonly #number: number;
   readonly #timeline: Timeline;
-  readonly #gaps: readonly Window[];
   /** The time by which old changes are dropped. */
   readonly #agedTo: number;
   readonly #indexes = new Map<number, ArchiveIndex>();
@@ -119,11 +118,9 @@ export class ArchiveRound {
     this.#heads = new DraftFolder(backups.catalogue.access, headsFolder(name));
     this.#number = (head?.number ?? 0) + 1;
     const time = input.time ?? head?.time ?? backups.now();
-    const { timeline, misdated } = advanced(head, time, inherited?.behindUntil);
-    this.#timeline = timeline;
-    this.#gaps = misdated ? [...input.gaps, misdated] : input.gaps;
+    this.#timeline = advanced(head, time, inherited?.passed);
     const heldHeads = thresholds.leapHoldMs / thresholds.archiveMs;
-    this.#agedTo = agedTo(timeline, this.#number, Math.min(time, input.confirmed), heldHeads);
+    this.#agedTo = agedTo(this.#timeline, this.#number, Math.min(time, input.confirmed), heldHeads);
   }
 
   /** Deletes what the round has written. Its head must not have been committed. */
@@ -381,7 +378,7 @@ export class ArchiveRound {
     if (time === undefined || sealed === 0) return old;
     const present = Math.max(1000 * time, survey.highestStamp) + 1;
     const misdated: Window[] = survey.hasMisdated(groups, sealed) ? [[sealed, present]] : [];
-    const gaps = [...this.#gaps, ...misdated].filter(
+    const gaps = [...this.#input.gaps, ...misdated].filter(
       ([from]) => groups.length > 0 || from < sealed,
     );
     const index = gaps.reduce(withAmbiguous, old);

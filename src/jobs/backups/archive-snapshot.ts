@@ -20,7 +20,7 @@ export interface ArchiveSnapshot {
   /** By the ids of the tables' archives. */
   readonly indexes: ReadonlyMap<number, ArchiveIndex>;
   /** What the first head takes over from the archives before. */
-  readonly inherited?: Pick<Head, 'after' | 'behindUntil'> | undefined;
+  readonly inherited?: Pick<Head, 'after' | 'passed'> | undefined;
 }
 
 type Context = Pick<JobContext, 'backups'>;
@@ -70,7 +70,7 @@ export function newArchive(
   { backups }: Context,
   { pointer, head }: Pick<ArchiveSnapshot, 'pointer'> & { readonly head?: Head | undefined },
   ended: EndedArchive | undefined,
-  behindUntil?: number,
+  passed?: readonly number[],
 ): ArchiveSnapshot {
   return {
     name: idOf(backups.now(), backups.client.random.uint32()),
@@ -78,7 +78,7 @@ export function newArchive(
     head: undefined,
     settings: undefined,
     indexes: new Map(),
-    inherited: ended && { after: [...(head?.after ?? []), ended].slice(-ENDED_KEPT), behindUntil },
+    inherited: ended && { after: [...(head?.after ?? []), ended].slice(-ENDED_KEPT), passed },
   };
 }
 

@@ -1,18 +1,18 @@
-import type { Window } from '../../backup/index.ts';
-import { afterSetback, isDoneIn, randomHex, timeText } from '../../backup/index.ts';
+import { isDoneIn, randomHex } from '../../backup/index.ts';
 import type { ClusterMap, GroupId, Table } from '../../controller/index.ts';
 import { archivingGroups, backupsOf, isCopied } from '../../controller/index.ts';
 import { supports } from '../../levels/index.ts';
 import type { ArchiveReport } from '../../monitor/index.ts';
-import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../ports/index.ts';
+import { CLOCK_ERROR_MS } from '../../ports/index.ts';
 import type { ArchivedPosition, ArchiveState } from '../../store/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { ArchiveRound, isExpired } from './archive-round.ts';
 import { ArchiveScrubber } from './archive-scrubber.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
-import { hasSealed, loadArchive, newArchive } from './archive-snapshot.ts';
+import { hasSealed, loadArchive } from './archive-snapshot.ts';
 import { ArchiveSweeper } from './archive-sweeper.ts';
+import { judged, UNCERTAIN } from './archive-time.ts';
 import { ClockWatch } from './clock-watch.ts';
 import { GroupSurvey } from './group-survey.ts';
 import { RunMerger } from './run-merger.ts';
@@ -177,11 +177,11 @@ export class Archiver {
     this.#settings.note(map, clusterClock.now());
     const loaded = await this.#loaded(map);
     if (!this.#hasWork()) return [];
-    const { before, survey, time, ahead } = this.#judged(
-      map,
-      loaded,
-      await this.#survey(map, loaded),
-    );
+    const answers = await this.#survey(map, loaded);
+    this.#hasJumped();
+    const time = clusterClock.isCertain ? clusterClock.now() : undefined;
+    const { before, survey, ahead } = judged(this.#context, map, loaded, answers, time);
+    this.#committed = before;
     const merges = this.#merger.results;
     const damage = this.#scrubber.findings;
     const jumps = time === undefined ? [] : this.#clockWatch.gaps;
@@ -222,12 +222,13 @@ export class Archiver {
   /** Resolves with whether the controller is known to have taken the head. */
   async #commit(
     map: ClusterMap,
-    { pointer: from, inherited }: ArchiveSnapshot,
+    before: ArchiveSnapshot,
     round: ArchiveRound,
     next: Awaited<ReturnType<ArchiveRound['run']>>,
   ): Promise<boolean> {
     const { controller, backups, warn } = this.#context;
     if (!this.#node.leadsController) return false;
+    const { pointer: from, inherited } = before;
     const left = from && inherited?.after?.at(-1);
     const losses = [
       ...(left
@@ -264,7 +265,7 @@ export class Archiver {
     }
     this.#node.monitor.backups.gaps += losses.length;
     for (const loss of losses) warn(loss);
-    if (losses.length > 0 || inherited) this.#hurry(QUICK_ROUNDS);
+    if (losses.length > 0 || !before.head) this.#hurry(QUICK_ROUNDS);
     return true;
   }
 
@@ -305,47 +306,7 @@ export class Archiver {
     this.#highestStamp = Math.max(stamp, survey.highestStamp);
     return stamp === 0 ? survey.withObstacle(UNCERTAIN) : survey;
   }
-
-  /**
-   * Compares the stamps with the time (P13). If they are a little ahead, the times up to them are left out. If they are far ahead, a new
-   * archive begins, which seals nothing until the groups are rewound.
-   */
-  #judged(map: ClusterMap, before: ArchiveSnapshot, survey: GroupSurvey) {
-    const { clusterClock } = this.#node;
-    const ahead: Window[] = [];
-    this.#hasJumped();
-    if (!clusterClock.isCertain)
-      return { before, survey: survey.withObstacle(UNCERTAIN), time: undefined, ahead };
-    const time = clusterClock.now();
-    const aheadMs = survey.highestStamp / 1000 - time;
-    if (aheadMs <= CLOCK_ERROR_MS || !supports(map.level, 'wrong-clocks')) {
-      const from = 1000 * (time - this.#context.thresholds.archiveMs - CLOCK_SKEW_MS);
-      if (aheadMs > CLOCK_SKEW_MS) ahead.push([from, survey.highestStamp + 1]);
-      return { before, survey, time, ahead };
-    }
-    let next = before;
-    if (before.head && hasSealed(before)) {
-      const { ambiguousFrom, behindUntil } = afterSetback(before.head, time);
-      const reason = `the clock has gone back from ${timeText(Math.floor(time + aheadMs))} to ${timeText(time)}`;
-      next = newArchive(
-        this.#context,
-        before,
-        { archive: before.name, reason, ambiguousFrom },
-        behindUntil,
-      );
-      this.#committed = next;
-    }
-    this.#quickRounds = Math.max(this.#quickRounds, next.head ? 0 : QUICK_ROUNDS);
-    return {
-      before: next,
-      survey: survey.withObstacle('its groups have stamps from a clock that was ahead'),
-      time,
-      ahead,
-    };
-  }
 }
-
-const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';
 
 /** Whether a round would bring the table's next window nearer. */
 function awaitsRound({ archive, copies = [], status }: Table): boolean {

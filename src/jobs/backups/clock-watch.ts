@@ -9,15 +9,22 @@ export class ClockWatch {
   /** In stamps, oldest first. The archives have yet to learn of them. */
   gaps: readonly Window[] = [];
   #last: { readonly now: number; readonly at: number } | undefined;
+  #jump: { readonly byMs: number; readonly from: number } | undefined;
 
   /** Must be called every few seconds with a certain time and the monotonic one. Returns whether the time has jumped since the last call. */
   look(now: number, at: number): boolean {
     const last = this.#last ?? { now, at };
     this.#last = { now, at };
     const passedMs = at - last.at;
-    if (Math.abs(now - last.now - passedMs) <= CLOCK_SKEW_MS + DRIFT * passedMs) return false;
-    const from = Math.floor(Math.min(last.now, now - passedMs));
+    const byMs = now - last.now - passedMs;
+    const errorMs = CLOCK_SKEW_MS + DRIFT * passedMs;
+    if (Math.abs(byMs) <= errorMs) return false;
+    let from = Math.floor(Math.min(last.now, now - passedMs));
     const until = Math.ceil(Math.max(last.now + passedMs, now));
+    // If this jump undoes the last one, the clock was wrong all the time in between.
+    if (this.#jump && Math.abs(this.#jump.byMs + byMs) <= errorMs)
+      from = Math.min(from, this.#jump.from);
+    this.#jump = { byMs, from };
     this.gaps = [...this.gaps, [1000 * from, 1000 * until]];
     return true;
   }

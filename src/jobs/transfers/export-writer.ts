@@ -41,7 +41,7 @@ export async function sourceOfExport(
       'PointInTimeRecoveryUnavailable',
       'The archive of the table has ended before it reached the time of the export',
     );
-  if (table.deletedAt === undefined && (table.sealed < asked || backups.isAhead(head)))
+  if (table.deletedAt === undefined && (table.sealed < asked || backups.isInDoubt(head)))
     return undefined;
   const stamp = Math.min(asked, table.sealed);
   if (!isRestorableTo(table, stamp))

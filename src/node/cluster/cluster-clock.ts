@@ -9,6 +9,8 @@ const READING_LIFE_MS = 5_000;
 export const JUMP_MS = 2_000;
 /** A jump forwards is followed only when it has lasted so long, in milliseconds. */
 export const JUMP_HOLD_MS = 60_000;
+/** Jobs notice a jump within two seconds, and need a moment to act on it. In milliseconds. */
+const SETTLE_MS = 4_000;
 /** After a start, work that needs the time waits for the first readings for at most so long, in milliseconds. */
 const FIRST_READINGS_MS = 2_000;
 
@@ -62,6 +64,8 @@ export class ClusterClock {
   #isCertain = false;
   /** The monotonic time at which the jump was noticed that is being ignored. */
   #jumpedAt: number | undefined;
+  /** The monotonic time at which the last jump was followed. */
+  #followedAt = Number.NEGATIVE_INFINITY;
   /** The monotonic time since which some work has been waiting for the first readings. */
   #awaitedAt: number | undefined;
 
@@ -82,6 +86,11 @@ export class ClusterClock {
   /** Whether the clocks agree on {@link now}. Only then may it be stored in a value that never goes back. */
   get isCertain(): boolean {
     return this.#isCertain;
+  }
+
+  /** Whether the time is certain, and has not jumped so lately that the archives may not know yet. */
+  get isSteady(): boolean {
+    return this.#isCertain && this.#options.clock.monotonic() - this.#followedAt > SETTLE_MS;
   }
 
   /**
@@ -169,6 +178,8 @@ export class ClusterClock {
       this.#jumpedAt ??= now;
       if (now - this.#jumpedAt < JUMP_HOLD_MS) return;
     }
+    if (Math.abs(median - (this.#offset ?? median)) > CLOCK_SKEW_MS)
+      this.#followedAt = this.#options.clock.monotonic();
     this.#offset = median;
     this.#isCertain = true;
     this.#jumpedAt = undefined;

@@ -1,0 +1,147 @@
+import { SimStore } from '../backups/sim-store.ts';
+import { InvariantError } from '../check/raft-invariants.ts';
+import { Chronicle } from '../chronicle.ts';
+import { SimRandom } from '../random.ts';
+import { isAnswered, Requests, requestOf } from '../run/requests.ts';
+import type { Outcome, Report, RunOptions } from '../run/run.ts';
+import { World } from '../world.ts';
+import type { Day, MishapKind } from './mishaps.ts';
+import { MISHAPS } from './mishaps.ts';
+import { Offers, SCHEDULE } from './offers.ts';
+import { TABLES, Truth } from './truth.ts';
+import { definitionFor, Witnesses } from './witnesses.ts';
+
+export const MISHAP_KINDS = Object.keys(MISHAPS) as readonly MishapKind[];
+
+export interface OutsideOptions extends Omit<RunOptions, 'faults' | 'drawn' | 'released'> {
+  /** The mishaps that may be drawn. By default, these are all. */
+  readonly mishaps?: readonly MishapKind[] | undefined;
+}
+
+export interface OutsideReport extends Omit<Report, 'drawn'> {
+  readonly drawn: { readonly nodes: number; readonly mishaps: readonly MishapKind[] };
+}
+
+const MISHAPS_A_MINUTE = 6;
+/** No mishap takes so long together with the recovery from it, in milliseconds. */
+const MISHAP_MS_MAX = 600_000;
+const THRESHOLDS = {
+  archiveMs: 1_000,
+  backupFileBytes: 400,
+  rebaseBytes: 2_000,
+  rebaseMs: 20_000,
+  garbageMs: 8_000,
+};
+
+/**
+ * Runs a world in which the cluster works, and what surrounds it does not: its clocks, its backup store, and the people who copy its
+ * directories. These mishaps undo promises that the checks of other worlds rely on, such as a log that never goes back. One world in
+ * three has a single host, which cannot outvote its clock.
+ */
+export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideReport> {
+  const { seed, host, software, minutes, mishaps: kinds = MISHAP_KINDS } = options;
+  const random = new SimRandom(seed, 'mishaps');
+  const nodes = random.once(3) ? 1 : options.nodes;
+  const mishaps = Array.from({ length: Math.ceil(MISHAPS_A_MINUTE * minutes) }, () =>
+    random.pick(kinds),
+  );
+  const store = new SimStore(seed);
+  const world = new World({ seed, host, nodes, software, store, resharding: THRESHOLDS });
+  const { time } = world;
+  const chronicle = new Chronicle(
+    () => ({ event: time.events, at: time.now }),
+    options.onHappening,
+  );
+  time.onEvent = (owner, kind) =>
+    options.onEvent?.({ event: time.events, at: time.now, kind, process: owner?.name });
+  const occurred = new Map<string, number>();
+  const count = (what: string, times = 1) =>
+    void occurred.set(`outside: ${what}`, (occurred.get(`outside: ${what}`) ?? 0) + times);
+  const requests = new Requests(world);
+  const truth = new Truth(world, requests, new SimRandom(seed, 'writer'));
+  const offers = new Offers({ world, requests, truth, random, count }, store.plain);
+  const witnesses = new Witnesses(world, requests, random);
+  const day = {
+    world,
+    store,
+    requests,
+    random,
+    truth,
+    offers,
+    witnesses,
+    tell: (what: string) => chronicle.tell(what),
+  };
+  const wrong: string[] = [];
+  let outcome: Outcome = 'clean';
+  try {
+    await world.start();
+    await world.until(
+      () =>
+        world.isReady && world.machines.every(({ node }) => node?.map.level === world.newestLevel),
+    );
+    await world.settle(begin(day), MISHAP_MS_MAX);
+    for (const kind of mishaps) {
+      chronicle.tell(kind);
+      count(kind);
+      await world.settle(MISHAPS[kind](day), MISHAP_MS_MAX);
+      chronicle.tell('the mishap is over');
+      await world.settle(offers.recovered(), MISHAP_MS_MAX);
+      await world.settle(
+        offers.restoreTo(time.wall - random.between(2_000, Math.min(time.now, 100_000))),
+        MISHAP_MS_MAX,
+      );
+      count('a record of a stream was checked', await world.settle(witnesses.check()));
+      options.onProgress?.(time.now);
+    }
+    await world.settle(truth.pause());
+  } catch (error) {
+    outcome = error instanceof InvariantError ? 'correctness' : 'crash';
+    wrong.push(error instanceof Error ? (error.stack ?? error.message) : String(error));
+  }
+  for (const { reason } of world.allMachines.flatMap(({ exits }) => exits)) {
+    wrong.unshift(`a process has ended: ${reason}`);
+    outcome = 'crash';
+  }
+  const { events, now: simulatedMs } = time;
+  const { outcomes } = requests;
+  return {
+    outcome,
+    seed,
+    drawn: { nodes, mishaps },
+    wrong,
+    last: chronicle.last,
+    events,
+    simulatedMs,
+    trace: world.trace,
+    occurred,
+    outcomes,
+  };
+}
+
+/** Makes the tables with their archives, the schedule and the writer. */
+async function begin({ world, requests, random, truth, offers }: Day): Promise<void> {
+  const insist = async (operation: string, parameters: object) => {
+    for (;;) {
+      const ending = await requests.send(requestOf(operation, parameters), random);
+      if (isAnswered(ending) && !ending.error) return;
+      await requests.sleep(100);
+    }
+  };
+  const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true };
+  for (const TableName of TABLES) {
+    await insist('CreateTable', definitionFor(TableName));
+    await insist('UpdateContinuousBackups', { TableName, PointInTimeRecoverySpecification });
+  }
+  truth.resume();
+  await requests.sleep(3_000);
+  const recovered = offers.recovered();
+  const { backups } = random.pick(world.machines);
+  await requests.sleep(10);
+  await backups?.command({
+    kind: 'schedule-backups',
+    request: backups.token(),
+    schedule: SCHEDULE,
+    time: backups.now(),
+  });
+  await recovered;
+}

@@ -1,0 +1,47 @@
+import type { Mutant } from './mutant.ts';
+
+/** These are looked for in worlds whose clocks, store and directories are wrong. */
+export const OUTSIDE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'outside: of two clocks that disagree, the earlier one counts',
+    rule: 'Y5',
+    file: 'node/cluster/cluster-clock.ts',
+    from: 'if (late - early <= JUMP_MS) return early;',
+    to: 'if (late >= early) return early;',
+  },
+  {
+    name: 'outside: groups are not rewound',
+    rule: 'P13',
+    file: 'store/commands/seal-journal.ts',
+    from: 'if (rewinds) group.journal.clock.rewind();',
+    to: 'void rewinds;',
+  },
+  {
+    name: 'outside: the times that a jump has skipped are offered',
+    rule: 'P13',
+    file: 'jobs/backups/archiver.ts',
+    from: 'gaps: [...jumps, ...ahead],',
+    to: 'gaps: [],',
+  },
+  {
+    name: 'outside: the schedule waits for the time of a wrong clock',
+    rule: 'P13',
+    file: 'controller/backups.ts',
+    from: 'return dueAt <= time || isMisdated(map, time);',
+    to: 'return dueAt <= time;',
+  },
+  {
+    name: 'outside: copied directories are taken for the original',
+    rule: 'P15',
+    file: 'jobs/backups/claim-keeper.ts',
+    from: 'const isCopy = await this.#isCopy();',
+    to: 'const isCopy = false;',
+  },
+  {
+    name: 'outside: a base that is damaged stays in its index',
+    rule: 'P16',
+    file: 'backup/archive-index.ts',
+    from: 'index.bases.filter((base) => base.owner !== owner);',
+    to: 'index.bases;',
+  },
+];
