@@ -1,5 +1,7 @@
 import type { ClusterMap } from '../controller/index.ts';
 import { backupsOf, type GroupId, recordWith } from '../controller/index.ts';
+import { supports } from '../levels/index.ts';
+import { CLOCK_ERROR_MS } from '../ports/index.ts';
 import {
   archiveOf,
   BLOCK_SPAN_MS,
@@ -8,6 +10,7 @@ import {
   oldestRecords,
   type Segment,
 } from '../store/index.ts';
+import { FutureDates } from './future-dates.ts';
 import type { JobContext } from './job-context.ts';
 import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
@@ -34,12 +37,14 @@ export class JournalTrimmer {
   /** The size of each journal from which its growth is counted. */
   readonly #seenBytes = new Map<GroupId, number>();
   readonly #warnedAt = new Map<GroupId, number>();
+  readonly #ahead: FutureDates;
   #archives: { readonly map: ClusterMap; readonly ids: ReadonlySet<number> } | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
     this.#runner = context.runner;
+    this.#ahead = new FutureDates(context.clock, context.thresholds.journalMs);
     node.diskSpace.onTightJournal(() => {
       for (const group of node.led()) this.#watchSize(group);
     });
@@ -62,6 +67,33 @@ export class JournalTrimmer {
       );
       if (done.length > 0) this.#runner.begin(`${id} archived`, () => this.#release(group, done));
       if (old.length > 0) this.#runner.begin(`${id} age`, () => this.#expire(group, old, before));
+    }
+    if (now !== undefined) this.#watchMisdated(groups, now);
+  }
+
+  /** Records that a wrong clock has dated in the future would keep all later ones from expiring. Below the level, new ones get such dates, too. */
+  #watchMisdated(groups: readonly LedGroup[], now: number): void {
+    const segments = groups.flatMap((group) =>
+      [...group.journal.segments()].flatMap((segment) =>
+        segment.bytes > 0 &&
+        archiveOf(segment) === undefined &&
+        supports(group.level, 'wrong-clocks')
+          ? { group, segment }
+          : [],
+      ),
+    );
+    const outlived = new Set(
+      this.#ahead.outlived(
+        segments.map(({ segment }) => segment.oldestTime),
+        now,
+      ),
+    );
+    for (const { group, segment } of segments) {
+      if (!outlived.has(segment.oldestTime)) continue;
+      this.#runner.begin(`${group.id} ${segment.shard} misdated`, async () => {
+        for (let bytes = 1; bytes > 0; await this.#runner.spend('bulk', bytes))
+          bytes = await this.#trim(group, segment, 0, 0, now + CLOCK_ERROR_MS);
+      });
     }
   }
 
@@ -159,8 +191,9 @@ export class JournalTrimmer {
     segment: Readonly<Segment>,
     before: number,
     bytes: number,
+    misdated?: number,
   ): Promise<number> {
-    const trim = await group.inSlices(oldestRecords(segment, before, bytes));
+    const trim = await group.inSlices(oldestRecords(segment, before, bytes, misdated));
     if (!trim) return 0;
     // The records of a stream that is gone say nothing about the retention of the others.
     const time = before === Number.POSITIVE_INFINITY ? 0 : trim.time;

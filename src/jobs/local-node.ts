@@ -38,6 +38,8 @@ export interface LocalNode {
   readonly clusterClock: {
     now(): number;
     readonly isCertain: boolean;
+    /** The time that was certain last, continued. Undefined: none has been since the start. */
+    readonly remembered: number | undefined;
     confirmed(): number | undefined;
   };
   readonly isStopped: boolean;

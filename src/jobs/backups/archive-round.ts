@@ -378,9 +378,9 @@ export class ArchiveRound {
     if (time === undefined || sealed === 0) return old;
     const present = Math.max(1000 * time, survey.highestStamp) + 1;
     const misdated: Window[] = survey.hasMisdated(groups, sealed) ? [[sealed, present]] : [];
-    const gaps = [...this.#input.gaps, ...misdated].filter(
-      ([from]) => groups.length > 0 || from < sealed,
-    );
+    const gaps = [...this.#input.gaps, ...misdated]
+      .filter(([from]) => from < (groups.length > 0 ? present : sealed))
+      .map(([from, until]): Window => [from, Math.min(until, present)]);
     const index = gaps.reduce(withAmbiguous, old);
     const isKnown = ([from]: Window) =>
       old.ambiguous?.some((one) => one[0] <= from && from <= one[1]);

@@ -99,9 +99,10 @@ export class Archiver {
   }
 
   #hasJumped(): boolean {
-    const { clusterClock } = this.#node;
-    const at = this.#context.clock.monotonic();
-    return clusterClock.isCertain && this.#clockWatch.look(clusterClock.now(), at);
+    const { remembered } = this.#node.clusterClock;
+    return (
+      remembered !== undefined && this.#clockWatch.look(remembered, this.#context.clock.monotonic())
+    );
   }
 
   #hasWork(): boolean {

@@ -11,7 +11,7 @@ export class ClockWatch {
   #last: { readonly now: number; readonly at: number } | undefined;
   #jump: { readonly byMs: number; readonly from: number } | undefined;
 
-  /** Must be called every few seconds with a certain time and the monotonic one. Returns whether the time has jumped since the last call. */
+  /** Must be called every few seconds with the cluster's time and the monotonic one. Returns whether the time has jumped since the last call. */
   look(now: number, at: number): boolean {
     const last = this.#last ?? { now, at };
     this.#last = { now, at };

@@ -1,3 +1,4 @@
+import { CLOCK_ERROR_MS } from '../../ports/index.ts';
 /** An item or a key in the JSON of the API. */
 export type Image = Readonly<Record<string, unknown>>;
 
@@ -114,7 +115,9 @@ export class StreamFollower {
     for (const record of page.Records) {
       const { last } = progress;
       const { SequenceNumber: number, ApproximateCreationDateTime: time } = record.dynamodb;
-      if (last && (number <= last.SequenceNumber || time < last.ApproximateCreationDateTime))
+      // Times fall only by more than this, after the clocks of most hosts were ahead.
+      const fallMs = 1000 * ((last?.ApproximateCreationDateTime ?? 0) - time);
+      if (last && (number <= last.SequenceNumber || (fallMs > 0 && fallMs < CLOCK_ERROR_MS)))
         throw new Error(
           `[Y1] ${number} of ${time} follows ${last.SequenceNumber} of ${last.ApproximateCreationDateTime}`,
         );

@@ -42,9 +42,12 @@ export class GroupClock {
 
   /** The time of a record that follows one of this time. It falls only if that one was dated by a wrong clock (Y1). */
   timeAfter(last: number): number {
-    if (last <= this.#time) return this.#time;
-    const isWrong = last - this.#time > CLOCK_ERROR_MS && this.#isCertain && this.#distrusts();
-    return isWrong ? this.#time : last;
+    return last <= this.#time || this.isWrong(last) ? this.#time : last;
+  }
+
+  /** Whether a stored time can only come from a clock that was ahead. */
+  isWrong(time: number): boolean {
+    return time - this.#time > CLOCK_ERROR_MS && this.#isCertain && this.#distrusts();
   }
 
   nextStamp(): number {

@@ -156,7 +156,10 @@ export class Journal {
     segment.bytes = bytes;
     this.#bytes -= trim.bytes;
     if (archiveOf(segment) === undefined)
-      this.#trimmedTime = Math.max(this.#trimmedTime, trim.time);
+      this.#trimmedTime = Math.max(
+        0,
+        ...[this.#trimmedTime, trim.time].filter((time) => !this.clock.isWrong(time)),
+      );
     this.#changed.add(segment);
     return true;
   }

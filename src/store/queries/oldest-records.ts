@@ -7,13 +7,14 @@ import { type Query, withAhead } from './query.ts';
 const STEP_BYTES = 2 * 1024 * 1024;
 
 /**
- * The oldest blocks of a segment: those whose records are all older than `before` or archived, and others until they have `bytes` bytes. Undefined:
- * there is none.
+ * The oldest blocks of a segment: those whose records are all older than `before` or archived, those that are dated after `misdated`, and
+ * others until they have `bytes` bytes. Undefined: there is none.
  */
 export function oldestRecords(
   id: SegmentId,
   before: number,
   bytes: number,
+  misdated = Number.POSITIVE_INFINITY,
 ): Query<Trim | undefined> {
   const query: Query<Trim | undefined> = ({ journal }, state) => {
     const segment = journal.get(id);
@@ -22,7 +23,8 @@ export function oldestRecords(
     const trim = { after: segment.trimmed, blocks, tail: 0, bytes: 0, time: 0, nextTime: 0 };
     for (const { bytes: records, first, last, isTail } of blocksAfter(segment, trim.after, state)) {
       trim.nextTime = first.time;
-      const isDue = last.time < before || last.position <= segment.archived || trim.bytes < bytes;
+      const isOld = last.time < before || last.time > misdated;
+      const isDue = isOld || last.position <= segment.archived || trim.bytes < bytes;
       if (!isDue || trim.bytes >= STEP_BYTES || blocks.length === BLOCKS_MAX) break;
       if (isTail) trim.tail = last.position;
       else blocks.push(last.position);
