@@ -37,7 +37,7 @@ function around([from, until]: Window, [before, after]: Window): Window[] {
   return parts.filter(([first, last]) => first <= last);
 }
 
-/** The stamps between the two are not offered any more (P13). The changes are all there, so that no new base is needed. */
+/** The stamps between the two are not offered any more (P17). The changes are all there, so that no new base is needed. */
 export function withAmbiguous(index: ArchiveIndex, [before, after]: Window): ArchiveIndex {
   const { ambiguous: old = [] } = index;
   const joined = old.filter(([first, last]) => first <= after && before <= last);
@@ -54,7 +54,7 @@ export function needsChanges({ bases }: ArchiveIndex, pending: number | undefine
   return pending !== undefined || bases.some(({ until }) => until === undefined);
 }
 
-/** Drops a base or a run whose files are damaged, and with it the stamps that need it (P16). */
+/** Drops a base or a run whose files are damaged, and with it the stamps that need it (P20). */
 export function withoutDamaged(index: ArchiveIndex, owner: string, sealed: number): ArchiveIndex {
   const run = index.runs.find((one) => one.owner === owner);
   if (run) {

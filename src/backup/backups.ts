@@ -134,7 +134,7 @@ export class Backups {
     return this.client.timeOfDay();
   }
 
-  /** Whether the clock has gone back since the head was written. Its times name no state until a round has dealt with that (P13). */
+  /** Whether the clock has gone back since the head was written. Its times name no state until a round has dealt with that (P17). */
   isAhead({ time }: Pick<NamedHead, 'time'>): boolean {
     return time > (this.client.cluster.clusterClock?.confirmed() ?? this.now()) + CLOCK_SKEW_MS;
   }

@@ -142,7 +142,7 @@ export class Catalogue {
 
   /**
    * The highest number of a head in the archive. A round whose head was not committed leaves one number more than the map has, and only
-   * another cluster with the same past leaves a higher one (P15).
+   * another cluster with the same past leaves a higher one (P19).
    */
   async highestHead(name: string): Promise<number> {
     const names = await new Folder(this.access, headsFolder(name)).sortedNames();

@@ -153,7 +153,7 @@ export interface ArchiveIndex {
   readonly runs: readonly Run[];
   /** Changes up to this stamp may be missing. 0: none was ever lost. */
   readonly lostUpTo: number;
-  /** The stamps between the two of each pair do not say when their changes were made, and are not offered (P13). Oldest first. */
+  /** The stamps between the two of each pair do not say when their changes were made, and are not offered (P17). Oldest first. */
   readonly ambiguous?: readonly Window[] | undefined;
   /** The changes of the table's `spec`. */
   readonly earlier?: readonly Undo[] | undefined;

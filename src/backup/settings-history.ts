@@ -1,7 +1,7 @@
 import type { AccessKey, BackupSchedule } from '../controller/index.ts';
 import type { ClusterSettings, HeadSettings, Undo } from './format.ts';
 
-// An archive has the newest settings of its tables and its cluster, and the steps that lead back to those of any earlier time (P14).
+// An archive has the newest settings of its tables and its cluster, and the steps that lead back to those of any earlier time (P18).
 
 /** A value as it is from a stamp on. */
 export interface Dated<Value> {

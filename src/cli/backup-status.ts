@@ -23,7 +23,9 @@ export function progressLines(progress: BackupProgress): string[] {
       ({ table, done }) =>
         `table ${table} is being restored: ${done < 1 ? percent(done) : 'its indexes are being filled'}`,
     ),
-    ...failures.filter(isRecent).map((failure) => styled('yellow', failureText(failure))),
+    ...failures
+      .filter((failure) => isRecent(failure))
+      .map((failure) => styled('yellow', failureText(failure))),
     ...transferLines(progress),
   ];
 }
@@ -41,7 +43,7 @@ function transferLines({ transfers, transferFailures }: BackupProgress): string[
       return `the ${kind} ${id} of table ${table} ${doing}${errors > 0 ? `; bad rows: ${errors}` : ''}`;
     }),
     ...transferFailures
-      .filter(isRecent)
+      .filter((failure) => isRecent(failure))
       .map(({ kind, id, table, time, reason }) =>
         styled(
           'yellow',

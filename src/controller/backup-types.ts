@@ -113,7 +113,7 @@ export interface BackupFailure {
   readonly reason: string;
 }
 
-/** What the cluster knows of its claim to its files in the backup store (P15). It exists from level 5 on. */
+/** What the cluster knows of its claim to its files in the backup store (P19). It exists from level 5 on. */
 export interface StoreClaim {
   /** The cluster's id in the store. A cluster that turns out to be a copy takes a new one. */
   readonly id: string;

@@ -8,7 +8,7 @@ import { changed } from './indexes.ts';
 import type { ClusterMap } from './types.ts';
 
 // The map and the backup store both have the end of a chain of names. If the store has a name that the map never had, another cluster with
-// the same past has written it. If it lacks a name that it had, it is another store (P15).
+// the same past has written it. If it lacks a name that it had, it is another store (P19).
 
 /** A leader that was deposed may write its file late, so the map keeps some earlier names. */
 const FILES_KEPT = 8;

@@ -18,7 +18,7 @@ const ADVICE: Readonly<Record<Trouble['kind'], string>> = {
     'Put the file back, or take another backup and remove this one with flotilla backup delete.',
 };
 
-export function checkBackups(status: ClusterStatus): readonly Finding[] {
+export function checkBackups(status: ClusterStatus, now = Date.now()): readonly Finding[] {
   const nodes = status.nodes.flatMap(({ name, vitals }) =>
     vitals ? { name, store: vitals.backupStore } : [],
   );
@@ -40,7 +40,7 @@ export function checkBackups(status: ClusterStatus): readonly Finding[] {
       : [];
   });
   const { schedule, failures = [] } = status.backups ?? {};
-  const isLate = schedule && Date.now() - schedule.newestAt > 2 * schedule.everyMs + 60_000;
+  const isLate = schedule && now - schedule.newestAt > 2 * schedule.everyMs + 60_000;
   const findings = [
     ...(without.length > 0
       ? [
@@ -59,7 +59,7 @@ export function checkBackups(status: ClusterStatus): readonly Finding[] {
           ),
     ),
     ...unshared,
-    ...backupTroubles(status).map(({ kind, text }) =>
+    ...backupTroubles(status, now).map(({ kind, text }) =>
       (kind === 'first' ? warning : problem)(text, ADVICE[kind]),
     ),
     ...(isLate
@@ -71,7 +71,7 @@ export function checkBackups(status: ClusterStatus): readonly Finding[] {
         ]
       : []),
     ...failures
-      .filter(isRecent)
+      .filter((failure) => isRecent(failure, now))
       .map((failure) =>
         warning(
           failureText(failure),

@@ -12,8 +12,8 @@ export function isoTime(ms: number): string {
 }
 
 /** Whether a failure is still shown. One that a wrong clock has dated far ahead is not shown until then. */
-export function isRecent({ time }: { readonly time: number }): boolean {
-  return Math.abs(Date.now() - time) < FAILURE_SHOWN_MS;
+export function isRecent({ time }: { readonly time: number }, now = Date.now()): boolean {
+  return Math.abs(now - time) < FAILURE_SHOWN_MS;
 }
 
 export function failureText({ kind, name, time, reason }: BackupFailure): string {
@@ -28,9 +28,9 @@ export interface Trouble {
 }
 
 /** The archives that are behind or cannot be restored, and the backups that are damaged, in one line each. */
-export function backupTroubles({ nodes }: ClusterStatus): Trouble[] {
+export function backupTroubles({ nodes }: ClusterStatus, now = Date.now()): Trouble[] {
   return nodes.flatMap(({ vitals }) => [
-    ...(vitals?.archives ?? []).flatMap((report) => troubleOf(report) ?? []),
+    ...(vitals?.archives ?? []).flatMap((report) => troubleOf(report, now) ?? []),
     ...(vitals?.damagedBackups ?? []).map(
       ({ id, problem }): Trouble => ({
         kind: 'damaged',
@@ -40,14 +40,11 @@ export function backupTroubles({ nodes }: ClusterStatus): Trouble[] {
   ]);
 }
 
-function troubleOf({
-  table,
-  completeAt,
-  isRestorable,
-  wasRestorable,
-  obstacle,
-}: ArchiveReport): Trouble | undefined {
-  const lagMs = Date.now() - completeAt;
+function troubleOf(
+  { table, completeAt, isRestorable, wasRestorable, obstacle }: ArchiveReport,
+  now: number,
+): Trouble | undefined {
+  const lagMs = now - completeAt;
   const why = obstacle ? `: ${obstacle}` : '';
   const seconds = Math.round(Math.abs(lagMs) / 1000);
   if (lagMs > ARCHIVE_LAG_MS_MAX)

@@ -1,10 +1,11 @@
 import { expect } from 'vitest';
 import { BackupAdministration, type Backups, Catalogue } from '../../src/backup/index.ts';
+import { checkBackups } from '../../src/doctor/backup-checks.ts';
 import type { ApiRequest } from '../../src/dynamodb/index.ts';
 import { type Image, SimStore, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { mapOf } from './nodes.ts';
 import { tableWithKey } from './streams.ts';
-import { formedWorld } from './world.ts';
+import { formedWorld, statusOf } from './world.ts';
 
 export const ON = { PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } };
 
@@ -171,4 +172,10 @@ export class BackupWorld {
   get notices(): string {
     return this.world.allMachines.flatMap(({ notices }) => notices).join('\n');
   }
+}
+
+/** The findings of the doctor's check of backups, as on a machine whose clock is right. */
+export async function findingsOf({ world }: BackupWorld): Promise<string[]> {
+  const findings = checkBackups(await statusOf(world, 'n1'), world.time.wall);
+  return findings.map(({ state, message }) => `${state}: ${message}`);
 }

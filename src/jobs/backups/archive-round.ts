@@ -372,7 +372,7 @@ export class ArchiveRound {
     return index;
   }
 
-  /** Changes whose stamps do not say when they were made lie between the last seal and the present (P13). */
+  /** Changes whose stamps do not say when they were made lie between the last seal and the present (P17). */
   #withGaps(old: ArchiveIndex, groups: readonly GroupId[], sealed: number): ArchiveIndex {
     const { survey, time } = this.#input;
     if (time === undefined || sealed === 0) return old;

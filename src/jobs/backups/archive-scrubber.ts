@@ -6,7 +6,7 @@ import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import type { FileSet } from './store-scrubber.ts';
 import { StoreScrubber } from './store-scrubber.ts';
 
-/** Checks the files of the committed head between the rounds. The next round drops what is damaged, or writes it again (P16). */
+/** Checks the files of the committed head between the rounds. The next round drops what is damaged, or writes it again (P20). */
 export class ArchiveScrubber {
   /** No committed round has taken them yet. */
   findings: readonly Finding[] = [];

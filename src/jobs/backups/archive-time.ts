@@ -21,7 +21,7 @@ export interface Judged {
 }
 
 /**
- * Compares the archive and the stamps of the groups with the time, which is undefined if it is uncertain (P13). If the stamps are a little
+ * Compares the archive and the stamps of the groups with the time, which is undefined if it is uncertain (P17). If the stamps are a little
  * ahead, the times up to them are left out. If they are far ahead, a new archive begins, which seals nothing until the groups are rewound.
  */
 export function judged(

@@ -21,7 +21,7 @@ const ALL_COPIED = 'the data directories of all running nodes are copies';
 type Anew = NonNullable<Command<'claim-store'>['anew']>;
 
 /**
- * Keeps the cluster's claim in the backup store (P15). On the controller's leader, all work that writes heads or manifests, or deletes
+ * Keeps the cluster's claim in the backup store (P19). On the controller's leader, all work that writes heads or manifests, or deletes
  * anything, calls {@link check} first. A copy of the cluster thereby leaves the files to the original, and a store that was exchanged is not
  * taken for the old one. One instance serves all jobs of a node.
  */

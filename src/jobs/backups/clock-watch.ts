@@ -4,7 +4,7 @@ import { CLOCK_SKEW_MS } from '../../ports/index.ts';
 /** The monotonic clock may gain or lose this share on the time of day. */
 const DRIFT = 1 / 4;
 
-/** Notices jumps of the cluster's time. The times that a jump has skipped, or shows a second time, do not name one state (P13). */
+/** Notices jumps of the cluster's time. The times that a jump has skipped, or shows a second time, do not name one state (P17). */
 export class ClockWatch {
   /** In stamps, oldest first. The archives have yet to learn of them. */
   gaps: readonly Window[] = [];

@@ -13,7 +13,7 @@ type Change = { readonly map: number; readonly stamp: number } & (
 
 /**
  * The changes of archived tables' settings, of the keys and of the schedule, with the times at which this node saw them. A round is too
- * coarse for that: a key that was made a second after the time of a restore must not come back (P14). Every node keeps it, since it may be
+ * coarse for that: a key that was made a second after the time of a restore must not come back (P18). Every node keeps it, since it may be
  * the next leader.
  */
 export class SettingsLog {

@@ -31,7 +31,7 @@ interface Progress {
 }
 
 /**
- * Looks for damage in the backup store before a restore meets it (P16). Each pass makes sure that every file is there, and checks the
+ * Looks for damage in the backup store before a restore meets it (P20). Each pass makes sure that every file is there, and checks the
  * checksums of all documents and of some data files, those of new sets first.
  */
 export class StoreScrubber {

@@ -169,7 +169,7 @@ export const MISHAPS = {
     for (const machine of world.machines) machine.kill();
     await requests.sleep(100);
     const lost = [...before].find((name) => !store.plain.files.has(name));
-    if (lost !== undefined) throw new InvariantError(`[P15] a clone has deleted ${lost}`);
+    if (lost !== undefined) throw new InvariantError(`[P19] a clone has deleted ${lost}`);
     const idOf = (name: string) => name.split('/')[1] ?? '';
     const known = new Set([...before].map(idOf));
     for (const name of store.plain.files.keys())

@@ -31,7 +31,7 @@ const TIMES_CHECKED = 6;
 const RESTORE_MS = 60_000;
 
 /**
- * The oracle for backups (P13 to P16): whatever is offered as restorable restores exactly, unless the cluster reports it as damaged. After a
+ * The oracle for backups (P17 to P20): whatever is offered as restorable restores exactly, unless the cluster reports it as damaged. After a
  * mishap, the present is offered again, and the schedule goes on. Faults are thrown as `InvariantError`.
  */
 export class Offers {
@@ -133,20 +133,20 @@ export class Offers {
       !head ||
       !TABLES.every((name) => head.tables.some((one) => one.name === name && hasPresent(one)))
     )
-      return '[P13] the present cannot be restored';
+      return '[P17] the present cannot be restored';
     const reported = machines.flatMap(({ node }) => node?.monitor.vitals().damagedBackups ?? []);
     const [problem] = (await verifyArchive(this.#access, head)).problems;
-    if (problem) return `[P16] the archive is offered, although ${problem}`;
+    if (problem) return `[P20] the archive is offered, although ${problem}`;
     let isRenewed = false;
     for (const manifest of await this.#ownBackups()) {
       const [damage] = (await verifyBackup(this.#access, manifest)).problems;
       if (damage && !reported.some(({ id }) => id === manifest.id))
-        return `[P16] a backup is offered, although ${damage}`;
+        return `[P20] a backup is offered, although ${damage}`;
       const items = await this.#itemsOfBackup(manifest);
       isRenewed ||=
         items !== undefined && this.#truth.had(items, since, time.wall) && manifest.time > since;
     }
-    return isRenewed ? undefined : '[P13] the schedule has taken no backup';
+    return isRenewed ? undefined : '[P17] the schedule has taken no backup';
   }
 
   async #ownBackups(): Promise<Manifest[]> {
@@ -215,7 +215,7 @@ export class Offers {
     this.#count('a time was restored');
     if (!this.#truth.had(items, time))
       throw new InvariantError(
-        `[P13] ${source} gives ${JSON.stringify(items)} for the time ${time}, at which the tables had ${this.#truth.at(time)}`,
+        `[P17] ${source} gives ${JSON.stringify(items)} for the time ${time}, at which the tables had ${this.#truth.at(time)}`,
       );
   }
 }

@@ -13,7 +13,7 @@ export interface SealJournalCommand {
   readonly kind: 'seal-journal';
   readonly stamp: number;
   readonly archived: readonly ArchivedPosition[];
-  /** From level 5 on: a stamp that lies in the future goes back first. Only an archive that has sealed nothing may ask for it (P13). */
+  /** From level 5 on: a stamp that lies in the future goes back first. Only an archive that has sealed nothing may ask for it (P17). */
   readonly rewinds?: true | undefined;
 }
 

@@ -30,7 +30,7 @@ export class GroupClock {
     return this.#stamp;
   }
 
-  /** The newest stamp that keeps the order of its change, but does not say when it was made (P13). 0: there was none. */
+  /** The newest stamp that keeps the order of its change, but does not say when it was made (P17). 0: there was none. */
   get misdated(): number {
     return this.#misdated;
   }
