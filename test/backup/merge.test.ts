@@ -3,10 +3,17 @@ import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import type { Run } from '../../src/backup/index.ts';
 import { ALL_HASHES, Folder, itemsFrom, MemoryStore, RunWriter } from '../../src/backup/index.ts';
-import { NODE_CODEC } from '../../src/object-store/index.ts';
 import { nodeClock, nodeRandom } from '../../src/platform/index.ts';
+import type { FileCodec } from '../../src/ports/index.ts';
 
 const MIB = 1024 * 1024;
+
+/** Like gzip, it gives each reader bytes of its own, but takes little time. */
+const CODEC: FileCodec = {
+  compress: async (bytes) => bytes,
+  decompress: async (bytes) => bytes.slice(),
+  sha256: async ({ length }) => `${length}`,
+};
 
 function liveBytes(): number {
   setFlagsFromString('--expose-gc');
@@ -18,7 +25,7 @@ function liveBytes(): number {
 }
 
 it('[P5] a restore from many runs holds a part of each, and has the newest version of every key', async () => {
-  const access = { store: new MemoryStore(NODE_CODEC), clock: nodeClock, random: nodeRandom };
+  const access = { store: new MemoryStore(CODEC), clock: nodeClock, random: nodeRandom };
   const folder = new Folder(access, 'runs');
   const [RUNS, KEYS] = [48, 100];
   const runs: Run[] = [];
