@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { NEWEST_LEVEL } from '../../src/levels/index.ts';
 import { checkAccess, masterKeyFileOf } from '../fixtures/access.ts';
 import { Era } from '../fixtures/era.ts';
@@ -18,7 +18,12 @@ const [SOON_MS, LATER_MS] = [10_000, 400 * 86_400_000];
 const MORE = 50;
 
 let cluster: ProcessCluster;
-afterEach(() => cluster.stop());
+/** The target of a migration. It keeps its files in the folder of `cluster`, and so ends first. */
+let other: ProcessCluster;
+afterEach(async () => {
+  await other.stop();
+  await cluster.stop();
+});
 
 async function start(era: Era): Promise<void> {
   for (const node of cluster.nodes) cluster.startNode(node, undefined, era.program);
@@ -60,6 +65,7 @@ test.each(LEVELS.flatMap((level) => ENDS.map((end) => [level, end] as const)))(
   '[V1] [F16] data of the released build of level %i, whose nodes were %s, is all there, and serves on',
   async (level, end) => {
     cluster = await ProcessCluster.create();
+    other = await ProcessCluster.create(1);
     const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
     const { nodes, items, shards, transfers, access, endedAt, voyages } = unpack(
       level,
@@ -67,8 +73,6 @@ test.each(LEVELS.flatMap((level) => ENDS.map((end) => [level, end] as const)))(
       dirname(first.directory),
     );
     expect(cluster.nodes.map(({ name }) => name)).toEqual(nodes);
-    const other = await ProcessCluster.create(1);
-    onTestFinished(() => other.stop());
     const eraAfter = (ms: number) => new Era(PROGRAM, endedAt ? endedAt + ms : Date.now());
     if (voyages) cluster.nodeArguments = storeArguments(first);
     const soon = eraAfter(SOON_MS);
