@@ -22,4 +22,5 @@ export { type ApiRequest, type ApiResponse, errorResponse, handle, operationOf }
 export { withKeyRates } from './key-rates.ts';
 export { isChanging, OPERATIONS, type OperationState, type OperationTraits } from './operations.ts';
 export { BatchReads } from './plan/batch-reads.ts';
+export { decodeIterator, END_POSITION } from './streams/names.ts';
 export { throttled } from './throttled-database.ts';

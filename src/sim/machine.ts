@@ -199,6 +199,12 @@ export class Machine {
     return this.#runs.level === FIRST_LEVEL || this.#nextBuild.level === FIRST_LEVEL;
   }
 
+  /** The same for any released build. */
+  get hasReleasedBuild(): boolean {
+    const { released } = this.#options;
+    return this.#runs === released || this.#nextBuild === released;
+  }
+
   get #nextBuild(): Software {
     const { software = PRESENT, released = software } = this.#options;
     return this.isOld ? released : software;

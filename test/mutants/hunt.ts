@@ -17,6 +17,17 @@ const KINDS: Readonly<Record<string, Partial<Drawn>>> = {
     beginsOld: false,
   },
   streams: { streams: 'switched', hasLargeItems: false, beginsOld: false },
+  'stream-losses': {
+    streams: 'from-the-start',
+    journalBytes: 30_000,
+    journalBytesMin: 8_000,
+    journalBlockBytes: 300,
+    operationsPerSecond: 30,
+    storeMoods: undefined,
+    hasLargeItems: false,
+    beginsOld: false,
+    endsInDisaster: false,
+  },
   backups: {
     storeMoods: ['slow', 'flaky'],
     hasLargeItems: false,

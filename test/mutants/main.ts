@@ -15,7 +15,7 @@ import type { Mutant } from './mutant.ts';
 import { MUTANTS } from './mutants.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { OUTSIDE_MUTANTS } from './outside.ts';
-import { STREAM_MUTANTS } from './streams.ts';
+import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
 const { values } = parseArgs({
@@ -94,6 +94,7 @@ function kindFor(mutant: Mutant): string {
   if (EXPIRY_MUTANTS.includes(mutant)) return 'expiry';
   if (STREAM_MUTANTS.includes(mutant)) return 'streams';
   if (OUTSIDE_MUTANTS.includes(mutant)) return 'outside';
+  if (STREAM_LOSS_MUTANTS.includes(mutant)) return 'stream-losses';
   if (BACKUP_MUTANTS.includes(mutant)) return 'backups';
   return TRANSACTION_MUTANTS.includes(mutant) ? 'transactions' : 'any';
 }

@@ -3,7 +3,7 @@ import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { OUTSIDE_MUTANTS } from './outside.ts';
-import { STREAM_MUTANTS } from './streams.ts';
+import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
 /** Mistakes that real implementations made, and some that this one could: the simulator has to find each of them. */
@@ -684,6 +684,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...NEIGHBOUR_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...STREAM_MUTANTS,
+  ...STREAM_LOSS_MUTANTS,
   ...BACKUP_MUTANTS,
   ...OUTSIDE_MUTANTS,
 ];

@@ -31,3 +31,30 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
     to: '    this.#positions += 1;\n',
   },
 ];
+
+/** These are looked for in worlds whose streams are trimmed by size. */
+export const STREAM_LOSS_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'streams: a parent keeps records that are older than what its child has lost',
+    rule: 'Y5',
+    file: 'dynamodb/streams/descendants.ts',
+    from: 'return bounds.trimmed > 0;',
+    to: 'return false;',
+  },
+  {
+    name: 'streams: a reader that is overtaken goes on without an error',
+    rule: 'Y5',
+    file: 'dynamodb/operations/get-records.ts',
+    from: `  if (after !== undefined && after < page.trimmed) throw trimmedError();
+  // Even an empty page fixes the place, so that a reader which is overtaken afterwards is told (Y5).
+  const reached = page.records.at(-1)?.position ?? after ?? page.trimmed;`,
+    to: '  const reached = page.records.at(-1)?.position ?? Math.max(after ?? 0, page.trimmed);',
+  },
+  {
+    name: 'streams: a replica that is behind returns an empty page',
+    rule: 'Y6',
+    file: 'router/segment-request.ts',
+    from: 'if (this.#read.consistent && !this.#hasLeft) return',
+    to: 'if (!this.#hasLeft) return',
+  },
+];

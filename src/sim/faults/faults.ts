@@ -8,6 +8,7 @@ import { NETWORK_FAULTS } from './network-faults.ts';
 import { canDoWithout, type Operator } from './operator.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
 import { type Fault, HOLD_MS, type Scene, type Way } from './scene.ts';
+import { UNEQUAL_DISKS } from './unequal-disks.ts';
 
 const TABLE = {
   ...PROCESS_FAULTS,
@@ -16,6 +17,7 @@ const TABLE = {
   ...MEMBER_FAULTS,
   ...DAMAGE,
   ...HOST_FAULTS,
+  ...UNEQUAL_DISKS,
 };
 
 /** The names of all faults, as in `--faults`. */

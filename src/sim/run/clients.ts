@@ -108,7 +108,9 @@ export class Clients {
         world.allMachines.some(({ notices }) =>
           notices.some((text) => text.includes('stream records early')),
         );
-      this.streams = new StreamClient(requests, { switches: streams === 'switched', hasTrimmed });
+      const isUpgraded = () => !world.machines.some((one) => one.hasReleasedBuild);
+      const switches = streams === 'switched';
+      this.streams = new StreamClient(requests, { switches, hasTrimmed, isUpgraded });
       run('streams', this.streams, STREAM_ROUNDS_PER_SECOND);
     }
     if (world.store && options.storeMoods) {

@@ -27,8 +27,9 @@ export interface Drawn {
   readonly expiringPerSecond?: number;
   /** Whether another client follows streams, which the first table has from the beginning, or which it enables, or also disables. */
   readonly streams: 'none' | 'from-the-start' | 'later' | 'switched';
-  /** The bound for the records of streams in a group, and the size of their blocks, in bytes. */
+  /** The bound for the records of streams in a group, what a small disk leaves of them, and the size of their blocks, in bytes. */
   readonly journalBytes: number;
+  readonly journalBytesMin: number;
   readonly journalBlockBytes: number;
   /** If it is set, other clients take backups and restore them, and the store has these faults now and then. */
   readonly storeMoods?: readonly StoreMood[] | undefined;
@@ -101,7 +102,10 @@ export function drawLarge({ hasLargeItems }: Partial<Drawn>, random: SimRandom):
   };
 }
 
-type StreamOptions = Pick<Drawn, 'streams' | 'journalBytes' | 'journalBlockBytes'>;
+type StreamOptions = Pick<
+  Drawn,
+  'streams' | 'journalBytes' | 'journalBytesMin' | 'journalBlockBytes'
+>;
 
 /** Half of the worlds have no streams, since shards are not merged with one. `random` is a stream of its own, too. */
 export function drawStreams(random: SimRandom): StreamOptions {
@@ -110,6 +114,7 @@ export function drawStreams(random: SimRandom): StreamOptions {
     streams: random.once(2) ? streams : 'none',
     journalBytes: random.once(5) ? 30_000 : THRESHOLDS.journalBytes,
     journalBlockBytes: random.pick([300, 3_000, 32_000]),
+    journalBytesMin: random.once(2) ? 8_000 : THRESHOLDS.journalBytesMin,
   };
 }
 

@@ -127,6 +127,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       splitAfterMs: 3_000,
       mergeAfterMs: 15_000,
       journalBytes: drawn.journalBytes,
+      journalBytesMin: drawn.journalBytesMin,
       ...(drawn.storeMoods && QUICK_BACKUPS),
     },
     store: drawn.storeMoods && new SimStore(seed),
@@ -315,6 +316,7 @@ const NOTICES: Readonly<Record<string, RegExp>> = {
   'a disk had room again': /has room again/,
   'a replica went into quarantine': /quarantine|counts for nothing/,
   'a node left leading to others': /others shall lead/,
+  'a small disk bounded a journal': /stream records early, since the disk/,
   'a shard was copied anew': /is copied anew/,
 };
 

@@ -1,4 +1,6 @@
 import { CLOCK_ERROR_MS } from '../../ports/index.ts';
+import { decodeIterator, END_POSITION } from '../../dynamodb/index.ts';
+
 /** An item or a key in the JSON of the API. */
 export type Image = Readonly<Record<string, unknown>>;
 
@@ -38,7 +40,7 @@ interface Progress {
   readonly shard: StreamShard;
   iterator?: string | undefined;
   last?: StreamRecord['dynamodb'];
-  /** Records were trimmed before they were read, so that it goes on with the oldest one. */
+  /** It goes on with the oldest record that is kept, as after records were trimmed before they were read. */
   isOvertaken?: boolean;
   isDone?: boolean;
 }
@@ -52,10 +54,16 @@ export class StreamFollower {
   status = 'ENABLING';
   /** Whether records were trimmed before they were read. */
   hasGaps = false;
+  /** Whether the newest record of a shard is asked for before each page, so that an empty page can be checked (Y6). */
+  checksEmptyPages = false;
+  emptyPagesChecked = 0;
   readonly #shards = new Map<string, Progress>();
   readonly #take: (record: StreamRecord) => void;
+  readonly #fromHorizon: boolean;
 
-  constructor(arn: string, take: (record: StreamRecord) => void) {
+  /** With `fromHorizon`, each shard is begun at TRIM_HORIZON instead of at its first sequence number. */
+  constructor(arn: string, take: (record: StreamRecord) => void, fromHorizon = false) {
+    this.#fromHorizon = fromHorizon;
     this.arn = arn;
     this.#take = take;
   }
@@ -96,7 +104,7 @@ export class StreamFollower {
         const { ShardId: id, ParentShardId: parent } = shard;
         if (parent !== undefined && !this.#shards.has(parent))
           throw new Error(`[Y3] the parent of ${id} was never listed`);
-        this.#shards.set(id, { shard });
+        this.#shards.set(id, { shard, isOvertaken: this.#fromHorizon });
       }
       if (LastEvaluatedShardId !== undefined) continue;
       this.status = StreamStatus;
@@ -107,6 +115,7 @@ export class StreamFollower {
   async #read(progress: Progress, ask: Ask, Limit: number): Promise<boolean> {
     const ShardIterator = progress.iterator ?? (await this.#iteratorOf(progress, ask));
     if (ShardIterator === undefined) return false;
+    const newest = this.checksEmptyPages ? await this.#newestOf(progress.shard, ask) : undefined;
     const page = this.#unlessLost<{ Records: readonly StreamRecord[]; NextShardIterator?: string }>(
       await ask('GetRecords', { ShardIterator, Limit }),
       progress,
@@ -125,9 +134,23 @@ export class StreamFollower {
       progress.isOvertaken = false;
       this.#take(record);
     }
+    const next = page.Records.length === 0 && decodeIterator(page.NextShardIterator ?? '');
+    if (next && newest !== undefined) {
+      if ((next.after ?? 0) < newest)
+        throw new Error(`[Y6] a page after the record ${next.after} of ${newest} was empty`);
+      this.emptyPagesChecked++;
+    }
     progress.iterator = page.NextShardIterator;
     progress.isDone = page.NextShardIterator === undefined;
     return page.Records.length === 0 && !progress.isDone;
+  }
+
+  /** The position of the newest record. Undefined: the shard is closed, or there was no response. */
+  async #newestOf({ ShardId }: StreamShard, ask: Ask): Promise<number | undefined> {
+    const parameters = { StreamArn: this.arn, ShardId, ShardIteratorType: 'LATEST' };
+    const found = body<{ ShardIterator: string }>(await ask('GetShardIterator', parameters));
+    const after = found && decodeIterator(found.ShardIterator)?.after;
+    return after === END_POSITION ? undefined : after;
   }
 
   async #iteratorOf(progress: Progress, ask: Ask): Promise<string | undefined> {

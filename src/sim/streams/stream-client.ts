@@ -14,6 +14,7 @@ const COMPARISONS_MAX = 3;
 
 interface Followed {
   readonly table: string;
+  readonly keyNames: readonly string[];
   readonly follower: StreamFollower;
   readonly rebuilt: RebuiltTable;
 }
@@ -31,15 +32,21 @@ export interface StreamOptions {
   readonly switches: boolean;
   /** Whether any group has deleted records early. */
   readonly hasTrimmed: () => boolean;
+  /** Whether no node runs a released build, whose empty pages may come from a replica that is behind. */
+  readonly isUpgraded: () => boolean;
 }
 
-/** A client that enables streams on the tables of the other clients, and rebuilds each table from its stream (Y1 to Y4). */
+/**
+ * A client that enables streams on the tables of the other clients, and rebuilds each table from its stream (Y1 to Y4). A reader must get
+ * every record or an error (Y5, Y6).
+ */
 export class StreamClient implements Client {
   readonly #requests: Pick<Requests, 'send'>;
   readonly #options: StreamOptions;
   readonly #followed = new Map<string, Followed>();
   readonly #wrong: string[] = [];
   #compared = 0;
+  #readLate = 0;
 
   constructor(requests: Pick<Requests, 'send'>, options: StreamOptions) {
     this.#requests = requests;
@@ -60,6 +67,8 @@ export class StreamClient implements Client {
         sum(({ follower }) => Number(follower.isDone)),
       ],
       ['streams: a reader was overtaken', sum(({ follower }) => Number(follower.hasGaps))],
+      ['streams: an empty page was checked', sum(({ follower }) => follower.emptyPagesChecked)],
+      ['streams: a trimmed one was read from its horizon', this.#readLate],
       ['streams: a rebuilt table was compared', this.#compared],
     ]);
   }
@@ -73,6 +82,7 @@ export class StreamClient implements Client {
       open.map(async (followed) => {
         const { follower, rebuilt } = followed;
         if (random.once(5)) follower.forgetIterators();
+        follower.checksEmptyPages = this.#options.isUpgraded() && random.once(2);
         await follower.round(ask, random.pick([2, 30, 1_000, 1_000]));
         if (follower.status === 'ENABLED' && (rebuilt.scans === 0 || random.once(10)))
           await this.#scan(followed, ask);
@@ -89,8 +99,7 @@ export class StreamClient implements Client {
       let differences: string[] = [];
       for (let comparison = 1; comparison <= COMPARISONS_MAX; comparison++) {
         const items = await this.#scan(followed, ask);
-        for (let rounds = 1; !(await follower.round(ask)); rounds++)
-          if (rounds === ROUNDS_MAX) throw new Error(`[Y4] ${follower.arn} cannot be read at rest`);
+        await readAll(follower, ask);
         differences = rebuilt.differences(items);
         if (items && comparison === 1 && !follower.hasGaps) this.#compared++;
         if (differences.length === 0) break;
@@ -98,6 +107,25 @@ export class StreamClient implements Client {
       if (follower.status === 'DISABLED' && !follower.isDone)
         this.#wrong.push(`[Y4] ${follower.arn} has no end`);
       if (!follower.hasGaps) this.#wrong.push(...differences.slice(0, 3));
+      if (this.#options.hasTrimmed() && this.#options.isUpgraded())
+        this.#wrong.push(...(await this.#gapsFromHorizon(followed, ask)));
+    }
+  }
+
+  /**
+   * A reader that comes late and begins each shard at TRIM_HORIZON gets no error. The changes that it gets of an item must still follow one
+   * another. It reads again after a gap, since a late write may have had a shard trimmed just before the reader came to it.
+   */
+  async #gapsFromHorizon({ follower: { arn }, keyNames }: Followed, ask: Ask): Promise<string[]> {
+    this.#readLate++;
+    for (let attempt = 1; ; attempt++) {
+      const rebuilt = new RebuiltTable(keyNames);
+      const follower = new StreamFollower(arn, (record) => rebuilt.take(record), true);
+      await readAll(follower, ask);
+      const [gap] = rebuilt.faults;
+      if (gap === undefined || follower.hasGaps) return [];
+      if (attempt === COMPARISONS_MAX)
+        return [`[Y5] a reader from TRIM_HORIZON was not told of a gap: ${gap}`];
     }
   }
 
@@ -135,9 +163,10 @@ export class StreamClient implements Client {
       {}) as Partial<Described>;
     const arn = table?.LatestStreamArn;
     if (table && arn !== undefined && !this.#followed.has(arn)) {
-      const rebuilt = new RebuiltTable(table.KeySchema.map(({ AttributeName }) => AttributeName));
+      const keyNames = table.KeySchema.map(({ AttributeName }) => AttributeName);
+      const rebuilt = new RebuiltTable(keyNames);
       const follower = new StreamFollower(arn, (record) => rebuilt.take(record));
-      this.#followed.set(arn, { table: TableName, follower, rebuilt });
+      this.#followed.set(arn, { table: TableName, keyNames, follower, rebuilt });
     }
     return table;
   }
@@ -176,4 +205,9 @@ export class StreamClient implements Client {
       return isAnswered(ending) ? (ending.error ?? parsed<object>(ending)) : undefined;
     };
   }
+}
+
+async function readAll(follower: StreamFollower, ask: Ask): Promise<void> {
+  for (let rounds = 1; !(await follower.round(ask)); rounds++)
+    if (rounds === ROUNDS_MAX) throw new Error(`[Y4] ${follower.arn} cannot be read at rest`);
 }
