@@ -1,5 +1,6 @@
 import { DAMAGE, DISK_FAULTS } from '../../src/sim/faults/disk-faults.ts';
 import { PROCESS_FAULTS } from '../../src/sim/faults/process-faults.ts';
+import { UNEQUAL_DISKS } from '../../src/sim/faults/unequal-disks.ts';
 import { describeFaults } from './one-fault.ts';
 
 describeFaults('processes that end or stall', PROCESS_FAULTS, {
@@ -19,3 +20,8 @@ describeFaults(
     misread: { seed: 7, minutes: 1, with: ['partition', 'pause'] },
   },
 );
+describeFaults('unequal disks', UNEQUAL_DISKS, {
+  'small-disk': {
+    drawn: { streams: 'from-the-start', journalBytesMin: 8_000, hasLargeItems: false },
+  },
+});

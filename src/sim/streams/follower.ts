@@ -1,5 +1,5 @@
-import { CLOCK_ERROR_MS } from '../../ports/index.ts';
 import { decodeIterator, END_POSITION } from '../../dynamodb/index.ts';
+import { CLOCK_ERROR_MS } from '../../ports/index.ts';
 
 /** An item or a key in the JSON of the API. */
 export type Image = Readonly<Record<string, unknown>>;
@@ -34,6 +34,11 @@ interface Description {
     readonly Shards: readonly StreamShard[];
     readonly LastEvaluatedShardId?: string;
   };
+}
+
+interface Page {
+  readonly Records: readonly StreamRecord[];
+  readonly NextShardIterator?: string;
 }
 
 interface Progress {
@@ -93,6 +98,31 @@ export class StreamFollower {
     return isListed && !quiet.includes(false);
   }
 
+  /**
+   * If a shard has lost its first record, a reader that begins at the horizon of an ancestor must get nothing there, or it would pass a gap
+   * without an error (Y5). Resolves with whether the shard has lost it. Throws for a fault.
+   */
+  async checkAncestors(shard: StreamShard, ask: Ask): Promise<boolean> {
+    const iterator = (ShardId: string, place: object) =>
+      ask('GetShardIterator', { StreamArn: this.arn, ShardId, ...place });
+    const SequenceNumber = shard.SequenceNumberRange.StartingSequenceNumber;
+    const first = await iterator(shard.ShardId, {
+      ShardIteratorType: 'AT_SEQUENCE_NUMBER',
+      SequenceNumber,
+    });
+    if (first !== 'TrimmedDataAccessException') return false;
+    for (let id = shard.ParentShardId; id; id = this.#shards.get(id)?.shard.ParentShardId) {
+      const horizon = body(await iterator(id, { ShardIteratorType: 'TRIM_HORIZON' }));
+      const page = horizon && (await ask('GetRecords', horizon));
+      if (typeof page !== 'object') continue;
+      const { Records, NextShardIterator } = page as Page;
+      // A node with an old map may begin the shard, and tells the reader at its end.
+      if (Records.length > 0 && NextShardIterator === undefined)
+        throw new Error(`[Y5] ${id} has ended without an error before the gap in ${shard.ShardId}`);
+    }
+    return true;
+  }
+
   async #list(ask: Ask, Limit: number): Promise<boolean> {
     for (;;) {
       const ExclusiveStartShardId = [...this.#shards.keys()].at(-1);
@@ -116,7 +146,7 @@ export class StreamFollower {
     const ShardIterator = progress.iterator ?? (await this.#iteratorOf(progress, ask));
     if (ShardIterator === undefined) return false;
     const newest = this.checksEmptyPages ? await this.#newestOf(progress.shard, ask) : undefined;
-    const page = this.#unlessLost<{ Records: readonly StreamRecord[]; NextShardIterator?: string }>(
+    const page = this.#unlessLost<Page>(
       await ask('GetRecords', { ShardIterator, Limit }),
       progress,
     );

@@ -47,6 +47,7 @@ export class StreamClient implements Client {
   readonly #wrong: string[] = [];
   #compared = 0;
   #readLate = 0;
+  #trimmedChildren = 0;
 
   constructor(requests: Pick<Requests, 'send'>, options: StreamOptions) {
     this.#requests = requests;
@@ -69,6 +70,7 @@ export class StreamClient implements Client {
       ['streams: a reader was overtaken', sum(({ follower }) => Number(follower.hasGaps))],
       ['streams: an empty page was checked', sum(({ follower }) => follower.emptyPagesChecked)],
       ['streams: a trimmed one was read from its horizon', this.#readLate],
+      ['streams: the ancestors of a trimmed shard were checked', this.#trimmedChildren],
       ['streams: a rebuilt table was compared', this.#compared],
     ]);
   }
@@ -84,10 +86,18 @@ export class StreamClient implements Client {
         if (random.once(5)) follower.forgetIterators();
         follower.checksEmptyPages = this.#options.isUpgraded() && random.once(2);
         await follower.round(ask, random.pick([2, 30, 1_000, 1_000]));
+        await this.#checkSomeChild(follower, ask, random);
         if (follower.status === 'ENABLED' && (rebuilt.scans === 0 || random.once(10)))
           await this.#scan(followed, ask);
       }),
     );
+  }
+
+  async #checkSomeChild(follower: StreamFollower, ask: Ask, random: SimRandom): Promise<void> {
+    const { hasTrimmed, isUpgraded } = this.#options;
+    const children = follower.shards.filter(({ ParentShardId }) => ParentShardId);
+    if (children.length === 0 || !hasTrimmed() || !isUpgraded()) return;
+    if (await follower.checkAncestors(random.pick(children), ask)) this.#trimmedChildren++;
   }
 
   /** Reads all streams to their ends, and compares them with their tables. */
