@@ -5,7 +5,7 @@
  * Promised: memory is bounded, and no value of a key or an item is kept. Nothing here sets a timer or draws from the port for randomness.
  */
 
-export type { ArchiveReport } from './backups.ts';
+export type { ArchiveReport, DamagedBackup } from './backups.ts';
 export { type ExpiryReport, expiryByTable } from './expiry.ts';
 export { BUCKETS_MS, Histogram } from './histogram.ts';
 export { HISTORY_MS, type RequestKind, SAMPLE_MS, type Sample, type Totals } from './history.ts';

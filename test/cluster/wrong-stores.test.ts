@@ -120,6 +120,28 @@ describe('a store that is wrong', () => {
     expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
   });
 
+  it('[P20] is reported if it loses the manifest of the newest scheduled backup, but not for that of another cluster', async () => {
+    const other = await BackupWorld.start(12, { nodes: 1 });
+    await other.create('theirs', 1);
+    await other.backUp('theirs');
+    const { files } = other.store.plain;
+    const manifests = () => [...files.keys()].filter((name) => name.startsWith('catalogue/'));
+    const [theirs = ''] = manifests();
+    files.set(theirs, new Uint8Array(3));
+    const one = await BackupWorld.start(13, { nodes: 1, store: other.store });
+    await one.create('orders', 1);
+    await one.world.settle(
+      one.administration.run({ kind: 'schedule', schedule: { everyMs: 86_400_000, keep: 2 } }),
+    );
+    await one.world.run(10_000);
+    expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+    files.delete(manifests().find((name) => name !== theirs) as string);
+    await one.world.run(6_000);
+    expect(await findingsOf(one)).toEqual([
+      expect.stringMatching(/^problem: the backup scheduled .* is not in the store/),
+    ]);
+  });
+
   it('[P8] takes small rounds while it is nearly full, and no garbage', async () => {
     const store = new SimStore(5);
     const used = () => [...store.plain.files.values()].reduce((sum, { length }) => sum + length, 0);

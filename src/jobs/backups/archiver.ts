@@ -1,4 +1,5 @@
-import { isDoneIn, randomHex } from '../../backup/index.ts';
+import type { ArchivedTable } from '../../backup/index.ts';
+import { isDoneIn, nextSecond, randomHex } from '../../backup/index.ts';
 import type { ClusterMap, GroupId, Table } from '../../controller/index.ts';
 import { archivingGroups, backupsOf, isCopied } from '../../controller/index.ts';
 import { supports } from '../../levels/index.ts';
@@ -138,6 +139,9 @@ export class Archiver {
       this.#hasRetried = isBehind && !this.#hasRetried;
       if (this.#hasRetried)
         this.#roundAt = Math.min(this.#roundAt, began + RETRY_SHARE * thresholds.archiveMs);
+      // The API offers only whole seconds, which a window that has just begun may lack.
+      if (this.#committed?.head?.tables.some(awaitsWholeSecond))
+        this.#roundAt = Math.min(this.#roundAt, began + 1_000);
       if (this.#quickRounds-- > 0 && reports?.some(({ isRestorable }) => !isRestorable))
         this.#roundAt = 0;
       await runner.pause(QUICK_MS);
@@ -317,4 +321,9 @@ function awaitsRound({ archive, copies = [], status }: Table): boolean {
     (archive?.isRestorable === false || bases.length > 0) &&
     bases.every(({ parts }) => isCopied(parts))
   );
+}
+
+function awaitsWholeSecond({ windows, sealed, deletedAt }: ArchivedTable): boolean {
+  const [from, until] = windows.at(-1) ?? [];
+  return deletedAt === undefined && until === sealed && nextSecond(from ?? 0) > sealed;
 }

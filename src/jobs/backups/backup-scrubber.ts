@@ -1,6 +1,8 @@
 import type { Manifest } from '../../backup/index.ts';
-import { DamagedError, Folder, folderOf } from '../../backup/index.ts';
-import { storeIdOf } from '../../controller/index.ts';
+import { backupsFolder, DamagedError, Folder, folderOf, timeText } from '../../backup/index.ts';
+import type { ClusterMap } from '../../controller/index.ts';
+import { backupsOf, isBackupDue, storeIdOf } from '../../controller/index.ts';
+import type { DamagedBackup } from '../../monitor/index.ts';
 import { StoreError } from '../../ports/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -37,8 +39,9 @@ export class BackupScrubber {
     const { backups, claim, warn } = this.#context;
     const { catalogue } = backups;
     const { backups: monitor } = this.#node.monitor;
-    const clusterId = storeIdOf(await claim.check());
-    const { manifests, damaged: unreadable } = await catalogue.backups();
+    const map = await claim.check();
+    const clusterId = storeIdOf(map);
+    const { manifests, damaged, locked } = await catalogue.backups();
     const own = manifests.filter((manifest) => manifest.clusterId === clusterId);
     const folderFor = (manifest: Manifest) => new Folder(catalogue.access, folderOf(manifest));
     const known = this.#suspects;
@@ -57,8 +60,18 @@ export class BackupScrubber {
     const damage = await this.#scrubber.pass(sets, () => this.#node.leadsController);
     if (damage.size > 0) await claim.check();
 
-    // The cluster of a manifest that cannot be read is not known.
-    const reports = unreadable.map(({ file, message }) => ({ id: nameOf(file), problem: message }));
+    // Only its folder tells whose a manifest is that cannot be read.
+    const unreadable = [...damaged, ...locked].map(({ file, message }) => ({
+      id: nameOf(file),
+      problem: message,
+    }));
+    const ids =
+      unreadable.length > 0
+        ? await new Folder(catalogue.access, backupsFolder(clusterId)).sortedNames()
+        : [];
+    const reports = unreadable.filter(({ id }) => ids.includes(id));
+    if (reports.length === 0 && !isBackupDue(map, backups.now()))
+      reports.push(...lostOfSchedule(map, own));
     for (const { key: id, folder, suspect } of sets) {
       // The catalogue keeps manifests in memory, and a backup may have been deleted meanwhile.
       const error = await catalogue
@@ -80,6 +93,19 @@ export class BackupScrubber {
         warn(`the backup ${id} cannot be restored: ${problem}`);
     monitor.damaged = reports;
   }
+}
+
+/** A manifest that the store has lost leaves no trace, except that the schedule remembers its newest backup. */
+function lostOfSchedule(map: ClusterMap, own: readonly Manifest[]): DamagedBackup[] {
+  const { schedule, jobs } = backupsOf(map);
+  const isAwaited = !schedule || jobs.some(({ isScheduled }) => isScheduled);
+  if (isAwaited || own.some(({ time }) => time >= schedule.newestAt)) return [];
+  return [
+    {
+      id: 'scheduled',
+      problem: `the newest one, of ${timeText(schedule.newestAt)}, is not in the store`,
+    },
+  ];
 }
 
 async function noteIn(folder: Folder): Promise<string | undefined> {
