@@ -131,7 +131,9 @@ describe('a single host whose clock was wrong', () => {
       [...(world.machine('n1').node?.replicas.allData() ?? [])].flatMap(({ machine }) =>
         [...machine.journal.segments()].filter(({ bytes }) => bytes > 0),
       );
-    expect(segments().map(({ lastTime }) => Math.abs(lastTime - world.time.wall) < 1_000)).toContain(true);
+    expect(
+      segments().map(({ lastTime }) => Math.abs(lastTime - world.time.wall) < 1_000),
+    ).toContain(true);
     await world.run(10_000);
     expect(segments()).toHaveLength(2);
     await world.run(20_000);

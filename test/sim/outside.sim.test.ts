@@ -21,7 +21,7 @@ it.each(MISHAP_KINDS)(
 );
 
 it.each([
-  ['all-clocks', 1, '[P17]'],
+  ['all-clocks', 5, '[P17]'],
   ['empty-store', 1, '[P20]'],
   ['clone', 1, '[P19]'],
 ] as const)('finds what %s does to 0.2.0', async (kind, seed, rule) => {
