@@ -27,7 +27,7 @@ const withoutProtection = {
   name: 'without-protection',
   setup(bundler) {
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) =>
-      kind === 'dynamic-import' && basename(resolveDir) === 'server'
+      kind === 'dynamic-import' && path.startsWith('./') && basename(resolveDir) === 'server'
         ? { path: `./server/${basename(path)}`, external: true }
         : { path: join(resolveDir, path), sideEffects: false },
     );
