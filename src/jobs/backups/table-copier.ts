@@ -128,7 +128,11 @@ export class TableCopier {
       step,
       checkpoint,
     } as const;
-    return scanRange(this.#node, this.#context, scan).finally(() => folder.discard());
+    try {
+      return await scanRange(this.#node, this.#context, scan);
+    } finally {
+      await folder.discard();
+    }
   }
 
   #giveUp(cut: number, reason: string): Promise<unknown> {
