@@ -179,7 +179,8 @@ describe('a node that is far behind and the others', { timeout: 60_000 }, () => 
     }
     expect(world.time.now - began).toBeLessThan(4_000);
     await world.start('n2');
-    await world.until(() => areCaughtUp(world));
+    // No majority depends on n2, so that each of the three snapshots that it may need takes 51 s at this pace.
+    await world.until(() => areCaughtUp(world), 180_000);
     expect(differences(world)).toEqual([]);
     expect(world.failures).toEqual([]);
   });
