@@ -27,7 +27,8 @@ it.each([
 ] as const)('finds what %s does to 0.2.0', async (kind, seed, rule) => {
   const software = await releasedSoftware(4);
   const { wrong } = await runOutsideWorld({
-    ...ONE_MISHAP,
+    nodes: 3,
+    minutes: 0.3,
     seed,
     host: nodeHost(),
     software,
