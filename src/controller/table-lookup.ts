@@ -50,6 +50,7 @@ class TableLookup {
   readonly #homes = new Map<GroupId, number>();
   /** For each number of shards, how many tables have it. */
   readonly #sizes = new Map<number, number>();
+  #withSse = 0;
 
   named(name: string): Table | undefined {
     const found = this.#byName[firstNotBelow(this.#byName, ({ spec }) => spec.name < name)];
@@ -95,6 +96,11 @@ class TableLookup {
     return this.#byShard.size;
   }
 
+  /** The number of tables that have an SSESpecification, without those of indexes. */
+  get withSse(): number {
+    return this.#withSse;
+  }
+
   /** The number of shards that have their home in the group, without those of tables that are being deleted. */
   shardsAt(home: GroupId): number {
     return this.#homes.get(home) ?? 0;
@@ -136,6 +142,7 @@ class TableLookup {
       if (status !== 'DELETING') add(this.#homes, home, sign);
     }
     if (!isTableAtRest(table)) this.#changing[change](table);
+    if (indexOf === undefined && table.spec.encryption) this.#withSse += sign;
     if (indexOf === undefined) return;
     const indexes = this.#indexes.get(indexOf) ?? new Set();
     indexes[change](table);

@@ -455,9 +455,7 @@ export function clusterStatus(
     backgroundLimit: map.backgroundLimit,
     backups: map.backups && backupProgressOf(map),
     masterKeys: map.keys && mastersInUse(map.keys, now),
-    tablesWithSse:
-      map.tables.filter(({ spec, indexOf }) => spec.encryption && indexOf === undefined).length ||
-      undefined,
+    tablesWithSse: lookupOf(map.tables).withSse || undefined,
     nodes: map.nodes.map(({ name, http, peer, zone, host = name, draining }) => ({
       name,
       http,
