@@ -4,6 +4,7 @@ import { HOST_FAULTS } from '../../src/sim/faults/host-faults.ts';
 import { MEMBER_FAULTS } from '../../src/sim/faults/member-faults.ts';
 import { NETWORK_FAULTS } from '../../src/sim/faults/network-faults.ts';
 import { PROCESS_FAULTS } from '../../src/sim/faults/process-faults.ts';
+import { UNEQUAL_DISKS } from '../../src/sim/faults/unequal-disks.ts';
 import { FAULTS } from '../../src/sim/index.ts';
 import { describeFaults } from './one-fault.ts';
 
@@ -35,6 +36,6 @@ describeFaults('replicas, shards and nodes that come and go', MEMBER_FAULTS, {
 
 test('every fault is here or in machine-faults.sim.test.ts', () => {
   const here = { ...NETWORK_FAULTS, ...HOST_FAULTS, ...MEMBER_FAULTS };
-  const there = { ...PROCESS_FAULTS, ...DISK_FAULTS, ...DAMAGE };
+  const there = { ...PROCESS_FAULTS, ...DISK_FAULTS, ...DAMAGE, ...UNEQUAL_DISKS };
   expect(new Set(Object.keys({ ...here, ...there }))).toEqual(new Set(FAULTS));
 });
