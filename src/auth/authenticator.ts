@@ -9,7 +9,8 @@ import { type KnownSigner, PlainCheck } from './plain-check.ts';
 import { EXPIRED, invalid, MISMATCH, Refusal, UNDECIDED, UNKNOWN_KEY } from './refusal.ts';
 import { SignerCache } from './signer-cache.ts';
 import { isSame, SERVICE, SigningKey } from './signing-key.ts';
-import { timeOf, timeRefusal } from './signing-time.ts';
+import { timeOf } from './signing-time.ts';
+import { timeRefusal } from './time-refusal.ts';
 
 /** Everything for checking a signature that is the same in all requests of a client. */
 interface Signer extends KnownSigner {

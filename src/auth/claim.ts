@@ -2,7 +2,8 @@ import { REGION } from '../dynamodb/index.ts';
 import { HeaderList, type SignedRequest } from './canonical-request.ts';
 import { incomplete, invalid, Refusal, UNSIGNED } from './refusal.ts';
 import { ALGORITHM, TERMINATOR } from './signing-key.ts';
-import { SKEW_MS, timeOfDate } from './signing-time.ts';
+import { timeOfDate } from './signing-time.ts';
+import { SKEW_MS } from './time-refusal.ts';
 
 /** The signer that a request names. It is the same in all requests of a client on one day. */
 export interface Claim {

@@ -3,7 +3,8 @@ import type { PlainHead } from './canonical-request.ts';
 import type { Claim } from './claim.ts';
 import { digestOf, HEX_DIGITS, isHexOf, writeHex } from './digest.ts';
 import type { SigningKey } from './signing-key.ts';
-import { TIME_LENGTH, timeOf, timeRefusal } from './signing-time.ts';
+import { TIME_LENGTH, timeOf } from './signing-time.ts';
+import { timeRefusal } from './time-refusal.ts';
 
 /** The method, the path and the empty query of every plain request. */
 const BEGINNING = 'POST\n/\n';

@@ -1,4 +1,3 @@
-import { REGION } from '../dynamodb/index.ts';
 import { canonicalRequest, HeaderList } from './canonical-request.ts';
 import { ALGORITHM, type Credentials, SERVICE, SigningKey, TERMINATOR } from './signing-key.ts';
 import { timeText } from './signing-time.ts';
@@ -11,12 +10,12 @@ interface Unsigned {
   readonly body: Uint8Array;
 }
 
-/** Returns all headers of a request that is signed at `now`, in milliseconds since the epoch. */
+/** Returns all headers of a request that is signed at `now`, in milliseconds since the epoch. Every cluster accepts any region. */
 export function signedHeaders(
   { method, url, headers: given, body }: Unsigned,
   { accessKeyId, secretAccessKey, sessionToken }: Credentials,
   now: number,
-  region: string = REGION,
+  region = 'local',
 ): Record<string, string> {
   const time = timeText(now);
   const headers: Record<string, string> = { ...given, host: url.host, 'x-amz-date': time };

@@ -1,6 +1,5 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import type { MasterKeys } from '../auth/index.ts';
 import type { BackupStore, BucketObject, FileCodec } from '../ports/index.ts';
 import { MissingKeyError, StoreError } from '../ports/index.ts';
 
@@ -24,9 +23,21 @@ const TURN_BYTES = 512 * 1024;
 /** The files that have items, settings or keys. The others are for people and other programs, or must be readable by all who share the store. */
 const SECRET = /^(?:catalogue|backups|archives|transfers\/[^/]+\/(?:work|records))\//;
 
+interface MasterKey {
+  readonly id: string;
+  fileKey(salt: Uint8Array): Uint8Array;
+}
+
+/** The keys of `--master-key`, as the store needs them. */
+export interface StoreKeys {
+  readonly oldest: MasterKey;
+  /** Finds a key that is in use or retired. */
+  forBackups(id: string): MasterKey | undefined;
+}
+
 export interface EncryptionOptions {
   /** They may change at any time. Undefined: there are none. */
-  readonly keys: () => MasterKeys | undefined;
+  readonly keys: () => StoreKeys | undefined;
   /** Set if new files are to be encrypted. It says whether all nodes can read them, and no secret file is written until then. */
   readonly mayEncrypt?: (() => boolean) | undefined;
   /** Is told of each secret file that is read which key it needs. Undefined: it is plain. */

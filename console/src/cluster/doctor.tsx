@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Finding } from '../../../src/doctor/finding.ts';
-import { type CompareSlice, checkIndex } from '../../../src/doctor/index-checks.ts';
+import type { Finding } from '../../../src/doctor/portable.ts';
+import { type CompareSlice, checkIndex } from '../../../src/doctor/portable.ts';
 import type { ListedIndex } from '../../../src/service/index.ts';
 import { admin } from '../api/index.ts';
 import { counted, formatCount } from '../format.ts';
