@@ -30,7 +30,7 @@ export default defineConfig({
           name: 'unit',
           isolate: false,
           include: ['test/**/*.test.ts'],
-          exclude: ['test/**/*.{sim,slow,long,alone}.test.ts', 'test/{mit,cluster}/**'],
+          exclude: ['test/**/*.{sim,slow,long,alone}.test.ts', 'test/{mit,worlds}/**'],
           // Simulated worlds know no waiting; on a busy machine a second of work takes several.
           testTimeout: 20_000,
         },
@@ -44,8 +44,8 @@ export default defineConfig({
         test: {
           name: 'sim',
           isolate: false,
-          include: ['test/**/*.sim.test.ts', 'test/cluster/**/*.test.ts'],
-          exclude: ALL ? [] : ['test/{cluster,sim}/*.sim.test.ts'],
+          include: ['test/**/*.sim.test.ts', 'test/worlds/**/*.test.ts'],
+          exclude: ALL ? [] : ['test/{worlds,sim}/*.sim.test.ts'],
           testTimeout: 120_000,
         },
       },

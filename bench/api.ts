@@ -1,9 +1,10 @@
 // Measures what the API itself costs a request. `handle` runs over a database that answers at once. Beside it stands the time for decoding
 // the same body alone (UTF-8 and JSON.parse), below which no implementation in JavaScript can go. Run: npx tsx bench/api.ts
-import type { Table } from '../src/controller/index.ts';
-import { handle } from '../src/dynamodb/index.ts';
-import { encodeStoredItem, parseAttributeMap } from '../src/item/index.ts';
-import type { Database } from '../src/router/index.ts';
+
+import { handle } from '../src/api/dynamodb/index.ts';
+import type { Database } from '../src/cluster/router/index.ts';
+import type { Table } from '../src/state/controller/index.ts';
+import { encodeStoredItem, parseAttributeMap } from '../src/state/item/index.ts';
 
 const table: Table = {
   id: 1,

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { nodeHost } from '../src/platform/index.ts';
+import type { nodeHost } from '../src/platform/system/index.ts';
 import type { PRESENT, runOutsideWorld, runWorld } from '../src/sim/index.ts';
 
 /** The simulator from the built files (`npm run build`). Running the source through tsx would make it a third slower. */
@@ -12,7 +12,10 @@ export interface Built {
 
 /** `directory` is the one that it was built to. */
 export async function built(directory = join(import.meta.dirname, '../dist')): Promise<Built> {
-  const platform = (await import(join(directory, 'platform/index.js'))) as Pick<Built, 'nodeHost'>;
+  const platform = (await import(join(directory, 'platform/system/index.js'))) as Pick<
+    Built,
+    'nodeHost'
+  >;
   const sim = (await import(join(directory, 'sim/index.js'))) as Omit<Built, 'nodeHost'>;
   return { ...sim, nodeHost: platform.nodeHost };
 }

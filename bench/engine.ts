@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { open } from 'lmdb';
-import { compareBytes } from '../src/bytes/index.ts';
-import { Memtable, openReplicaStates, type ReplicaState } from '../src/engine/index.ts';
-import { openLmdb } from '../src/engine/lmdb/index.ts';
-import { type LogEntry, openLog } from '../src/log/index.ts';
-import { nodeDisk } from '../src/platform/index.ts';
+import { compareBytes } from '../src/base/bytes/index.ts';
+import { openLmdb } from '../src/platform/lmdb/index.ts';
+import { nodeDisk } from '../src/platform/system/index.ts';
+import { Memtable, openReplicaStates, type ReplicaState } from '../src/storage/engine/index.ts';
+import { type LogEntry, openLog } from '../src/storage/log/index.ts';
 
 const ITEMS = 100_000;
 const VALUE_BYTES = 260;

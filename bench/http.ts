@@ -1,8 +1,8 @@
 // Measures what HTTP itself costs a request: the processor time of a listener whose handler answers at once, under load from wrk. It does
 // so for the fast path and for node:http alone. Run: npx tsx bench/http.ts [SECONDS]
 import { randomFillSync } from 'node:crypto';
-import { utf8 } from '../src/bytes/index.ts';
-import { startHttpServer } from '../src/http/index.ts';
+import { utf8 } from '../src/base/bytes/index.ts';
+import { startHttpServer } from '../src/server/http/index.ts';
 import { loadByWrk } from './load/wrk.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);

@@ -6,8 +6,8 @@
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
-import { mix128, state128 } from '../src/bytes/index.ts';
-import { MemoryEngine, Memtable, openReplicaStates, type Write } from '../src/engine/index.ts';
+import { mix128, state128 } from '../src/base/bytes/index.ts';
+import { NEWEST_LEVEL } from '../src/base/levels/index.ts';
 import {
   encodeKeyValue,
   encodeStoredItem,
@@ -15,12 +15,17 @@ import {
   type StorageKeyParts,
   splitStorageKey,
   storageKey,
-} from '../src/item/index.ts';
-import { NEWEST_LEVEL } from '../src/levels/index.ts';
-import { countIn, countOut, itemHash, noContents } from '../src/store/contents.ts';
-import { IdempotencyStore } from '../src/store/idempotency-store.ts';
-import { DataMachine, encodeCommand } from '../src/store/index.ts';
-import { encodeStoredValue } from '../src/store/stored-value.ts';
+} from '../src/state/item/index.ts';
+import { countIn, countOut, itemHash, noContents } from '../src/state/store/contents.ts';
+import { IdempotencyStore } from '../src/state/store/idempotency-store.ts';
+import { DataMachine, encodeCommand } from '../src/state/store/index.ts';
+import { encodeStoredValue } from '../src/state/store/stored-value.ts';
+import {
+  MemoryEngine,
+  Memtable,
+  openReplicaStates,
+  type Write,
+} from '../src/storage/engine/index.ts';
 
 const WRITES_PER_SECOND = 20_000;
 const SECONDS = 120;

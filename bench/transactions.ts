@@ -1,9 +1,9 @@
 /** `npm run bench -- --transactions`: TransactWriteItems by the number and the places of its items, beside PutItem. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hash64, utf8 } from '../src/bytes/index.ts';
-import { hashToHex } from '../src/item/index.ts';
-import type { ClusterStatus } from '../src/node/index.ts';
+import { hash64, utf8 } from '../src/base/bytes/index.ts';
+import type { ClusterStatus } from '../src/cluster/node/index.ts';
+import { hashToHex } from '../src/state/item/index.ts';
 import type { Plan } from './alternate.ts';
 import { type Measured, withCost } from './load/cost.ts';
 import { rate } from './load/figures.ts';

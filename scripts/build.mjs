@@ -16,7 +16,12 @@ const { status } = spawnSync('tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inh
 if (status !== 0) process.exit(status ?? 1);
 
 await bundle({
-  entryPoints: ['dist/cli/main.js', 'dist/cli/process-main.js'],
+  entryPoints: [
+    'dist/cli/main.js',
+    'dist/cli/process-main.js',
+    { in: 'dist/tools/triggers/handler-process.js', out: 'handler-process' },
+  ],
+  entryNames: '[name]',
   outdir: 'dist/cli',
   format: 'esm',
   splitting: true,
@@ -27,8 +32,8 @@ const withoutProtection = {
   name: 'without-protection',
   setup(bundler) {
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) =>
-      kind === 'dynamic-import' && path.startsWith('./') && basename(resolveDir) === 'server'
-        ? { path: `./server/${basename(path)}`, external: true }
+      kind === 'dynamic-import' && path.startsWith('./') && basename(resolveDir) === 'startup'
+        ? { path: `./server/startup/${basename(path)}`, external: true }
         : { path: join(resolveDir, path), sideEffects: false },
     );
   },
@@ -37,7 +42,7 @@ const withoutProtection = {
 const withoutTriggers = {
   name: 'without-triggers',
   setup(bundler) {
-    bundler.onResolve({ filter: /^\.\/triggers\// }, () => ({
+    bundler.onResolve({ filter: /^\.\/tools\/triggers\// }, () => ({
       path: './triggers.cjs',
       external: true,
     }));
@@ -46,7 +51,7 @@ const withoutTriggers = {
 // Jest runs only CommonJS unless it is told otherwise, and refuses `import()`.
 for (const [entry, outfile] of [
   ['dist/index.js', 'dist/library.cjs'],
-  ['dist/triggers/index.js', 'dist/triggers.cjs'],
+  ['dist/tools/triggers/index.js', 'dist/triggers.cjs'],
 ]) {
   await bundle({
     entryPoints: [entry],

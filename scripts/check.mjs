@@ -3,14 +3,14 @@ import { runSteps } from './steps.mjs';
 
 const failed = runSteps([
   ['format and lint', 'biome', ['check', '--error-on-warnings', '.']],
-  ['import directions', process.execPath, ['scripts/rooms.mjs']],
+  ['import directions', process.execPath, ['scripts/layers.mjs']],
   [
     'promises and deprecated APIs',
     'oxlint',
     ['--type-aware', '--config', '.oxlintrc.json', 'src', 'test', 'console/src'],
   ],
   ['types', 'tsc', ['-p', 'tsconfig.json']],
-  ['types of the pure rooms', 'tsc', ['-p', 'tsconfig.pure.json']],
+  ['types of the portable layers', 'tsc', ['-p', 'tsconfig.pure.json']],
   ['types of the console', 'tsc', ['-p', 'console']],
   ["types of the console's tests", 'tsc', ['-p', 'test/console']],
   [

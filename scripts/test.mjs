@@ -8,15 +8,15 @@ import { runSteps } from './steps.mjs';
 const OTHER_NODES = process.env.OTHER_NODES?.split(delimiter).filter(Boolean) ?? [];
 /** What depends on the version of Node.js: sockets, files, TLS and hashes, and how real processes start, stop and die. */
 const ON_EVERY_NODE = [
-  'test/platform/',
-  'test/server/',
+  'test/platform/system/',
+  'test/server/startup/',
   'test/cli/',
-  'test/auth/vectors.test.ts',
-  'test/auth/signatures.test.ts',
-  'test/http/differential.test.ts',
-  'test/http/health.test.ts',
-  'test/http/server.test.ts',
-  'test/http/tls.test.ts',
+  'test/server/auth/vectors.test.ts',
+  'test/server/auth/signatures.test.ts',
+  'test/server/http/differential.test.ts',
+  'test/server/http/health.test.ts',
+  'test/server/http/server.test.ts',
+  'test/server/http/tls.test.ts',
   'test/process/encodings.long.test.ts',
   'test/process/everyday.slow.test.ts',
   'test/process/failures.alone.test.ts',

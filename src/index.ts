@@ -6,8 +6,9 @@
  *     const client = new DynamoDBClient(cluster.clientConfig);
  *     await cluster.stop();
  */
-import { startLocalCluster } from './library/index.ts';
+
 import type { Cluster, ClusterOptions, Trigger, TriggerOptions } from './public-types.ts';
+import { startLocalCluster } from './server/library/index.ts';
 
 export type * from './public-types.ts';
 
@@ -24,5 +25,5 @@ export function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
  * Rejects if an option is wrong, no node answers, or the table has no stream. After the start, it tries again after every error.
  */
 export async function startTrigger(options: TriggerOptions): Promise<Trigger> {
-  return (await import('./triggers/index.ts')).startTrigger(options);
+  return (await import('./tools/triggers/index.ts')).startTrigger(options);
 }

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { sdkHeaders } from '../load/sdk-request.ts';
 import { sleep } from '../proc.ts';
 import { stop } from '../processes.ts';

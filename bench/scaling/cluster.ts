@@ -1,17 +1,18 @@
 /** A simulated cluster with one table, and the requests of its clients. */
-import type * as BytesModule from '../../src/bytes/index.ts';
-import type { ClusterMap, Table } from '../../src/controller/index.ts';
-import type * as ApiModule from '../../src/dynamodb/index.ts';
-import type * as PlatformModule from '../../src/platform/index.ts';
-import type * as RouterModule from '../../src/router/index.ts';
+
+import type * as ApiModule from '../../src/api/dynamodb/index.ts';
+import type * as BytesModule from '../../src/base/bytes/index.ts';
+import type * as RouterModule from '../../src/cluster/router/index.ts';
+import type * as PlatformModule from '../../src/platform/system/index.ts';
 import type * as SimModule from '../../src/sim/index.ts';
+import type { ClusterMap, Table } from '../../src/state/controller/index.ts';
 import { Hosts } from './host.ts';
 import { built } from './product.ts';
 
-const { hash64, utf8 } = await built<typeof BytesModule>('bytes');
-const { handle } = await built<typeof ApiModule>('dynamodb');
-const { nodeHost } = await built<typeof PlatformModule>('platform');
-const { RoutingTable } = await built<typeof RouterModule>('router');
+const { hash64, utf8 } = await built<typeof BytesModule>('base/bytes');
+const { handle } = await built<typeof ApiModule>('api/dynamodb');
+const { nodeHost } = await built<typeof PlatformModule>('platform/system');
+const { RoutingTable } = await built<typeof RouterModule>('cluster/router');
 const { World } = await built<typeof SimModule>('sim');
 
 /** One direction between two hosts of a data center, and a synchronous write to an SSD. Milliseconds. */

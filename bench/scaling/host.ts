@@ -19,13 +19,13 @@
  * collection. The threads of the log and the engine share the one core. The network has no limit of bandwidth. A frame over a real network
  * card or with TLS costs more than on loopback: `--frame` shows the effect.
  */
-import type { ByteReader } from '../../src/bytes/index.ts';
-import type { Connection, ConnectionHandler, Network } from '../../src/ports/index.ts';
+import type { ByteReader } from '../../src/base/bytes/index.ts';
+import type { Connection, ConnectionHandler, Network } from '../../src/base/ports/index.ts';
+import type * as FrameModule from '../../src/cluster/wire/frame.ts';
 import type { Machine, SimProcess, VirtualTime, World } from '../../src/sim/index.ts';
-import type * as FrameModule from '../../src/wire/frame.ts';
 import { built } from './product.ts';
 
-const { FrameReader } = await built<typeof FrameModule>('wire', 'frame');
+const { FrameReader } = await built<typeof FrameModule>('cluster/wire', 'frame');
 
 /** Processor time in microseconds. */
 export const COSTS = {

@@ -3,17 +3,18 @@
  * frame, of forwarding a request, and of relaying it. Real nodes' connections exchange reads of items over loopback, all in this process.
  */
 
-import type { ByteWriter } from '../../src/bytes/index.ts';
-import type * as PlatformModule from '../../src/platform/index.ts';
-import { NEVER } from '../../src/ports/index.ts';
+import type { ByteWriter } from '../../src/base/bytes/index.ts';
+import { NEVER } from '../../src/base/ports/index.ts';
+import type * as WireModule from '../../src/cluster/wire/index.ts';
+import type * as PlatformModule from '../../src/platform/system/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
-import type * as StoreModule from '../../src/store/index.ts';
-import type * as WireModule from '../../src/wire/index.ts';
+import type * as StoreModule from '../../src/state/store/index.ts';
 import { built } from './product.ts';
 
-const { nodeClock: clock, nodeNetwork: network } = await built<typeof PlatformModule>('platform');
-const { Peers, Relay } = await built<typeof WireModule>('wire');
-const store = await built<typeof StoreModule>('store');
+const { nodeClock: clock, nodeNetwork: network } =
+  await built<typeof PlatformModule>('platform/system');
+const { Peers, Relay } = await built<typeof WireModule>('cluster/wire');
+const store = await built<typeof StoreModule>('state/store');
 
 const NODES = 16;
 const FIRST_PORT = 31_400;

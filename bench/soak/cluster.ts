@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { enter, memoryGroup } from '../control-group.ts';
 import { mayEnd, stop } from '../processes.ts';
 import type { Settings } from '../settings.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { sleep } from '../proc.ts';
 import { run } from '../processes.ts';
 import type { SoakNode } from './cluster.ts';

@@ -1,5 +1,5 @@
-import { crowding } from '../../src/controller/hosts.ts';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { crowding } from '../../src/state/controller/hosts.ts';
 import { isWhole } from '../../test/support/status.ts';
 import { sleep } from '../proc.ts';
 import type { Shape, SoakNode } from './cluster.ts';

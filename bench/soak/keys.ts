@@ -1,4 +1,9 @@
-import { compareHash, encodeKeyValue, hashFromHex, makeItemKey } from '../../src/item/index.ts';
+import {
+  compareHash,
+  encodeKeyValue,
+  hashFromHex,
+  makeItemKey,
+} from '../../src/state/item/index.ts';
 
 /** The hashes of a shard, as the status shows them. */
 export interface HashRange {

@@ -1,4 +1,4 @@
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { releasedTree } from '../../test/support/released.ts';
 import { makeSecrets } from '../../test/support/secrets.ts';
 import { sleep } from '../proc.ts';

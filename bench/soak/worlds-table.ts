@@ -28,7 +28,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Rare paths made common',
     prefix: 'buggify: ',
-    text: 'How often the simulator took a rare path at a place in the code that offers one (`src/ports/buggify.ts`).',
+    text: 'How often the simulator took a rare path at a place in the code that offers one (`src/base/ports/buggify.ts`).',
   },
   { title: 'Raft', prefix: 'raft: ', text: 'Messages by type, and other events.' },
   { title: 'Network', prefix: 'network: ', text: 'Faults of single connections and messages.' },

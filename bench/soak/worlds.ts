@@ -13,7 +13,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
-import { BUGGIFY_SITES } from '../../src/ports/index.ts';
+import { BUGGIFY_SITES } from '../../src/base/ports/index.ts';
 import { FAULTS, MISHAP_KINDS } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { drawBackups } from '../../src/sim/run/drawn.ts';

@@ -2,9 +2,9 @@
 
 import { isIPv6 } from 'node:net';
 import { type Command, InvalidArgumentError } from 'commander';
-import { MEMORY_LIMIT_MIN } from '../budgets/index.ts';
-import type { EntryName } from '../group/index.ts';
-import { splitAddress } from '../platform/index.ts';
+import { MEMORY_LIMIT_MIN } from '../base/budgets/index.ts';
+import type { EntryName } from '../cluster/group/index.ts';
+import { splitAddress } from '../platform/system/index.ts';
 import { DEFAULT_ENDPOINT } from './endpoint.ts';
 import { setSender } from './send.ts';
 

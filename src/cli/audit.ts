@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { missingHashText, type Verification, verifyAuditLog } from '../audit/index.ts';
-import type { AuditScope } from '../http/index.ts';
-import type { ServerOptions } from '../server/index.ts';
+import { missingHashText, type Verification, verifyAuditLog } from '../server/audit/index.ts';
+import type { AuditScope } from '../server/http/index.ts';
+import type { ServerOptions } from '../server/startup/index.ts';
 import { wholeNumber } from './arguments.ts';
 import { fail } from './fail.ts';
 
@@ -68,7 +68,7 @@ async function verify(
   directory: string,
   { expect, json }: { expect?: string; json?: boolean },
 ): Promise<void> {
-  const { directoryOfProcess, furtherProcessesIn } = await import('../server/index.ts');
+  const { directoryOfProcess, furtherProcessesIn } = await import('../server/startup/index.ts');
   const numbers = [1, ...furtherProcessesIn(directory)];
   const logs = await Promise.all(
     numbers.map(async (number) => {

@@ -1,6 +1,6 @@
-import type { BackupProgress } from '../controller/index.ts';
-import { backupTroubles, failureText, isoTime, isRecent } from '../doctor/index.ts';
-import type { ClusterStatus } from '../node/index.ts';
+import type { ClusterStatus } from '../cluster/node/index.ts';
+import { backupTroubles, failureText, isoTime, isRecent } from '../server/doctor/index.ts';
+import type { BackupProgress } from '../state/controller/index.ts';
 import { styled } from './style.ts';
 
 export function percent(share: number): string {

@@ -1,9 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
-import type { BackupAnswers, BackupListing, BackupRequest } from '../backup/index.ts';
-import { timeText } from '../backup/index.ts';
-import type { BackupProgress } from '../controller/index.ts';
-import { isoTime } from '../doctor/index.ts';
-import type { CommandAnswer } from '../http/index.ts';
+import type { BackupAnswers, BackupListing, BackupRequest } from '../cluster/backup/index.ts';
+import { timeText } from '../cluster/backup/index.ts';
+import { isoTime } from '../server/doctor/index.ts';
+import type { CommandAnswer } from '../server/http/index.ts';
+import type { BackupProgress } from '../state/controller/index.ts';
 import { percent, progressLines } from './backup-status.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';

@@ -1,4 +1,5 @@
-import type { Credentials, MasterKeys } from '../auth/index.ts';
+import type { Credentials } from '../platform/sigv4/index.ts';
+import type { MasterKeys } from '../server/auth/index.ts';
 import { fail } from './fail.ts';
 import { readText } from './user-files.ts';
 
@@ -24,7 +25,7 @@ export function credentialsIn(prefix: string): Credentials | undefined {
 }
 
 export async function readMasterKeys(file: string): Promise<MasterKeys> {
-  const auth = await import('../auth/index.ts');
+  const auth = await import('../server/auth/index.ts');
   const keys = auth.MasterKeys.parse(readText(file));
   return typeof keys === 'string' ? fail(`${file} is no master key: ${keys}`) : keys;
 }

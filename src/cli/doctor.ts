@@ -1,4 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import type { ClusterStatus } from '../cluster/node/index.ts';
+import type { ListedIndex, SliceOutcome } from '../cluster/service/index.ts';
 import {
   CHECKS,
   type CheckFinding,
@@ -12,9 +14,7 @@ import {
   problem,
   skipped,
   warning,
-} from '../doctor/index.ts';
-import type { ClusterStatus } from '../node/index.ts';
-import type { ListedIndex, SliceOutcome } from '../service/index.ts';
+} from '../server/doctor/index.ts';
 import { asking } from './arguments.ts';
 import { ask, fetchStatus } from './endpoint.ts';
 import { styled } from './style.ts';

@@ -1,5 +1,5 @@
-import type { CommandAnswer, OperatorCommand } from '../http/index.ts';
-import type { ClusterStatus, StatusPage } from '../node/index.ts';
+import type { ClusterStatus, StatusPage } from '../cluster/node/index.ts';
+import type { CommandAnswer, OperatorCommand } from '../server/http/index.ts';
 import { fail } from './fail.ts';
 import { send } from './send.ts';
 

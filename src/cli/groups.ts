@@ -1,5 +1,5 @@
-import type { GroupId, NodeName } from '../controller/index.ts';
-import type { ClusterStatus } from '../node/index.ts';
+import type { ClusterStatus } from '../cluster/node/index.ts';
+import type { GroupId, NodeName } from '../state/controller/index.ts';
 import { command, fetchStatus } from './endpoint.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';

@@ -1,4 +1,4 @@
-import { hostOf, type NodeRecord } from '../controller/index.ts';
+import { hostOf, type NodeRecord } from '../state/controller/index.ts';
 
 type Named = Pick<NodeRecord, 'name' | 'host'>;
 

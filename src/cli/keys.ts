@@ -1,18 +1,17 @@
 import { writeFileSync } from 'node:fs';
+import { NAMED_POLICIES, policyMistake } from '../api/policy/index.ts';
+import type { Credentials } from '../platform/sigv4/index.ts';
+import { appendLineSync, nodeRandom } from '../platform/system/index.ts';
 import {
-  type Credentials,
   type KeyAnswer,
   type KeyRequest,
   newMasterKey,
   openSession,
   SESSION_POLICY_BYTES_MAX,
-} from '../auth/index.ts';
-import { appendLineSync, nodeRandom } from '../platform/index.ts';
-import { policyMistake } from '../policy/index.ts';
+} from '../server/auth/index.ts';
 import { credentialsOf, readMasterKeys } from './credentials.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
-import { NAMED_POLICIES } from './named-policies.ts';
 import { table } from './table.ts';
 import { readJsonText } from './user-files.ts';
 

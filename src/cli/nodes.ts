@@ -1,5 +1,5 @@
-import { type HostName, type NodeName, nodesNamed } from '../controller/index.ts';
-import type { ClusterStatus, CopyProgress } from '../node/index.ts';
+import type { ClusterStatus, CopyProgress } from '../cluster/node/index.ts';
+import { type HostName, type NodeName, nodesNamed } from '../state/controller/index.ts';
 import { command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { hostColumn } from './host-column.ts';

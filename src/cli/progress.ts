@@ -1,4 +1,4 @@
-import type { CopyProgress } from '../node/index.ts';
+import type { CopyProgress } from '../cluster/node/index.ts';
 
 const UNITS = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
 

@@ -3,7 +3,7 @@ import http from 'node:http';
 import https from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
-import type { Credentials } from '../auth/index.ts';
+import type { Credentials } from '../platform/sigv4/index.ts';
 import { credentialsOf } from './credentials.ts';
 import { readText } from './user-files.ts';
 
@@ -84,7 +84,7 @@ async function exchange(
   const body = Buffer.from(document ? JSON.stringify(document) : '');
   let headers: Record<string, string> = document ? { 'content-type': 'application/json' } : {};
   if (credentials) {
-    const { signedHeaders } = await import('../auth/index.ts');
+    const { signedHeaders } = await import('../platform/sigv4/index.ts');
     headers = signedHeaders({ method, url, headers, body }, credentials, Date.now());
   }
   const options = { method, headers: { ...USUAL_HEADERS, ...headers }, ca, signal };

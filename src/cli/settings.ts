@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError, type Option, type ParseOptionsResult } from 'commander';
 import { parse, TomlError } from 'smol-toml';
-import { UNDECODABLE } from '../bytes/index.ts';
-import { readTextFileSync } from '../platform/index.ts';
+import { UNDECODABLE } from '../base/bytes/index.ts';
+import { readTextFileSync } from '../platform/system/index.ts';
 import { asking } from './arguments.ts';
 import { STORE_FLAGS } from './store-flags.ts';
 

@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../node/index.ts';
+import type { ClusterStatus } from '../cluster/node/index.ts';
 import { styled } from './style.ts';
 
 type ShardStatus = ClusterStatus['tables'][number]['shards'][number];

@@ -1,5 +1,5 @@
-import type { GroupId, ShardId } from '../controller/index.ts';
-import type { ClusterStatus } from '../node/index.ts';
+import type { ClusterStatus } from '../cluster/node/index.ts';
+import type { GroupId, ShardId } from '../state/controller/index.ts';
 import { command, fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { SHARD_HEAD, shardCells } from './shard-cells.ts';

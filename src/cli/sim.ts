@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createWriteStream, type WriteStream } from 'node:fs';
-import { nodeHost } from '../platform/index.ts';
+import { nodeHost } from '../platform/system/index.ts';
 import {
   FAULTS,
   MISHAP_KINDS,

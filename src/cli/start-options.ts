@@ -1,7 +1,7 @@
-import { withGroupBytes } from '../controller/index.ts';
-import type { EntryName } from '../group/index.ts';
-import { CONSOLE_PATH } from '../http/index.ts';
-import type { ServerOptions } from '../server/index.ts';
+import type { EntryName } from '../cluster/group/index.ts';
+import { CONSOLE_PATH } from '../server/http/index.ts';
+import type { ServerOptions } from '../server/startup/index.ts';
+import { withGroupBytes } from '../state/controller/index.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
 import type { NodeLog } from './node-log.ts';
 import { bucketsOf, type StoreFlags, storeOf } from './store-flags.ts';

@@ -1,11 +1,11 @@
-import { isLoopback } from '../http/index.ts';
-import { availableResources, prepareRuntime, tuneRuntime } from '../platform/index.ts';
+import { availableResources, prepareRuntime, tuneRuntime } from '../platform/system/index.ts';
+import { isLoopback } from '../server/http/index.ts';
 import {
   furtherProcessesIn,
   readProcessDirectories,
   StartError,
   startServer,
-} from '../server/index.ts';
+} from '../server/startup/index.ts';
 import { tablesOfParent } from './dev/child.ts';
 import { fail } from './fail.ts';
 import { type NodeLog, openLog } from './node-log.ts';

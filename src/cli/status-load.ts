@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../node/index.ts';
+import type { ClusterStatus } from '../cluster/node/index.ts';
 import { table } from './table.ts';
 
 // The sections of `flotilla status` about load. The first released build reports nothing for them.

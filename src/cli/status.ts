@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../node/index.ts';
+import type { ClusterStatus } from '../cluster/node/index.ts';
 import { backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { hostColumn } from './host-column.ts';

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { StoreOptions } from '../object-store/index.ts';
+import type { StoreOptions } from '../platform/object-store/index.ts';
 
 export interface StoreFlags {
   readonly backupStore?: string;

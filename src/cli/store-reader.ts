@@ -1,6 +1,6 @@
-import type { MasterKeys } from '../auth/index.ts';
-import { openStore } from '../object-store/index.ts';
-import type { BackupStore } from '../ports/index.ts';
+import type { BackupStore } from '../base/ports/index.ts';
+import { openStore } from '../platform/object-store/index.ts';
+import type { MasterKeys } from '../server/auth/index.ts';
 import { readMasterKeys } from './credentials.ts';
 import { fail } from './fail.ts';
 import { type StoreFlags, storeOf } from './store-flags.ts';

@@ -1,8 +1,8 @@
 import { appendFileSync, existsSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
+import { setTimeout } from '../platform/timers/index.ts';
 import type { Trigger, TriggerOptions } from '../public-types.ts';
-import { setTimeout } from '../timers/index.ts';
 import {
   compileFilters,
   HandlerPool,
@@ -12,7 +12,7 @@ import {
   startTrigger,
   TIMEOUT_MS,
   urlHandler,
-} from '../triggers/index.ts';
+} from '../tools/triggers/index.ts';
 import { credentialsOf } from './credentials.ts';
 import { fail } from './fail.ts';
 import { readJsonText, readText } from './user-files.ts';

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
-import { TLS_MODES, type TlsMode } from '../platform/index.ts';
-import type { TlsOptions } from '../server/index.ts';
+import { TLS_MODES, type TlsMode } from '../platform/system/index.ts';
+import type { TlsOptions } from '../server/startup/index.ts';
 import { fail } from './fail.ts';
 
 export interface TlsFlags {

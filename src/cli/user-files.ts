@@ -1,4 +1,4 @@
-import { checkJson, readUserFile } from '../platform/index.ts';
+import { checkJson, readUserFile } from '../platform/system/index.ts';
 import { fail } from './fail.ts';
 
 /** Reads a file that the user has named. If that fails, the process exits with one line. */

@@ -1,5 +1,5 @@
-import type { MasterKeys } from '../auth/index.ts';
-import type { Verification } from '../backup/index.ts';
+import { MissingKeyError, StoreError } from '../base/ports/index.ts';
+import type { Verification } from '../cluster/backup/index.ts';
 import {
   CATALOGUE,
   Catalogue,
@@ -9,10 +9,10 @@ import {
   isId,
   verifyArchive,
   verifyBackup,
-} from '../backup/index.ts';
-import { EncryptedStore } from '../object-store/index.ts';
-import { nodeClock, nodeRandom } from '../platform/index.ts';
-import { MissingKeyError, StoreError } from '../ports/index.ts';
+} from '../cluster/backup/index.ts';
+import { EncryptedStore } from '../platform/object-store/index.ts';
+import { nodeClock, nodeRandom } from '../platform/system/index.ts';
+import type { MasterKeys } from '../server/auth/index.ts';
 import { counted } from './backup.ts';
 import { fail } from './fail.ts';
 import { sizeText } from './progress.ts';

@@ -1,4 +1,4 @@
-import { InvariantError } from '../invariant/index.ts';
+import { InvariantError } from '../base/invariant/index.ts';
 
 /**
  * Makes the error of a broken invariant, with the values that broke it. It must be thrown: the replica must stop before it sends or

@@ -1,4 +1,4 @@
-import type { Connection, ConnectionHandler } from '../ports/index.ts';
+import type { Connection, ConnectionHandler } from '../base/ports/index.ts';
 import type { SimProcess } from './process.ts';
 import type { VirtualTime } from './virtual-time.ts';
 

@@ -1,7 +1,7 @@
-import { type Api, type Arrival, type Front, requestPipeline } from '../admission/index.ts';
-import type { Budgets } from '../budgets/index.ts';
-import type { ApiRequest, ApiResponse } from '../dynamodb/index.ts';
-import type { Clock } from '../ports/index.ts';
+import { type Api, type Arrival, type Front, requestPipeline } from '../api/admission/index.ts';
+import type { ApiRequest, ApiResponse } from '../api/dynamodb/index.ts';
+import type { Budgets } from '../base/budgets/index.ts';
+import type { Clock } from '../base/ports/index.ts';
 
 /** A request on a connection of its own. */
 interface SimRequest extends Arrival {

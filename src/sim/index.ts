@@ -13,8 +13,8 @@
  * the faults, and check/ has the checks during and after a run, which can also be used separately.
  */
 
-export { type DiskOperation, MemoryDisk, type MemoryDiskOptions } from '../engine/index.ts';
-export type { Clock, Disk, DiskFile, Network, Random } from '../ports/index.ts';
+export type { Clock, Disk, DiskFile, Network, Random } from '../base/ports/index.ts';
+export { type DiskOperation, MemoryDisk, type MemoryDiskOptions } from '../storage/engine/index.ts';
 export { SimStore, type StoreMood } from './backups/sim-store.ts';
 export {
   type CheckResult,

@@ -1,4 +1,4 @@
-import type { Connection, ConnectionHandler, Listener, Network } from '../ports/index.ts';
+import type { Connection, ConnectionHandler, Listener, Network } from '../base/ports/index.ts';
 import { Endpoint, type Wire } from './endpoint.ts';
 import type { SimProcess } from './process.ts';
 import { SimRandom } from './random.ts';

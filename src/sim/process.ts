@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../ports/index.ts';
+import type { Clock, Timer } from '../base/ports/index.ts';
 
 /** The kind of an event. After a pause, timers run first, and then the sockets are read (libuv). */
 export type EventKind = 'timer' | 'io' | 'turn';

@@ -1,5 +1,5 @@
-import { hash32, utf8 } from '../bytes/index.ts';
-import type { Random } from '../ports/index.ts';
+import { hash32, utf8 } from '../base/bytes/index.ts';
+import type { Random } from '../base/ports/index.ts';
 
 /**
  * A stream of random bits from a seed: sfc32 (Chris Doty-Humphrey, PractRand). Each node and subsystem of a world has a stream of

@@ -1,12 +1,12 @@
-import type { Api } from '../admission/index.ts';
-import { BackupRefusal } from '../backup/index.ts';
-import { budgetsOf } from '../budgets/index.ts';
-import { BatchReads, handle } from '../dynamodb/index.ts';
-import { EngineDamagedError } from '../engine/index.ts';
-import { type FeatureLevel, NEWEST_LEVEL } from '../levels/index.ts';
-import { StartError } from '../node/index.ts';
-import { type Clock, DiskError, StoreError } from '../ports/index.ts';
-import { openService, type Service } from '../service/index.ts';
+import type { Api } from '../api/admission/index.ts';
+import { BatchReads, handle } from '../api/dynamodb/index.ts';
+import { budgetsOf } from '../base/budgets/index.ts';
+import { type FeatureLevel, NEWEST_LEVEL } from '../base/levels/index.ts';
+import { type Clock, DiskError, StoreError } from '../base/ports/index.ts';
+import { BackupRefusal } from '../cluster/backup/index.ts';
+import { StartError } from '../cluster/node/index.ts';
+import { openService, type Service } from '../cluster/service/index.ts';
+import { EngineDamagedError } from '../storage/engine/index.ts';
 import { admitted } from './front.ts';
 
 /** The parts of a service that the simulator uses. */

@@ -1,4 +1,4 @@
-import { crc32c } from '../bytes/index.ts';
+import { crc32c } from '../base/bytes/index.ts';
 
 /** A hash of all events in their order. Two runs are the same if their hashes are equal. */
 export class Trace {

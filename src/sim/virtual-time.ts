@@ -1,4 +1,4 @@
-import type { Timer } from '../ports/index.ts';
+import type { Timer } from '../base/ports/index.ts';
 import { EventQueue } from './event-queue.ts';
 import {
   type EventKind,

@@ -1,12 +1,12 @@
+import type { FeatureLevel } from '../base/levels/index.ts';
+import { type Buggify, NEVER } from '../base/ports/index.ts';
+import type { NodeLimits, PeerAddress } from '../cluster/node/index.ts';
 import {
   type ClusterMap,
   nodeOfProcess,
   THRESHOLDS,
   type Thresholds,
-} from '../controller/index.ts';
-import type { FeatureLevel } from '../levels/index.ts';
-import type { NodeLimits, PeerAddress } from '../node/index.ts';
-import { type Buggify, NEVER } from '../ports/index.ts';
+} from '../state/controller/index.ts';
 import type { SimStore } from './backups/sim-store.ts';
 import { type Backup, type Exit, Machine, type MachineOptions } from './machine.ts';
 import { SimNetwork } from './network.ts';

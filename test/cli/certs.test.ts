@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { addCertsCommand } from '../../src/cli/certs/command.ts';
 import { createCertificates } from '../../src/cli/certs/create.ts';
-import { clustersOf } from '../../src/platform/index.ts';
+import { clustersOf } from '../../src/platform/system/index.ts';
 import { makeCertificates } from '../support/certificates.ts';
 
 test('[Z4] a renewal keeps authority, cluster and hosts, and keys are private', async () => {

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command, Option } from 'commander';
 import { expect, test } from 'vitest';
 import { program } from '../../src/cli/program.ts';
-import { DEFAULT_LIMITS, type HttpLimits } from '../../src/http/index.ts';
+import { DEFAULT_LIMITS, type HttpLimits } from '../../src/server/http/index.ts';
 
 const DOCUMENT = 'docs/configuration.md';
 /** Every command that asks a cluster has it: the page says so once. */

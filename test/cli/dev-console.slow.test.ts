@@ -4,8 +4,8 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { DevCommand, DevState } from '../../src/http/index.ts';
 import type { startCluster } from '../../src/index.ts';
+import type { DevCommand, DevState } from '../../src/server/http/index.ts';
 import { FlotillaProcess, freePorts, until } from '../process/processes.ts';
 
 const WAIT_MS = 60_000;

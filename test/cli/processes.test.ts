@@ -7,9 +7,9 @@ import { Distributor } from '../../src/cli/processes/distributor.ts';
 import type { ToProcess } from '../../src/cli/processes/messages.ts';
 import { namesakeText, planProcesses, settingsOfProcess } from '../../src/cli/processes/plan.ts';
 import type { NodeSettings } from '../../src/cli/start-options.ts';
-import type { AcceptShared } from '../../src/http/index.ts';
-import { SharedConnections } from '../../src/http/shared-port.ts';
-import type { ProcessDirectory } from '../../src/server/index.ts';
+import type { AcceptShared } from '../../src/server/http/index.ts';
+import { SharedConnections } from '../../src/server/http/shared-port.ts';
+import type { ProcessDirectory } from '../../src/server/startup/index.ts';
 
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;

@@ -1,7 +1,7 @@
 import { type Case, cases, contains, equals, invalid, type Row, refuses } from './case.ts';
 import { ARN, MADE, NAME } from './own-table.ts';
 
-/** The answers that do not depend on a backup store. test/cluster/backups.test.ts has backups and restores that succeed. */
+/** The answers that do not depend on a backup store. test/worlds/backups.test.ts has backups and restores that succeed. */
 
 const CONSTRAINT = invalid(/failed to satisfy constraint/);
 const NO_TABLE = refuses('TableNotFoundException', 'Table not found: missing');

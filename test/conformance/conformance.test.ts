@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
-import { OPERATIONS as STATES } from '../../src/dynamodb/index.ts';
-import { TestApi } from '../dynamodb/helpers.ts';
+import { OPERATIONS as STATES } from '../../src/api/dynamodb/index.ts';
+import { TestApi } from '../api/dynamodb/helpers.ts';
 import { CASES, OPERATIONS } from './index.ts';
 import { failuresOf, type Send, setUp, type Target } from './runner.ts';
 

@@ -3,7 +3,7 @@ import { MADE, made, NAME } from './own-table.ts';
 
 /**
  * The operations of DynamoDB Streams. A case cannot use the ARN or the iterator of an earlier response, so most of these are refusals.
- * test/cluster/streams.test.ts reads records. All are sent as plain HTTP; `npm run test:clients` has the SDK's client for streams.
+ * test/worlds/streams.test.ts reads records. All are sent as plain HTTP; `npm run test:clients` has the SDK's client for streams.
  */
 
 export const STREAM_OPERATIONS = [

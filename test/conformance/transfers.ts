@@ -1,7 +1,7 @@
 import { type Case, cases, equals, invalid, type Json, type Row, refuses } from './case.ts';
 import { ARN, MADE } from './own-table.ts';
 
-/** The answers that do not depend on a backup store. test/cluster/transfers.test.ts has exports and imports that succeed. */
+/** The answers that do not depend on a backup store. test/worlds/transfers.test.ts has exports and imports that succeed. */
 
 const CONSTRAINT = invalid(/failed to satisfy constraint/);
 const NOT_BUILT = invalid(/is not supported yet/);

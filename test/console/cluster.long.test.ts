@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Credentials, signedHeaders } from '../../src/auth/index.ts';
-import type { DevState } from '../../src/http/index.ts';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { type Credentials, signedHeaders } from '../../src/platform/sigv4/index.ts';
+import type { DevState } from '../../src/server/http/index.ts';
 import {
   type ClusterNode,
   call,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { signedHeaders, signerOf } from '../../console/src/api/sign.ts';
-import { signerOf as sdkSignerOf } from '../auth/aws-signer.ts';
+import { signerOf as sdkSignerOf } from '../server/auth/aws-signer.ts';
 
 const KEY = { accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'a/secret+key', sessionToken: 'token' };
 const SIGN_IN_MS = Date.UTC(2026, 0, 31, 23, 59);

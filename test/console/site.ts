@@ -1,6 +1,6 @@
 // A real node for the tests of the data screens.
 import { dirname, join } from 'node:path';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import {
   type ClusterNode,
   call,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { previewOf } from '../../console/src/data/values/preview.ts';
 import { itemText, parseItem } from '../../console/src/data/values/text.ts';
 import { changedNames, fromWire, toWire } from '../../console/src/data/values/wire.ts';
-import { item as anyItem, runs } from '../item/arbitraries.ts';
+import { item as anyItem, runs } from '../state/item/arbitraries.ts';
 
 test.each(['plain', 'typed'] as const)('an item comes back unchanged from %s JSON', (notation) => {
   const property = fc.property(anyItem, (item) => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkServerIdentity } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { clustersOf } from '../../src/platform/index.ts';
+import { clustersOf } from '../../src/platform/system/index.ts';
 import { blockWith } from '../support/manual.ts';
 import { runFlotillaLines } from './manual.ts';
 

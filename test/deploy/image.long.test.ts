@@ -3,7 +3,7 @@ import { chmodSync, chownSync, mkdtempSync, readFileSync, rmSync, statSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { makeSmallFileSystem } from '../engine/small-file-system.ts';
+import { makeSmallFileSystem } from '../platform/lmdb/small-file-system.ts';
 import { type ClusterNode, call, ProcessCluster, until } from '../process/processes.ts';
 import { blockWith } from '../support/manual.ts';
 import { canContain, inContainer, initOf } from './container.ts';

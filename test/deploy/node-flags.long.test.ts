@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { isAnswered, post, RawClient } from '../http/helpers.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster } from '../process/processes.ts';
+import { isAnswered, post, RawClient } from '../server/http/helpers.ts';
 import { run } from './programs.ts';
 
 const variableIn = (file: string) =>

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { FEATURES, NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { FEATURES, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { withTable } from '../support/generated.ts';
 
 const DOCUMENT = 'docs/operating.md';

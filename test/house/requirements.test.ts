@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { ROUTES } from '../../src/http/routes.ts';
+import { ROUTES } from '../../src/server/http/routes.ts';
 
 const read = (path: string) => readFileSync(path, 'utf8');
 

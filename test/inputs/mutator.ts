@@ -1,4 +1,4 @@
-import { utf8 } from '../../src/bytes/index.ts';
+import { utf8 } from '../../src/base/bytes/index.ts';
 import type { SimRandom } from '../../src/sim/index.ts';
 import type { Body } from '../conformance/case.ts';
 

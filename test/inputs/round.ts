@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import * as fc from 'fast-check';
-import { utf8, utf8Text } from '../../src/bytes/index.ts';
+import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { SimRandom } from '../../src/sim/index.ts';
+import { randomStatement } from '../api/dynamodb/partiql-random.ts';
 import { type Body, type Call, OWN } from '../conformance/case.ts';
 import { CASES } from '../conformance/index.ts';
 import { ITEMS, TABLES, table } from '../conformance/tables.ts';
-import { randomStatement } from '../dynamodb/partiql-random.ts';
 import { Mutator, Parts } from './mutator.ts';
 import type { Server } from './servers.ts';
 

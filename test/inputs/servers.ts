@@ -1,5 +1,5 @@
-import { type ApiResponse, handle } from '../../src/dynamodb/index.ts';
-import type { Database } from '../../src/router/index.ts';
+import { type ApiResponse, handle } from '../../src/api/dynamodb/index.ts';
+import type { Database } from '../../src/cluster/router/index.ts';
 import { unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { MemoryDatabase } from '../support/memory-database.ts';
 import { formedWorld, routerOf } from '../support/world.ts';

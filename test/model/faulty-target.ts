@@ -1,6 +1,6 @@
-import { utf8, utf8Text } from '../../src/bytes/index.ts';
-import { type ApiRequest, type ApiResponse, handle } from '../../src/dynamodb/index.ts';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { type ApiRequest, type ApiResponse, handle } from '../../src/api/dynamodb/index.ts';
+import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import {
   areAtHome,
   areCaughtUp,

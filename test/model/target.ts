@@ -1,5 +1,5 @@
-import { utf8, utf8Text } from '../../src/bytes/index.ts';
-import { handle } from '../../src/dynamodb/index.ts';
+import { handle } from '../../src/api/dynamodb/index.ts';
+import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import type { World } from '../../src/sim/index.ts';
 import { formedWorld, routerOf } from '../support/world.ts';
 

@@ -2,7 +2,7 @@ import { Decimal } from 'decimal.js';
 
 /**
  * Attribute values as the API sends them, and what DynamoDB's documentation says about them. Nothing here is fast, and nothing is taken
- * from src/item: a mistake there must not be repeated here.
+ * from src/state/item: a mistake there must not be repeated here.
  */
 export type Value =
   | { readonly S: string }

@@ -5,28 +5,28 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
   {
     name: 'streams: a delete leaves no record',
     rule: 'Y1',
-    file: 'store/item-change.ts',
+    file: 'state/store/item-change.ts',
     from: 'if (shard.settings.stream) this.#journal(',
     to: 'if (shard.settings.stream && next) this.#journal(',
   },
   {
     name: 'streams: a shard ends after a page, although it has more records',
     rule: 'Y3',
-    file: 'dynamodb/operations/get-records.ts',
+    file: 'api/dynamodb/operations/get-records.ts',
     from: 'page.isClosed && reached >= page.last;',
     to: 'page.isClosed;',
   },
   {
     name: 'streams: a child does not name its parent',
     rule: 'Y3',
-    file: 'controller/streams.ts',
+    file: 'state/controller/streams.ts',
     from: 'parent: parent && refOf(parent)',
     to: 'parent: undefined',
   },
   {
     name: 'streams: a flush leaves out the newest records',
     rule: 'Y1',
-    file: 'store/journal/journal.ts',
+    file: 'state/store/journal/journal.ts',
     from: '    this.#positions += 1;\n    this.#changed.add(segment);\n',
     to: '    this.#positions += 1;\n',
   },
@@ -37,14 +37,14 @@ export const STREAM_LOSS_MUTANTS: readonly Mutant[] = [
   {
     name: 'streams: a parent keeps records that are older than what its child has lost',
     rule: 'Y5',
-    file: 'dynamodb/streams/descendants.ts',
+    file: 'api/dynamodb/streams/descendants.ts',
     from: 'return bounds.trimmed > 0;',
     to: 'return false;',
   },
   {
     name: 'streams: a reader that is overtaken goes on without an error',
     rule: 'Y5',
-    file: 'dynamodb/operations/get-records.ts',
+    file: 'api/dynamodb/operations/get-records.ts',
     from: `  if (after !== undefined && after < page.trimmed) throw trimmedError();
   // Even an empty page fixes the place, so that a reader which is overtaken afterwards is told (Y5).
   const reached = page.records.at(-1)?.position ?? after ?? page.trimmed;`,
@@ -53,7 +53,7 @@ export const STREAM_LOSS_MUTANTS: readonly Mutant[] = [
   {
     name: 'streams: a replica that is behind returns an empty page',
     rule: 'Y6',
-    file: 'router/segment-request.ts',
+    file: 'cluster/router/segment-request.ts',
     from: 'if (this.#read.consistent && !this.#hasLeft) return',
     to: 'if (!this.#hasLeft) return',
   },

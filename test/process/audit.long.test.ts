@@ -2,9 +2,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
-import { requestOf, sent, signerOf } from '../auth/aws-signer.ts';
-import { keyOf, usesOf } from '../dynamodb/access-requests.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { keyOf, usesOf } from '../api/dynamodb/access-requests.ts';
+import { requestOf, sent, signerOf } from '../server/auth/aws-signer.ts';
 import { allow, arn, policy } from '../support/policies.ts';
 import { type ClusterNode, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 

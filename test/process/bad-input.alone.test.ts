@@ -1,9 +1,15 @@
 import http from 'node:http';
 import net from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ERRORS, OPERATIONS } from '../../src/dynamodb/index.ts';
-import { answersIn, post } from '../http/helpers.ts';
-import { drawFrom, mutatedRequest, pieces, plainRequest, render } from '../http/mutations.ts';
+import { ERRORS, OPERATIONS } from '../../src/api/dynamodb/index.ts';
+import { answersIn, post } from '../server/http/helpers.ts';
+import {
+  drawFrom,
+  mutatedRequest,
+  pieces,
+  plainRequest,
+  render,
+} from '../server/http/mutations.ts';
 import { type BadRequest, badRequest } from './bad-requests.ts';
 import { type ClusterNode, call, ProcessCluster } from './processes.ts';
 

@@ -1,5 +1,5 @@
 /** Bodies of real requests with something wrong in them: shapes, values, names, expressions, JSON and bytes. */
-import { type Draw, pick } from '../http/mutations.ts';
+import { type Draw, pick } from '../server/http/mutations.ts';
 
 export type Json =
   | null

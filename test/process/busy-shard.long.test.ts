@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 
 const CLIENTS = 16;

@@ -3,24 +3,24 @@
  * `flotilla start`, after that word; the faults come as messages ({@link Fault}) and, for what happens at the start, in FLOTILLA_FAULT.
  */
 import { parseArgs } from 'node:util';
-import type { Engine } from '../../src/engine/index.ts';
-import type { Disk, DiskFile } from '../../src/ports/index.ts';
+import type { Disk, DiskFile } from '../../src/base/ports/index.ts';
+import type { Engine } from '../../src/storage/engine/index.ts';
 
 // What runs is what was built, as in the other tests on real processes. Nothing is awaited out here: this file is loaded by `require`.
 const built = new URL('../../dist/', import.meta.url);
-const server = import(new URL('server/index.js', built).href) as Promise<
-  typeof import('../../src/server/index.ts')
+const server = import(new URL('server/startup/index.js', built).href) as Promise<
+  typeof import('../../src/server/startup/index.ts')
 >;
-const ports = import(new URL('ports/index.js', built).href) as Promise<
-  typeof import('../../src/ports/index.ts')
->;
-
-const store = import(new URL('store/index.js', built).href) as Promise<
-  typeof import('../../src/store/index.ts')
+const ports = import(new URL('base/ports/index.js', built).href) as Promise<
+  typeof import('../../src/base/ports/index.ts')
 >;
 
-const repair = import(new URL('node/repair/broken-replicas.js', built).href) as Promise<
-  typeof import('../../src/node/repair/broken-replicas.ts')
+const store = import(new URL('state/store/index.js', built).href) as Promise<
+  typeof import('../../src/state/store/index.ts')
+>;
+
+const repair = import(new URL('cluster/node/repair/broken-replicas.js', built).href) as Promise<
+  typeof import('../../src/cluster/node/repair/broken-replicas.ts')
 >;
 
 export type Fault =

@@ -1,8 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import type { ClusterStatus } from '../../src/node/index.ts';
-import { makeSmallFileSystem } from '../engine/small-file-system.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { makeSmallFileSystem } from '../platform/lmdb/small-file-system.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
 const fileSystem = makeSmallFileSystem('nodes', 900);

@@ -3,8 +3,8 @@ import { cp, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
-import { requestOf, sent, signerOf } from '../auth/aws-signer.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import { requestOf, sent, signerOf } from '../server/auth/aws-signer.ts';
 import { type ClusterNode, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 
 const ITEM = { TableName: 'counts', Key: { pk: { S: 'a' } } };

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 import { Writers } from './writers.ts';
 

@@ -1,6 +1,6 @@
 import { cp, rm } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { isWhole } from '../support/status.ts';
 import {
   type ClusterNode,

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { checkAccess, masterKeyFileOf } from '../fixtures/access.ts';
 import { Era } from '../fixtures/era.ts';
 import { ENDS, itemsOf, type Kept, levelOf, shardsOf, unpack } from '../fixtures/kept.ts';

@@ -1,9 +1,9 @@
 import http from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { type Ask, type Image, RebuiltTable, StreamFollower } from '../../src/sim/index.ts';
-import { makeSmallFileSystem } from '../engine/small-file-system.ts';
+import { makeSmallFileSystem } from '../platform/lmdb/small-file-system.ts';
 import { type Body, streamOn, tableWithKey } from '../support/streams.ts';
 import { type ClusterNode, call, FlotillaProcess, ProcessCluster, until } from './processes.ts';
 

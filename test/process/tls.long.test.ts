@@ -1,6 +1,6 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { isAnswered, post, RawClient } from '../http/helpers.ts';
+import { isAnswered, post, RawClient } from '../server/http/helpers.ts';
 import { makeCertificates } from '../support/certificates.ts';
 import { type ClusterNode, ProcessCluster, until } from './processes.ts';
 

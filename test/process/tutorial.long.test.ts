@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, startCluster } from '../../src/index.ts';
 import { blockWith } from '../support/manual.ts';
-import { Shell } from '../transfer/support.ts';
+import { Shell } from '../tools/transfer/support.ts';
 import { call, freePorts, PROGRAM } from './processes.ts';
 
 /** The pages for developers of applications, as pasted. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { releasedTree } from '../support/released.ts';
 import { type ClusterNode, PROGRAM, ProcessCluster, until } from './processes.ts';
 import { replace, SdkClients, statusOf, TABLE } from './rolling.ts';

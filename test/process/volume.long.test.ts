@@ -2,7 +2,7 @@ import { chmodSync, chownSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { canContain, inContainer, mountedBuild } from '../deploy/container.ts';
-import { makeSmallFileSystem, type SmallFileSystem } from '../engine/small-file-system.ts';
+import { makeSmallFileSystem, type SmallFileSystem } from '../platform/lmdb/small-file-system.ts';
 import { type ClusterNode, call, ProcessCluster, until } from './processes.ts';
 
 const NOBODY = 65_534;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { checkAccess, grantAccess, masterKeyFileOf } from '../fixtures/access.ts';
 import { itemsOf, levelOf } from '../fixtures/kept.ts';
 import { checkLedger, createLedger, makeTransfers } from '../fixtures/ledger.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nodeHost } from '../../src/platform/index.ts';
+import { nodeHost } from '../../src/platform/system/index.ts';
 import { runWorld } from '../../src/sim/index.ts';
 
 it.runIf(process.env['TESTS'] === 'all').each([

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { utf8Text } from '../../src/bytes/index.ts';
-import { nodeHost } from '../../src/platform/index.ts';
+import { utf8Text } from '../../src/base/bytes/index.ts';
+import { nodeHost } from '../../src/platform/system/index.ts';
 import { runWorld } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { drawLarge } from '../../src/sim/run/drawn.ts';

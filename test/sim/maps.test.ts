@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { ClusterMap, GroupRecord } from '../../src/controller/index.ts';
 import { Maps } from '../../src/sim/check/maps.ts';
+import type { ClusterMap, GroupRecord } from '../../src/state/controller/index.ts';
 import { mapOf } from '../support/nodes.ts';
 import { createTable, formedWorld } from '../support/world.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { nodeHost } from '../../src/platform/index.ts';
-import type { Connection, ConnectionHandler } from '../../src/ports/index.ts';
+import type { Connection, ConnectionHandler } from '../../src/base/ports/index.ts';
+import { nodeHost } from '../../src/platform/system/index.ts';
 import { SimNetwork, type SimProcess, VirtualTime } from '../../src/sim/index.ts';
 
 class Log implements ConnectionHandler {

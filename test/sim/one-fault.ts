@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeHost } from '../../src/platform/index.ts';
+import { nodeHost } from '../../src/platform/system/index.ts';
 import { type FaultKind, runWorld } from '../../src/sim/index.ts';
 
 /** The conditions under which a fault can happen, such as a node that can be spared, snapshots, or reads of the log. */

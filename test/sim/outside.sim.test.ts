@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nodeHost } from '../../src/platform/index.ts';
+import { nodeHost } from '../../src/platform/system/index.ts';
 import { MISHAP_KINDS, runOutsideWorld } from '../../src/sim/index.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Ownership } from '../../src/sim/check/ownership.ts';
-import type { DataMachine, Shard } from '../../src/store/index.ts';
+import type { DataMachine, Shard } from '../../src/state/store/index.ts';
 
 type Part = Pick<Shard, 'id' | 'epoch' | 'state'> & Partial<Pick<Shard, 'hashStart' | 'hashEnd'>>;
 

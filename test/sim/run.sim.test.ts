@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nodeHost } from '../../src/platform/index.ts';
+import { nodeHost } from '../../src/platform/system/index.ts';
 import { runWorld } from '../../src/sim/index.ts';
 
 const host = nodeHost();

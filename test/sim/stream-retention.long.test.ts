@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { nodeMetrics } from '../../src/http/index.ts';
-import { exposition } from '../../src/http/metrics/metric.ts';
+import { nodeMetrics } from '../../src/server/http/index.ts';
+import { exposition } from '../../src/server/http/metrics/metric.ts';
 import { differences } from '../../src/sim/check/contents.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
 import { journalBytesOn, StreamApi } from '../support/streams.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { BackupAdministration, type Backups, Catalogue } from '../../src/backup/index.ts';
-import { checkBackups } from '../../src/doctor/backup-checks.ts';
-import type { ApiRequest } from '../../src/dynamodb/index.ts';
+import type { ApiRequest } from '../../src/api/dynamodb/index.ts';
+import { BackupAdministration, type Backups, Catalogue } from '../../src/cluster/backup/index.ts';
+import { checkBackups } from '../../src/server/doctor/backup-checks.ts';
 import { type Image, SimStore, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { mapOf } from './nodes.ts';
 import { tableWithKey } from './streams.ts';

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
-import { findShard, type ShardRecord, type Table } from '../../src/controller/index.ts';
-import { hashToHex } from '../../src/item/index.ts';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
-import type { Router } from '../../src/router/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import type { Router } from '../../src/cluster/router/index.ts';
 import { areCaughtUp, differences, miscounted } from '../../src/sim/check/contents.ts';
 import type { World, WorldOptions } from '../../src/sim/index.ts';
-import { RETRY_TOKEN_BYTES } from '../../src/store/index.ts';
+import { findShard, type ShardRecord, type Table } from '../../src/state/controller/index.ts';
+import { hashToHex } from '../../src/state/item/index.ts';
+import { RETRY_TOKEN_BYTES } from '../../src/state/store/index.ts';
 import { ask, mapOf } from './nodes.ts';
 import { createTable, formedWorld, keyOf, put, putOf, routerOf, specOf } from './world.ts';
 

@@ -1,4 +1,23 @@
-import { compareBytes, toHex } from '../../src/bytes/index.ts';
+import { compareBytes, toHex } from '../../src/base/bytes/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import type {
+  AlterTableOutcome,
+  ClientAttempt,
+  CreateTableOutcome,
+  Database,
+  DeleteTableOutcome,
+  Failure,
+  Found,
+  ItemAction,
+  ItemAddress,
+  Page,
+  ReadTogetherOutcome,
+  Streams,
+  TableStatistics,
+  TagTableOutcome,
+  TransactionIdentity,
+  TransactionOutcome,
+} from '../../src/cluster/router/index.ts';
 import {
   changesIndexes,
   type GlobalIndexSpec,
@@ -13,7 +32,7 @@ import {
   type TableSettings,
   type TableSpec,
   type Tag,
-} from '../../src/controller/index.ts';
+} from '../../src/state/controller/index.ts';
 import {
   type Action,
   decodeStoredItem,
@@ -41,26 +60,7 @@ import {
   tableEnd,
   type WriteOperation,
   type WriteOutcome,
-} from '../../src/item/index.ts';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
-import type {
-  AlterTableOutcome,
-  ClientAttempt,
-  CreateTableOutcome,
-  Database,
-  DeleteTableOutcome,
-  Failure,
-  Found,
-  ItemAction,
-  ItemAddress,
-  Page,
-  ReadTogetherOutcome,
-  Streams,
-  TableStatistics,
-  TagTableOutcome,
-  TransactionIdentity,
-  TransactionOutcome,
-} from '../../src/router/index.ts';
+} from '../../src/state/item/index.ts';
 
 type Mutable = { -readonly [Name in keyof TableSettings]: TableSettings[Name] };
 
@@ -85,7 +85,7 @@ export class MemoryDatabase implements Database {
    * attempt gets the outcome that is there.
    */
   readonly firsts = new Map<string, WriteOutcome>();
-  /** Streams need the journals of groups. test/cluster/streams.test.ts tests them on a cluster. */
+  /** Streams need the journals of groups. test/worlds/streams.test.ts tests them on a cluster. */
   readonly streams: Streams = {
     now: () => 0,
     known: () => [],

@@ -1,14 +1,14 @@
 import { expect } from 'vitest';
+import { ClusterClient, ControllerClient } from '../../src/cluster/router/index.ts';
+import { Administration } from '../../src/cluster/service/index.ts';
+import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
+import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
 import {
   type ControllerCommand,
   type ControllerOutcome,
   holdersOf,
   nextSteps,
-} from '../../src/controller/index.ts';
-import { ClusterClient, ControllerClient } from '../../src/router/index.ts';
-import { Administration } from '../../src/service/index.ts';
-import { areCaughtUp, differences } from '../../src/sim/check/contents.ts';
-import { SimRandom, type World, type WorldOptions } from '../../src/sim/index.ts';
+} from '../../src/state/controller/index.ts';
 import { SMALL } from './scenario.ts';
 import type { Workload } from './workload.ts';
 import { makeWorld } from './world.ts';

@@ -1,4 +1,4 @@
-import type { Caller } from '../../src/policy/index.ts';
+import type { Caller } from '../../src/api/policy/index.ts';
 
 export const arn = (table: string) => `arn:aws:dynamodb:local:000000000000:table/${table}`;
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Api } from '../../src/admission/index.ts';
-import type { Node } from '../../src/node/index.ts';
-import type { Buggify, Clock, Random } from '../../src/ports/index.ts';
-import type { Router } from '../../src/router/index.ts';
+import type { Api } from '../../src/api/admission/index.ts';
+import type { Buggify, Clock, Random } from '../../src/base/ports/index.ts';
+import type { Node } from '../../src/cluster/node/index.ts';
+import type { Router } from '../../src/cluster/router/index.ts';
 import { PRESENT, type Software } from '../../src/sim/index.ts';
 import { RELEASED, type ReleasedLevel, releasedTree } from './released.ts';
 

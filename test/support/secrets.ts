@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Credentials } from '../../src/auth/index.ts';
-import { NEWEST_LEVEL } from '../../src/levels/index.ts';
+import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
+import type { Credentials } from '../../src/platform/sigv4/index.ts';
 import { PROGRAM, until } from '../process/processes.ts';
 
 async function flotilla(...args: readonly string[]): Promise<string> {

@@ -4,7 +4,7 @@ import {
   SnapshotReader,
   type SnapshotSource,
   snapshotBytes,
-} from '../../src/engine/index.ts';
+} from '../../src/storage/engine/index.ts';
 
 /** All bytes of a snapshot of the present state. `onStep` is called between its steps. */
 export function snapshotOf(state: ReplicaState, onStep: () => void = () => {}): Uint8Array {

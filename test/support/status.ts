@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../../src/node/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 
 /** Whether every group has three voters that count, so that any node may fail. */
 export function isWhole({ groups }: ClusterStatus): boolean {

@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
-import { utf8, utf8Text } from '../../src/bytes/index.ts';
-import { isShardAtRest, type Table } from '../../src/controller/index.ts';
-import { type ApiRequest, handle } from '../../src/dynamodb/index.ts';
+import { type ApiRequest, handle } from '../../src/api/dynamodb/index.ts';
+import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import {
   type Ask,
   type Image,
@@ -10,6 +9,7 @@ import {
   type StreamShard,
   type World,
 } from '../../src/sim/index.ts';
+import { isShardAtRest, type Table } from '../../src/state/controller/index.ts';
 import { mapOf } from './nodes.ts';
 import { nodeOf, routerOf } from './world.ts';
 

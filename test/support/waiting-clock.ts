@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/ports/index.ts';
+import type { Clock } from '../../src/base/ports/index.ts';
 
 /** A clock on which time passes only while something waits, or by `pass`. Milliseconds. */
 export function waitingClock(startMs: number): {

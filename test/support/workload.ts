@@ -1,4 +1,3 @@
-import type { Table } from '../../src/controller/index.ts';
 import {
   checkLinearizable,
   type Operation,
@@ -7,6 +6,7 @@ import {
   SimRandom,
   type World,
 } from '../../src/sim/index.ts';
+import type { Table } from '../../src/state/controller/index.ts';
 import { add, get, put } from './world.ts';
 
 /**

@@ -1,5 +1,9 @@
-import { utf8Text } from '../../src/bytes/index.ts';
-import type { Table, TableSpec } from '../../src/controller/index.ts';
+import { utf8Text } from '../../src/base/bytes/index.ts';
+import type { ClusterStatus, Node } from '../../src/cluster/node/index.ts';
+import type { Failure, Router } from '../../src/cluster/router/index.ts';
+import { nodeHost } from '../../src/platform/system/index.ts';
+import { World, type WorldOptions } from '../../src/sim/index.ts';
+import type { Table, TableSpec } from '../../src/state/controller/index.ts';
 import {
   type AttributeValue,
   encodeKeyValue,
@@ -12,11 +16,7 @@ import {
   tableEnd,
   type WriteOperation,
   type WriteOutcome,
-} from '../../src/item/index.ts';
-import type { ClusterStatus, Node } from '../../src/node/index.ts';
-import { nodeHost } from '../../src/platform/index.ts';
-import type { Failure, Router } from '../../src/router/index.ts';
-import { World, type WorldOptions } from '../../src/sim/index.ts';
+} from '../../src/state/item/index.ts';
 
 /** Waits for the end of this turn of Node's event loop, when every microtask has run. */
 export const drain = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { type Credentials, signedHeaders } from '../../../src/auth/index.ts';
-import type { ClusterStatus } from '../../../src/node/index.ts';
+import type { ClusterStatus } from '../../../src/cluster/node/index.ts';
+import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/index.ts';
 import { AMZ_USER_AGENT, USER_AGENT } from '../../load/sdk-request.ts';
 import { type Reply, Wire } from './wire.ts';
 

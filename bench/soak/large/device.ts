@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { directFile } from '../../../src/engine/lmdb/direct-file.ts';
+import { directFile } from '../../../src/platform/lmdb/direct-file.ts';
 
 const SECTOR_BYTES = 512;
 export const PAGE_BYTES = 8192;

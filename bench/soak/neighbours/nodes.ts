@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../../../src/node/index.ts';
+import type { ClusterStatus } from '../../../src/cluster/node/index.ts';
 import { until } from '../../systems/system.ts';
 import type { SoakCluster, SoakNode } from '../cluster.ts';
 import { anonymousMib } from '../vitals.ts';

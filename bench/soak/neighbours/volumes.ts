@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import {
   makeSmallFileSystem,
   type SmallFileSystem,
-} from '../../../test/engine/small-file-system.ts';
+} from '../../../test/platform/lmdb/small-file-system.ts';
 import { atEnd } from '../../processes.ts';
 import type { SoakNode } from '../cluster.ts';
 

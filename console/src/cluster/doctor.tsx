@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Finding } from '../../../src/doctor/portable.ts';
-import { type CompareSlice, checkIndex } from '../../../src/doctor/portable.ts';
-import type { ListedIndex } from '../../../src/service/index.ts';
+import type { ListedIndex } from '../../../src/cluster/service/index.ts';
+import type { Finding } from '../../../src/server/doctor/portable.ts';
+import { type CompareSlice, checkIndex } from '../../../src/server/doctor/portable.ts';
 import { admin } from '../api/index.ts';
 import { counted, formatCount } from '../format.ts';
 import { Badge, Button, Card, ErrorNotice, useAction } from '../ui/index.ts';

@@ -1,4 +1,4 @@
-import type { JobReport } from '../../../src/monitor/index.ts';
+import type { JobReport } from '../../../src/base/monitor/index.ts';
 import { counted, formatBytes, formatCount, formatTime } from '../format.ts';
 import { Card, EmptyState, Notice, Table } from '../ui/index.ts';
 import { PAGE_TABLES, type Snapshot, type Status } from './status.ts';

@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks';
-import type { ClusterStatus } from '../../../src/node/index.ts';
+import type { ClusterStatus } from '../../../src/cluster/node/index.ts';
 import { admin } from '../api/index.ts';
 import type { Loaded } from '../ui/index.ts';
 import { usePoll } from './poll.ts';

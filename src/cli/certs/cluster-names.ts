@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { certificatesIn, clustersOf, readTextFileSync } from '../../platform/index.ts';
+import { certificatesIn, clustersOf, readTextFileSync } from '../../platform/system/index.ts';
 
 // Nodes refuse a certificate that names another cluster, so the names that are in use must be kept.
 

@@ -6,7 +6,7 @@ import {
   clustersOf,
   makeDirectories,
   readTextFileSync,
-} from '../../platform/index.ts';
+} from '../../platform/system/index.ts';
 import { clustersIn, usualCluster } from './cluster-names.ts';
 import { hostsOf, issueAuthority, issueNode, type Pair } from './issue.ts';
 

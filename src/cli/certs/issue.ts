@@ -9,7 +9,7 @@ import {
 } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
-import { CLUSTER_URI } from '../../platform/index.ts';
+import { CLUSTER_URI } from '../../platform/system/index.ts';
 
 /** A certificate and its private key, in PEM form. */
 export interface Pair {

@@ -1,4 +1,4 @@
-import { TABLES_PENDING } from '../../tables/index.ts';
+import { TABLES_PENDING } from '../../tools/tables/index.ts';
 
 /** The variable with which `flotilla dev` starts a node before the tables are there, and the message that says when they are. */
 export const AWAITS_TABLES = 'FLOTILLA_DEV_AWAITS_TABLES';

@@ -4,7 +4,7 @@ import type {
   DevNodeState,
   DevState,
   NodeAction,
-} from '../../http/index.ts';
+} from '../../server/http/index.ts';
 import type { DevNodes } from './nodes.ts';
 import { SampleLoad } from './sample-load.ts';
 

@@ -1,7 +1,6 @@
-import { connect, reasonOf, type Send } from '../../client/index.ts';
-import { startLocalCluster } from '../../library/index.ts';
-import { layOut } from '../../local-layout.ts';
-import { createTables, declareTables, localClient } from '../../tables/index.ts';
+import { layOut, startLocalCluster } from '../../server/library/index.ts';
+import { connect, reasonOf, type Send } from '../../tools/client/index.ts';
+import { createTables, declareTables, localClient } from '../../tools/tables/index.ts';
 import { fail } from '../fail.ts';
 import { styled } from '../style.ts';
 import { type ConsoleOptions, serveConsole } from './console-server.ts';

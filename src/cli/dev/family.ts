@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { DevNodeState, NodeAction } from '../../http/index.ts';
-import { LOCAL_ARCHIVE_MS, type LocalNode, localStoreIn } from '../../local-layout.ts';
+import type { DevNodeState, NodeAction } from '../../server/http/index.ts';
+import { LOCAL_ARCHIVE_MS, type LocalNode, localStoreIn } from '../../server/library/index.ts';
 import { withoutSettings } from '../settings.ts';
 import { styled } from '../style.ts';
 import { AWAITS_TABLES } from './child.ts';

@@ -1,8 +1,8 @@
 import http from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { pause } from '../../client/index.ts';
-import { operationOf } from '../../dynamodb/index.ts';
-import { errorReply, type HttpReply, type HttpRequest } from '../../http/index.ts';
+import { operationOf } from '../../api/dynamodb/index.ts';
+import { errorReply, type HttpReply, type HttpRequest } from '../../server/http/index.ts';
+import { pause } from '../../tools/client/index.ts';
 import type { DevNodes } from './nodes.ts';
 
 const HEADERS = [

@@ -1,5 +1,5 @@
-import type { DevNodeState, NodeAction } from '../../http/index.ts';
 import type { Cluster, ClusterNode } from '../../public-types.ts';
+import type { DevNodeState, NodeAction } from '../../server/http/index.ts';
 
 /** The nodes of `flotilla dev`, as the buttons of the console see them. */
 export interface DevNodes {

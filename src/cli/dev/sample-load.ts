@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import type { LoadState } from '../../server/http/index.ts';
 import {
   ApiClient,
   connect,
@@ -6,8 +7,7 @@ import {
   pause,
   reasonOf,
   type Transport,
-} from '../../client/index.ts';
-import type { LoadState } from '../../http/index.ts';
+} from '../../tools/client/index.ts';
 
 const TABLE = 'flotilla-sample-load';
 /** Together they write about 50 items a second. */

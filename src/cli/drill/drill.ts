@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { DrilledTable, StoreAccess, TableSnapshot } from '../../backup/index.ts';
+import { utf8Text } from '../../base/bytes/index.ts';
+import { MissingKeyError, StoreError } from '../../base/ports/index.ts';
+import type { DrilledTable, StoreAccess, TableSnapshot } from '../../cluster/backup/index.ts';
 import {
   ALL_HASHES,
   BackupRefusal,
@@ -10,12 +12,10 @@ import {
   planDrill,
   recordedFault,
   timeText,
-} from '../../backup/index.ts';
-import { utf8Text } from '../../bytes/index.ts';
-import { EncryptedStore, OverlayStore } from '../../object-store/index.ts';
-import { prepareRuntime } from '../../platform/index.ts';
-import { MissingKeyError, StoreError } from '../../ports/index.ts';
-import { StartError, storeInMemory } from '../../server/index.ts';
+} from '../../cluster/backup/index.ts';
+import { EncryptedStore, OverlayStore } from '../../platform/object-store/index.ts';
+import { prepareRuntime } from '../../platform/system/index.ts';
+import { StartError, storeInMemory } from '../../server/startup/index.ts';
 import { counted } from '../backup.ts';
 import { fail } from '../fail.ts';
 import { timeText as durationText } from '../progress.ts';

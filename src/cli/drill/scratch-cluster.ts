@@ -1,15 +1,15 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { newMasterKey } from '../../auth/index.ts';
-import { type Backups, restoredSpec, type TableSnapshot } from '../../backup/index.ts';
-import type { ApiClient } from '../../client/index.ts';
-import { recordWith } from '../../controller/index.ts';
-import { type LocalNode, layOut } from '../../local-layout.ts';
-import { nodeRandom } from '../../platform/index.ts';
-import type { BackupStore } from '../../ports/index.ts';
-import { type Server, startServer } from '../../server/index.ts';
-import { localClient } from '../../tables/index.ts';
+import type { BackupStore } from '../../base/ports/index.ts';
+import { type Backups, restoredSpec, type TableSnapshot } from '../../cluster/backup/index.ts';
+import { nodeRandom } from '../../platform/system/index.ts';
+import { newMasterKey } from '../../server/auth/index.ts';
+import { type LocalNode, layOut } from '../../server/library/index.ts';
+import { type Server, startServer } from '../../server/startup/index.ts';
+import { recordWith } from '../../state/controller/index.ts';
+import type { ApiClient } from '../../tools/client/index.ts';
+import { localClient } from '../../tools/tables/index.ts';
 import { fail } from '../fail.ts';
 import { ItemsDigest } from './digest.ts';
 

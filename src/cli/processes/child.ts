@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import type { Metric } from '../../http/index.ts';
-import type { ServerState } from '../../server/index.ts';
+import type { Metric } from '../../server/http/index.ts';
+import type { ServerState } from '../../server/startup/index.ts';
 import type { NodeSettings } from '../start-options.ts';
 import type { FromProcess, ToProcess } from './messages.ts';
 

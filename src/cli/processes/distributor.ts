@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import { BACKLOG } from '../../http/index.ts';
-import { splitAddress } from '../../platform/index.ts';
+import { splitAddress } from '../../platform/system/index.ts';
+import { BACKLOG } from '../../server/http/index.ts';
 import type { Child } from './child.ts';
 import type { PortName } from './messages.ts';
 

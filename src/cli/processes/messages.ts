@@ -1,5 +1,5 @@
-import type { Metric, ProcessReport } from '../../http/index.ts';
-import type { ServerState } from '../../server/index.ts';
+import type { Metric, ProcessReport } from '../../server/http/index.ts';
+import type { ServerState } from '../../server/startup/index.ts';
 import type { NodeSettings } from '../start-options.ts';
 
 // The messages between the supervisor and its processes, which are always of the same build.

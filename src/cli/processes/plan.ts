@@ -1,8 +1,12 @@
-import { DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from '../../budgets/index.ts';
-import { hostOf, nodeOfProcess } from '../../controller/index.ts';
-import { levelFor, NEWEST_LEVEL, supports } from '../../levels/index.ts';
-import { type Resources, splitAddress } from '../../platform/index.ts';
-import { directoryOfProcess, type ProcessDirectory, StartError } from '../../server/index.ts';
+import { DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from '../../base/budgets/index.ts';
+import { levelFor, NEWEST_LEVEL, supports } from '../../base/levels/index.ts';
+import { type Resources, splitAddress } from '../../platform/system/index.ts';
+import {
+  directoryOfProcess,
+  type ProcessDirectory,
+  StartError,
+} from '../../server/startup/index.ts';
+import { hostOf, nodeOfProcess } from '../../state/controller/index.ts';
 import { NAME_LENGTH_MAX, PROCESSES_MAX } from '../arguments.ts';
 import type { NodeSettings } from '../start-options.ts';
 

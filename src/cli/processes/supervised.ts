@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import type { AcceptShared, ProcessReport, SharedPort } from '../../http/index.ts';
-import { prepareRuntime, tuneRuntime } from '../../platform/index.ts';
-import { type Server, StartError, startServer } from '../../server/index.ts';
+import { prepareRuntime, tuneRuntime } from '../../platform/system/index.ts';
+import type { AcceptShared, ProcessReport, SharedPort } from '../../server/http/index.ts';
+import { type Server, StartError, startServer } from '../../server/startup/index.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
 import type { NodeSettings } from '../start-options.ts';
 import { type FromProcess, HEARTBEAT_MS, type PortName, type ToProcess } from './messages.ts';

@@ -1,5 +1,4 @@
-import { nodeOfProcess } from '../../controller/index.ts';
-import type { ProcessReport } from '../../http/index.ts';
+import type { ProcessReport } from '../../server/http/index.ts';
 import {
   cannotListen,
   checkAddresses,
@@ -9,7 +8,8 @@ import {
   readProcessDirectories,
   StartError,
   waitingConnectionsMax,
-} from '../../server/index.ts';
+} from '../../server/startup/index.ts';
+import { nodeOfProcess } from '../../state/controller/index.ts';
 import { fail } from '../fail.ts';
 import type { NodeLog } from '../node-log.ts';
 import { handleSignals } from '../signals.ts';

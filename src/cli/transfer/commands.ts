@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { ColumnType } from '../../formats/index.ts';
+import type { ColumnType } from '../../tools/formats/index.ts';
 import { asking, duration, endpoint, lazily, wholeNumber } from '../arguments.ts';
 import type { KeyFlag } from './import.ts';
 

@@ -1,4 +1,4 @@
-import { Export, type ExportOptions } from '../../transfer/index.ts';
+import { Export, type ExportOptions } from '../../tools/transfer/index.ts';
 import { fail } from '../fail.ts';
 import { sizeText } from '../progress.ts';
 import { type ClusterFlags, counted, Session } from './session.ts';

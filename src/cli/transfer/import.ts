@@ -1,8 +1,8 @@
 import { appendFileSync, closeSync, openSync, statSync } from 'node:fs';
-import { reasonOf } from '../../client/index.ts';
-import { FormatError } from '../../formats/index.ts';
-import { declareTables } from '../../tables/index.ts';
-import { Import, type ImportOptions, type Problem } from '../../transfer/index.ts';
+import { reasonOf } from '../../tools/client/index.ts';
+import { FormatError } from '../../tools/formats/index.ts';
+import { declareTables } from '../../tools/tables/index.ts';
+import { Import, type ImportOptions, type Problem } from '../../tools/transfer/index.ts';
 import { sizeText, timeText } from '../progress.ts';
 import { type ClusterFlags, counted, Session } from './session.ts';
 

@@ -1,5 +1,5 @@
-import { type Endpoint, reasonOf } from '../../client/index.ts';
-import { Migration, type TableStatus } from '../../transfer/index.ts';
+import { type Endpoint, reasonOf } from '../../tools/client/index.ts';
+import { Migration, type TableStatus } from '../../tools/transfer/index.ts';
 import { credentialsIn, credentialsOf } from '../credentials.ts';
 import { sizeText, timeText } from '../progress.ts';
 import { readText } from '../user-files.ts';

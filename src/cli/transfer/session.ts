@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
-import { type ApiClient, type Endpoint, reasonOf } from '../../client/index.ts';
-import { patientClient } from '../../transfer/index.ts';
+import { type ApiClient, type Endpoint, reasonOf } from '../../tools/client/index.ts';
+import { patientClient } from '../../tools/transfer/index.ts';
 import { credentialsOf } from '../credentials.ts';
 import { readText } from '../user-files.ts';
 

@@ -1,4 +1,8 @@
-import type { ArchiveIndex, Manifest, NamedHead, StoreAccess } from '../../backup/index.ts';
+import { tableArn } from '../../api/dynamodb/index.ts';
+import { utf8Text } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import { StoreError } from '../../base/ports/index.ts';
+import type { ArchiveIndex, Manifest, NamedHead, StoreAccess } from '../../cluster/backup/index.ts';
 import {
   ALL_HASHES,
   archiveFolder,
@@ -11,14 +15,10 @@ import {
   itemsFrom,
   latestStamp,
   readRun,
-} from '../../backup/index.ts';
-import { utf8Text } from '../../bytes/index.ts';
-import type { RestoreSource, Table } from '../../controller/index.ts';
-import { lookupOf } from '../../controller/index.ts';
-import { tableArn } from '../../dynamodb/index.ts';
-import { supports } from '../../levels/index.ts';
-import { StoreError } from '../../ports/index.ts';
-import { archiveOf, imagesFrom, savedImages } from '../../store/index.ts';
+} from '../../cluster/backup/index.ts';
+import type { RestoreSource, Table } from '../../state/controller/index.ts';
+import { lookupOf } from '../../state/controller/index.ts';
+import { archiveOf, imagesFrom, savedImages } from '../../state/store/index.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from '../run/client.ts';

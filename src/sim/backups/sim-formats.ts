@@ -1,7 +1,7 @@
-import type { FileRow, ItemFormats } from '../../backup/index.ts';
-import { concatBytes, utf8, utf8Text } from '../../bytes/index.ts';
-import { attributeMapText, parseAttributeMap } from '../../item/index.ts';
-import type { FileCodec } from '../../ports/index.ts';
+import { concatBytes, utf8, utf8Text } from '../../base/bytes/index.ts';
+import type { FileCodec } from '../../base/ports/index.ts';
+import type { FileRow, ItemFormats } from '../../cluster/backup/index.ts';
+import { attributeMapText, parseAttributeMap } from '../../state/item/index.ts';
 
 /** The real formats need Node.js and its threads. In the simulator, every file has lines of DynamoDB's JSON, and is not compressed. */
 export function simFormats(codec: FileCodec): ItemFormats {

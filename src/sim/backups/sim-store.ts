@@ -1,7 +1,7 @@
-import { type ItemFormats, MemoryStore } from '../../backup/index.ts';
-import { mix128, state128 } from '../../bytes/index.ts';
-import type { BackupStore, Clock, FileCodec } from '../../ports/index.ts';
-import { StoreError, wait } from '../../ports/index.ts';
+import { mix128, state128 } from '../../base/bytes/index.ts';
+import type { BackupStore, Clock, FileCodec } from '../../base/ports/index.ts';
+import { StoreError, wait } from '../../base/ports/index.ts';
+import { type ItemFormats, MemoryStore } from '../../cluster/backup/index.ts';
 import { SimRandom } from '../random.ts';
 import { simFormats } from './sim-formats.ts';
 

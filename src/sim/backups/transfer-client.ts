@@ -1,6 +1,6 @@
-import { utf8, utf8Text } from '../../bytes/index.ts';
-import { transfersOf } from '../../controller/index.ts';
-import { tableArn } from '../../dynamodb/index.ts';
+import { tableArn } from '../../api/dynamodb/index.ts';
+import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import { transfersOf } from '../../state/controller/index.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';

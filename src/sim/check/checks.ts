@@ -1,7 +1,7 @@
-import { CONTROLLER_GROUP, type GroupId } from '../../controller/index.ts';
-import type { Replica } from '../../group/index.ts';
-import type { Node } from '../../node/index.ts';
+import type { Replica } from '../../cluster/group/index.ts';
+import type { Node } from '../../cluster/node/index.ts';
 import type { Entry, Message, RaftView } from '../../raft/index.ts';
+import { CONTROLLER_GROUP, type GroupId } from '../../state/controller/index.ts';
 import type { Chronicle } from '../chronicle.ts';
 import type { Machine } from '../machine.ts';
 import type { SimProcess } from '../process.ts';

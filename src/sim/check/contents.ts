@@ -1,7 +1,7 @@
-import { crc32c, toHex } from '../../bytes/index.ts';
-import { isShardAtRest } from '../../controller/index.ts';
-import { EngineDamagedError } from '../../engine/index.ts';
-import { isSameContents, localIndexFaults, recount } from '../../store/index.ts';
+import { crc32c, toHex } from '../../base/bytes/index.ts';
+import { isShardAtRest } from '../../state/controller/index.ts';
+import { isSameContents, localIndexFaults, recount } from '../../state/store/index.ts';
+import { EngineDamagedError } from '../../storage/engine/index.ts';
 import type { World } from '../world.ts';
 
 /** The key of the group's configuration. It is written when a replica is flushed, so some replicas may not have it. */

@@ -1,6 +1,6 @@
-import type { GroupId } from '../../controller/index.ts';
-import type { Replica } from '../../group/index.ts';
+import type { Replica } from '../../cluster/group/index.ts';
 import type { Term } from '../../raft/index.ts';
+import type { GroupId } from '../../state/controller/index.ts';
 import type { World } from '../world.ts';
 import { InvariantError } from './raft-invariants.ts';
 

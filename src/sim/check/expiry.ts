@@ -1,6 +1,6 @@
-import { recordWith } from '../../controller/index.ts';
-import { supports } from '../../levels/index.ts';
-import { dueEntries, dueSeconds, expiryFaults, isRetired } from '../../store/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import { recordWith } from '../../state/controller/index.ts';
+import { dueEntries, dueSeconds, expiryFaults, isRetired } from '../../state/store/index.ts';
 import type { World } from '../world.ts';
 import { unlessDamaged } from './contents.ts';
 

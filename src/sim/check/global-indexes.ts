@@ -1,8 +1,8 @@
-import { toHex, utf8Text } from '../../bytes/index.ts';
-import { globalIndexesOf, type Table, type TableId } from '../../controller/index.ts';
-import { EngineDamagedError } from '../../engine/index.ts';
-import type { Node } from '../../node/index.ts';
-import { entriesFrom, itemsOf } from '../../store/index.ts';
+import { toHex, utf8Text } from '../../base/bytes/index.ts';
+import type { Node } from '../../cluster/node/index.ts';
+import { globalIndexesOf, type Table, type TableId } from '../../state/controller/index.ts';
+import { entriesFrom, itemsOf } from '../../state/store/index.ts';
+import { EngineDamagedError } from '../../storage/engine/index.ts';
 import { PRESENT } from '../software.ts';
 import type { World } from '../world.ts';
 

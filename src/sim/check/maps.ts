@@ -1,4 +1,5 @@
-import { crc32c, utf8 } from '../../bytes/index.ts';
+import { crc32c, utf8 } from '../../base/bytes/index.ts';
+import { FIRST_LEVEL } from '../../base/levels/index.ts';
 import {
   type ClusterMap,
   crowding,
@@ -6,8 +7,7 @@ import {
   groupsInUse,
   type ReplicaRecord,
   type ShardRecord,
-} from '../../controller/index.ts';
-import { FIRST_LEVEL } from '../../levels/index.ts';
+} from '../../state/controller/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
 const FIRST_HASH = '0000000000000000';

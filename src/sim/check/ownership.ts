@@ -1,4 +1,4 @@
-import type { DataMachine, Shard } from '../../store/index.ts';
+import type { DataMachine, Shard } from '../../state/store/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
 /** The phases of an epoch in their order. While a shard is in the state `receiving`, the epoch has not begun. */

@@ -1,3 +1,5 @@
+import type { Replica } from '../../cluster/group/index.ts';
+import type { Node } from '../../cluster/node/index.ts';
 import {
   eveningMoves,
   type GroupRecord,
@@ -6,9 +8,7 @@ import {
   nextSteps,
   type ShardId,
   type ShardWeight,
-} from '../../controller/index.ts';
-import type { Replica } from '../../group/index.ts';
-import type { Node } from '../../node/index.ts';
+} from '../../state/controller/index.ts';
 import type { World } from '../world.ts';
 import { InvariantError } from './raft-invariants.ts';
 

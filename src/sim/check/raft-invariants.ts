@@ -1,4 +1,4 @@
-import { hash32, utf8Text } from '../../bytes/index.ts';
+import { hash32, utf8Text } from '../../base/bytes/index.ts';
 import {
   type Config,
   type Entry,

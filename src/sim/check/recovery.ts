@@ -1,4 +1,6 @@
-import { toHex, utf8Text } from '../../bytes/index.ts';
+import { toHex, utf8Text } from '../../base/bytes/index.ts';
+import type { Hole, Node } from '../../cluster/node/index.ts';
+import { voteResult } from '../../raft/index.ts';
 import {
   type ClusterMap,
   type ControllerState,
@@ -7,10 +9,8 @@ import {
   rangeText,
   type ShardRecord,
   type TableId,
-} from '../../controller/index.ts';
-import type { Hole, Node } from '../../node/index.ts';
-import { voteResult } from '../../raft/index.ts';
-import { itemsOf, type Shard } from '../../store/index.ts';
+} from '../../state/controller/index.ts';
+import { itemsOf, type Shard } from '../../state/store/index.ts';
 import type { World } from '../world.ts';
 
 type DataReplica = NonNullable<ReturnType<Node['replicas']['data']>>;

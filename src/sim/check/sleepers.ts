@@ -1,4 +1,4 @@
-import type { Replica } from '../../group/index.ts';
+import type { Replica } from '../../cluster/group/index.ts';
 import type { World } from '../world.ts';
 import { InvariantError } from './raft-invariants.ts';
 

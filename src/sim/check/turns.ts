@@ -1,4 +1,4 @@
-import type { Work } from '../../engine/index.ts';
+import type { Work } from '../../storage/engine/index.ts';
 import type { Machine } from '../machine.ts';
 import type { SimProcess } from '../process.ts';
 import { PRESENT } from '../software.ts';

@@ -1,6 +1,6 @@
-import { utf8 } from '../../bytes/index.ts';
-import type { GlobalIndexSpec, Table, TableId } from '../../controller/index.ts';
-import { makeItemKey, type WriteOperation } from '../../item/index.ts';
+import { utf8 } from '../../base/bytes/index.ts';
+import type { GlobalIndexSpec, Table, TableId } from '../../state/controller/index.ts';
+import { makeItemKey, type WriteOperation } from '../../state/item/index.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';

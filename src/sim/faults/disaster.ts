@@ -1,5 +1,9 @@
-import { CONTROLLER_GROUP, type ControllerOutcome, holdersOf } from '../../controller/index.ts';
-import type { Hole } from '../../node/index.ts';
+import type { Hole } from '../../cluster/node/index.ts';
+import {
+  CONTROLLER_GROUP,
+  type ControllerOutcome,
+  holdersOf,
+} from '../../state/controller/index.ts';
 import { RecoveryCheck } from '../check/recovery.ts';
 import type { Chronicle } from '../chronicle.ts';
 import type { SimRandom } from '../random.ts';

@@ -1,5 +1,5 @@
-import { SECTOR_BYTES, type Transfer } from '../../engine/index.ts';
-import { FIRST_LEVEL } from '../../levels/index.ts';
+import { FIRST_LEVEL } from '../../base/levels/index.ts';
+import { SECTOR_BYTES, type Transfer } from '../../storage/engine/index.ts';
 import type { Backup, Machine } from '../machine.ts';
 import { canDoWithout } from './operator.ts';
 import { isUp } from './process-faults.ts';

@@ -1,5 +1,5 @@
-import { type GroupId, holdersOf, type NodeName } from '../../controller/index.ts';
-import { supports } from '../../levels/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import { type GroupId, holdersOf, type NodeName } from '../../state/controller/index.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
 import { both, type Fault, type Scene } from './scene.ts';
 

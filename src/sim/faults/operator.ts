@@ -1,3 +1,7 @@
+import type { Node } from '../../cluster/node/index.ts';
+import { ClusterClient, ControllerClient } from '../../cluster/router/index.ts';
+import { Administration } from '../../cluster/service/index.ts';
+import { majority } from '../../raft/index.ts';
 import {
   type ControllerCommand,
   type ControllerOutcome,
@@ -9,11 +13,7 @@ import {
   type OperatorRequest,
   REPLICAS,
   type ShardId,
-} from '../../controller/index.ts';
-import type { Node } from '../../node/index.ts';
-import { majority } from '../../raft/index.ts';
-import { ClusterClient, ControllerClient } from '../../router/index.ts';
-import { Administration } from '../../service/index.ts';
+} from '../../state/controller/index.ts';
 import type { Chronicle } from '../chronicle.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';

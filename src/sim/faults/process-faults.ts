@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '../../levels/index.ts';
+import { FIRST_LEVEL } from '../../base/levels/index.ts';
 import type { Machine } from '../machine.ts';
 import { both, type Fault, HOLD_MS, type Scene, someGroup } from './scene.ts';
 

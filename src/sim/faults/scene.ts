@@ -1,4 +1,4 @@
-import { CONTROLLER_GROUP } from '../../controller/index.ts';
+import { CONTROLLER_GROUP } from '../../state/controller/index.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';

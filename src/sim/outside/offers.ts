@@ -1,4 +1,10 @@
-import type { BackupListing, Manifest, NamedHead, StoreAccess } from '../../backup/index.ts';
+import { utf8Text } from '../../base/bytes/index.ts';
+import type {
+  BackupListing,
+  Manifest,
+  NamedHead,
+  StoreAccess,
+} from '../../cluster/backup/index.ts';
 import {
   ALL_HASHES,
   archiveFolder,
@@ -11,10 +17,9 @@ import {
   itemsFrom,
   verifyArchive,
   verifyBackup,
-} from '../../backup/index.ts';
-import { utf8Text } from '../../bytes/index.ts';
-import type { RestoreSource } from '../../controller/index.ts';
-import { lookupOf, storeIdOf } from '../../controller/index.ts';
+} from '../../cluster/backup/index.ts';
+import type { RestoreSource } from '../../state/controller/index.ts';
+import { lookupOf, storeIdOf } from '../../state/controller/index.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
 import type { Requests } from '../run/requests.ts';

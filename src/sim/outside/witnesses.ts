@@ -1,5 +1,5 @@
-import { lookupOf } from '../../controller/index.ts';
-import { CLOCK_SKEW_MS } from '../../ports/index.ts';
+import { CLOCK_SKEW_MS } from '../../base/ports/index.ts';
+import { lookupOf } from '../../state/controller/index.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
 import type { Requests } from '../run/requests.ts';

@@ -1,4 +1,4 @@
-import { BUGGIFY_SITES, type Buggify, type BuggifySite } from '../../ports/index.ts';
+import { BUGGIFY_SITES, type Buggify, type BuggifySite } from '../../base/ports/index.ts';
 import type { SimRandom } from '../random.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { REPLICAS, THRESHOLDS } from '../../controller/index.ts';
-import type { BuggifySite } from '../../ports/index.ts';
+import type { BuggifySite } from '../../base/ports/index.ts';
+import { REPLICAS, THRESHOLDS } from '../../state/controller/index.ts';
 import type { StoreMood } from '../backups/sim-store.ts';
 import { FAULTS, type FaultKind } from '../faults/faults.ts';
 import { HOST_FAULTS } from '../faults/host-faults.ts';

@@ -1,4 +1,4 @@
-import type { GlobalIndexSpec } from '../../controller/index.ts';
+import type { GlobalIndexSpec } from '../../state/controller/index.ts';
 
 /** The table with the items of the clients. Its partition key is `pk`, a string. If it has a sort key, this is `sk`, a number. */
 export const TABLE = 'simulated';

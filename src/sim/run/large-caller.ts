@@ -1,4 +1,4 @@
-import { utf8Text } from '../../bytes/index.ts';
+import { utf8Text } from '../../base/bytes/index.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import type { Attributes } from './large-table.ts';

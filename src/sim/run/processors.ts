@@ -1,4 +1,4 @@
-import type { Work } from '../../engine/index.ts';
+import type { Work } from '../../storage/engine/index.ts';
 import type { SimProcess } from '../process.ts';
 import type { World } from '../world.ts';
 

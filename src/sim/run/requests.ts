@@ -1,6 +1,6 @@
-import { utf8, utf8Text } from '../../bytes/index.ts';
-import type { ApiRequest, ApiResponse } from '../../dynamodb/index.ts';
-import { FIRST_LEVEL, supports } from '../../levels/index.ts';
+import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
+import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
 import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';

@@ -1,4 +1,4 @@
-import type { FeatureLevel } from '../../levels/index.ts';
+import type { FeatureLevel } from '../../base/levels/index.ts';
 import { areAtHome, areCaughtUp } from '../check/contents.ts';
 import { unsettledExpiry } from '../check/expiry.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';

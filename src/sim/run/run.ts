@@ -1,5 +1,5 @@
-import { THRESHOLDS } from '../../controller/index.ts';
-import { FIRST_LEVEL, supports } from '../../levels/index.ts';
+import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
+import { THRESHOLDS } from '../../state/controller/index.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { Checks } from '../check/checks.ts';
 import { differences, miscounted, misindexed } from '../check/contents.ts';

@@ -1,5 +1,5 @@
-import { decodeIterator, END_POSITION } from '../../dynamodb/index.ts';
-import { CLOCK_ERROR_MS } from '../../ports/index.ts';
+import { decodeIterator, END_POSITION } from '../../api/dynamodb/index.ts';
+import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
 
 /** An item or a key in the JSON of the API. */
 export type Image = Readonly<Record<string, unknown>>;

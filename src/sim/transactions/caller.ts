@@ -1,4 +1,4 @@
-import { utf8Text } from '../../bytes/index.ts';
+import { utf8Text } from '../../base/bytes/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
 import type { ListTransaction } from '../check/serializability.ts';
 import type { SimRandom } from '../random.ts';

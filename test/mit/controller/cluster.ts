@@ -1,13 +1,17 @@
+import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
+import {
+  type Cluster,
+  ClusterClient,
+  ControllerClient,
+} from '../../../src/cluster/router/index.ts';
+import { SimRandom } from '../../../src/sim/index.ts';
 import {
   type ClusterMap,
   type ControllerCommand,
   type ControllerReply,
   type ControllerRequest,
   controllerGroup,
-} from '../../../src/controller/index.ts';
-import { NEWEST_LEVEL } from '../../../src/levels/index.ts';
-import { type Cluster, ClusterClient, ControllerClient } from '../../../src/router/index.ts';
-import { SimRandom } from '../../../src/sim/index.ts';
+} from '../../../src/state/controller/index.ts';
 import { specOf } from '../../support/world.ts';
 import { Calls } from '../group/calls.ts';
 import { GroupCluster } from '../group/cluster.ts';

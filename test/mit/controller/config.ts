@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Configuration } from '../../../src/controller/index.ts';
+import type { Configuration } from '../../../src/state/controller/index.ts';
 
 export const SHARDS = 10;
 

@@ -1,13 +1,13 @@
+import type { Clock } from '../../../src/base/ports/index.ts';
+import type { Replica } from '../../../src/cluster/group/index.ts';
+import { ControllerService } from '../../../src/cluster/node/rpc/controller-service.ts';
 import {
   ControllerMachine,
   type ControllerReply,
   type ControllerRequest,
   encodeControllerCommand,
   type NodeRecord,
-} from '../../../src/controller/index.ts';
-import type { Replica } from '../../../src/group/index.ts';
-import { ControllerService } from '../../../src/node/rpc/controller-service.ts';
-import type { Clock } from '../../../src/ports/index.ts';
+} from '../../../src/state/controller/index.ts';
 import type { Service } from '../group/cluster.ts';
 
 /** The three that hold the controller's replicas. */

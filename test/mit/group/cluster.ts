@@ -1,7 +1,7 @@
-import { ByteWriter } from '../../../src/bytes/index.ts';
-import { MemoryEngine } from '../../../src/engine/index.ts';
-import type { Replica, StateMachine } from '../../../src/group/index.ts';
-import { nodeHost } from '../../../src/platform/index.ts';
+import { ByteWriter } from '../../../src/base/bytes/index.ts';
+import type { Replica, StateMachine } from '../../../src/cluster/group/index.ts';
+import { writeRaftMessage } from '../../../src/cluster/wire/raft-codec.ts';
+import { nodeHost } from '../../../src/platform/system/index.ts';
 import type { Message } from '../../../src/raft/index.ts';
 import {
   MemoryDisk,
@@ -10,7 +10,7 @@ import {
   SimRandom,
   VirtualTime,
 } from '../../../src/sim/index.ts';
-import { writeRaftMessage } from '../../../src/wire/raft-codec.ts';
+import { MemoryEngine } from '../../../src/storage/engine/index.ts';
 import { MitNetwork, type Traffic } from '../network.ts';
 import { Calls, LATENCY_MS, type Latency } from './calls.ts';
 import { GroupServer, type Piece } from './server.ts';

@@ -1,5 +1,5 @@
-import { BackgroundBudget } from '../../../src/budgets/index.ts';
-import { type MemoryEngine, openReplicaStates } from '../../../src/engine/index.ts';
+import { BackgroundBudget } from '../../../src/base/budgets/index.ts';
+import { type Disk, NEVER } from '../../../src/base/ports/index.ts';
 import {
   Priorities,
   Replica,
@@ -8,12 +8,12 @@ import {
   SnapshotWork,
   type StateMachine,
   TICK_MS,
-} from '../../../src/group/index.ts';
-import { openLog, type WriteAheadLog } from '../../../src/log/index.ts';
-import { Turn } from '../../../src/node/hosting/turn.ts';
-import { type Disk, NEVER } from '../../../src/ports/index.ts';
+} from '../../../src/cluster/group/index.ts';
+import { Turn } from '../../../src/cluster/node/hosting/turn.ts';
 import type { Config, Member, Message } from '../../../src/raft/index.ts';
 import { type SimProcess, SimRandom } from '../../../src/sim/index.ts';
+import { type MemoryEngine, openReplicaStates } from '../../../src/storage/engine/index.ts';
+import { openLog, type WriteAheadLog } from '../../../src/storage/log/index.ts';
 import type { CallResult } from './calls.ts';
 
 export const GROUP = 1;

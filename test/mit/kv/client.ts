@@ -1,13 +1,13 @@
-import { utf8Text } from '../../../src/bytes/index.ts';
-import type { Table } from '../../../src/controller/index.ts';
+import { utf8Text } from '../../../src/base/bytes/index.ts';
+import type { Router } from '../../../src/cluster/router/index.ts';
+import { type Operation, type RegisterInput, SimRandom } from '../../../src/sim/index.ts';
+import type { Table } from '../../../src/state/controller/index.ts';
 import {
   type AttributeValue,
   encodeStoredItem,
   type SetValue,
   type WriteOperation,
-} from '../../../src/item/index.ts';
-import type { Router } from '../../../src/router/index.ts';
-import { type Operation, type RegisterInput, SimRandom } from '../../../src/sim/index.ts';
+} from '../../../src/state/item/index.ts';
 import { keyOf } from '../../support/world.ts';
 
 const RETRY_PAUSE_MS = 20;

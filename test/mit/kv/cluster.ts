@@ -1,13 +1,13 @@
+import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
+import { type Cluster, ClusterClient, Router } from '../../../src/cluster/router/index.ts';
+import { type SimProcess, SimRandom } from '../../../src/sim/index.ts';
 import {
   type ClusterMap,
   type ControllerReply,
   newGroup,
   type Table,
-} from '../../../src/controller/index.ts';
-import { NEWEST_LEVEL } from '../../../src/levels/index.ts';
-import { type Cluster, ClusterClient, Router } from '../../../src/router/index.ts';
-import { type SimProcess, SimRandom } from '../../../src/sim/index.ts';
-import type { GroupReply, GroupRequest } from '../../../src/store/index.ts';
+} from '../../../src/state/controller/index.ts';
+import type { GroupReply, GroupRequest } from '../../../src/state/store/index.ts';
 import { specOf } from '../../support/world.ts';
 import { Calls, type Latency } from '../group/calls.ts';
 import { GroupCluster } from '../group/cluster.ts';

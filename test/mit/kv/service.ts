@@ -1,7 +1,7 @@
-import { ByteReader, ByteWriter } from '../../../src/bytes/index.ts';
-import type { Replica } from '../../../src/group/index.ts';
-import { DataService } from '../../../src/node/data/data-service.ts';
-import type { Clock } from '../../../src/ports/index.ts';
+import { ByteReader, ByteWriter } from '../../../src/base/bytes/index.ts';
+import type { Clock } from '../../../src/base/ports/index.ts';
+import type { Replica } from '../../../src/cluster/group/index.ts';
+import { DataService } from '../../../src/cluster/node/data/data-service.ts';
 import {
   DataMachine,
   encodeCommand,
@@ -11,7 +11,7 @@ import {
   readGroupRequest,
   writeGroupReply,
   writeGroupRequest,
-} from '../../../src/store/index.ts';
+} from '../../../src/state/store/index.ts';
 import type { Service } from '../group/cluster.ts';
 
 /** The one shard, which has every key. */

@@ -1,12 +1,5 @@
-import { utf8Text } from '../../../src/bytes/index.ts';
-import {
-  type AttributeValue,
-  encodeStoredItem,
-  storageKey,
-  type WriteOperation,
-  type WriteOutcome,
-} from '../../../src/item/index.ts';
-import type { Router } from '../../../src/router/index.ts';
+import { utf8Text } from '../../../src/base/bytes/index.ts';
+import type { Router } from '../../../src/cluster/router/index.ts';
 import {
   type Operation,
   SimRandom,
@@ -14,7 +7,14 @@ import {
   type VersionedInput,
   type VersionedOutput,
 } from '../../../src/sim/index.ts';
-import { decodeResult, encodeCommand } from '../../../src/store/index.ts';
+import {
+  type AttributeValue,
+  encodeStoredItem,
+  storageKey,
+  type WriteOperation,
+  type WriteOutcome,
+} from '../../../src/state/item/index.ts';
+import { decodeResult, encodeCommand } from '../../../src/state/store/index.ts';
 import { keyOf } from '../../support/world.ts';
 import { GROUP } from '../group/server.ts';
 import { type KvCluster, TABLE } from './cluster.ts';

@@ -1,4 +1,4 @@
-import { nodeHost } from '../../../src/platform/index.ts';
+import { nodeHost } from '../../../src/platform/system/index.ts';
 import { type Config, majority } from '../../../src/raft/index.ts';
 import {
   MemoryDisk,

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '../../../src/bytes/index.ts';
+import { ByteReader, ByteWriter } from '../../../src/base/bytes/index.ts';
 import type { Applied } from './server.ts';
 
 const SNAPSHOT_EVERY = 10;

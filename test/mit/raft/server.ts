@@ -1,9 +1,9 @@
-import { ByteWriter } from '../../../src/bytes/index.ts';
-import { reconcile } from '../../../src/group/reconcile.ts';
-import { readRecovered } from '../../../src/group/recovered-log.ts';
-import { writeSteps } from '../../../src/group/write-steps.ts';
-import { openLog, type WriteAheadLog } from '../../../src/log/index.ts';
-import type { Disk } from '../../../src/ports/index.ts';
+import { ByteWriter } from '../../../src/base/bytes/index.ts';
+import type { Disk } from '../../../src/base/ports/index.ts';
+import { reconcile } from '../../../src/cluster/group/reconcile.ts';
+import { readRecovered } from '../../../src/cluster/group/recovered-log.ts';
+import { writeSteps } from '../../../src/cluster/group/write-steps.ts';
+import { writeRaftMessage } from '../../../src/cluster/wire/raft-codec.ts';
 import {
   type Config,
   type EntriesWanted,
@@ -14,7 +14,7 @@ import {
   type SnapshotMeta,
 } from '../../../src/raft/index.ts';
 import { type SimProcess, SimRandom } from '../../../src/sim/index.ts';
-import { writeRaftMessage } from '../../../src/wire/raft-codec.ts';
+import { openLog, type WriteAheadLog } from '../../../src/storage/log/index.ts';
 import type { Traffic } from '../network.ts';
 import { SnapshotStore, type StoredSnapshot } from './snapshot-store.ts';
 

@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter, crc32c } from '../../../src/bytes/index.ts';
-import type { Disk } from '../../../src/ports/index.ts';
+import { ByteReader, ByteWriter, crc32c } from '../../../src/base/bytes/index.ts';
+import type { Disk } from '../../../src/base/ports/index.ts';
 
 export interface StoredSnapshot {
   readonly index: number;

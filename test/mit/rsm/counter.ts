@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter, utf8, utf8Text } from '../../../src/bytes/index.ts';
-import type { Applied, StateMachine } from '../../../src/group/index.ts';
+import { ByteReader, ByteWriter, utf8, utf8Text } from '../../../src/base/bytes/index.ts';
+import type { Applied, StateMachine } from '../../../src/cluster/group/index.ts';
 import { GroupCluster, type Service } from '../group/cluster.ts';
 
 export type Request = 'inc' | 'null' | 'dec';

@@ -1,20 +1,20 @@
+import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
+import {
+  type Cluster,
+  ClusterClient,
+  ControllerClient,
+  Router,
+} from '../../../src/cluster/router/index.ts';
+import { nodeHost } from '../../../src/platform/system/index.ts';
+import { type SimProcess, SimRandom, World } from '../../../src/sim/index.ts';
 import {
   type ClusterMap,
   type ControllerCommand,
   type ControllerOutcome,
   EMPTY_MAP,
   type Table,
-} from '../../../src/controller/index.ts';
-import { compareHash, hashFromHex, hashToHex } from '../../../src/item/index.ts';
-import { NEWEST_LEVEL } from '../../../src/levels/index.ts';
-import { nodeHost } from '../../../src/platform/index.ts';
-import {
-  type Cluster,
-  ClusterClient,
-  ControllerClient,
-  Router,
-} from '../../../src/router/index.ts';
-import { type SimProcess, SimRandom, World } from '../../../src/sim/index.ts';
+} from '../../../src/state/controller/index.ts';
+import { compareHash, hashFromHex, hashToHex } from '../../../src/state/item/index.ts';
 import { keyOf, specOf } from '../../support/world.ts';
 import type { KvClients } from '../kv/client.ts';
 

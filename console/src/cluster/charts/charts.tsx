@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import type { ClusterHistory } from '../../../../src/node/index.ts';
+import type { ClusterHistory } from '../../../../src/cluster/node/index.ts';
 import { setQuery, useRoute } from '../../router.ts';
 import { Card, EmptyState, Notice, Segmented, SelectField } from '../../ui/index.ts';
 import { Awaited } from '../parts.tsx';

@@ -1,5 +1,5 @@
-import type { Sample } from '../../../../src/monitor/index.ts';
-import type { ClusterHistory } from '../../../../src/node/index.ts';
+import type { Sample } from '../../../../src/base/monitor/index.ts';
+import type { ClusterHistory } from '../../../../src/cluster/node/index.ts';
 import { admin } from '../../api/index.ts';
 
 const HOUR_MS = 3_600_000;

@@ -1,6 +1,6 @@
 // Turns the samples of nodes into the lines of charts.
-import type { RequestKind, Sample } from '../../../../src/monitor/index.ts';
-import type { ClusterHistory } from '../../../../src/node/index.ts';
+import type { RequestKind, Sample } from '../../../../src/base/monitor/index.ts';
+import type { ClusterHistory } from '../../../../src/cluster/node/index.ts';
 
 export interface Series {
   readonly label: string;

@@ -1,4 +1,4 @@
-import type { DevCommand, DevState, NodeAction } from '../../../../src/http/portable.ts';
+import type { DevCommand, DevState, NodeAction } from '../../../../src/server/http/portable.ts';
 import { admin } from '../../api/index.ts';
 import { Badge, Button, ErrorNotice, Icon, useAction } from '../../ui/index.ts';
 import { Outage } from '../health.tsx';

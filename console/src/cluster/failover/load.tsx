@@ -1,4 +1,4 @@
-import type { DevCommand, DevState, LoadState } from '../../../../src/http/portable.ts';
+import type { DevCommand, DevState, LoadState } from '../../../../src/server/http/portable.ts';
 import { counted, formatCount } from '../../format.ts';
 import { Button, Card, EmptyState, ErrorNotice, Facts, Notice, useAction } from '../../ui/index.ts';
 import { Chart } from '../charts/chart.tsx';

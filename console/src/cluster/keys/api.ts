@@ -1,4 +1,4 @@
-import { NAMED_POLICIES } from '../../../../src/cli/named-policies.ts';
+import { NAMED_POLICIES } from '../../../../src/api/policy/index.ts';
 import { admin } from '../../api/index.ts';
 
 const PATH = '/_flotilla/keys';

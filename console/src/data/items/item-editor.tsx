@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { MAX_ITEM_BYTES, sizeOfItem } from '../../../../src/item/index.ts';
+import { MAX_ITEM_BYTES, sizeOfItem } from '../../../../src/state/item/index.ts';
 import { dynamodb, hasCode, isTransient, newInvocationId } from '../../api/index.ts';
 import { formatBytes } from '../../format.ts';
 import { recall, remember } from '../../store.ts';

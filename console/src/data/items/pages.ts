@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo } from 'preact/hooks';
-import { sizeOfItem } from '../../../../src/item/index.ts';
+import { sizeOfItem } from '../../../../src/state/item/index.ts';
 import { dynamodb } from '../../api/index.ts';
 import { Store, useStore } from '../../store.ts';
 import type { Request } from '../code/snippets.ts';

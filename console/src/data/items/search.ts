@@ -1,5 +1,5 @@
 // A scan or a query as the user describes it, its form in the URL, and its request.
-import { parseAttributeValue } from '../../../../src/item/index.ts';
+import { parseAttributeValue } from '../../../../src/state/item/index.ts';
 import type { Request } from '../code/snippets.ts';
 import { isGlobalIndex, keysOf, type TableDescription } from '../tables/description.ts';
 import { parsePlainValue } from '../values/text.ts';

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
-import { attributeMapText } from '../../../../src/item/index.ts';
+import { attributeMapText } from '../../../../src/state/item/index.ts';
 import { counted } from '../../format.ts';
 import { href, setQuery, useRoute } from '../../router.ts';
 import { Button, Card, ConfirmDialog, Dialog, EmptyState, toast } from '../../ui/index.ts';

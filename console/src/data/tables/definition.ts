@@ -1,5 +1,5 @@
 // The forms for a table and an index, and the requests that they make.
-import type { KeyType } from '../../../../src/item/index.ts';
+import type { KeyType } from '../../../../src/state/item/index.ts';
 import { isOnDemand, type TableDescription } from './description.ts';
 
 /** A sort key without a name is left out. */

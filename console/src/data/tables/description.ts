@@ -1,6 +1,7 @@
 // The output of DescribeTable, as far as the console reads it.
-import { type KeyAttribute, keysOfTable } from '../../../../src/formats/portable.ts';
-import type { KeyType } from '../../../../src/item/index.ts';
+
+import type { KeyType } from '../../../../src/state/item/index.ts';
+import { type KeyAttribute, keysOfTable } from '../../../../src/tools/formats/portable.ts';
 
 export interface KeyElement {
   readonly AttributeName: string;

@@ -1,4 +1,4 @@
-import { attributesOf } from '../../../../src/formats/portable.ts';
+import { attributesOf } from '../../../../src/tools/formats/portable.ts';
 import { dynamodb } from '../../api/index.ts';
 import { describeTable, pause, writeAll } from '../calls.ts';
 import { createTableInput, NEW_INDEX, NEW_TABLE } from './definition.ts';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { type WriteOptions, writeItems } from '../../../../src/formats/portable.ts';
+import { type WriteOptions, writeItems } from '../../../../src/tools/formats/portable.ts';
 import { counted } from '../../format.ts';
 import { Button, ErrorNotice, Notice, SelectField } from '../../ui/index.ts';
 import { patiently } from '../calls.ts';

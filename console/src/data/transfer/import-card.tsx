@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { type ColumnType, FormatError } from '../../../../src/formats/portable.ts';
+import { type ColumnType, FormatError } from '../../../../src/tools/formats/portable.ts';
 import { counted, formatBytes, formatCount } from '../../format.ts';
 import { href } from '../../router.ts';
 import {

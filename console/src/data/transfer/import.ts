@@ -1,4 +1,6 @@
 // An import reads its file as a stream: once to check every row, and once to write. The formats are those of `flotilla import`.
+
+import { sizeOfItem } from '../../../../src/state/item/index.ts';
 import {
   type Bytes,
   type Column,
@@ -9,8 +11,7 @@ import {
   type ReadOptions,
   readItems,
   surveyColumns,
-} from '../../../../src/formats/portable.ts';
-import { sizeOfItem } from '../../../../src/item/index.ts';
+} from '../../../../src/tools/formats/portable.ts';
 import { type Item, toWire } from '../values/wire.ts';
 
 const PREVIEW_ITEMS = 20;

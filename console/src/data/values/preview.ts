@@ -1,4 +1,4 @@
-import { encodeBase64 } from '../../../../src/item/index.ts';
+import { encodeBase64 } from '../../../../src/state/item/index.ts';
 import type { AttributeValue } from './wire.ts';
 
 const LENGTH_MAX = 160;

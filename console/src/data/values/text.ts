@@ -1,5 +1,7 @@
 // An item as the text of the editor. Both notations keep every value. Plain JSON has three tags for what JSON lacks:
 // {"$binary": BASE64}, {"$set": [MEMBERS]}, and {"$map": {…}} around a map that would be taken for a tag.
+
+import { encodeBase64 } from '../../../../src/state/item/index.ts';
 import {
   ExactNumber,
   isMembers,
@@ -10,8 +12,7 @@ import {
   rowOf,
   SyntaxFault,
   typedValue,
-} from '../../../../src/formats/portable.ts';
-import { encodeBase64 } from '../../../../src/item/index.ts';
+} from '../../../../src/tools/formats/portable.ts';
 import type { AttributeValue, Item } from './wire.ts';
 
 export type Notation = 'plain' | 'typed';

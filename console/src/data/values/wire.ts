@@ -5,7 +5,7 @@ import {
   equalValues,
   type Item,
   parseAttributeMap,
-} from '../../../../src/item/index.ts';
+} from '../../../../src/state/item/index.ts';
 
 export type { AttributeValue, Item };
 

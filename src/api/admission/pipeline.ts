@@ -1,0 +1,32 @@
+import type { Budgets } from '../../base/budgets/index.ts';
+import { type ApiRequest, type ApiResponse, withKeyRates } from '../dynamodb/index.ts';
+import { Admission, type Classifier } from './admission.ts';
+import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts';
+
+/** Responds to a request of the DynamoDB API whose caller is known. */
+export type Api = (request: ApiRequest) => Promise<ApiResponse>;
+
+/** The stages that belong to a transport. The server's are the audit log, routes and authentication. The simulator has none. */
+export interface Front<Request> extends Classifier<Request> {
+  serve(api: Api): Handler<Request>;
+}
+
+export interface PipelineOptions<Request> {
+  readonly front: Front<Request>;
+  readonly api: Api;
+  readonly loop: EventLoop;
+  readonly counters: AdmissionCounters;
+  readonly budgets: Budgets;
+  /** See `AdmissionOptions`. */
+  readonly freeBytes?: () => number;
+}
+
+/** Composes the stages of a request, for the server and for the simulator. A request passes them from the last line to the first. */
+export function requestPipeline<Request extends Arrival>(
+  options: PipelineOptions<Request>,
+): Admission<Request> {
+  const { front, api, ...rest } = options;
+  const withinKeyRates = withKeyRates(api, rest.loop);
+  const authenticated = front.serve(withinKeyRates);
+  return new Admission(authenticated, { classifier: front, ...rest });
+}

@@ -1,0 +1,40 @@
+import type { Clock } from '../../base/ports/index.ts';
+
+/** The memory that a request takes in addition to its bytes, roughly. */
+export const REQUEST_OVERHEAD_BYTES = 4096;
+
+export interface EventLoop extends Pick<Clock, 'monotonic' | 'wall' | 'endOfTurn'> {
+  after(delayMs: number, callback: () => void): void;
+  /** The time for which the loop has had nothing to do since the start. */
+  idleMs(): number;
+}
+
+/** The part of a request that admission uses. */
+export interface Arrival {
+  readonly body: Uint8Array;
+  /** Keeps the body valid while the request waits (E8). */
+  keepBody(): void;
+  /** The same object for all requests of a connection. */
+  readonly source: object;
+  /** Set when the request begins. See `OnBackoff` of router/. */
+  onBackoff?: (() => void) | undefined;
+}
+
+export interface Response {
+  readonly status: number;
+  readonly body: Uint8Array;
+  readonly error?: string | undefined;
+}
+
+export interface Responder {
+  respond(response: Response): void;
+}
+
+export type Handler<Request> = (request: Request, responder: Responder) => void;
+
+export interface AdmissionCounters {
+  /** The connections that are open. */
+  readonly connections: number;
+  /** The requests that were refused before their operation was looked at. */
+  overloadRefusals: number;
+}

@@ -1,0 +1,203 @@
+import type { TableSpec } from '../../../state/controller/index.ts';
+import {
+  BUCKET_ARN,
+  type BucketAction,
+  type Caller,
+  type DynamoDbAction,
+  denialMessage,
+  EVERY,
+  type Facts,
+  KEPT,
+  mayAdminister,
+  type Rights,
+  rightsOf,
+  type Verdict,
+} from '../../policy/index.ts';
+import { tableArn } from '../arn.ts';
+import type { Call } from '../call.ts';
+import { isTableName } from '../decode/table-name.ts';
+import { ApiError } from '../errors.ts';
+
+/** The parts of a table on which rights depend. */
+export type Guarded = Pick<TableSpec, 'name' | 'tags' | 'policy'>;
+
+/**
+ * Throws AccessDeniedException unless the caller may do the action to the table, or to its index. `factsOf` is called only if a
+ * policy has conditions for the action.
+ */
+export function authorize(
+  call: Call,
+  action: DynamoDbAction,
+  table: Guarded,
+  factsOf?: () => Facts,
+  index?: string,
+): void {
+  const { caller } = call;
+  call.trail?.note(arnOf(table.name, index), action);
+  if (caller === undefined) return;
+  const rights = keptRights(call, caller, action, table, index);
+  const verdict = typeof rights === 'string' ? rights : decide(call, rights, table, factsOf?.());
+  if (verdict !== 'allowed') throw denial(call, caller, action, arnOf(table.name, index), verdict);
+}
+
+/** The same for an operation on a table itself, with the action that operations.ts declares. */
+export function authorizeTable(call: Call, table: Guarded, facts: Facts = {}): void {
+  const [action] = call.access.actions;
+  // Otherwise a policy that denies everything to everybody would stay for ever.
+  const overrides =
+    (action === 'GetResourcePolicy' || action === 'DeleteResourcePolicy') &&
+    mayAdminister(call.caller, 'flotilla:OverrideResourcePolicy', call.source) &&
+    isAllowed(call, action, { ...table, policy: undefined });
+  authorize(call, action, overrides ? { ...table, policy: undefined } : table, () => facts);
+}
+
+/** The same for an operation on the stream with this label. A right to the table is no right to its stream. */
+export function authorizeStream(call: Call, table: Guarded, label: string): void {
+  authorizeItems(call, table, `/stream/${label}`);
+}
+
+/**
+ * The same for an operation that shows all items of a table, or of the stream or backup whose ARN has this ending. The tags and policies of
+ * `denying` can refuse it, but allow nothing.
+ */
+export function authorizeItems(
+  call: Call,
+  table: Guarded,
+  ending = '',
+  denying: readonly Guarded[] = [],
+): void {
+  const { caller, budget, access } = call;
+  const [action] = access.actions;
+  const arn = arnOf(table.name, undefined) + ending;
+  call.trail?.note(arn, action);
+  if (caller === undefined) return;
+  const key = `${action} all${ending}`;
+  for (const guard of [table, ...denying]) {
+    const kept = KEPT.get(caller, guard, key);
+    const rights = kept ?? rightsOf(caller, `dynamodb:${action}`, arn, guard.policy, budget);
+    if (kept === undefined && rights !== 'too-costly') KEPT.set(caller, guard, key, rights);
+    const verdict = typeof rights === 'string' ? rights : decide(call, rights, guard, ALL_OF_ITEMS);
+    if (verdict === 'allowed' || (guard !== table && verdict.startsWith('not-allowed'))) continue;
+    throw denial(call, caller, action, arn, verdict);
+  }
+}
+
+/** A stream shows every attribute of every item, so that a condition which limits a caller to some must not hold. */
+const ALL_OF_ITEMS: Facts = { leadingKeys: EVERY, attributes: EVERY };
+
+/** Only a caller who might use a table of this name is told that there is none. */
+export function authorizeMissing(call: Call, name: string, index?: string): void {
+  const table = { name, tags: [] };
+  const { actions } = call.access;
+  if (actions.length === 1) authorize(call, actions[0], table, undefined, index);
+  else if (actions.some((action) => isAllowed(call, action, table, index)))
+    call.trail?.note(arnOf(name, index));
+  else authorize(call, actions[0], table, undefined, index);
+}
+
+/** Decides about an operation that is not one on tables. */
+export function authorizeAccount(call: Call): void {
+  const { caller, source, operation } = call;
+  call.trail?.note('*', operation);
+  if (caller === undefined) return;
+  const rights = rightsOf(caller, `dynamodb:${operation}`, '*');
+  const verdict = typeof rights === 'string' ? rights : rights({ source });
+  if (verdict !== 'allowed') throw denial(call, caller, operation, '*', verdict);
+}
+
+/** Decides about all objects of a bucket whose keys begin with the prefix. */
+export function authorizeBucket(
+  call: Call,
+  action: BucketAction,
+  bucket: string,
+  prefix: string,
+): void {
+  const { caller, source, budget, trail } = call;
+  if (caller === undefined) return;
+  const arn = `${BUCKET_ARN}${bucket}/${prefix}`;
+  const rights = rightsOf(caller, action, arn, undefined, budget);
+  const verdict = typeof rights === 'string' ? rights : rights({ source }, budget);
+  if (verdict === 'allowed') return;
+  if (trail) trail.denials++;
+  throw new ApiError('AccessDeniedException', denialMessage(caller, action, `${arn}*`, verdict));
+}
+
+/** Asks without refusing the request, and without the facts of any item. */
+export function isAllowed(
+  call: Call,
+  action: DynamoDbAction,
+  table: Guarded,
+  index?: string,
+): boolean {
+  if (call.caller === undefined) return true;
+  const rights = keptRights(call, call.caller, action, table, index);
+  return (typeof rights === 'string' ? rights : decide(call, rights, table)) === 'allowed';
+}
+
+/** Each partition key is decided by itself, so that one which is allowed never carries others with it (Z2). */
+function decide(
+  call: Call,
+  rights: Exclude<Rights, Verdict>,
+  table: Guarded,
+  given: Facts = {},
+): Verdict {
+  const { leadingKeys } = given;
+  const facts: Facts = {
+    source: call.source,
+    resourceTags: table.tags,
+    enclosingOperation: call.access.enclosing,
+    returnConsumedCapacity: call.returnConsumedCapacity,
+    ...given,
+  };
+  if (leadingKeys === undefined || leadingKeys === EVERY || leadingKeys.length <= 1)
+    return rights(facts, call.budget);
+  for (const key of leadingKeys) {
+    const verdict = rights({ ...facts, leadingKeys: [key] }, call.budget);
+    if (verdict !== 'allowed') return verdict;
+  }
+  return 'allowed';
+}
+
+function keptRights(
+  { budget }: Call,
+  caller: Caller,
+  action: DynamoDbAction,
+  table: Guarded,
+  index: string | undefined,
+): Rights {
+  const key = index === undefined ? action : `${action} ${shown(index)}`;
+  const kept = KEPT.get(caller, table, key);
+  if (kept !== undefined) return kept;
+  const rights = rightsOf(
+    caller,
+    `dynamodb:${action}`,
+    arnOf(table.name, index),
+    table.policy,
+    budget,
+  );
+  if (rights !== 'too-costly') KEPT.set(caller, table, key, rights);
+  return rights;
+}
+
+function arnOf(table: string, index: string | undefined): string {
+  return tableArn(index === undefined ? shown(table) : `${shown(table)}/index/${shown(index)}`);
+}
+
+/** A statement of PartiQL can have any text in the place of a name. */
+function shown(name: string): string {
+  return isTableName(name) ? name : '(invalid)';
+}
+
+function denial(
+  { trail }: Call,
+  caller: Caller,
+  action: string,
+  resource: string,
+  verdict: Exclude<Verdict, 'allowed'>,
+): ApiError {
+  if (trail) trail.denials++;
+  return new ApiError(
+    'AccessDeniedException',
+    denialMessage(caller, `dynamodb:${action}`, resource, verdict),
+  );
+}

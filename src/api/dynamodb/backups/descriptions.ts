@@ -1,0 +1,73 @@
+import type { BackupEntry, FoundBackup } from '../../../cluster/backup/index.ts';
+import type { TableSpec } from '../../../state/controller/index.ts';
+import { tableArn } from '../arn.ts';
+import { describeTable } from '../encode/table-description.ts';
+import { backupArn } from './calls.ts';
+
+export function describeBackupDetails(entry: BackupEntry, status: string = entry.status): object {
+  return {
+    BackupArn: backupArn(entry),
+    BackupName: entry.name,
+    BackupSizeBytes: entry.bytes,
+    BackupStatus: status,
+    BackupType: entry.type,
+    BackupCreationDateTime: entry.time / 1000,
+    BackupExpiryDateTime: entry.expiresAt && entry.expiresAt / 1000,
+  };
+}
+
+export function describeBackupSummary(entry: BackupEntry): object {
+  const { tableName, uuid } = entry;
+  return {
+    TableName: tableName,
+    TableId: uuid,
+    TableArn: tableArn(tableName),
+    ...describeBackupDetails(entry),
+  };
+}
+
+/** BackupDescription. Most of it is picked from the description of the table as it was. */
+export function describeFoundBackup(backup: FoundBackup, status?: string): object {
+  const { uuid, createdAt, spec } = backup.definition;
+  const table = describeTable(
+    { id: 0, spec, status: 'ACTIVE', createdAt, uuid, deletion: '', shards: [] },
+    undefined,
+  ) as Readonly<Record<string, unknown>>;
+  const picked = (from: object, ...names: readonly string[]) =>
+    Object.fromEntries(Object.entries(from).filter(([name]) => names.includes(name)));
+  const units = ({
+    readCapacity,
+    writeCapacity,
+  }: Pick<TableSpec, 'readCapacity' | 'writeCapacity'>) => ({
+    ReadCapacityUnits: readCapacity,
+    WriteCapacityUnits: writeCapacity,
+  });
+  const indexes = (member: string) =>
+    (table[member] as readonly object[] | undefined)?.map((index) =>
+      picked(index, 'IndexName', 'KeySchema', 'Projection', 'OnDemandThroughput'),
+    );
+  return {
+    BackupDetails: describeBackupDetails(backup, status),
+    SourceTableDetails: {
+      ...picked(table, 'TableName', 'TableId', 'TableArn', 'KeySchema', 'OnDemandThroughput'),
+      TableSizeBytes: backup.bytes,
+      ItemCount: backup.items,
+      TableCreationDateTime: createdAt / 1000,
+      ProvisionedThroughput: units(spec),
+      BillingMode: spec.billingMode,
+    },
+    SourceTableFeatureDetails: {
+      LocalSecondaryIndexes: indexes('LocalSecondaryIndexes'),
+      GlobalSecondaryIndexes: spec.globalIndexes?.map(({ throughput }, i) => ({
+        ...indexes('GlobalSecondaryIndexes')?.[i],
+        ProvisionedThroughput: units(throughput),
+      })),
+      StreamDescription: table['StreamSpecification'],
+      TimeToLiveDescription: spec.timeToLive && {
+        TimeToLiveStatus: 'ENABLED',
+        AttributeName: spec.timeToLive.attribute,
+      },
+      SSEDescription: table['SSEDescription'],
+    },
+  };
+}

@@ -1,0 +1,197 @@
+import type { TableSnapshot } from '../../../cluster/backup/index.ts';
+import { restoredSpec } from '../../../cluster/backup/index.ts';
+import type {
+  GlobalIndexSpec,
+  IndexProjection,
+  LocalIndexSpec,
+  TableSpec,
+} from '../../../state/controller/index.ts';
+import { recordWith } from '../../../state/controller/index.ts';
+import { EVERY } from '../../policy/index.ts';
+import { authorize } from '../access/authorize.ts';
+import type { Call } from '../call.ts';
+import { list, optional, required, structure } from '../decode/collections.ts';
+import type { Decoded } from '../decode/shape.ts';
+import { oneOf } from '../decode/shape.ts';
+import { otherName } from '../decode/table-name.ts';
+import { describeKey, describeTable } from '../encode/table-description.ts';
+import { notBuilt, validationError } from '../errors.ts';
+import { globalIndex, planIndexThroughput } from '../plan/global-indexes.ts';
+import { planProjection } from '../plan/index-projection.ts';
+import { localIndexes } from '../plan/local-indexes.ts';
+import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
+import { capacity, throughput } from '../plan/throughput.ts';
+import { backupsFor } from './calls.ts';
+
+/** The parameters with which both kinds of restore change the new table. */
+export const restoreParameters = {
+  TargetTableName: required(otherName()),
+  BillingModeOverride: optional(oneOf('PROVISIONED', 'PAY_PER_REQUEST')),
+  GlobalSecondaryIndexOverride: optional(list(globalIndex)),
+  LocalSecondaryIndexOverride: optional(localIndexes),
+  ProvisionedThroughputOverride: optional(throughput),
+  OnDemandThroughputOverride: settingsParameters.OnDemandThroughput,
+  SSESpecificationOverride: settingsParameters.SSESpecification,
+  VectorIndexOverride: optional(list(structure('VectorIndex', {})), 'later'),
+};
+
+const shape = structure('RestoreParameters', restoreParameters);
+type Overrides = Decoded<typeof shape>;
+
+/** As in DynamoDB, a restore needs the rights to read and write the new table. */
+const TARGET_ACTIONS = [
+  'Scan',
+  'Query',
+  'GetItem',
+  'PutItem',
+  'UpdateItem',
+  'DeleteItem',
+  'BatchWriteItem',
+] as const;
+const INVALID = 'One or more parameter values were invalid: ';
+
+/** Refuses what DynamoDB does and Flotilla cannot do yet. An empty list asks for nothing. */
+export function refuseLaterOverrides({ VectorIndexOverride }: Overrides): void {
+  if (VectorIndexOverride?.length) throw notBuilt('The parameter VectorIndexOverride');
+}
+
+/** Creates the new table, and answers when it is ACTIVE or after a few seconds. The right to the source has been checked. */
+export async function restoreTable(
+  call: Call,
+  snapshot: TableSnapshot,
+  overrides: Overrides,
+): Promise<object> {
+  const spec = overridden(restoredSpec(snapshot.definition, overrides.TargetTableName), overrides);
+  for (const action of TARGET_ACTIONS)
+    authorize(call, action, spec, () => ({ leadingKeys: EVERY, attributes: EVERY }));
+  const backups = backupsFor(call);
+  const table = await backups.restore(snapshot, spec);
+  await backups.settled(({ tables }) => !recordWith(tables, table.id)?.restore);
+  return { TableDescription: describeTable(table, undefined) };
+}
+
+/** Overrides may leave indexes out and change their capacity, but add none. */
+function overridden(source: TableSpec, overrides: Overrides): TableSpec {
+  const {
+    BillingModeOverride: billingMode = source.billingMode,
+    ProvisionedThroughputOverride: units,
+    OnDemandThroughputOverride: maximum,
+    SSESpecificationOverride: SSESpecification,
+  } = overrides;
+  const isOnDemand = billingMode === 'PAY_PER_REQUEST';
+  if (isOnDemand && units)
+    throw validationError(
+      `${INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST`,
+    );
+  const { localIndexes: _, globalIndexes: __, ...bare } = source;
+  const local = keptLocalIndexes(source, overrides);
+  const global = keptGlobalIndexes(source, overrides, billingMode);
+  const readCapacity = units
+    ? capacity('ReadCapacityUnits', units.ReadCapacityUnits)
+    : isOnDemand
+      ? 0
+      : source.readCapacity;
+  const writeCapacity = units
+    ? capacity('WriteCapacityUnits', units.WriteCapacityUnits)
+    : isOnDemand
+      ? 0
+      : source.writeCapacity;
+  if (!isOnDemand && readCapacity === 0)
+    throw validationError(
+      `${INVALID}ProvisionedThroughputOverride must be specified when BillingModeOverride is PROVISIONED`,
+    );
+  const { encryption } = planSettings(
+    {
+      SSESpecification,
+      TableClass: undefined,
+      OnDemandThroughput: undefined,
+      WarmThroughput: undefined,
+    },
+    billingMode,
+  );
+  return {
+    ...bare,
+    billingMode,
+    readCapacity,
+    writeCapacity,
+    onDemandMaximum: maximum
+      ? planMaximum(maximum, billingMode)
+      : isOnDemand
+        ? source.onDemandMaximum
+        : undefined,
+    encryption: SSESpecification ? encryption : source.encryption,
+    ...(local.length > 0 && { localIndexes: local }),
+    ...(global.length > 0 && { globalIndexes: global }),
+  };
+}
+
+function keptLocalIndexes(
+  { localIndexes: all = [], partitionKey }: TableSpec,
+  { LocalSecondaryIndexOverride: asked }: Overrides,
+): readonly LocalIndexSpec[] {
+  if (!asked) return all;
+  return matching(all, asked, ({ sortKey }) => describeKey([partitionKey, sortKey])).map(
+    ([index]) => index,
+  );
+}
+
+function keptGlobalIndexes(
+  { globalIndexes: all = [] }: TableSpec,
+  { GlobalSecondaryIndexOverride: asked }: Overrides,
+  billingMode: TableSpec['billingMode'],
+): readonly GlobalIndexSpec[] {
+  const isOnDemand = billingMode === 'PAY_PER_REQUEST';
+  const kept = asked
+    ? matching(all, asked, ({ partitionKey, sortKey }) => describeKey(partitionKey, sortKey))
+    : all.map((index) => [index, undefined] as const);
+  return kept.map(([index, given]) => {
+    if (isOnDemand && given?.ProvisionedThroughput)
+      throw validationError(
+        `${INVALID}ProvisionedThroughput should not be specified for index: ${index.name} when BillingMode is PAY_PER_REQUEST`,
+      );
+    const before = isOnDemand
+      ? { ...index.throughput, readCapacity: 0, writeCapacity: 0 }
+      : { ...index.throughput, onDemandMaximum: undefined };
+    const units = planIndexThroughput(given ?? {}, billingMode, before);
+    if (!isOnDemand && units.readCapacity === 0)
+      throw validationError(
+        `${INVALID}ProvisionedThroughput is not specified for index: ${index.name}`,
+      );
+    return { ...index, throughput: units };
+  });
+}
+
+interface AskedIndex {
+  readonly IndexName: string;
+  readonly KeySchema: readonly { readonly AttributeName: string; readonly KeyType: string }[];
+  readonly Projection: Parameters<typeof planProjection>[0];
+}
+
+/** Each index that is asked for, with the one of the source that it has to equal. */
+function matching<
+  Index extends Pick<LocalIndexSpec, 'name' | 'projection'>,
+  Asked extends AskedIndex,
+>(
+  all: readonly Index[],
+  asked: readonly Asked[],
+  keyOf: (index: Index) => readonly object[],
+): (readonly [Index, Asked])[] {
+  const text = (key: readonly object[], projected: IndexProjection) =>
+    JSON.stringify([
+      key,
+      projected.kind,
+      projected.kind === 'INCLUDE' && projected.names.toSorted(),
+    ]);
+  return asked.map((given, i) => {
+    const { IndexName: name, KeySchema, Projection } = given;
+    if (asked.findIndex(({ IndexName }) => IndexName === name) < i)
+      throw validationError(`${INVALID}Duplicate index name: ${name}`);
+    const index = all.find((one) => one.name === name);
+    const key = KeySchema.map(({ AttributeName, KeyType }) => ({ AttributeName, KeyType }));
+    if (!index || text(keyOf(index), index.projection) !== text(key, planProjection(Projection)))
+      throw validationError(
+        `${INVALID}Index ${name} does not match a secondary index that existed in the source table`,
+      );
+    return [index, given] as const;
+  });
+}

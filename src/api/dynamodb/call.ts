@@ -1,0 +1,64 @@
+import type { Backups } from '../../cluster/backup/index.ts';
+import type { Database, OnBackoff } from '../../cluster/router/index.ts';
+import type { Caller, DynamoDbAction, EvaluationBudget, Source } from '../policy/index.ts';
+import type { Trail } from './access/trail.ts';
+import type { BatchReads } from './plan/batch-reads.ts';
+
+/** Everything that the requests of one endpoint share. */
+export interface ApiContext {
+  readonly database: Database;
+  /** Without it, the endpoint behaves like that of a node without a backup store. */
+  readonly backups?: Backups | undefined;
+  /** `host:port` under which clients reach this endpoint, for DescribeEndpoints. */
+  readonly address: string;
+  /** Without it, each batch is bounded by itself. */
+  readonly batchReads?: BatchReads | undefined;
+  /** Whether each response has the trail of its request. */
+  readonly isAudited?: boolean;
+}
+
+/** The rights that an operation needs. */
+export interface Access {
+  /**
+   * The resource of an operation on the account is `*`, and handle.ts asks for the right. An operation on tables calls `authorize` for
+   * each table or item, before it uses anything of the table.
+   */
+  readonly scope: 'account' | 'tables';
+  /** If there are several, each member of the request needs the one that fits it. */
+  readonly actions: readonly [DynamoDbAction, ...DynamoDbAction[]];
+  /** The value of `dynamodb:EnclosingOperation`. */
+  readonly enclosing?: string;
+}
+
+/** One request of the API: everything that its operation gets beside the parameters in the body. */
+export interface Call extends Omit<ApiContext, 'isAudited'> {
+  /** The name of the operation, such as `PutItem`. */
+  readonly operation: string;
+  readonly access: Access;
+  /**
+   * The body as it was sent. It is empty as soon as the operation has returned its promise: it lies
+   * in a chunk of the socket, which may be large and must not stay in memory until the response is
+   * there.
+   */
+  readonly body: Uint8Array;
+  /** The id under which an SDK sends one request, however often it sends it. */
+  readonly invocationId: string | undefined;
+  /**
+   * The number of the attempt, as the SDK sends it: `attempt=1; max=3`, in some SDKs after a
+   * `ttl=…`. Older SDKs send `0/0/500`, the number of attempts before this one and the pause
+   * between them.
+   */
+  readonly attempt: string | undefined;
+  /** Who sent the request. It is undefined if authentication is off, and then everything is allowed. */
+  readonly caller: Caller | undefined;
+  readonly source: Source | undefined;
+  /** The header Host. A transport may leave it out except for DescribeEndpoints. */
+  readonly host?: string | undefined;
+  readonly onBackoff?: OnBackoff;
+  /** The parameter or its default, once the body is decoded. Undefined if the operation has no such parameter, or there is no caller. */
+  returnConsumedCapacity: string | undefined;
+  /** Undefined if there is no caller. */
+  readonly budget: EvaluationBudget | undefined;
+  /** Undefined if the node has no audit log. */
+  readonly trail: Trail | undefined;
+}

@@ -1,0 +1,137 @@
+import { globalIndexesOf, localIndexesOf, type Table } from '../../../state/controller/index.ts';
+import {
+  READ_UNIT_BYTES,
+  type SecondaryIndex,
+  WRITE_UNIT_BYTES,
+  type WriteOutcome,
+} from '../../../state/item/index.ts';
+
+export type ReturnConsumedCapacity = 'INDEXES' | 'TOTAL' | 'NONE';
+
+/**
+ * The units of a read, by the sum of the sizes of the items that it looked at. A read that finds
+ * nothing costs as much as one small item.
+ */
+export function readUnits(bytes: number, consistent: boolean): number {
+  const units = Math.max(1, Math.ceil(bytes / READ_UNIT_BYTES));
+  return consistent ? units : units / 2;
+}
+
+/** The units by the names of the indexes. */
+type Units = ReadonlyMap<string, number>;
+
+/** The units of a request: one number, or those of the table and of its indexes. */
+export type Cost =
+  | number
+  | { readonly table: number; readonly local: Units; readonly global: Units };
+
+const NONE: Units = new Map();
+
+/** The cost of a page that reads an index. */
+export function indexCost(name: string, kind: 'local' | 'global', units: number): Cost {
+  return { table: 0, local: NONE, global: NONE, [kind]: new Map([[name, units]]) };
+}
+
+/**
+ * The cost of a write. In the table it depends on the larger one of the item before and after it.
+ * In an index it depends on what changes there.
+ */
+export function writeCost(table: Table, { sizeBefore, sizeAfter, indexUnits }: Written): Cost {
+  const units = Math.max(1, Math.ceil(Math.max(sizeBefore, sizeAfter) / WRITE_UNIT_BYTES));
+  if (!indexUnits?.length) return units;
+  const costs = new Map(indexUnits);
+  const named = (indexes: readonly SecondaryIndex[]): Units =>
+    new Map(
+      indexes.flatMap(({ id, name }) => {
+        const cost = costs.get(id);
+        return cost === undefined ? [] : [[name, cost] as const];
+      }),
+    );
+  return {
+    table: units,
+    local: named(localIndexesOf(table)),
+    global: named(globalIndexesOf(table)),
+  };
+}
+
+type Written = Extract<WriteOutcome, { kind: 'written' }>;
+
+/** A transaction costs twice as much in the table, and the same in indexes. */
+export function transactionWriteCost(table: Table, written: Written): Cost {
+  const cost = writeCost(table, written);
+  return typeof cost === 'number' ? 2 * cost : { ...cost, table: 2 * cost.table };
+}
+
+export function transactionReadUnits(bytes = 0): number {
+  return 2 * readUnits(bytes, true);
+}
+
+export function sumOfCosts(a: Cost, b: Cost): Cost {
+  if (typeof a === 'number' && typeof b === 'number') return a + b;
+  const [one, other] = [partsOf(a), partsOf(b)];
+  return {
+    table: one.table + other.table,
+    local: sumOfUnits(one.local, other.local),
+    global: sumOfUnits(one.global, other.global),
+  };
+}
+
+export function partsOf(cost: Cost): Exclude<Cost, number> {
+  return typeof cost === 'number' ? { table: cost, local: NONE, global: NONE } : cost;
+}
+
+function sumOfUnits(a: Units, b: Units): Units {
+  const sum = new Map(a);
+  for (const [name, units] of b) sum.set(name, (sum.get(name) ?? 0) + units);
+  return sum;
+}
+
+/** The responses to transactions repeat each number under one of these names. */
+export type CapacityUse = 'ReadCapacityUnits' | 'WriteCapacityUnits';
+
+interface Consumed extends Partial<Record<CapacityUse, number>> {
+  readonly CapacityUnits: number;
+}
+
+export interface ConsumedCapacity extends Consumed {
+  readonly TableName: string;
+  readonly Table?: Consumed;
+  readonly LocalSecondaryIndexes?: Readonly<Record<string, Consumed>> | undefined;
+  readonly GlobalSecondaryIndexes?: Readonly<Record<string, Consumed>> | undefined;
+}
+
+/** The ConsumedCapacity member; undefined when it was not asked for. */
+export function consumedCapacity(
+  asked: ReturnConsumedCapacity | undefined,
+  tableName: string,
+  cost: Cost,
+  use?: CapacityUse,
+): ConsumedCapacity | undefined {
+  if (asked === undefined || asked === 'NONE') return undefined;
+  const { table, local, global } = partsOf(cost);
+  const all = [table, ...local.values(), ...global.values()];
+  const total = {
+    TableName: tableName,
+    ...shown(
+      all.reduce((sum, units) => sum + units),
+      use,
+    ),
+  };
+  if (asked !== 'INDEXES') return total;
+  return {
+    ...total,
+    Table: shown(table, use),
+    ...(local.size > 0 && { LocalSecondaryIndexes: consumed(local, use) }),
+    ...(global.size > 0 && { GlobalSecondaryIndexes: consumed(global, use) }),
+  };
+}
+
+function shown(units: number, use: CapacityUse | undefined): Consumed {
+  return use ? { CapacityUnits: units, [use]: units } : { CapacityUnits: units };
+}
+
+function consumed(units: Units, use: CapacityUse | undefined): Readonly<Record<string, Consumed>> {
+  return Object.fromEntries(
+    Array.from(units, ([name, count]) => [name, shown(count, use)] as const),
+  );
+}

@@ -1,0 +1,197 @@
+import type { TableStatistics } from '../../../cluster/router/index.ts';
+import type {
+  GlobalIndexSpec,
+  IndexProjection,
+  IndexThroughput,
+  KeyAttribute,
+  Table,
+  TableId,
+} from '../../../state/controller/index.ts';
+import { ACCOUNT, REGION, tableArn } from '../arn.ts';
+import { indexedAttributes } from '../plan/index-changes.ts';
+import { keyAttributes } from '../plan/key.ts';
+import { streamArn, streamLabel } from '../streams/names.ts';
+
+/** The counts of a table and its indexes, while the table can be used. */
+export interface Counted {
+  readonly table: TableStatistics;
+  /** By the ids of the indexes. Those that are being created or deleted are left out. */
+  readonly indexes: ReadonlyMap<TableId, TableStatistics>;
+  /** In the order of the local indexes. */
+  readonly local: readonly TableStatistics[];
+}
+
+/**
+ * TableDescription as JSON.stringify takes it. `counted` is undefined while the table is being
+ * created.
+ */
+export function describeTable(record: Table, counted: Counted | undefined): object {
+  // A table that is being restored gets its global indexes when it has its items.
+  const planned = record.restore?.globalIndexes ?? [];
+  const table =
+    planned.length > 0 ? { ...record, spec: { ...record.spec, globalIndexes: planned } } : record;
+  const { partitionKey, localIndexes, globalIndexes } = table.spec;
+  const definitions = new Map(indexedAttributes(table).map((key) => [key.name, key]));
+  return {
+    AttributeDefinitions: Array.from(definitions.values(), ({ name, type }) => ({
+      AttributeName: name,
+      AttributeType: type,
+    })),
+    KeySchema: describeKey(keyAttributes(table)),
+    LocalSecondaryIndexes: localIndexes?.map(({ name, sortKey, projection }, position) => ({
+      IndexName: name,
+      KeySchema: describeKey([partitionKey, sortKey]),
+      Projection: describeProjection(projection),
+      ...describeContent(table, name, counted?.local[position]),
+    })),
+    GlobalSecondaryIndexes: globalIndexes?.map((index) => ({
+      IndexName: index.name,
+      KeySchema: describeKey(index.partitionKey, index.sortKey),
+      Projection: describeProjection(index.projection),
+      ...describeStatus(table, index),
+      ProvisionedThroughput: describeThroughput(index.throughput),
+      OnDemandThroughput: describeMaximum(index.throughput.onDemandMaximum),
+      WarmThroughput: describeWarmThroughput(table, index.throughput),
+      ...describeContent(table, index.name, counted?.indexes.get(index.table)),
+    })),
+    CreationDateTime: seconds(table.createdAt),
+    RestoreSummary: describeOrigin(table),
+    ...describeRest(table, counted?.table),
+  };
+}
+
+/** `Backfilling` is there while the index gets the items that were there before it. */
+function describeStatus({ status }: Table, { filled, isDeleted }: GlobalIndexSpec): object {
+  if (isDeleted) return { IndexStatus: 'DELETING' };
+  if (filled) return { IndexStatus: 'CREATING', Backfilling: filled.length > 0 };
+  return { IndexStatus: status };
+}
+
+function describeOrigin({ origin, restore }: Table): object | undefined {
+  if (!origin) return undefined;
+  const source = tableArn(origin.tableName);
+  return {
+    SourceBackupArn: origin.backup && `${source}/backup/${origin.backup}`,
+    SourceTableArn: source,
+    RestoreDateTime: seconds(origin.time),
+    RestoreInProgress: restore !== undefined,
+  };
+}
+
+function describeProjection(projection: IndexProjection): object {
+  return {
+    ProjectionType: projection.kind,
+    NonKeyAttributes: projection.kind === 'INCLUDE' ? projection.names : undefined,
+  };
+}
+
+function describeContent(
+  { spec }: Table,
+  index: string,
+  statistics: TableStatistics | undefined,
+): object {
+  return {
+    IndexSizeBytes: statistics?.bytes ?? 0,
+    ItemCount: statistics?.items ?? 0,
+    IndexArn: `${tableArn(spec.name)}/index/${index}`,
+  };
+}
+
+/** Without `sort`, the first attribute is the partition key and the second one the sort key. */
+export function describeKey(
+  keys: readonly KeyAttribute[],
+  sort?: readonly KeyAttribute[],
+): readonly object[] {
+  const [partition, rest] = sort ? [keys, sort] : [keys.slice(0, 1), keys.slice(1)];
+  return [
+    ...partition.map(({ name }) => ({ AttributeName: name, KeyType: 'HASH' })),
+    ...rest.map(({ name }) => ({ AttributeName: name, KeyType: 'RANGE' })),
+  ];
+}
+
+function describeThroughput({
+  readCapacity,
+  writeCapacity,
+}: Pick<IndexThroughput, 'readCapacity' | 'writeCapacity'>): object {
+  return {
+    NumberOfDecreasesToday: 0,
+    ReadCapacityUnits: readCapacity,
+    WriteCapacityUnits: writeCapacity,
+  };
+}
+
+function describeMaximum(maximum: IndexThroughput['onDemandMaximum']): object | undefined {
+  return maximum && { MaxReadRequestUnits: maximum.read, MaxWriteRequestUnits: maximum.write };
+}
+
+/** The response of DeleteTable, which leaves out the key and the time of creation. */
+export function describeDeletedTable(table: Table): object {
+  return { ...describeRest(table, undefined), TableStatus: 'DELETING' };
+}
+
+function describeRest(table: Table, statistics: TableStatistics | undefined): object {
+  const { spec, latestStream } = table;
+  return {
+    TableName: spec.name,
+    TableStatus: table.status,
+    ProvisionedThroughput: describeThroughput(spec),
+    TableSizeBytes: statistics?.bytes ?? 0,
+    ItemCount: statistics?.items ?? 0,
+    TableArn: tableArn(spec.name),
+    TableId: table.uuid,
+    BillingModeSummary:
+      spec.billingMode === 'PAY_PER_REQUEST' || spec.onDemandSince !== undefined
+        ? {
+            BillingMode: spec.billingMode,
+            LastUpdateToPayPerRequestDateTime: seconds(spec.onDemandSince ?? table.createdAt),
+          }
+        : undefined,
+    TableClassSummary:
+      spec.tableClass === 'STANDARD' && !spec.namesTableClass
+        ? undefined
+        : { TableClass: spec.tableClass },
+    StreamSpecification: spec.stream && { StreamEnabled: true, StreamViewType: spec.stream },
+    LatestStreamLabel: latestStream && streamLabel(latestStream),
+    LatestStreamArn: latestStream && streamArn({ ...latestStream, tableName: spec.name }),
+    DeletionProtectionEnabled: spec.deletionProtection,
+    SSEDescription: spec.encryption && {
+      Status: 'ENABLED',
+      SSEType: spec.encryption.type,
+      KMSMasterKeyArn: kmsKeyArn(spec.encryption.key ?? DEFAULT_KMS_KEY),
+    },
+    OnDemandThroughput: describeMaximum(spec.onDemandMaximum),
+    WarmThroughput: describeWarmThroughput(table, spec),
+  };
+}
+
+const DEFAULT_KMS_KEY = 'alias/aws/dynamodb';
+
+/** A key may be named by its ARN, its alias or its id. */
+function kmsKeyArn(key: string): string {
+  if (key.startsWith('arn:')) return key;
+  const resource = key.startsWith('alias/') ? key : `key/${key}`;
+  return `arn:aws:kms:${REGION}:${ACCOUNT}:${resource}`;
+}
+
+/** The requests a second that a new on-demand table of DynamoDB takes at once. */
+const ON_DEMAND_WARM = { read: 12_000, write: 4_000 };
+
+/** Every table has a WarmThroughput, since Terraform waits until its status is ACTIVE. */
+function describeWarmThroughput(
+  { spec, status }: Table,
+  { warmThroughput, readCapacity, writeCapacity }: IndexThroughput,
+): object {
+  const usual =
+    spec.billingMode === 'PAY_PER_REQUEST'
+      ? ON_DEMAND_WARM
+      : { read: readCapacity, write: writeCapacity };
+  return {
+    ReadUnitsPerSecond: warmThroughput?.read ?? usual.read,
+    WriteUnitsPerSecond: warmThroughput?.write ?? usual.write,
+    Status: status === 'CREATING' ? 'UPDATING' : status,
+  };
+}
+
+function seconds(milliseconds: number): number {
+  return milliseconds / 1000;
+}

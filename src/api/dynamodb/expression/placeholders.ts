@@ -1,0 +1,144 @@
+import { byteLengthUtf8 } from '../../../base/bytes/index.ts';
+import {
+  type AttributeValue,
+  type Parsed,
+  type Reading,
+  sizeOfValue,
+} from '../../../state/item/index.ts';
+import { accept, refuseFaulty } from '../decode/attributes.ts';
+import { validationError } from '../errors.ts';
+import { isPlaceholder } from './tokens.ts';
+
+const NAME_BYTES_MAX = 65_535;
+/** With its mark (DynamoDB Developer Guide, "Quotas: Expression parameters"). */
+const PLACEHOLDER_BYTES_MAX = 255;
+
+type Names = ReadonlyMap<string, string>;
+type Values = ReadonlyMap<string, Parsed<AttributeValue>>;
+
+const NONE: ReadonlyMap<string, never> = new Map<string, never>();
+
+/**
+ * The names and values for `#name` and `:value` in all expressions of one request. It remembers
+ * which ones were used, since DynamoDB refuses requests with unused ones.
+ */
+export class Placeholders {
+  readonly #names: Names;
+  readonly #values: Values;
+  readonly #unusedNames: Set<string>;
+  readonly #unusedValues: Set<string>;
+  /** The first value that is too deep for the expression that uses it. */
+  #tooDeep: Parsed<AttributeValue> | undefined;
+  /** How often each placeholder was used after its first time. */
+  #repeats: Map<string, number> | undefined;
+
+  /** Throws ValidationException if a placeholder is malformed, or its name or value. */
+  constructor(names: Names | undefined, values: Values | undefined, reading: Reading = 'newer') {
+    if (names) checkNames(names);
+    if (values) checkValues(values, reading);
+    this.#names = names ?? NONE;
+    this.#values = values ?? NONE;
+    this.#unusedNames = new Set(this.#names.keys());
+    this.#unusedValues = new Set(this.#values.keys());
+  }
+
+  name(placeholder: string): string | undefined {
+    const name = this.#names.get(placeholder);
+    if (name !== undefined && !this.#unusedNames.delete(placeholder)) this.#repeat(placeholder);
+    return name;
+  }
+
+  /**
+   * `isCompared`: the value is for the condition of a write, and may be deeper than those that are
+   * stored.
+   */
+  value(placeholder: string, isCompared: boolean): AttributeValue | undefined {
+    const parsed = this.#values.get(placeholder);
+    if (parsed && !this.#unusedValues.delete(placeholder)) this.#repeat(placeholder);
+    if (parsed === undefined || parsed.ok) return parsed?.value;
+    if (!isCompared || parsed.comparable === undefined) this.#tooDeep ??= parsed;
+    return parsed.comparable ?? { type: 'NULL' };
+  }
+
+  /** Must be called when every expression is parsed. Throws ValidationException. */
+  requireAllUsed(): void {
+    refuseUnused('ExpressionAttributeNames', this.#unusedNames);
+    refuseUnused('ExpressionAttributeValues', this.#unusedValues);
+    if (this.#tooDeep) accept(this.#tooDeep);
+  }
+
+  /** The size of the names and values for all uses but the first of each. */
+  get repeatedBytes(): number {
+    if (!this.#repeats) return 0;
+    let bytes = 0;
+    for (const [placeholder, times] of this.#repeats) {
+      const parsed = this.#values.get(placeholder);
+      const value = parsed?.ok ? parsed.value : parsed?.comparable;
+      bytes +=
+        times * (value ? sizeOfValue(value) : byteLengthUtf8(this.#names.get(placeholder) ?? ''));
+    }
+    return bytes;
+  }
+
+  #repeat(placeholder: string): void {
+    this.#repeats ??= new Map();
+    this.#repeats.set(placeholder, (this.#repeats.get(placeholder) ?? 0) + 1);
+  }
+}
+
+/** Throws ValidationException. */
+export function refuseRepeated(bytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax) return;
+  throw validationError(
+    `Names and values that expressions use more than once add ${bytes} bytes; the limit is ${bytesMax}`,
+  );
+}
+
+function refuseUnused(parameter: string, unused: ReadonlySet<string>): void {
+  if (unused.size === 0) return;
+  const keys = [...unused].join(', ');
+  throw validationError(`Value provided in ${parameter} unused in expressions: keys: {${keys}}`);
+}
+
+function checkNames(names: Names): void {
+  if (names.size === 0) throw validationError('ExpressionAttributeNames must not be empty');
+  for (const [key, name] of names) {
+    checkKey('ExpressionAttributeNames', key, '#');
+    if (name === '') {
+      throw validationError(
+        `ExpressionAttributeNames contains invalid value: Empty attribute name for key ${key}`,
+      );
+    }
+    if (byteLengthUtf8(name) > NAME_BYTES_MAX) {
+      throw validationError(
+        `ExpressionAttributeNames contains invalid value: Attribute name is too large, must be less than ${NAME_BYTES_MAX + 1} bytes for key ${key}`,
+      );
+    }
+  }
+}
+
+function checkValues(values: Values, reading: Reading): void {
+  if (values.size === 0) throw validationError('ExpressionAttributeValues must not be empty');
+  for (const key of values.keys()) checkKey('ExpressionAttributeValues', key, ':');
+  for (const [key, parsed] of values) {
+    if (parsed.ok) continue;
+    if (reading === 'newer') {
+      refuseFaulty(parsed);
+    } else {
+      const { message } = parsed.problem;
+      throw validationError(
+        `ExpressionAttributeValues contains invalid value: ${message} for key ${key}`,
+      );
+    }
+  }
+}
+
+function checkKey(parameter: string, key: string, mark: '#' | ':'): void {
+  const problem = !isPlaceholder(key, mark)
+    ? 'Syntax error'
+    : key.length > PLACEHOLDER_BYTES_MAX
+      ? `It has more than ${PLACEHOLDER_BYTES_MAX} bytes`
+      : undefined;
+  if (problem === undefined) return;
+  throw validationError(`${parameter} contains invalid key: ${problem}; key: "${key}"`);
+}

@@ -1,0 +1,35 @@
+import type { Clock } from '../../base/ports/index.ts';
+import { ApiError } from './errors.ts';
+import { type ApiRequest, type ApiResponse, errorResponse, operationOf } from './handle.ts';
+
+type Handle = (request: ApiRequest) => Promise<ApiResponse>;
+
+const EXCEEDED = new ApiError(
+  'ThrottlingException',
+  'Rate of requests exceeds the allowed throughput of the access key. Nothing was done: try again.',
+);
+
+/**
+ * Refuses the requests of a key beyond its rate, without looking at their bodies. A key can save up the requests of one second. The
+ * count goes by the key's name, so that its sessions and both secrets of a rotation share it.
+ */
+export function withKeyRates(handle: Handle, clock: Pick<Clock, 'monotonic'>): Handle {
+  const buckets = new Map<string, { requests: number; at: number }>();
+  return (request) => {
+    const { caller } = request;
+    if (caller?.rate === undefined) return handle(request);
+    const now = clock.monotonic();
+    const most = Math.max(1, caller.rate);
+    let bucket = buckets.get(caller.name);
+    if (!bucket) {
+      bucket = { requests: most, at: now };
+      buckets.set(caller.name, bucket);
+    }
+    bucket.requests = Math.min(most, bucket.requests + ((now - bucket.at) * caller.rate) / 1000);
+    bucket.at = now;
+    if (bucket.requests < 1)
+      return Promise.resolve(errorResponse(EXCEEDED, operationOf(request.target).name));
+    bucket.requests--;
+    return handle(request);
+  };
+}

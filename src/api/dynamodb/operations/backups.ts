@@ -1,0 +1,129 @@
+import type { BackupEntry } from '../../../cluster/backup/index.ts';
+import { backupsOf, obstacleToBackup } from '../../../state/controller/index.ts';
+import {
+  backupArn,
+  backupArnShape,
+  backupOperation,
+  backupsFor,
+  describedBackup,
+  partsOfBackupArn,
+  tableToBackUp,
+} from '../backups/calls.ts';
+import {
+  describeBackupDetails,
+  describeBackupSummary,
+  describeFoundBackup,
+} from '../backups/descriptions.ts';
+import { refuseLaterOverrides, restoreParameters, restoreTable } from '../backups/restore.ts';
+import { optional, required, structure } from '../decode/collections.ts';
+import { integer, oneOf, timestamp } from '../decode/shape.ts';
+import { managedTableName, otherName } from '../decode/table-name.ts';
+import { ApiError, validationError } from '../errors.ts';
+
+const LIST_MAX = 100;
+const BackupArn = required(backupArnShape);
+
+/** It answers after the cut, so that the backup has no write that begins after the response (P2). */
+export const createBackup = backupOperation(
+  'CreateBackup',
+  structure('CreateBackupInput', {
+    TableName: required(managedTableName()),
+    BackupName: required(otherName()),
+  }),
+  async ({ TableName, BackupName: name }, call) => {
+    const table = await tableToBackUp(call, TableName);
+    const obstacle = obstacleToBackup(table);
+    if (obstacle) throw new ApiError('TableInUseException', obstacle);
+    const backups = backupsFor(call);
+    const { id, cutAt: time = 0 } = await backups.create(name, [table]);
+    await backups.settled((map) => !backupsOf(map).jobs.some((job) => job.id === id));
+    const entry = {
+      id,
+      name,
+      type: 'USER',
+      status: 'CREATING',
+      time,
+      tableName: TableName,
+      uuid: table.uuid,
+      bytes: 0,
+    } as const;
+    return { BackupDetails: describeBackupDetails(entry) };
+  },
+);
+
+export const describeBackup = backupOperation(
+  'DescribeBackup',
+  structure('DescribeBackupInput', { BackupArn }),
+  async (parameters, call) => ({
+    BackupDescription: describeFoundBackup(await describedBackup(call, parameters.BackupArn)),
+  }),
+);
+
+export const deleteBackup = backupOperation(
+  'DeleteBackup',
+  structure('DeleteBackupInput', { BackupArn }),
+  async (parameters, call) => {
+    const backup = await describedBackup(call, parameters.BackupArn);
+    if (backup.type === 'SYSTEM')
+      throw validationError('A system backup cannot be deleted: it expires by itself');
+    // The right to the backup of one table is no right to those of the others.
+    if (backup.tables > 1)
+      throw validationError(
+        `The backup has other tables, too: use flotilla backup delete ${backup.id}`,
+      );
+    await backupsFor(call).delete(backup.id);
+    return { BackupDescription: describeFoundBackup(backup, 'DELETED') };
+  },
+);
+
+const listInput = structure('ListBackupsInput', {
+  TableName: optional(managedTableName()),
+  Limit: optional(integer({ min: 1, max: LIST_MAX })),
+  TimeRangeLowerBound: optional(timestamp()),
+  TimeRangeUpperBound: optional(timestamp()),
+  ExclusiveStartBackupArn: optional(backupArnShape),
+  BackupType: optional(oneOf('USER', 'SYSTEM', 'AWS_BACKUP', 'ALL')),
+});
+
+/** Backups are listed from the oldest to the newest. */
+export const listBackups = backupOperation('ListBackups', listInput, async (parameters, call) => {
+  const {
+    TableName: name,
+    Limit: limit = LIST_MAX,
+    BackupType: type = 'USER',
+    ExclusiveStartBackupArn: start,
+    TimeRangeLowerBound: from = 0,
+    TimeRangeUpperBound: to = Number.POSITIVE_INFINITY,
+  } = parameters;
+  const placeOf = ({ id, tableName }: Pick<BackupEntry, 'id' | 'tableName'>) =>
+    `${id} ${tableName}`;
+  const after = start === undefined ? '' : placeOf(partsOfBackupArn(start));
+  const found = ((await call.backups?.list()) ?? []).filter(
+    (entry) =>
+      (name === undefined || entry.tableName === name) &&
+      (type === 'ALL' || entry.type === type) &&
+      from <= entry.time / 1000 &&
+      entry.time / 1000 < to &&
+      placeOf(entry) > after,
+  );
+  const last = found.length > limit ? found[limit - 1] : undefined;
+  return {
+    BackupSummaries: found.slice(0, limit).map(describeBackupSummary),
+    LastEvaluatedBackupArn: last && backupArn(last),
+  };
+});
+
+export const restoreTableFromBackup = backupOperation(
+  'RestoreTableFromBackup',
+  structure('RestoreTableFromBackupInput', { BackupArn, ...restoreParameters }),
+  async (parameters, call) => {
+    refuseLaterOverrides(parameters);
+    const { snapshot } = await describedBackup(call, parameters.BackupArn);
+    if (!snapshot)
+      throw new ApiError(
+        'BackupInUseException',
+        `Backup is being created: ${parameters.BackupArn}`,
+      );
+    return restoreTable(call, snapshot, parameters);
+  },
+);

@@ -1,0 +1,251 @@
+import type { Database, Failure } from '../../../cluster/router/index.ts';
+import type { Table } from '../../../state/controller/index.ts';
+import {
+  attributeMapText,
+  type Item,
+  type Parsed,
+  type StoredItem,
+} from '../../../state/item/index.ts';
+import { authorizeGet } from '../access/items.ts';
+import type { Call } from '../call.ts';
+import { accept, attributeMap } from '../decode/attributes.ts';
+import { list, map, optional, required, structure } from '../decode/collections.ts';
+import { boolean, type Decoded, string } from '../decode/shape.ts';
+import { tableNameKeys } from '../decode/table-name.ts';
+import { JsonBody } from '../encode/body.ts';
+import { readUnits } from '../encode/capacity.ts';
+import { validationError } from '../errors.ts';
+import { attributesToGet } from '../legacy/shapes.ts';
+import { BatchCapacity, type Member, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
+import { BatchReads } from '../plan/batch-reads.ts';
+import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
+import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
+import { type PlannedProjection, planProjection } from '../plan/projection.ts';
+import { withTables } from '../plan/table.ts';
+import { Sketch } from '../validate/violations.ts';
+import { returnedItems } from './get-item.ts';
+import { operation } from './operation.ts';
+import { expressionNames, returnConsumedCapacity } from './parameters.ts';
+
+const KEYS_MAX = 100;
+/** The client has to ask again for the items beyond this size. */
+const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
+
+const keysAndAttributes = structure('KeysAndAttributes', {
+  Keys: required(list(attributeMap(), { min: 1, max: KEYS_MAX, unseen: asSent })),
+  AttributesToGet: optional(attributesToGet),
+  ConsistentRead: optional(boolean()),
+  ProjectionExpression: optional(string()),
+  ...expressionNames,
+});
+
+type KeysAndAttributes = Decoded<typeof keysAndAttributes>;
+
+const input = structure('BatchGetItemInput', {
+  RequestItems: required(
+    map(keysAndAttributes, { min: 1, unseen: asSent, keys: tableNameKeys, print: printRequests }),
+  ),
+  ReturnConsumedCapacity: optional(returnConsumedCapacity),
+});
+
+/** `RequestItems.T.member.Keys`, where other messages have `requestItems.T.member.keys`. */
+function asSent(path: string): string {
+  return path.replace(/^requestItems/, 'RequestItems').replace(/\.keys$/, '.Keys');
+}
+
+/** Prints the requests as JSON, unlike other parameters. */
+function printRequests(requests: ReadonlyMap<string, KeysAndAttributes>): string {
+  const sketch = new Sketch();
+  sketch.addAll(
+    '{',
+    requests,
+    '}',
+    ([name, { Keys: keys, ...others }]) => {
+      sketch.add(`${JSON.stringify(name)}:{"Keys":`);
+      const printKey = (key: Parsed<Item>) =>
+        sketch.add(key.ok ? attributeMapText(key.value) : '{}');
+      sketch.addAll('[', keys ?? [], ']', printKey, ',');
+      const rest = JSON.stringify(membersOf(others)).slice(1);
+      sketch.add(rest === '}' ? rest : `,${rest}`);
+    },
+    ',',
+  );
+  return sketch.text;
+}
+
+interface Read extends Member {
+  /** The table as the request names it. */
+  readonly tableName: string;
+  readonly attributes: Item;
+  readonly consistent: boolean;
+  readonly shown: (item: StoredItem) => Uint8Array;
+}
+
+export const batchGetItem = operation('BatchGetItem', input, async (parameters, call) => {
+  const { RequestItems: requests } = parameters;
+  refuseMixed([...requests.values()]);
+  const plans = new Map<string, { keys: readonly Item[]; planned: PlannedProjection }>();
+  let count = 0;
+  for (const [tableName, request] of requests) {
+    count += request.Keys.length;
+    plans.set(tableName, { keys: request.Keys.map(acceptKey), planned: plan(request) });
+  }
+  if (count > KEYS_MAX) {
+    throw validationError('Too many items requested for the BatchGetItem call');
+  }
+
+  return withTables(call, [...requests.keys()], (tables) => {
+    const reads: Read[] = [];
+    for (const [tableName, { keys, planned }] of plans) {
+      const table = tables.get(tableName) as Table;
+      for (const key of keys) authorizeGet(call, 'BatchGetItem', table, key, planned.projection);
+      const shown = returnedItems(planned.projection);
+      refuseNestedKeys(table, planned.nestedHeads);
+      const consistent = requests.get(tableName)?.ConsistentRead ?? false;
+      for (const attributes of keys) {
+        const key = keyOfKey(table, attributes);
+        reads.push({ table, key, tableName, attributes, consistent, shown });
+      }
+    }
+    refuseDuplicates(reads);
+    return run(call, parameters, reads);
+  });
+});
+
+function acceptKey(key: Parsed<Item>): Item {
+  return accept(key);
+}
+
+/** Refuses older parameters beside expressions, even if these are for other tables. */
+function refuseMixed(requests: readonly KeysAndAttributes[]): void {
+  const givenBy = <K extends keyof KeysAndAttributes>(name: K) =>
+    requests.find((request) => request[name] !== undefined)?.[name];
+  const mixed = {
+    AttributesToGet: givenBy('AttributesToGet'),
+    ProjectionExpression: givenBy('ProjectionExpression'),
+    ExpressionAttributeNames: undefined,
+  };
+  checkParameters(mixed, ['ProjectionExpression'], ['AttributesToGet']);
+}
+
+function plan(request: KeysAndAttributes): PlannedProjection {
+  checkParameters(request, ['ProjectionExpression'], []);
+  const placeholders = placeholdersOf(request);
+  const planned = planProjection(request, placeholders);
+  placeholders.requireAllUsed();
+  return planned;
+}
+
+type Outcome = Awaited<ReturnType<Database['read']>>;
+
+/**
+ * The outcomes of the first reads. The others are left out because the response is full, or there is no memory for them. At least one
+ * key is read, so that every request makes progress.
+ */
+async function readInWaves(call: Call, reads: readonly Read[]): Promise<Outcome[]> {
+  const { batchReads = new BatchReads(Number.POSITIVE_INFINITY), database, onBackoff } = call;
+  const outcomes: Outcome[] = [];
+  let heldBytes = 0;
+  let reservedBytes = 0;
+  const reserveInAll = (bytes: number) => {
+    batchReads.reserve(bytes - reservedBytes);
+    reservedBytes = bytes;
+  };
+  try {
+    while (heldBytes <= RESPONSE_BYTES_MAX) {
+      const wave: Read[] = [];
+      for (const read of reads.slice(outcomes.length)) {
+        const bytes = batchReads.expectedBytes(read.table.id);
+        const isFirst = outcomes.length + wave.length === 0;
+        if (!isFirst && (!batchReads.hasRoomFor(bytes) || reservedBytes > RESPONSE_BYTES_MAX))
+          break;
+        reserveInAll(reservedBytes + bytes);
+        wave.push(read);
+      }
+      if (wave.length === 0) break;
+      const results = await Promise.all(
+        wave.map((read) => database.read(read.table, read.key, read.consistent, onBackoff)),
+      );
+      outcomes.push(...results);
+      const largest = new Map<number, number>();
+      results.forEach((outcome, i) => {
+        if (outcome.kind !== 'found') return;
+        const { id } = (wave[i] as Read).table;
+        const bytes = outcome.item?.size ?? 0;
+        heldBytes += bytes;
+        largest.set(id, Math.max(largest.get(id) ?? 0, bytes));
+      });
+      for (const [table, bytes] of largest) batchReads.learn(table, bytes);
+      reserveInAll(heldBytes);
+      // Another wave would wait for an unavailable group once more.
+      if (results.some(({ kind }) => kind === 'unavailable')) break;
+    }
+    return outcomes;
+  } finally {
+    reserveInAll(0);
+  }
+}
+
+async function run(
+  call: Call,
+  parameters: Decoded<typeof input>,
+  reads: readonly Read[],
+): Promise<Uint8Array> {
+  const outcomes = await readInWaves(call, reads);
+  const failures = outcomes.filter((outcome): outcome is Failure => outcome.kind !== 'found');
+  refuseIfAllFailed(outcomes.length, failures);
+
+  const found = new Map<string, Uint8Array[]>();
+  for (const tableName of parameters.RequestItems.keys()) found.set(tableName, []);
+  const unprocessed = new Map<string, Item[]>();
+  const capacity = new BatchCapacity();
+  let responseBytes = 0;
+  reads.forEach((read, i) => {
+    const outcome = outcomes[i];
+    const item: StoredItem | undefined = outcome?.kind === 'found' ? outcome.item : undefined;
+    responseBytes += item?.size ?? 0;
+    if (outcome?.kind !== 'found' || responseBytes > RESPONSE_BYTES_MAX) {
+      const left = unprocessed.get(read.tableName);
+      if (left) left.push(read.attributes);
+      else unprocessed.set(read.tableName, [read.attributes]);
+      return;
+    }
+    capacity.add(read.tableName, readUnits(item?.size ?? 0, read.consistent));
+    if (item) found.get(read.tableName)?.push(read.shown(item));
+  });
+
+  const responses = new JsonBody();
+  for (const [tableName, items] of found) responses.rawList(tableName, items);
+  return new JsonBody()
+    .raw('Responses', responses.finish())
+    .member('UnprocessedKeys', unprocessedKeys(parameters, unprocessed))
+    .member('ConsumedCapacity', capacity.total(parameters.ReturnConsumedCapacity))
+    .finish();
+}
+
+/**
+ * The keys that are left, in the form of RequestItems, so that the client can send them as they
+ * are.
+ */
+function unprocessedKeys(
+  { RequestItems: requests }: Decoded<typeof input>,
+  unprocessed: ReadonlyMap<string, readonly Item[]>,
+): object {
+  const entries = Array.from(unprocessed, ([tableName, keys]) => {
+    const request = requests.get(tableName);
+    const shown = keys.map((key) => JSON.parse(attributeMapText(key)) as unknown);
+    return [tableName, { Keys: shown, ...(request && membersOf(request)) }] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
+/** The request for a table without its keys, for JSON.stringify. */
+function membersOf(request: Omit<KeysAndAttributes, 'Keys'>): object {
+  const names = request.ExpressionAttributeNames;
+  return {
+    AttributesToGet: request.AttributesToGet,
+    ConsistentRead: request.ConsistentRead,
+    ProjectionExpression: request.ProjectionExpression,
+    ExpressionAttributeNames: names && Object.fromEntries(names),
+  };
+}

@@ -1,0 +1,193 @@
+import type { KeyAttribute, TableSpec } from '../../../state/controller/index.ts';
+import { TAGS_MAX } from '../../../state/controller/index.ts';
+import { authorize } from '../access/authorize.ts';
+import { list, optional, required, structure } from '../decode/collections.ts';
+import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
+import { managedTableName } from '../decode/table-name.ts';
+import { jsonBytes } from '../encode/body.ts';
+import { describeTable } from '../encode/table-description.ts';
+import { ApiError, notBuilt, validationError } from '../errors.ts';
+import { globalIndex, planGlobalIndexes } from '../plan/global-indexes.ts';
+import { checkIndexes } from '../plan/index-projection.ts';
+import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
+import { localIndexes, planLocalIndexes } from '../plan/local-indexes.ts';
+import { bindPolicy, planPolicy } from '../plan/resource-policy.ts';
+import { planNewStream, streamSpecification } from '../plan/stream.ts';
+import { failureError, oldNodesError } from '../plan/table.ts';
+import { planSettings, settingsParameters } from '../plan/table-settings.ts';
+import { planTags, tagList } from '../plan/tags.ts';
+import { capacity, throughput } from '../plan/throughput.ts';
+import { operation } from './operation.ts';
+import { ofTable } from './parameters.ts';
+
+const input = ofTable(
+  structure('CreateTableInput', {
+    TableName: required(managedTableName()),
+    AttributeDefinitions: required(attributeDefinitions),
+    KeySchema: required(keySchema),
+    BillingMode: optional(oneOf('PROVISIONED', 'PAY_PER_REQUEST')),
+    ProvisionedThroughput: optional(throughput),
+    GlobalSecondaryIndexes: optional(list(globalIndex)),
+    LocalSecondaryIndexes: optional(localIndexes),
+    StreamSpecification: optional(streamSpecification),
+    Tags: optional(tagList),
+    DeletionProtectionEnabled: optional(boolean()),
+    ...settingsParameters,
+    ResourcePolicy: optional(string()),
+    GlobalTableSourceArn: optional(string(), 'later'),
+    GlobalTableSettingsReplicationMode: optional(string(), 'later'),
+    VectorIndexes: optional(list(structure('VectorIndex', {})), 'later'),
+  }),
+);
+
+type Parameters = Decoded<typeof input>;
+
+const INVALID = 'One or more parameter values were invalid: ';
+
+export const createTable = operation('CreateTable', input, async (parameters, call) => {
+  const { TableName: name, ResourcePolicy: policy } = parameters;
+  const spec = planTable(parameters);
+  if (spec.tags.length > TAGS_MAX) {
+    throw validationError(
+      `${INVALID}A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`,
+    );
+  }
+  const planned = policy === undefined ? undefined : planPolicy(policy);
+  refuseLater(parameters);
+  // The policy in the request gives no right to create its own table.
+  const guarded = { name, tags: spec.tags };
+  const factsOf = () => ({ requestTags: spec.tags });
+  authorize(call, 'CreateTable', guarded, factsOf);
+  if (spec.tags.length > 0) authorize(call, 'TagResource', guarded, factsOf);
+  if (planned) authorize(call, 'PutResourcePolicy', guarded, factsOf);
+
+  const outcome = await call.database.createTable(
+    planned ? { ...spec, policy: await bindPolicy(call, planned) } : spec,
+  );
+  switch (outcome.kind) {
+    case 'created':
+      await call.database.settled(outcome.table);
+      return jsonBytes({ TableDescription: describeTable(outcome.table, undefined) });
+    case 'exists':
+      throw new ApiError('ResourceInUseException', `Table already exists: ${name}`);
+    case 'old-nodes':
+      throw oldNodesError(planned ? 'Resource policies' : 'Indexes', outcome);
+    default:
+      throw failureError(outcome);
+  }
+});
+
+/** ImportTable has only some of the parameters. */
+type Definition = Pick<Parameters, 'TableName' | 'AttributeDefinitions' | 'KeySchema'> &
+  Partial<Parameters>;
+
+/** The table that the parameters describe, without its policy. */
+export function planTable(parameters: Definition): TableSpec {
+  const { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput } = parameters;
+  const billing = planBilling(parameters);
+  return {
+    name: parameters.TableName,
+    ...billing,
+    ...planKey(parameters, billing.billingMode),
+    deletionProtection: parameters.DeletionProtectionEnabled ?? false,
+    ...planSettings(
+      { SSESpecification, TableClass, OnDemandThroughput, WarmThroughput },
+      billing.billingMode,
+    ),
+    stream: parameters.StreamSpecification && planNewStream(parameters.StreamSpecification),
+    tags: planTags(parameters.Tags ?? []),
+  };
+}
+
+function planBilling(
+  parameters: Definition,
+): Pick<TableSpec, 'billingMode' | 'readCapacity' | 'writeCapacity'> {
+  const { BillingMode: billingMode = 'PROVISIONED', ProvisionedThroughput: units } = parameters;
+  if (billingMode === 'PAY_PER_REQUEST') {
+    if (units === undefined) return { billingMode, readCapacity: 0, writeCapacity: 0 };
+    throw validationError(
+      `${INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST`,
+    );
+  }
+  if (units === undefined) {
+    throw validationError(
+      `${INVALID}ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED`,
+    );
+  }
+  return {
+    billingMode,
+    readCapacity: capacity('ReadCapacityUnits', units.ReadCapacityUnits),
+    writeCapacity: capacity('WriteCapacityUnits', units.WriteCapacityUnits),
+  };
+}
+
+function planKey(
+  parameters: Definition,
+  billingMode: TableSpec['billingMode'],
+): Pick<TableSpec, 'partitionKey' | 'sortKey' | 'localIndexes' | 'globalIndexes'> {
+  const { KeySchema: schema, AttributeDefinitions: definitions } = parameters;
+  const types = new Map(definitions.map((one) => [one.AttributeName, one.AttributeType]));
+  const names = schema.map((element) => element.AttributeName);
+  const [first, second] = schema;
+  if (first === undefined) throw validationError('Invalid KeySchema: it is empty');
+  const sameName = second?.AttributeName === first.AttributeName;
+
+  if (!names.every((name) => types.has(name)) || (sameName && definitions.length === 1)) {
+    throw validationError(
+      second
+        ? 'Invalid KeySchema: Some index key attribute have no definition'
+        : `${INVALID}Some index key attributes are not defined in AttributeDefinitions. ` +
+            `Keys: [${names.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
+    );
+  }
+  if (sameName) {
+    throw validationError(
+      'Both the Hash Key and the Range Key element in the KeySchema have the same name',
+    );
+  }
+  if (first.KeyType !== 'HASH') {
+    throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
+  }
+  if (second && second.KeyType !== 'RANGE') {
+    throw validationError('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
+  }
+  const keyAttribute = (name: string): KeyAttribute => ({ name, type: types.get(name) ?? 'S' });
+  const key = {
+    partitionKey: keyAttribute(first.AttributeName),
+    sortKey: second && keyAttribute(second.AttributeName),
+  };
+  const { LocalSecondaryIndexes: local, GlobalSecondaryIndexes: global } = parameters;
+  const localIndexes = local && planLocalIndexes(local, key, types);
+  const globalIndexes = global && planGlobalIndexes(global, types, billingMode);
+  checkIndexes([...(globalIndexes ?? []), ...(localIndexes ?? [])]);
+  const indexKeys = [
+    ...(localIndexes ?? []).map((index) => index.sortKey),
+    ...(globalIndexes ?? []).flatMap((index) => [...index.partitionKey, ...index.sortKey]),
+  ];
+  const used = new Set([...names, ...indexKeys.map(({ name }) => name)]);
+  if (definitions.length !== used.size) {
+    throw validationError(
+      local || global
+        ? `${INVALID}Some AttributeDefinitions are not used. AttributeDefinitions: [${[...types.keys()].join(', ')}], keys used: [${[...used].join(', ')}]`
+        : `${INVALID}Number of attributes in KeySchema does not exactly match number of attributes defined in AttributeDefinitions`,
+    );
+  }
+  return {
+    ...key,
+    ...(localIndexes && { localIndexes }),
+    ...(globalIndexes && { globalIndexes }),
+  };
+}
+
+const NOT_BUILT = [
+  'GlobalTableSourceArn',
+  'GlobalTableSettingsReplicationMode',
+  'VectorIndexes',
+] as const;
+
+/** Refuses what DynamoDB does and Flotilla cannot do yet. Such a parameter is never ignored. */
+function refuseLater(parameters: Parameters): void {
+  for (const name of NOT_BUILT) {
+    if (parameters[name] !== undefined) throw notBuilt(`The parameter ${name}`);
+  }
+}

@@ -1,0 +1,45 @@
+import { awaitsCopy, changesIndexes } from '../../../state/controller/index.ts';
+import { required, structure } from '../decode/collections.ts';
+import { managedTableName } from '../decode/table-name.ts';
+import { jsonBytes } from '../encode/body.ts';
+import { describeDeletedTable } from '../encode/table-description.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { describedTable, failureError, tableInUse, tableNotFound } from '../plan/table.ts';
+import { operation } from './operation.ts';
+import { ofTable } from './parameters.ts';
+
+const input = ofTable(structure('DeleteTableInput', { TableName: required(managedTableName()) }));
+
+export const deleteTable = operation('DeleteTable', input, async (parameters, call) => {
+  const { TableName: name } = parameters;
+  const table = await describedTable(call, name);
+  const outcome = await call.database.deleteTable(table);
+  switch (outcome.kind) {
+    case 'deleting':
+      await call.database.settled(outcome.table);
+      return jsonBytes({ TableDescription: describeDeletedTable(outcome.table) });
+    case 'busy':
+      if (changesIndexes(outcome.table.spec)) {
+        throw new ApiError(
+          'ResourceInUseException',
+          'Attempt to change a resource which is still in use: Cannot delete table while indexes are being created, updated, or deleted.',
+        );
+      }
+      if (outcome.table.status === 'ACTIVE' && awaitsCopy(outcome.table)) {
+        throw new ApiError(
+          'ResourceInUseException',
+          'Attempt to change a resource which is still in use: Cannot delete table while a backup, or the first copy for point in time recovery, is being created.',
+        );
+      }
+      throw tableInUse(outcome.table);
+    case 'protected':
+      throw validationError(
+        'Resource cannot be deleted as it is currently protected against deletion. ' +
+          'Disable deletion protection first.',
+      );
+    case 'no-table':
+      throw tableNotFound(name);
+    default:
+      throw failureError(outcome);
+  }
+});

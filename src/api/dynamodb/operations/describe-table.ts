@@ -1,0 +1,33 @@
+import type { TableStatistics } from '../../../cluster/router/index.ts';
+import type { Table, TableId } from '../../../state/controller/index.ts';
+import { required, structure } from '../decode/collections.ts';
+import { managedTableName } from '../decode/table-name.ts';
+import { jsonBytes } from '../encode/body.ts';
+import { describeTable as describe } from '../encode/table-description.ts';
+import { describedTable, failureError, tableNotFound } from '../plan/table.ts';
+import { operation } from './operation.ts';
+import { ofTable } from './parameters.ts';
+
+const input = ofTable(structure('DescribeTableInput', { TableName: required(managedTableName()) }));
+
+export const describeTable = operation('DescribeTable', input, async (parameters, call) => {
+  const { TableName: name } = parameters;
+  const table = await describedTable(call, name);
+  // While a table is created or deleted, there may be no group that can count its items.
+  if (table.status !== 'ACTIVE') return jsonBytes({ Table: describe(table, undefined) });
+  const count = async (
+    counted: Pick<Table, 'id'>,
+    localIndex?: number,
+  ): Promise<TableStatistics> => {
+    const statistics = await call.database.tableStatistics(counted, localIndex);
+    if (statistics.kind === 'no-table') throw tableNotFound(name);
+    if (statistics.kind !== 'statistics') throw failureError(statistics);
+    return statistics;
+  };
+  const indexes = new Map<TableId, TableStatistics>();
+  for (const { table: id, filled, isDeleted } of table.spec.globalIndexes ?? []) {
+    if (!filled && !isDeleted) indexes.set(id, await count({ id }));
+  }
+  const local = await Promise.all((table.spec.localIndexes ?? []).map((_, i) => count(table, i)));
+  return jsonBytes({ Table: describe(table, { table: await count(table), indexes, local }) });
+});

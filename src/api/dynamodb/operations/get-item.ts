@@ -1,0 +1,82 @@
+import type { Failure, Found } from '../../../cluster/router/index.ts';
+import {
+  decodeStoredItem,
+  encodeAttributeMap,
+  PARTIAL_BYTES_MIN,
+  PartialItem,
+  type Projection,
+  projector,
+  type StoredItem,
+} from '../../../state/item/index.ts';
+import { authorizeGet } from '../access/items.ts';
+import { accept } from '../decode/attributes.ts';
+import { optional, structure } from '../decode/collections.ts';
+import { boolean, string } from '../decode/shape.ts';
+import { JsonBody } from '../encode/body.ts';
+import { consumedCapacity, readUnits } from '../encode/capacity.ts';
+import { attributesToGet } from '../legacy/shapes.ts';
+import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
+import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
+import { planProjection } from '../plan/projection.ts';
+import { failureError, withTable } from '../plan/table.ts';
+import { operation } from './operation.ts';
+import { expressionNames, keyParameters, returnConsumedCapacity } from './parameters.ts';
+
+const input = structure('GetItemInput', {
+  ...keyParameters,
+  AttributesToGet: optional(attributesToGet),
+  ConsistentRead: optional(boolean()),
+  ReturnConsumedCapacity: optional(returnConsumedCapacity),
+  ProjectionExpression: optional(string()),
+  ...expressionNames,
+});
+
+export const getItem = operation('GetItem', input, (parameters, call) => {
+  checkParameters(parameters, ['ProjectionExpression'], ['AttributesToGet']);
+  const key = accept(parameters.Key);
+  const placeholders = placeholdersOf(parameters);
+  const { projection, nestedHeads } = planProjection(parameters, placeholders);
+  placeholders.requireAllUsed();
+
+  const { TableName: name, ConsistentRead: consistent = false } = parameters;
+  const answerOf = (found: Found | Failure): Uint8Array => {
+    if (found.kind !== 'found') throw failureError(found);
+    const units = readUnits(found.item?.size ?? 0, consistent);
+    return new JsonBody()
+      .raw('Item', found.item && returnedItem(found.item, projection))
+      .member('ConsumedCapacity', consumedCapacity(parameters.ReturnConsumedCapacity, name, units))
+      .finish();
+  };
+  return withTable(call, name, (table) => {
+    authorizeGet(call, 'GetItem', table, key, projection);
+    refuseNestedKeys(table, nestedHeads);
+    return call.database
+      .read(table, keyOfKey(table, key), consistent, call.onBackoff)
+      .then(answerOf);
+  });
+});
+
+/** The JSON to send. Without a projection these are the bytes as they are stored (E4). */
+export function returnedItem(item: StoredItem, projection: Projection | undefined): Uint8Array {
+  return returnedItems(projection)(item);
+}
+
+/** Prepares {@link returnedItem} for many items. */
+export function returnedItems(
+  projection: Projection | undefined,
+): (item: StoredItem) => Uint8Array {
+  if (projection === undefined) return jsonOf;
+  const project = projector(projection);
+  const names = new Set(projection.map(([head]) => head));
+  return (item) => {
+    const isLarge = item.json.length >= PARTIAL_BYTES_MIN;
+    const attributes = isLarge
+      ? new PartialItem(item, names).attributes
+      : decodeStoredItem(item.json);
+    return encodeAttributeMap(project(attributes));
+  };
+}
+
+function jsonOf({ json }: StoredItem): Uint8Array {
+  return json;
+}

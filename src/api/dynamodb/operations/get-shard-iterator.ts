@@ -1,0 +1,118 @@
+import type { SegmentBounds } from '../../../cluster/router/index.ts';
+import type { SegmentRecord, Stream } from '../../../state/controller/index.ts';
+import type { Call } from '../call.ts';
+import { optional, required, structure } from '../decode/collections.ts';
+import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
+import { jsonBytes } from '../encode/body.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { failureError } from '../plan/table.ts';
+import { findSegment, trimmedError } from '../streams/find.ts';
+import {
+  END_POSITION,
+  encodeIterator,
+  positionIn,
+  shardIdOf,
+  streamArn,
+} from '../streams/names.ts';
+import { shardId } from './describe-stream.ts';
+import { operation } from './operation.ts';
+
+/** The clock of a client may be so far ahead when it asks for the present time, in milliseconds. */
+const AHEAD_MS_MAX = 1_000;
+
+const input = structure('GetShardIteratorInput', {
+  StreamArn: required(string()),
+  ShardId: required(shardId),
+  ShardIteratorType: required(
+    oneOf('TRIM_HORIZON', 'LATEST', 'AT_SEQUENCE_NUMBER', 'AFTER_SEQUENCE_NUMBER', 'AT_TIMESTAMP'),
+  ),
+  SequenceNumber: optional(string({ min: 21, max: 40 })),
+  Timestamp: optional(timestamp()),
+});
+
+type Parameters = Decoded<typeof input>;
+
+export const getShardIterator = operation('GetShardIterator', input, async (parameters, call) => {
+  const { StreamArn: arn, ShardId: id } = parameters;
+  checkPlace(parameters, call.database.streams.now());
+  const { stream, segment } = await findSegment(call, { arn }, (one) => shardIdOf(one) === id);
+  if (!segment)
+    throw new ApiError(
+      'ResourceNotFoundException',
+      'Requested resource not found: Shard does not exist',
+    );
+  const after = await positionOf(parameters, stream, segment, call);
+  const { shard, epoch } = segment;
+  const issuedAt = call.database.streams.now();
+  return jsonBytes({
+    ShardIterator: encodeIterator({
+      arn: streamArn(stream),
+      stream: stream.id,
+      shard,
+      epoch,
+      after,
+      issuedAt,
+    }),
+  });
+});
+
+/** Throws ValidationException unless the request names a place in the way that its type needs. */
+function checkPlace(
+  { ShardIteratorType: type, SequenceNumber, Timestamp }: Parameters,
+  now: number,
+): void {
+  const needs = (name: string, isNeeded: boolean, isGiven: boolean) => {
+    if (isNeeded === isGiven) return;
+    throw validationError(
+      `A ${name} must ${isNeeded ? '' : 'not '}be specified for the ShardIteratorType ${type}`,
+    );
+  };
+  needs('SequenceNumber', type.endsWith('_SEQUENCE_NUMBER'), SequenceNumber !== undefined);
+  needs('Timestamp', type === 'AT_TIMESTAMP', Timestamp !== undefined);
+  if (Timestamp !== undefined && Timestamp * 1000 > now + AHEAD_MS_MAX)
+    throw validationError('The Timestamp must not be in the future');
+}
+
+/** See `ShardIterator.after`. */
+async function positionOf(
+  {
+    ShardIteratorType: type,
+    SequenceNumber: sequence,
+    Timestamp: seconds = 0,
+    ShardId: id,
+  }: Parameters,
+  stream: Stream,
+  segment: SegmentRecord,
+  { database }: Call,
+): Promise<number | undefined> {
+  if (type === 'TRIM_HORIZON') return undefined;
+  const time = Math.max(0, Math.round(seconds * 1000));
+  const isComplete = sequence === undefined;
+  const bounds = await database.streams.bounds(stream, segment, { time, isComplete });
+  if (bounds.kind !== 'position') throw failureError(bounds);
+  // A reader that wants no record of a closed shard is not told of a gap behind it.
+  const end = bounds.isClosed ? END_POSITION : bounds.last;
+  if (type === 'LATEST') return end;
+  if (sequence === undefined) {
+    if (bounds.before <= bounds.trimmed) return undefined;
+    return bounds.before === bounds.last ? end : bounds.before;
+  }
+  const after = afterSequence(positionIn(sequence, segment), type === 'AT_SEQUENCE_NUMBER', bounds);
+  if (after === undefined)
+    throw validationError(`Invalid SequenceNumber: ${sequence} does not belong to the shard ${id}`);
+  if (after < bounds.trimmed) throw trimmedError();
+  return after;
+}
+
+/** Undefined: no response has had this position. */
+function afterSequence(
+  position: number | undefined,
+  isIncluded: boolean,
+  { last, isClosed }: SegmentBounds,
+): number | undefined {
+  if (position === END_POSITION && isClosed)
+    return isIncluded ? Math.max(0, last - 1) : END_POSITION;
+  // The StartingSequenceNumber is known before its record is there.
+  if (position === undefined || position < 1 || position > Math.max(1, last)) return undefined;
+  return isIncluded ? position - 1 : position;
+}

@@ -1,0 +1,188 @@
+import type { ImportPlan, Transfer } from '../../../cluster/backup/index.ts';
+import { newUuid } from '../../../cluster/router/index.ts';
+import type { KeyAttribute, TableSpec } from '../../../state/controller/index.ts';
+import { BAD_ROWS } from '../../../state/controller/index.ts';
+import { MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES } from '../../../state/item/index.ts';
+import { authorizeBucket, authorizeItems } from '../access/authorize.ts';
+import { tableArn } from '../arn.ts';
+import { backupOperation } from '../backups/calls.ts';
+import {
+  beginTransfer,
+  checkPrefix,
+  describedTransfer,
+  describeFailure,
+  describeTimes,
+  listTransfers,
+  transferParameters as shared,
+  statusOf,
+  transferArn,
+} from '../backups/transfer-calls.ts';
+import { list, optional, required, structure } from '../decode/collections.ts';
+import { type Decoded, oneOf, string } from '../decode/shape.ts';
+import { otherName } from '../decode/table-name.ts';
+import { notBuilt, validationError } from '../errors.ts';
+import { globalIndex } from '../plan/global-indexes.ts';
+import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
+import { settingsParameters } from '../plan/table-settings.ts';
+import { throughput } from '../plan/throughput.ts';
+import { planTable } from './create-table.ts';
+
+const columnName = string({
+  min: 1,
+  max: 65_536,
+  pattern: ['[\\x20-\\x21\\x23-\\x2B\\x2D-\\x7E]*', /^[ !#-+\--~]*$/],
+});
+
+const input = structure('ImportTableInput', {
+  ClientToken: shared.token,
+  S3BucketSource: required(
+    structure('S3BucketSource', {
+      S3BucketOwner: shared.owner,
+      S3Bucket: shared.bucket,
+      S3KeyPrefix: shared.prefix,
+    }),
+  ),
+  InputFormat: required(oneOf('DYNAMODB_JSON', 'ION', 'CSV')),
+  InputFormatOptions: optional(
+    structure('InputFormatOptions', {
+      Csv: optional(
+        structure('CsvOptions', {
+          Delimiter: optional(string({ min: 1, max: 1, pattern: ['[,;:|\\t ]', /^[,;:|\t ]$/] })),
+          HeaderList: optional(list(columnName, { min: 1, max: 255 })),
+        }),
+      ),
+    }),
+  ),
+  InputCompressionType: optional(oneOf('GZIP', 'ZSTD', 'NONE')),
+  TableCreationParameters: required(
+    structure('TableCreationParameters', {
+      TableName: required(otherName()),
+      AttributeDefinitions: required(attributeDefinitions),
+      KeySchema: required(keySchema),
+      BillingMode: optional(oneOf('PROVISIONED', 'PAY_PER_REQUEST')),
+      ProvisionedThroughput: optional(throughput),
+      OnDemandThroughput: settingsParameters.OnDemandThroughput,
+      SSESpecification: settingsParameters.SSESpecification,
+      GlobalSecondaryIndexes: optional(list(globalIndex)),
+      VectorIndexes: optional(list(structure('VectorIndex', {})), 'later'),
+    }),
+  ),
+});
+
+type Parameters = Decoded<typeof input>;
+
+const FORMATS = { DYNAMODB_JSON: 'json', ION: 'ion', CSV: 'csv' } as const;
+const COMPRESSIONS = { GZIP: 'gzip', ZSTD: 'zstd', NONE: 'none' } as const;
+
+export const importTable = backupOperation('ImportTable', input, async (given, call) => {
+  const { VectorIndexes, ...definition } = given.TableCreationParameters;
+  const spec = planTable(definition);
+  if (VectorIndexes) throw notBuilt('The parameter VectorIndexes');
+  const plan = planImport(given, spec);
+  authorizeItems(call, spec);
+  authorizeBucket(call, 's3:GetObject', plan.bucket, plan.prefix);
+  const { backups } = call;
+  if (!backups?.hasStore) throw validationError('ImportTable needs nodes with --backup-store');
+  const parameters = { ...given, InputCompressionType: given.InputCompressionType ?? 'NONE' };
+  const begun = await beginTransfer(backups, 'import', parameters, async () => ({
+    plan,
+    spec,
+    tableName: spec.name,
+    uuid: newUuid(backups.client.random),
+  }));
+  // The next request to this node finds the table.
+  await backups.client.refreshMap();
+  return { ImportTableDescription: describe(begun) };
+});
+
+export const describeImport = backupOperation(
+  'DescribeImport',
+  structure('DescribeImportInput', { ImportArn: shared.arn }),
+  async ({ ImportArn }, call) => ({
+    ImportTableDescription: describe(await describedTransfer(call, 'import', ImportArn)),
+  }),
+);
+
+export const listImports = backupOperation(
+  'ListImports',
+  structure('ListImportsInput', {
+    TableArn: shared.table,
+    PageSize: shared.pageSize,
+    NextToken: optional(string({ min: 112, max: 1024 })),
+  }),
+  async ({ TableArn, PageSize, NextToken: token }, call) => {
+    const { page, NextToken } = await listTransfers(call, 'import', TableArn, token, PageSize);
+    return { ImportSummaryList: page.map(summarize), NextToken };
+  },
+);
+
+function planImport(parameters: Parameters, spec: TableSpec): ImportPlan {
+  const {
+    S3BucketSource,
+    InputFormat,
+    InputFormatOptions,
+    InputCompressionType = 'NONE',
+  } = parameters;
+  const { S3Bucket: bucket, S3KeyPrefix: prefix = '' } = S3BucketSource;
+  checkPrefix('S3KeyPrefix', prefix);
+  if (InputFormatOptions?.Csv && InputFormat !== 'CSV')
+    throw validationError(
+      `Invalid Request: Unsupported InputFormatOptions for the given input format: ${InputFormat}`,
+    );
+  const { Delimiter: delimiter, HeaderList: header } = InputFormatOptions?.Csv ?? {};
+  const keysOf = (
+    partition: readonly KeyAttribute[],
+    sort: readonly KeyAttribute[],
+    isOfIndex: boolean,
+  ) => [
+    ...partition.map((key) => ({ ...key, bytesMax: MAX_PARTITION_KEY_BYTES, isOfIndex })),
+    ...sort.map((key) => ({ ...key, bytesMax: MAX_SORT_KEY_BYTES, isOfIndex })),
+  ];
+  const own = keysOf([spec.partitionKey], spec.sortKey ? [spec.sortKey] : [], false);
+  if (header && new Set(header).size < header.length)
+    throw validationError('Invalid Request: HeaderList has a name twice');
+  const lacking = header && own.find(({ name }) => !header.includes(name));
+  if (lacking) throw validationError(`Invalid Request: HeaderList lacks the key ${lacking.name}`);
+  const indexed = (spec.globalIndexes ?? []).flatMap(({ partitionKey, sortKey }) =>
+    keysOf(partitionKey, sortKey, true),
+  );
+  return {
+    kind: 'import',
+    bucket,
+    prefix,
+    format: FORMATS[InputFormat],
+    compression: COMPRESSIONS[InputCompressionType],
+    delimiter,
+    header,
+    keys: [...own, ...indexed],
+  };
+}
+
+function summarize({ job, request }: Transfer): object {
+  const { S3BucketSource, InputFormat } = (request?.parameters ?? {}) as Partial<Parameters>;
+  return {
+    ImportArn: transferArn(job),
+    ImportStatus: statusOf(job),
+    TableArn: tableArn(job.tableName),
+    S3BucketSource,
+    InputFormat,
+    ...describeTimes(job),
+  };
+}
+
+/** Items count as imported once the table is ACTIVE with them. */
+function describe(transfer: Transfer): object {
+  const { job, request } = transfer;
+  const { items, bytes, errors } = job.counts;
+  const hasTable = job.end?.status === 'COMPLETED' || job.end?.failure?.code === BAD_ROWS;
+  return {
+    ...request?.parameters,
+    ...summarize(transfer),
+    TableId: job.uuid,
+    ErrorCount: errors,
+    ProcessedSizeBytes: bytes,
+    ProcessedItemCount: items,
+    ImportedItemCount: hasTable ? items - errors : 0,
+    ...describeFailure(job),
+  };
+}

@@ -1,0 +1,227 @@
+import type { AlterTableOutcome, Database } from '../../../cluster/router/index.ts';
+import type { Table, TableSettings } from '../../../state/controller/index.ts';
+import { list, optional, required, structure } from '../decode/collections.ts';
+import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
+import { managedTableName } from '../decode/table-name.ts';
+import { jsonBytes } from '../encode/body.ts';
+import { describeTable } from '../encode/table-description.ts';
+import { notBuilt, validationError } from '../errors.ts';
+import {
+  checkIndexUpdates,
+  type IndexChanges,
+  indexUpdates,
+  planIndexChanges,
+} from '../plan/index-changes.ts';
+import { attributeDefinitions } from '../plan/key-schema.ts';
+import { planStreamChange, streamSpecification } from '../plan/stream.ts';
+import { describedTable, failureError, oldNodesError, tableInUse } from '../plan/table.ts';
+import { planMaximum, planSettings, settingsParameters } from '../plan/table-settings.ts';
+import { capacity, throughput } from '../plan/throughput.ts';
+import { operation } from './operation.ts';
+import { ofTable } from './parameters.ts';
+
+/** These changes are not built yet, so that only their presence is checked. */
+const later = {
+  ReplicaUpdates: optional(list(structure('ReplicationGroupUpdate', {})), 'later'),
+  VectorIndexUpdates: optional(list(structure('VectorIndexUpdate', {})), 'later'),
+  GlobalTableWitnessUpdates: optional(
+    list(structure('GlobalTableWitnessGroupUpdate', {})),
+    'later',
+  ),
+  MultiRegionConsistency: optional(string(), 'later'),
+  GlobalTableSettingsReplicationMode: optional(string(), 'later'),
+  DisassociationProtectionEnabled: optional(boolean(), 'later'),
+};
+
+const input = ofTable(
+  structure('UpdateTableInput', {
+    TableName: required(managedTableName()),
+    AttributeDefinitions: optional(attributeDefinitions),
+    BillingMode: optional(oneOf('PROVISIONED', 'PAY_PER_REQUEST')),
+    ProvisionedThroughput: optional(throughput),
+    DeletionProtectionEnabled: optional(boolean()),
+    GlobalSecondaryIndexUpdates: optional(indexUpdates),
+    StreamSpecification: optional(streamSpecification),
+    ...settingsParameters,
+    ...later,
+  }),
+);
+
+type Parameters = Decoded<typeof input>;
+
+/** Settings that change. Undefined: the table has the setting no longer. */
+type Changes = Partial<TableSettings>;
+
+const INVALID = 'One or more parameter values were invalid: ';
+
+export const updateTable = operation('UpdateTable', input, async (parameters, call) => {
+  const { TableName: name } = parameters;
+  requireChange(parameters);
+  checkUnits(parameters);
+  const table = await describedTable(call, name);
+  if (table.status !== 'ACTIVE') throw tableInUse(table);
+  const { GlobalSecondaryIndexUpdates: updates = [], AttributeDefinitions: defined } = parameters;
+  const { BillingMode: billingMode = table.spec.billingMode } = parameters;
+  const changes = planChanges(parameters, table);
+  const types = defined && new Map(defined.map((one) => [one.AttributeName, one.AttributeType]));
+  const indexes = planIndexChanges(updates, table, types, billingMode);
+  const altered = await change(call.database, table, changes, indexes);
+  if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
+    await call.database.settled(altered);
+  const description = describeTable(altered, undefined);
+  return jsonBytes({ TableDescription: { ...description, TableStatus: 'UPDATING' } });
+});
+
+/** Makes the changes one after the other, and returns the table as it is then. */
+async function change(
+  database: Database,
+  table: Table,
+  changes: Changes,
+  { create, remove, throughput }: IndexChanges,
+): Promise<Table> {
+  let altered = table;
+  const names = Object.keys(changes) as (keyof TableSettings)[];
+  if (names.length > 0 || Object.keys(throughput).length > 0) {
+    const clear = names.filter((setting) => changes[setting] === undefined);
+    altered = changed(await database.alterTable(table, changes, clear, throughput));
+  }
+  if (create) altered = changed(await database.createIndex(table, create));
+  if (remove !== undefined) altered = changed(await database.deleteIndex(table, remove));
+  return altered;
+}
+
+/** Throws an ApiError if the change was not made. */
+function changed(outcome: AlterTableOutcome): Table {
+  switch (outcome.kind) {
+    case 'altered':
+      return outcome.table;
+    case 'busy':
+      throw tableInUse(outcome.table);
+    case 'old-nodes':
+      throw oldNodesError('Changes of tables', outcome);
+    default:
+      throw failureError(outcome);
+  }
+}
+
+/** Throws ValidationException if there are too many units. */
+function checkUnits({ ProvisionedThroughput: units }: Parameters): void {
+  if (!units) return;
+  capacity('ReadCapacityUnits', units.ReadCapacityUnits);
+  capacity('WriteCapacityUnits', units.WriteCapacityUnits);
+}
+
+/** Throws ValidationException if nothing is to change, or something that cannot change together with the rest. */
+function requireChange(parameters: Parameters): void {
+  for (const name of Object.keys(later) as (keyof typeof later)[]) {
+    if (isChange(parameters[name])) throw notBuilt(`The parameter ${name}`);
+  }
+  const {
+    TableName: _,
+    AttributeDefinitions: __,
+    GlobalSecondaryIndexUpdates: updates,
+    ...others
+  } = parameters;
+  checkIndexUpdates(updates ?? []);
+  const asked = Object.values({ ...others, updates }).filter(isChange).length;
+  if (asked === 0) {
+    throw validationError(
+      'At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates, ' +
+        'SSESpecification, ReplicaUpdates, MultiAccountReplicaReady, ReplicaTransitRoleArn, MultiRegionConsistency, ' +
+        'DeletionProtectionEnabled, OnDemandThroughput, WarmThroughput or TableClass is required',
+    );
+  }
+  if (asked === 1) return;
+  if (parameters.SSESpecification) {
+    throw validationError(
+      `${INVALID}Server-Side Encryption modification must be the only operation in the request`,
+    );
+  }
+  if (parameters.TableClass) {
+    throw validationError(
+      `${INVALID}TableClass modification must be the only operation in the request`,
+    );
+  }
+  if (!updates?.some(({ Create, Delete }) => Create ?? Delete)) return;
+  if (parameters.ProvisionedThroughput) {
+    throw validationError(`${INVALID}You cannot create or delete index while updating table IOPS`);
+  }
+  if (parameters.DeletionProtectionEnabled !== undefined) {
+    throw validationError(
+      `${INVALID}DeletionProtection modification must be the only operation in the request`,
+    );
+  }
+  if (parameters.WarmThroughput) {
+    throw validationError(
+      `${INVALID}Create global secondary index cannot be specified when updating WarmThroughput`,
+    );
+  }
+}
+
+/** An empty list asks for nothing. */
+function isChange(value: unknown): boolean {
+  return value !== undefined && !(Array.isArray(value) && value.length === 0);
+}
+
+function planChanges(parameters: Parameters, { spec, createdAt }: Table): Changes {
+  const { BillingMode: billingMode = spec.billingMode, DeletionProtectionEnabled } = parameters;
+  const { OnDemandThroughput: maximum, ...others } = parameters;
+  const settings = planSettings({ ...others, OnDemandThroughput: undefined }, billingMode);
+  const switches = billingMode !== spec.billingMode;
+  return {
+    ...planThroughput(parameters, billingMode, spec),
+    ...(switches && { onDemandMaximum: undefined }),
+    // The description of a table that was once on demand keeps its BillingModeSummary.
+    ...(switches &&
+      billingMode === 'PROVISIONED' && { onDemandSince: spec.onDemandSince ?? createdAt }),
+    ...(maximum && {
+      onDemandMaximum: planMaximum(
+        maximum,
+        billingMode,
+        switches ? undefined : spec.onDemandMaximum,
+      ),
+    }),
+    ...(DeletionProtectionEnabled !== undefined && {
+      deletionProtection: DeletionProtectionEnabled,
+    }),
+    ...(parameters.TableClass && {
+      tableClass: settings.tableClass,
+      namesTableClass: settings.namesTableClass,
+    }),
+    ...(parameters.SSESpecification && { encryption: settings.encryption }),
+    ...(parameters.StreamSpecification && {
+      stream: planStreamChange(parameters.StreamSpecification, spec),
+    }),
+    ...(parameters.WarmThroughput && { warmThroughput: settings.warmThroughput }),
+  };
+}
+
+function planThroughput(
+  { ProvisionedThroughput: units }: Parameters,
+  billingMode: TableSettings['billingMode'],
+  spec: Table['spec'],
+): Changes {
+  // A setting that the request does not name stays out of the command: another request may change it now.
+  if (!units && billingMode === spec.billingMode) return {};
+  if (billingMode === 'PAY_PER_REQUEST') {
+    if (!units) return { billingMode, readCapacity: 0, writeCapacity: 0 };
+    throw validationError(
+      `${INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST`,
+    );
+  }
+  if (!units) {
+    throw validationError(
+      `${INVALID}ProvisionedThroughput must be specified when BillingMode is PROVISIONED`,
+    );
+  }
+  const { ReadCapacityUnits: readCapacity, WriteCapacityUnits: writeCapacity } = units;
+  if (readCapacity === spec.readCapacity && writeCapacity === spec.writeCapacity) {
+    throw validationError(
+      'The provisioned throughput for the table will not change. The requested value equals the current value. ' +
+        `Current ReadCapacityUnits provisioned for the table: ${readCapacity}. Requested ReadCapacityUnits: ${readCapacity}. ` +
+        `Current WriteCapacityUnits provisioned for the table: ${writeCapacity}. Requested WriteCapacityUnits: ${writeCapacity}. ` +
+        'Refer to the Amazon DynamoDB Developer Guide for current limits and how to request higher limits.',
+    );
+  }
+  return { billingMode, readCapacity, writeCapacity };
+}

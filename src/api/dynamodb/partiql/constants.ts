@@ -1,0 +1,162 @@
+import {
+  type AttributeValue,
+  type Item,
+  MAX_VALUE_LEVELS,
+  parseAttributeValue,
+  parseNumber,
+  wellFormed,
+} from '../../../state/item/index.ts';
+import { accept } from '../decode/attributes.ts';
+import { validationError } from '../errors.ts';
+import { placeIn } from './reader.ts';
+import type { Expression, Place } from './syntax.ts';
+
+const ROOT = 'root';
+const TOO_DEEP = 'Nesting Levels have exceeded supported limits';
+
+/** Gives the values of literals and parameters in one statement. */
+export class Constants {
+  readonly source: string;
+  readonly parameters: readonly AttributeValue[];
+
+  constructor(source: string, parameters: readonly AttributeValue[]) {
+    this.source = source;
+    this.parameters = parameters;
+  }
+
+  place(at: Place): string {
+    return placeIn(this.source, at);
+  }
+
+  /**
+   * The value of an expression, or undefined if it depends on an item. Throws ValidationException
+   * if DynamoDB has no such value.
+   */
+  valueOf(expression: Expression): AttributeValue | undefined {
+    return this.#value(expression, ROOT, 1);
+  }
+
+  /** The item of an INSERT. Throws ValidationException. */
+  itemOf(expression: Expression): Item {
+    if (expression.kind !== 'map') {
+      throw validationError(
+        "Unsupported format in item expression. The item of an INSERT has the form {'name': value, ...}",
+      );
+    }
+    return this.#map(expression, () => ROOT, 0);
+  }
+
+  /** `path` is the place within the outermost value. `level` counts from 1. */
+  #value(expression: Expression, path: string, level: number): AttributeValue | undefined {
+    switch (expression.kind) {
+      case 'string':
+        return { type: 'S', value: wellFormed(expression.text) };
+      case 'number': {
+        const number = parseNumber(expression.text, 'older');
+        if (number.ok) return { type: 'N', value: number.canonical };
+        throw validationError(`${number.message} under ${path}`);
+      }
+      case 'boolean':
+        return { type: 'BOOL', value: expression.value };
+      case 'null':
+        return { type: 'NULL' };
+      case 'parameter': {
+        const value = this.parameters[expression.position];
+        if (value && !fits(value, level)) throw validationError(`${TOO_DEEP} under ${path}`);
+        return value;
+      }
+      case 'list': {
+        const members = expression.members.map((member, i) =>
+          this.#member(member, `${path}[${i}]`, level + 1),
+        );
+        return { type: 'L', value: members };
+      }
+      case 'map':
+        return { type: 'M', value: this.#map(expression, (name) => `${path}.${name}`, level) };
+      case 'bag':
+        return this.#set(expression.members, path, level);
+      default:
+        return undefined;
+    }
+  }
+
+  /** A value within another one, which may not depend on an item. */
+  #member(expression: Expression, path: string, level: number): AttributeValue {
+    if (level > MAX_VALUE_LEVELS) throw validationError(`${TOO_DEEP} under ${path}`);
+    const value = this.#value(expression, path, level);
+    if (value !== undefined) return value;
+    const what = expression.kind === 'call' ? expression.name : nodeName(expression);
+    throw validationError(
+      `Unsupported data type: ${what} under key ${path} at ${this.place(expression.at)}`,
+    );
+  }
+
+  #map(
+    { entries }: Extract<Expression, { kind: 'map' }>,
+    pathOf: (name: string) => string,
+    level: number,
+  ): Item {
+    const attributes = new Map<string, AttributeValue>();
+    for (const [key, value] of entries) {
+      if (key.kind !== 'string') {
+        throw validationError(
+          `Tuple keys must be of type String. Actual type: ${nodeName(key)} under ${ROOT} at ${this.place(key.at)}`,
+        );
+      }
+      if (key.text === '') {
+        throw validationError(
+          'One or more parameter values were invalid: Attribute name must not be empty',
+        );
+      }
+      attributes.set(wellFormed(key.text), this.#member(value, pathOf(key.text), level + 1));
+    }
+    return attributes;
+  }
+
+  #set(members: readonly Expression[], path: string, level: number): AttributeValue {
+    if (members.length === 0) throw validationError('Empty bags are not supported');
+    const values = members.map((member) =>
+      isCollection(member) ? undefined : this.#member(member, path, level),
+    );
+    for (const type of ['S', 'N'] as const) {
+      const texts = values.flatMap((value) => (value?.type === type ? [value.value] : []));
+      if (texts.length === members.length) {
+        return accept(parseAttributeValue({ [`${type}S`]: texts }, 'older'));
+      }
+    }
+    throw validationError(
+      'Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags',
+    );
+  }
+}
+
+function isCollection({ kind }: Expression): boolean {
+  return kind === 'list' || kind === 'map' || kind === 'bag';
+}
+
+/** Whether a value may stand at this level. */
+function fits(value: AttributeValue, level: number): boolean {
+  if (level > MAX_VALUE_LEVELS) return false;
+  if (value.type === 'L') return value.value.every((element) => fits(element, level + 1));
+  if (value.type === 'M') return [...value.value.values()].every((one) => fits(one, level + 1));
+  return true;
+}
+
+/** The kind of an expression, as DynamoDB's parser names it. */
+function nodeName({ kind }: Expression): string {
+  switch (kind) {
+    case 'path':
+      return 'Id';
+    case 'missing':
+      return 'Missing';
+    case 'parameter':
+      return 'Parameter';
+    case 'string':
+    case 'number':
+    case 'boolean':
+    case 'null':
+      return 'Lit';
+    default:
+      return kind.charAt(0).toUpperCase() + kind.slice(1);
+  }
+}

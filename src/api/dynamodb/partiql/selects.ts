@@ -1,0 +1,97 @@
+import type { Table } from '../../../state/controller/index.ts';
+import type { Condition, Item } from '../../../state/item/index.ts';
+import { pathsOf } from '../../../state/item/index.ts';
+import type { Call } from '../call.ts';
+import type { Cost } from '../encode/capacity.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { isGlobal, type Source, sourceKeys, sourceOf } from '../plan/source.ts';
+import { projectionOf, withColumns } from './columns.ts';
+import { nestedHeadsOf } from './condition-paths.ts';
+import { whereOnIndex } from './index-filters.ts';
+import { filterOf, keyReadsOf } from './key-reads.ts';
+import { keyOf } from './key-values.ts';
+import { decodeToken, encodeToken } from './next-token.ts';
+import { checkOrder, orderReads } from './ordering.ts';
+import { type PageOptions, queryPage, scanPage } from './pages.ts';
+import type { SelectRequest } from './requests.ts';
+import type { Target } from './syntax.ts';
+
+export interface SelectOptions extends PageOptions {
+  readonly nextToken: string | undefined;
+}
+
+export interface SelectedPage {
+  readonly items: readonly Uint8Array[];
+  /** Both are undefined after the last page. */
+  readonly nextToken: string | undefined;
+  readonly lastKey: Item | undefined;
+  readonly cost: Cost;
+}
+
+/**
+ * Reads one page of a SELECT: by key for each range that its WHERE allows, as a Query does, or else
+ * as a Scan. Rejects with an ApiError.
+ */
+export async function selectPage(
+  call: Call,
+  request: SelectRequest,
+  table: Table,
+  options: SelectOptions,
+): Promise<SelectedPage> {
+  const { order, columns, statement, parameters } = request;
+  const source = findSource(table, request.target, options.consistent);
+  const where = whereOnIndex(request.where, source);
+  refusePathsIntoKeys(source, where);
+  checkOrder(request, source);
+  const ranges = keyReadsOf(where, source);
+  const { reads, reverse } = orderReads(ranges, order, source);
+
+  const { nextToken } = options;
+  const scope = { statement, parameters, table: table.id };
+  const start = nextToken === undefined ? undefined : decodeToken(nextToken, scope);
+  const projection = projectionOf(columns);
+  const { items, next, cost } = ranges
+    ? await queryPage(call, source, { reads, reverse, projection }, options, start)
+    : await scanPage(call, source, { filter: filterOf(where), projection }, options, start);
+  return {
+    items: withColumns(items, columns),
+    nextToken: next && encodeToken(next, scope),
+    lastKey: next?.after,
+    cost,
+  };
+}
+
+const NO_INDEX = 'The table does not have the specified index';
+
+/**
+ * What a SELECT reads. Throws ValidationException if the table does not have the index, without its
+ * name, or if it cannot be read so.
+ */
+export function findSource(table: Table, { index }: Target, consistent: boolean): Source {
+  const source = indexOf(table, index);
+  // Also refuses an index whose key has more attributes.
+  keyOf(source);
+  if (consistent && isGlobal(source)) {
+    throw validationError('Strongly consistent read is not supported on Global Secondary Indexes');
+  }
+  return source;
+}
+
+function indexOf(table: Table, name: string | undefined): Source {
+  try {
+    return sourceOf(table, name, false);
+  } catch (error) {
+    if (!(error instanceof ApiError) || !error.message.startsWith(NO_INDEX)) throw error;
+    throw validationError(NO_INDEX);
+  }
+}
+
+function refusePathsIntoKeys(source: Source, where: Condition | undefined): void {
+  const heads = nestedHeadsOf(where ? pathsOf(where) : []);
+  const key = sourceKeys(source).find(({ name }) => heads.has(name));
+  if (key === undefined) return;
+  throw validationError(
+    "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: " +
+      `Key ${key.name}`,
+  );
+}

@@ -1,0 +1,106 @@
+import type { Table } from '../../../state/controller/index.ts';
+import type { ItemKey } from '../../../state/item/index.ts';
+import { authorizeStatement } from '../access/statements.ts';
+import type { Call } from '../call.ts';
+import { type Cost, readUnits, writeCost } from '../encode/capacity.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { keyOfKey } from '../plan/key.ts';
+import type { ClientAttempt } from '../plan/retry-token.ts';
+import { failureError } from '../plan/table.ts';
+import { projectedItem } from './columns.ts';
+import { splitWhere } from './key-where.ts';
+import type { SelectRequest, StatementRequest } from './requests.ts';
+import { findSource } from './selects.ts';
+import { planWrite, runWrite } from './writes.ts';
+
+/** How a statement of a batch reads or writes its one item. */
+export interface ItemStatement {
+  readonly kind: 'ready';
+  readonly table: Table;
+  readonly key: ItemKey;
+  /** Rejects with an ApiError. */
+  run(retry: ClientAttempt | undefined): Promise<ItemResult>;
+}
+
+export interface ItemResult {
+  readonly item: Uint8Array | undefined;
+  readonly cost: Cost;
+}
+
+/** The statement is a valid read or write, but not of one item that it could have. */
+export interface RefusedStatement {
+  readonly kind: 'refused';
+  readonly error: ApiError;
+  /** Whether the response names the table. */
+  readonly namesTable: boolean;
+}
+
+interface ItemOptions {
+  readonly consistent: boolean;
+  readonly returnsOld: boolean;
+}
+
+/** Plans a statement of a batch. Throws AccessDeniedException, or ValidationException if it is no read or write of the table. */
+export function planItem(
+  call: Call,
+  request: StatementRequest,
+  table: Table,
+  options: ItemOptions,
+): ItemStatement | RefusedStatement {
+  authorizeStatement(call, request, table, options.returnsOld);
+  if (request.kind === 'select') return planRead(call, request, table, options.consistent);
+  const planned = planWrite(request, table, options.returnsOld);
+  const error = errorOf(planned.check);
+  if (error) return { kind: 'refused', error, namesTable: true };
+  return {
+    kind: 'ready',
+    table,
+    key: planned.key,
+    async run(retry) {
+      const written = await runWrite(call, table, planned, retry);
+      return { item: written.attributes, cost: writeCost(table, written) };
+    },
+  };
+}
+
+/** A read of an item by its key has no filter, and there is none of an index. */
+function planRead(
+  { database }: Call,
+  { target, where, columns }: SelectRequest,
+  table: Table,
+  consistent: boolean,
+): ItemStatement | RefusedStatement {
+  const { index } = findSource(table, target, false);
+  const split = index ? undefined : splitWhere(where, table);
+  if (split === undefined || split.conditions.length > 0) {
+    const error = validationError(
+      'Select statements within BatchExecuteStatement must specify the primary key in the where clause.',
+    );
+    return { kind: 'refused', error, namesTable: false };
+  }
+  const key = keyOfKey(table, split.key);
+  return {
+    kind: 'ready',
+    table,
+    key,
+    async run() {
+      const found = await database.read(table, key, consistent);
+      if (found.kind !== 'found') throw failureError(found);
+      const { item } = found;
+      return {
+        item: item && projectedItem(item.json, columns),
+        cost: readUnits(item?.size ?? 0, consistent),
+      };
+    },
+  };
+}
+
+function errorOf(check: () => void): ApiError | undefined {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    if (error instanceof ApiError) return error;
+    throw error;
+  }
+}

@@ -1,0 +1,129 @@
+import type { Table } from '../../../state/controller/index.ts';
+import {
+  type Condition,
+  encodeStoredItem,
+  type Item,
+  type ItemKey,
+  MAX_ITEM_BYTES,
+  pathsOf,
+  type WriteOperation,
+} from '../../../state/item/index.ts';
+import type { Call } from '../call.ts';
+import { ApiError, validationError } from '../errors.ts';
+import {
+  keyAttributes,
+  keyOfItem,
+  keyOfKey,
+  refuseIndexKeys,
+  refuseKeyUpdates,
+  refuseNestedKeys,
+} from '../plan/key.ts';
+import type { ClientAttempt } from '../plan/retry-token.ts';
+import { type Written, writtenOf } from '../plan/write.ts';
+import { allOf, nestedHeadsOf } from './condition-paths.ts';
+import { requireKeyType } from './key-values.ts';
+import { splitWhere } from './key-where.ts';
+import type { WriteRequest } from './requests.ts';
+
+export interface PlannedWrite {
+  readonly key: ItemKey;
+  readonly operation: WriteOperation;
+  /**
+   * Throws the ValidationException of the item operation that the statement stands for. In a batch
+   * it is told apart from the errors of the statement itself.
+   */
+  check(): void;
+}
+
+/** Finds the item of a statement that writes. Throws ValidationException. */
+export function planWrite(request: WriteRequest, table: Table, returnsOld: boolean): PlannedWrite {
+  if (request.kind === 'insert') return planInsert(request.item, table);
+  const split = splitWhere(request.where, table);
+  if (split === undefined) {
+    throw validationError(
+      'Where clause does not contain a mandatory equality on all key attributes',
+    );
+  }
+  const { key, conditions } = split;
+  const nestedHeads = nestedHeadsOf(conditions.flatMap(pathsOf));
+  const exists = existence('attribute_exists', table);
+  const options = { returnItemOnConditionFailure: returnsOld };
+  if (request.kind === 'update') {
+    const { update, returning: returnValues = 'NONE' } = request;
+    const condition = allOf([exists, ...conditions]);
+    return {
+      key: keyOfKey(table, key),
+      operation: { kind: 'update', key, update, condition, returnValues, ...options },
+      check() {
+        refuseKeyUpdates(table, update);
+        refuseNestedKeys(table, nestedHeads);
+      },
+    };
+  }
+  // The condition is about an item that is there. Without one there is nothing to do.
+  const condition = allOf(conditions);
+  const absent = existence('attribute_not_exists', table);
+  return {
+    key: keyOfKey(table, key),
+    operation: {
+      kind: 'delete',
+      condition: condition && { kind: 'or', terms: [absent, condition] },
+      returnValues: request.returning ?? 'NONE',
+      ...options,
+    },
+    check() {
+      refuseNestedKeys(table, nestedHeads);
+    },
+  };
+}
+
+function planInsert(item: Item, table: Table): PlannedWrite {
+  for (const attribute of keyAttributes(table)) {
+    const value = item.get(attribute.name);
+    if (value === undefined) {
+      throw validationError(`Key attribute should be present in the item: Key ${attribute.name}`);
+    }
+    requireKeyType(attribute, value);
+  }
+  const stored = encodeStoredItem(item);
+  return {
+    key: keyOfItem(table, item),
+    operation: {
+      kind: 'put',
+      item: stored,
+      condition: existence('attribute_not_exists', table),
+      returnItemOnConditionFailure: false,
+      returnValues: 'NONE',
+    },
+    check() {
+      if (stored.size > MAX_ITEM_BYTES) {
+        throw validationError('Item size has exceeded the maximum allowed size');
+      }
+      refuseIndexKeys(table, item);
+    },
+  };
+}
+
+export function existence(
+  kind: 'attribute_exists' | 'attribute_not_exists',
+  table: Table,
+): Extract<Condition, { kind: 'attribute_exists' | 'attribute_not_exists' }> {
+  return { kind, path: [table.spec.partitionKey.name] };
+}
+
+/** Runs the write. Rejects with an ApiError unless it took effect. */
+export async function runWrite(
+  { database, onBackoff }: Call,
+  table: Table,
+  { key, operation }: PlannedWrite,
+  retry: ClientAttempt | undefined,
+): Promise<Written> {
+  const outcome = await database.write(table, key, operation, retry, onBackoff);
+  // The only condition of an INSERT is that there is no such item.
+  if (outcome.kind === 'condition-failed' && operation.kind === 'put') throw duplicateItem();
+  return writtenOf(outcome);
+}
+
+export function duplicateItem(): ApiError {
+  return new ApiError('DuplicateItemException', 'Duplicate primary key exists in table');
+}

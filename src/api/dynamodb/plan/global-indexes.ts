@@ -1,0 +1,159 @@
+import type {
+  GlobalIndexSpec,
+  IndexThroughput,
+  KeyAttribute,
+} from '../../../state/controller/index.ts';
+import { list, optional, required, structure } from '../decode/collections.ts';
+import { type Decoded, oneOf } from '../decode/shape.ts';
+import { otherName } from '../decode/table-name.ts';
+import { validationError } from '../errors.ts';
+import { planProjection, projection } from './index-projection.ts';
+import { attributeName } from './key-schema.ts';
+import { planMaximum, settingsParameters } from './table-settings.ts';
+import { capacity, throughput } from './throughput.ts';
+
+const INVALID = 'One or more parameter values were invalid: ';
+export const GLOBAL_INDEXES_MAX = 20;
+/** The largest number of attributes of each kind in the key of an index. */
+const KEY_PARTS_MAX = 4;
+
+/** The parameters that say what an index may consume. They are stored and shown, and have no effect. */
+const throughputParameters = {
+  ProvisionedThroughput: optional(throughput),
+  OnDemandThroughput: settingsParameters.OnDemandThroughput,
+  WarmThroughput: settingsParameters.WarmThroughput,
+};
+
+/** A global index in CreateTable, or a new one in UpdateTable. */
+export const globalIndex = structure('GlobalSecondaryIndex', {
+  IndexName: required(otherName()),
+  KeySchema: required(
+    list(
+      structure('KeySchemaElement', {
+        AttributeName: required(attributeName),
+        KeyType: required(oneOf('HASH', 'RANGE')),
+      }),
+      { min: 1, max: 2 * KEY_PARTS_MAX },
+    ),
+  ),
+  Projection: required(projection),
+  ...throughputParameters,
+});
+
+/** A change of a global index in UpdateTable. */
+export const changedIndex = structure('UpdateGlobalSecondaryIndexAction', {
+  IndexName: required(otherName()),
+  ...throughputParameters,
+});
+
+type Parameter = Decoded<typeof globalIndex>;
+type BillingMode = 'PROVISIONED' | 'PAY_PER_REQUEST';
+
+/** The types of the defined attributes by their names. */
+export type AttributeTypes = ReadonlyMap<string, KeyAttribute['type']>;
+
+/** A new global index without its throughput. Throws ValidationException. */
+export function planGlobalIndex(
+  { IndexName: name, KeySchema: schema, Projection }: Parameter,
+  types: AttributeTypes,
+): Omit<GlobalIndexSpec, 'throughput'> {
+  const keys = schema.map((element) => element.AttributeName);
+  if (!keys.every((key) => types.has(key))) {
+    throw invalid(
+      'Some index key attributes are not defined in AttributeDefinitions. ' +
+        `Keys: [${keys.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
+    );
+  }
+  const partition = schema.filter(({ KeyType }) => KeyType === 'HASH');
+  const sort = schema.filter(({ KeyType }) => KeyType === 'RANGE');
+  if (schema[0]?.KeyType !== 'HASH') {
+    throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
+  }
+  if (schema.slice(0, partition.length).some(({ KeyType }) => KeyType !== 'HASH')) {
+    throw invalid('All HASH key attributes must precede RANGE key attributes in the KeySchema');
+  }
+  for (const [kind, { length }] of Object.entries({ HASH: partition, RANGE: sort })) {
+    if (length <= KEY_PARTS_MAX) continue;
+    throw invalid(`The KeySchema exceeds the maximum allowed number of ${kind} key attributes`);
+  }
+  if (new Set(keys).size < keys.length) {
+    throw validationError(
+      keys.length === 2
+        ? 'Both the Hash Key and the Range Key element in the KeySchema have the same name'
+        : 'The KeySchema contains multiple key attributes with the same name',
+    );
+  }
+  const attribute = ({ AttributeName }: (typeof schema)[number]): KeyAttribute => ({
+    name: AttributeName,
+    type: types.get(AttributeName) ?? 'S',
+  });
+  return {
+    name,
+    // The controller chooses it.
+    table: 0,
+    partitionKey: partition.map(attribute),
+    sortKey: sort.map(attribute),
+    projection: planProjection(Projection),
+  };
+}
+
+/** The throughput of the index according to the request. Units that it does not name are 0. */
+export function planIndexThroughput(
+  {
+    ProvisionedThroughput: units,
+    OnDemandThroughput: maximum,
+    WarmThroughput: warm,
+  }: Partial<Pick<Parameter, keyof typeof throughputParameters>>,
+  billingMode: BillingMode,
+  before?: IndexThroughput,
+): IndexThroughput {
+  const warmThroughput = warm
+    ? { read: warm.ReadUnitsPerSecond, write: warm.WriteUnitsPerSecond }
+    : before?.warmThroughput;
+  const onDemandMaximum = maximum
+    ? planMaximum(maximum, billingMode, before?.onDemandMaximum)
+    : before?.onDemandMaximum;
+  return {
+    readCapacity: units
+      ? capacity('ReadCapacityUnits', units.ReadCapacityUnits)
+      : (before?.readCapacity ?? 0),
+    writeCapacity: units
+      ? capacity('WriteCapacityUnits', units.WriteCapacityUnits)
+      : (before?.writeCapacity ?? 0),
+    ...(onDemandMaximum && { onDemandMaximum }),
+    ...(warmThroughput && { warmThroughput }),
+  };
+}
+
+/** The global indexes of a new table. Throws ValidationException. */
+export function planGlobalIndexes(
+  indexes: readonly Parameter[],
+  types: AttributeTypes,
+  billingMode: BillingMode,
+): readonly GlobalIndexSpec[] {
+  if (indexes.length === 0) throw invalid('List of GlobalSecondaryIndexes is empty');
+  if (indexes.length > GLOBAL_INDEXES_MAX) {
+    throw invalid(
+      `GlobalSecondaryIndex count exceeds the per-table limit of ${GLOBAL_INDEXES_MAX}`,
+    );
+  }
+  return indexes.map((index) => {
+    const { IndexName: name, ProvisionedThroughput: units } = index;
+    if (billingMode === 'PROVISIONED' && !units) {
+      throw invalid(`ProvisionedThroughput is not specified for index: ${name}`);
+    }
+    if (billingMode === 'PAY_PER_REQUEST' && units) {
+      throw invalid(
+        `ProvisionedThroughput should not be specified for index: ${name} when BillingMode is PAY_PER_REQUEST`,
+      );
+    }
+    return {
+      ...planGlobalIndex(index, types),
+      throughput: planIndexThroughput(index, billingMode),
+    };
+  });
+}
+
+function invalid(problem: string): Error {
+  return validationError(INVALID + problem);
+}

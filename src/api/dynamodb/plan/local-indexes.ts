@@ -1,0 +1,89 @@
+import type { KeyAttribute, LocalIndexSpec } from '../../../state/controller/index.ts';
+import { list, required, structure } from '../decode/collections.ts';
+import type { Decoded } from '../decode/shape.ts';
+import { otherName } from '../decode/table-name.ts';
+import { validationError } from '../errors.ts';
+import { checkIndexes, planProjection, projection } from './index-projection.ts';
+import { keySchema } from './key-schema.ts';
+
+const INVALID = 'One or more parameter values were invalid: ';
+const INDEXES_MAX = 5;
+
+export const localIndexes = list(
+  structure('LocalSecondaryIndex', {
+    IndexName: required(otherName()),
+    KeySchema: required(keySchema),
+    Projection: required(projection),
+  }),
+);
+
+type Parameter = Decoded<typeof localIndexes>;
+
+/** The key of the table, as far as it is known to be valid. */
+interface TableKey {
+  readonly partitionKey: KeyAttribute;
+  readonly sortKey: KeyAttribute | undefined;
+}
+
+/** The local indexes of a new table. `types` has the defined attributes. Throws ValidationException. */
+export function planLocalIndexes(
+  indexes: Parameter,
+  table: TableKey,
+  types: ReadonlyMap<string, KeyAttribute['type']>,
+): readonly LocalIndexSpec[] {
+  if (indexes.length === 0) throw invalid('List of LocalSecondaryIndexes is empty');
+  if (table.sortKey === undefined) {
+    throw invalid(
+      'Table KeySchema does not have a range key, which is required when specifying a LocalSecondaryIndex',
+    );
+  }
+  const specs = indexes.map((index) => planIndex(index, table, types));
+  checkIndexes(specs);
+  if (specs.length > INDEXES_MAX) {
+    throw invalid(`Number of LocalSecondaryIndexes exceeds per-table limit of ${INDEXES_MAX}`);
+  }
+  return specs;
+}
+
+function planIndex(
+  { IndexName: name, KeySchema: schema, Projection }: Parameter[number],
+  { partitionKey }: TableKey,
+  types: ReadonlyMap<string, KeyAttribute['type']>,
+): LocalIndexSpec {
+  const keys = schema.map((element) => element.AttributeName);
+  if (!keys.every((key) => types.has(key))) {
+    throw invalid(
+      'Some index key attributes are not defined in AttributeDefinitions. ' +
+        `Keys: [${keys.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
+    );
+  }
+  const [first, second] = schema;
+  if (first?.KeyType !== 'HASH') {
+    throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
+  }
+  if (second?.AttributeName === first.AttributeName) {
+    throw validationError(
+      'Both the Hash Key and the Range Key element in the KeySchema have the same name',
+    );
+  }
+  if (second && second.KeyType !== 'RANGE') {
+    throw validationError('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
+  }
+  if (first.AttributeName !== partitionKey.name) {
+    throw invalid(
+      `Index KeySchema does not have the same leading hash key as table KeySchema for index: ${name}. ` +
+        `index hash key: ${first.AttributeName}, table hash key: ${partitionKey.name}`,
+    );
+  }
+  if (!second) throw invalid(`Index KeySchema does not have a range key for index: ${name}`);
+  const type = types.get(second.AttributeName) ?? 'S';
+  return {
+    name,
+    sortKey: { name: second.AttributeName, type },
+    projection: planProjection(Projection),
+  };
+}
+
+function invalid(problem: string): Error {
+  return validationError(INVALID + problem);
+}

@@ -1,0 +1,171 @@
+import { compareBytes } from '../../../base/bytes/index.ts';
+import type { Failure, Page } from '../../../cluster/router/index.ts';
+import type { Table } from '../../../state/controller/index.ts';
+import {
+  encodeAttributeMap,
+  type Item,
+  PAGE_STEPS_MAX,
+  type PageOperation,
+  type Projection,
+  tooMuchWork,
+} from '../../../state/item/index.ts';
+import type { Call } from '../call.ts';
+import { JsonBody } from '../encode/body.ts';
+import {
+  type Cost,
+  consumedCapacity,
+  indexCost,
+  type ReturnConsumedCapacity,
+  readUnits,
+  sumOfCosts,
+} from '../encode/capacity.ts';
+import { validationError } from '../errors.ts';
+import { onlyError } from '../validate/violations.ts';
+import type { PlannedFilter } from './filter.ts';
+import type { KeyRange } from './key-conditions.ts';
+import { NO_LIMIT, PAGE_BYTES_MAX } from './page-limits.ts';
+import { isGlobal, lastKeyOf, planRead, type Source } from './source.ts';
+import { failureError } from './table.ts';
+
+/** Parameters that Query and Scan have in common. */
+interface PageParameters {
+  readonly TableName: string;
+  readonly IndexName: string | undefined;
+  readonly Select: Select | undefined;
+  readonly Limit: number | undefined;
+  readonly ConsistentRead: boolean | undefined;
+  readonly ReturnConsumedCapacity: ReturnConsumedCapacity | undefined;
+  readonly ProjectionExpression: string | undefined;
+  readonly AttributesToGet: readonly string[] | undefined;
+}
+
+type Select = 'SPECIFIC_ATTRIBUTES' | 'COUNT' | 'ALL_ATTRIBUTES' | 'ALL_PROJECTED_ATTRIBUTES';
+
+/** Checks that Select fits the projection. Throws ValidationException. */
+export function checkSelect(input: PageParameters): void {
+  const { Select: select, ProjectionExpression: expression, AttributesToGet: names } = input;
+  if (select === undefined) return;
+  if (select === 'ALL_PROJECTED_ATTRIBUTES' && input.IndexName === undefined) {
+    throw onlyError('ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName');
+  }
+  const projection =
+    expression !== undefined
+      ? 'ProjectionExpression'
+      : names !== undefined
+        ? 'AttributesToGet'
+        : undefined;
+  if (select === 'SPECIFIC_ATTRIBUTES') {
+    if (projection !== undefined) return;
+    throw onlyError(
+      'Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES',
+    );
+  }
+  if (projection === undefined) return;
+  const chosen = select === 'COUNT' ? 'only the Count' : select;
+  throw onlyError(`Cannot specify the ${projection} when choosing to get ${chosen}`);
+}
+
+interface PlannedPage {
+  readonly range: KeyRange;
+  /** Whether the response has the last key, from which another page can continue. */
+  readonly goesOn: boolean;
+  readonly reverse: boolean;
+  readonly filter: PlannedFilter;
+  readonly projection: Projection | undefined;
+}
+
+/** Reads one page and makes the response. Rejects with an ApiError. */
+export async function readPage(
+  call: Call,
+  input: PageParameters,
+  source: Source,
+  plan: PlannedPage,
+): Promise<Uint8Array> {
+  const { Select: select, TableName: name, ReturnConsumedCapacity: asked } = input;
+  const page = await fetchPage(call, source, {
+    ...plan,
+    select,
+    limit: input.Limit,
+    consistent: input.ConsistentRead ?? false,
+  });
+  const body = new JsonBody();
+  if (select !== 'COUNT') body.rawList('Items', page.items);
+  return body
+    .member('Count', page.count)
+    .member('ScannedCount', page.scannedCount)
+    .raw('LastEvaluatedKey', page.lastKey && encodeAttributeMap(page.lastKey))
+    .member('ConsumedCapacity', consumedCapacity(asked, name, page.cost))
+    .finish();
+}
+
+interface PageRequest extends PlannedPage {
+  readonly select?: Select | undefined;
+  readonly limit: number | undefined;
+  readonly consistent: boolean;
+  /** The part of the page that other reads have filled. */
+  readonly bytesBefore?: number;
+  readonly stepsBefore?: number;
+}
+
+export interface FetchedPage extends Pick<Page, 'items' | 'count' | 'scannedCount' | 'bytesRead'> {
+  /** The key attributes at which the page ended, if the range may have more. */
+  readonly lastKey: Item | undefined;
+  readonly cost: Cost;
+  /** The work that it took (item/work.ts). */
+  readonly steps: number;
+}
+
+/** Reads one page. Rejects with an ApiError. */
+export async function fetchPage(
+  call: Call,
+  source: Source,
+  { select, limit, consistent, bytesBefore = 0, stepsBefore = 0, ...plan }: PageRequest,
+): Promise<FetchedPage> {
+  const page = await pageOf(
+    call,
+    source.reads,
+    {
+      ...plan.range,
+      reverse: plan.reverse,
+      limit: Math.min(limit ?? NO_LIMIT, NO_LIMIT),
+      maxBytes: PAGE_BYTES_MAX - bytesBefore,
+      budget: PAGE_STEPS_MAX - stepsBefore,
+      filter: plan.filter.condition,
+      countOnly: select === 'COUNT',
+      ...planRead(source, { select, projection: plan.projection }),
+    },
+    consistent,
+  );
+  if (page.kind !== 'page') throw failureError(page);
+  if (page.work?.isRefused) throw validationError(tooMuchWork('filter'));
+  const { items, count, scannedCount, bytesRead } = page;
+  const lastKey = plan.goesOn && page.lastKey ? lastKeyOf(source, page.lastKey) : undefined;
+  const cost = costOf(source, page, consistent);
+  return { items, count, scannedCount, bytesRead, lastKey, cost, steps: page.work?.steps ?? 0 };
+}
+
+/**
+ * Reads the page unless its range is empty. A start key may be the last key of the range, and a
+ * condition may leave nothing.
+ */
+function pageOf(
+  call: Call,
+  table: Table,
+  operation: PageOperation,
+  consistent: boolean,
+): Promise<Page | Failure> | Page {
+  if (compareBytes(operation.from, operation.to) < 0) {
+    return call.database.page(table, operation, consistent, call.onBackoff);
+  }
+  return { kind: 'page', items: [], count: 0, scannedCount: 0, bytesRead: 0, lastKey: undefined };
+}
+
+/** The cost of a page is that of the index, if it reads one, and of the items that are fetched from the table. */
+function costOf(source: Source, { bytesRead, fetched }: Page, consistent: boolean): Cost {
+  const { index } = source;
+  if (!index) return readUnits(bytesRead, consistent);
+  const { bytes = 0, units = 0 } = fetched ?? {};
+  const kind = isGlobal(source) ? 'global' : 'local';
+  const ofIndex = indexCost(index.name, kind, readUnits(bytesRead - bytes, consistent));
+  return sumOfCosts(consistent ? units : units / 2, ofIndex);
+}

@@ -1,0 +1,89 @@
+import { levelFor } from '../../../base/levels/index.ts';
+import { policyRevision, type Table, type TablePolicy } from '../../../state/controller/index.ts';
+import { checkPolicy, principalArn, ROOT } from '../../policy/index.ts';
+import type { Call } from '../call.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { failureError, oldNodesError, tableInUse } from './table.ts';
+
+/** A valid policy that is not checked against the cluster yet. */
+export type PlannedPolicy = Pick<TablePolicy, 'text'> & {
+  readonly needs: Exclude<ReturnType<typeof checkPolicy>, string>;
+};
+
+/** Throws ValidationException if the text cannot be the policy of a table. */
+export function planPolicy(text: string): PlannedPolicy {
+  const needs = checkPolicy(text, 'resource');
+  if (typeof needs === 'string') throw invalidPolicy(needs);
+  return { text, needs };
+}
+
+function invalidPolicy(mistake: string): ApiError {
+  return validationError(
+    `One or more parameter values were invalid: Invalid policy document: ${mistake}`,
+  );
+}
+
+/**
+ * Checks the policy against the level of the cluster. With authentication, it also binds the policy to the keys that it names, which must
+ * exist (Z6). If the text is that of `old`, the policy is not new, and keys that were revoked since are no mistake. The caller must have
+ * been authorized, since the errors show which keys exist. Rejects with an ApiError.
+ */
+export async function bindPolicy(
+  { database, caller }: Call,
+  { text, needs }: PlannedPolicy,
+  old?: TablePolicy,
+): Promise<TablePolicy> {
+  const oldNodes = needs.wider !== undefined && (await database.oldNodes('wider-policies'));
+  if (oldNodes) {
+    const level = levelFor('wider-policies');
+    throw oldNodesError(`Policies with ${needs.wider} begin at level ${level} and`, oldNodes);
+  }
+  const names = [...needs.keys].filter((name) => name !== ROOT);
+  const same = old?.text === text ? old : undefined;
+  if (caller === undefined || names.length === 0) return same ?? { text };
+  const existing = await database.listKeys();
+  if ('kind' in existing) throw failureError(existing);
+  const keys = names.flatMap((name) => {
+    const key = [...existing, ...(same?.keys ?? [])].find((one) => one.name === name);
+    if (key) return { name, id: key.id };
+    if (same) return [];
+    throw invalidPolicy(`The principal ${principalArn(name)} is unknown: there is no key ${name}`);
+  });
+  const isRebound = same?.keys?.some((one) =>
+    keys.some(({ name, id }) => name === one.name && id !== one.id),
+  );
+  if (same && !isRebound) return same;
+  return database.supports('bound-policies') ? { text, keys } : { text };
+}
+
+export function policyNotFound(expected?: string): ApiError {
+  const revision = expected === undefined ? '' : ` and revision id: ${expected}`;
+  return new ApiError(
+    'PolicyNotFoundException',
+    `Resource-based policy not found for the provided ResourceArn${revision}.`,
+  );
+}
+
+/** Sets or removes the policy, and returns the new revision. The table's own policy keeps its revision. Rejects with an ApiError. */
+export async function changePolicy(
+  { database }: Call,
+  table: Table,
+  policy: TablePolicy | undefined,
+  expected: string | undefined,
+): Promise<string> {
+  if (table.status !== 'ACTIVE') throw tableInUse(table);
+  const revision = policyRevision(table);
+  if (expected !== undefined && expected !== revision) throw policyNotFound(expected);
+  if (policy === table.spec.policy) return revision;
+  const outcome = await database.setPolicy(table, policy?.text, expected, policy?.keys);
+  switch (outcome.kind) {
+    case 'done':
+      return outcome.revision;
+    case 'refused':
+      throw policyNotFound(expected);
+    case 'old-nodes':
+      throw oldNodesError('Resource policies', outcome);
+    default:
+      throw failureError(outcome);
+  }
+}

@@ -1,0 +1,39 @@
+import type { Table } from '../../../state/controller/index.ts';
+import type { Facts } from '../../policy/index.ts';
+import type { Call } from '../call.ts';
+import type { Shape } from '../decode/shape.ts';
+import { isTableName, nameOf } from '../decode/table-name.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { describedTable } from './table.ts';
+
+/**
+ * The parameters of an operation on a resource. A request without one is refused before its other parameters are
+ * looked at.
+ */
+export function ofResource<I extends { readonly ResourceArn: string }>(input: Shape<I>): Shape<I> {
+  return {
+    ...input,
+    check(value, path, violations) {
+      const { ResourceArn: arn }: Partial<I> = value;
+      if (arn === undefined) throw validationError('Invalid TableArn');
+      input.check(value, path, violations);
+    },
+  };
+}
+
+/** The name of the table in an ARN. Throws ValidationException if it is not the ARN of a table. */
+export function tableNameOf(arn: string): string {
+  const name = nameOf(arn);
+  if (name !== arn && isTableName(name)) return name;
+  throw validationError(`Invalid TableArn: Invalid ResourceArn provided as input ${arn}`);
+}
+
+/** Finds the table that an ARN names. Throws ValidationException or ResourceNotFoundException. */
+export async function tableOfArn(call: Call, arn: string, facts?: Facts): Promise<Table> {
+  return describedTable(call, tableNameOf(arn), facts).catch((error: unknown) => {
+    if (!(error instanceof ApiError) || error.name !== 'ResourceNotFoundException') throw error;
+    // UntagResource does not name it.
+    const which = call.operation === 'UntagResource' ? '' : `: ResourcArn: ${arn} not found`;
+    throw new ApiError('ResourceNotFoundException', `Requested resource not found${which}`);
+  });
+}

@@ -1,0 +1,50 @@
+import { mix128, state128, utf8, writeU32 } from '../../../base/bytes/index.ts';
+import { InvariantError } from '../../../base/invariant/index.ts';
+import type { ClientAttempt, RetryToken } from '../../../cluster/router/index.ts';
+import type { Call } from '../call.ts';
+
+export type { ClientAttempt };
+
+/**
+ * SDKs send a UUID, and the one for PHP sends 32 hex digits. Any other text names no request, since
+ * a client may write the same one into every request.
+ */
+const ID = /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{32})$/i;
+
+const FIRST = /^0\/|(^|; ?)attempt=1(;|$)/;
+
+/**
+ * Names a write for all the times that an SDK sends it (S1). The token is a hash of the
+ * invocation's id, the operation and the body, so that an id which is used for another request
+ * gives another token. It is undefined if there is no id. Must be called before the operation has
+ * returned its promise, since the body is gone afterwards.
+ */
+export function attemptOf(call: Call): ClientAttempt | undefined {
+  const { invocationId, attempt, operation, body } = call;
+  if (invocationId === undefined || !ID.test(invocationId)) return undefined;
+  if (body.length === 0)
+    throw new InvariantError(`the body of a ${operation} is needed after its release`);
+  const state = state128();
+  mix128(state, utf8(invocationId));
+  mix128(state, utf8(operation));
+  mix128(state, body);
+  const token = tokenOf(state);
+  const isFirst = attempt !== undefined && FIRST.test(attempt);
+  return isFirst && call.caller
+    ? { token, isFirst: false, isFirstOrReplay: true }
+    : { token, isFirst };
+}
+
+/** The attempt for one member of a batch, since each member takes effect by itself. */
+export function memberAttempt(attempt: ClientAttempt, position: number): ClientAttempt {
+  const state = state128();
+  mix128(state, attempt.token);
+  mix128(state, Uint8Array.of(position));
+  return { ...attempt, token: tokenOf(state) };
+}
+
+export function tokenOf(state: Uint32Array): RetryToken {
+  const token = new Uint8Array(4 * state.length);
+  for (let i = 0; i < state.length; i++) writeU32(token, 4 * i, state[i] as number);
+  return token;
+}

@@ -1,0 +1,70 @@
+import { afterKey, compareBytes, equalBytes } from '../../../base/bytes/index.ts';
+import type { Item } from '../../../state/item/index.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { KEY_MISMATCH } from './key.ts';
+import type { KeyRange, QueryRange } from './key-conditions.ts';
+import { hasPages, type Source, startOf } from './source.ts';
+
+const INVALID = 'The provided starting key is invalid';
+
+/** The rest of a Query's range after its ExclusiveStartKey. Throws ValidationException. */
+export function restOfQuery(
+  source: Source,
+  range: QueryRange,
+  hasSortCondition: boolean,
+  startKey: Item,
+  reverse: boolean,
+): KeyRange {
+  if (!hasPages(source)) {
+    throw validationError('The query can return at most one row and cannot be restarted');
+  }
+  const { partition, start } = checkedStart(source, startKey);
+  if (!equalBytes(partition.partition, range.partition.partition)) {
+    throw validationError(
+      'The provided starting key is outside query boundaries based on provided conditions',
+    );
+  }
+  if (hasSortCondition && !contains(range, start)) {
+    throw validationError('The provided starting key does not match the range key predicate');
+  }
+  return after(range, start, reverse);
+}
+
+/** The rest of a Scan's segment. Throws ValidationException. */
+export function restOfScan(
+  source: Source,
+  range: KeyRange,
+  startKey: Item,
+  segment: { readonly segment: number; readonly totalSegments: number },
+): KeyRange {
+  const { start } = checkedStart(source, startKey);
+  if (!contains(range, start)) {
+    throw validationError(
+      `${INVALID}: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment. ` +
+        `TotalSegments: ${segment.totalSegments} Segment: ${segment.segment}`,
+    );
+  }
+  return after(range, start, false);
+}
+
+function checkedStart(source: Source, startKey: Item): ReturnType<typeof startOf> {
+  try {
+    return startOf(source, startKey);
+  } catch (error) {
+    if (error instanceof ApiError) {
+      throw validationError(
+        error.message === KEY_MISMATCH ? INVALID : `${INVALID}: ${error.message}`,
+      );
+    }
+    throw error;
+  }
+}
+
+function contains(range: KeyRange, key: Uint8Array): boolean {
+  return compareBytes(range.from, key) <= 0 && compareBytes(key, range.to) < 0;
+}
+
+function after(range: KeyRange, start: Uint8Array, reverse: boolean): KeyRange {
+  if (reverse) return { from: range.from, to: start };
+  return { from: afterKey(start), to: range.to };
+}

@@ -1,0 +1,176 @@
+import type { Failure, OldNodes } from '../../../cluster/router/index.ts';
+import type { Table } from '../../../state/controller/index.ts';
+import type { Facts } from '../../policy/index.ts';
+import { authorizeMissing, authorizeTable } from '../access/authorize.ts';
+import type { Call } from '../call.ts';
+import { nameOf } from '../decode/table-name.ts';
+import { ApiError, validationError } from '../errors.ts';
+
+const NOT_FOUND = 'Requested resource not found';
+
+/** This node knew the table, but it is gone. Nothing was done. */
+class TableGoneError extends ApiError {
+  constructor() {
+    super('ResourceNotFoundException', NOT_FOUND);
+  }
+}
+
+/**
+ * Runs `use` with the table for reading and writing items, at once if the table is known. Throws
+ * the errors of `use` or rejects with them, and rejects with ResourceNotFoundException if there is
+ * no such table. If the table that this node knew is gone, another one may have its name by now:
+ * then `use` runs once more.
+ */
+export function withTable<T>(
+  call: Call,
+  name: string,
+  use: (table: Table) => Promise<T>,
+  index?: string,
+): Promise<T> {
+  const found = findTable(call, name);
+  if (found instanceof Promise)
+    return found.then((table) => use(readable(call, table, name, index)));
+  return use(found).catch(async (error: unknown) => {
+    if (!(error instanceof TableGoneError)) throw error;
+    return use(readable(call, await call.database.findTable(name, found.id), name, index));
+  });
+}
+
+/**
+ * The same for a read that may name an index. Another node may have shown the index as ACTIVE, while the map of this one is older.
+ * Therefore the controller is asked before an index counts as missing or incomplete.
+ */
+export function withIndexedTable<T>(
+  call: Call,
+  name: string,
+  index: string | undefined,
+  use: (table: Table) => Promise<T>,
+): Promise<T> {
+  if (index === undefined) return withTable(call, name, use);
+  return withTable(
+    call,
+    name,
+    async (table) =>
+      use(
+        canRead(table, index)
+          ? table
+          : readable(call, await call.database.findTable(name, table.id), name, index),
+      ),
+    index,
+  );
+}
+
+function canRead(
+  { spec: { localIndexes = [], globalIndexes = [] } }: Table,
+  index: string,
+): boolean {
+  return (
+    localIndexes.some(({ name }) => name === index) ||
+    globalIndexes.some(({ name, filled, isDeleted }) => name === index && !filled && !isDeleted)
+  );
+}
+
+/** The same with several tables, by the names (or ARNs) that the request uses. Tables that may be missing are left out if they are. */
+export async function withTables<T>(
+  call: Call,
+  names: readonly string[],
+  use: (tables: ReadonlyMap<string, Table>) => Promise<T>,
+  need: Need = 'all',
+): Promise<T> {
+  const tables = await findTables(call, names, need);
+  try {
+    return await use(tables);
+  } catch (error) {
+    if (!(error instanceof TableGoneError)) throw error;
+    // It is not known which table is gone.
+    return use(await findTables(call, names, need, tables));
+  }
+}
+
+type Need = 'all' | 'may be missing';
+
+async function findTables(
+  call: Call,
+  names: readonly string[],
+  need: Need,
+  gone?: ReadonlyMap<string, Table>,
+): Promise<ReadonlyMap<string, Table>> {
+  const tables = new Map<string, Table>();
+  for (const name of names) {
+    const found = await findTable(call, nameOf(name), gone?.get(name)?.id);
+    const isMissing = 'kind' in found && found.kind === 'no-table';
+    if (need === 'all' || !isMissing) tables.set(name, readable(call, found, nameOf(name)));
+    else authorizeMissing(call, nameOf(name));
+  }
+  return tables;
+}
+
+/** PartiQL takes any text as a name. `table/index` has the entries of a global index, and the policies of the table would not guard it (Z2). */
+function findTable(
+  { database }: Call,
+  name: string,
+  gone?: Table['id'],
+): Table | Promise<Table | Failure> {
+  if (name.includes('/')) return Promise.resolve({ kind: 'no-table', message: NOT_FOUND });
+  return database.findTable(name, gone);
+}
+
+function readable(call: Call, found: Table | Failure, name: string, index?: string): Table {
+  if ('spec' in found) return found;
+  if (found.kind !== 'no-table') throw failureError(found);
+  authorizeMissing(call, name, index);
+  throw tableNotFound();
+}
+
+/**
+ * Finds the table in any status, for an operation on the table itself, and authorizes that. Throws
+ * AccessDeniedException, or a ResourceNotFoundException that names the table.
+ */
+export async function describedTable(call: Call, name: string, facts?: Facts): Promise<Table> {
+  const found = await call.database.describeTable(name);
+  if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
+  authorizeTable(call, 'spec' in found ? found.spec : { name, tags: [] }, facts);
+  if ('spec' in found) return found;
+  throw tableNotFound(name);
+}
+
+export function tableNotFound(name?: string): ApiError {
+  const where = name === undefined ? '' : `: Table: ${name} not found`;
+  return new ApiError('ResourceNotFoundException', `${NOT_FOUND}${where}`);
+}
+
+/** The error that tells the client why the cluster did not answer. SDKs retry the first two. */
+export function failureError(failure: Failure): ApiError {
+  switch (failure.kind) {
+    case 'overloaded':
+      return new ApiError('ThrottlingException', `${failure.message} Nothing was done: try again.`);
+    case 'unavailable':
+      return new ApiError(
+        'InternalServerError',
+        `The cluster did not answer in time, and a write may have taken effect: try again. ${failure.message}`,
+      );
+    case 'over-provisioned':
+      return new ApiError('ProvisionedThroughputExceededException', failure.message);
+    case 'over-maximum':
+      return new ApiError('ThrottlingException', failure.message);
+    case 'conflict':
+      return new ApiError('TransactionConflictException', failure.message);
+    case 'no-table':
+      return new TableGoneError();
+  }
+}
+
+/** The error for a change of a table that is being changed otherwise. */
+export function tableInUse({ spec, status }: Table): ApiError {
+  const change = { CREATING: 'created', ACTIVE: 'updated', DELETING: 'deleted' }[status];
+  return new ApiError(
+    'ResourceInUseException',
+    `Attempt to change a resource which is still in use: Table is being ${change}: ${spec.name}`,
+  );
+}
+
+/** The error for a feature that the cluster cannot serve until all nodes are upgraded (V5). */
+export function oldNodesError(feature: string, { nodes }: OldNodes): ApiError {
+  const rest = nodes.length > 0 ? `Still to be upgraded: ${nodes.join(', ')}` : 'Try again';
+  return validationError(`${feature} need a newer version of Flotilla on every node. ${rest}`);
+}

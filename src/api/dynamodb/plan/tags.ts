@@ -1,0 +1,64 @@
+import type { Tag } from '../../../state/controller/index.ts';
+import type { Call } from '../call.ts';
+import { list, required, structure } from '../decode/collections.ts';
+import { type Decoded, string } from '../decode/shape.ts';
+import { validationError } from '../errors.ts';
+import { tableNameOf, tableOfArn } from './resource.ts';
+import { failureError, oldNodesError } from './table.ts';
+
+export const tagKey = string({ min: 1, max: 128 });
+
+export const tagList = list(
+  structure('Tag', { Key: required(tagKey), Value: required(string({ max: 256 })) }),
+);
+
+const INVALID = 'One or more parameter values were invalid: ';
+
+const TAG_TEXT = /^[\p{L}\p{N}\p{Z}_.:/=+@-]*$/u;
+
+/** The tags of a request. Throws ValidationException if a key is there twice or is reserved, or a tag has characters that AWS does not allow. */
+export function planTags(tags: Decoded<typeof tagList>): readonly Tag[] {
+  const keys = new Set<string>();
+  for (const { Key: key, Value: value } of tags) {
+    if (!TAG_TEXT.test(key) || !TAG_TEXT.test(value)) {
+      throw validationError(
+        `${INVALID}The tag ${key} has invalid characters: letters, digits, spaces and _ . : / = + - @ are allowed`,
+      );
+    }
+    if (keys.has(key)) throw validationError(`${INVALID}Duplicate tag key: ${key}`);
+    if (key.startsWith('aws:')) {
+      throw validationError(
+        `${INVALID}Tag keys cannot begin with aws:, which AWS reserves: ${key}`,
+      );
+    }
+    keys.add(key);
+  }
+  return tags.map(({ Key: key, Value: value }) => ({ key, value }));
+}
+
+/** Changes the tags of the table that an ARN names. The response has no body. */
+export async function changeTags(
+  call: Call,
+  arn: string,
+  set: readonly Tag[],
+  remove: readonly string[],
+): Promise<Uint8Array> {
+  tableNameOf(arn);
+  if (set.length + remove.length === 0) {
+    const what = call.operation === 'TagResource' ? 'Tag' : 'Tag Key';
+    throw validationError(`Atleast one ${what} needs to be provided as Input.`);
+  }
+  const tagKeys = [...set.map(({ key }) => key), ...remove];
+  const table = await tableOfArn(call, arn, { requestTags: set, tagKeys });
+  const outcome = await call.database.tagTable(table, set, remove);
+  switch (outcome.kind) {
+    case 'done':
+      return new Uint8Array(0);
+    case 'refused':
+      throw validationError(INVALID + outcome.reason);
+    case 'old-nodes':
+      throw oldNodesError('Changes of tags', outcome);
+    default:
+      throw failureError(outcome);
+  }
+}

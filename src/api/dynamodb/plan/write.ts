@@ -1,0 +1,139 @@
+import type { Failure, Written } from '../../../cluster/router/index.ts';
+import type { Table } from '../../../state/controller/index.ts';
+import type {
+  Condition,
+  ItemKey,
+  ReturnValues,
+  WriteOperation,
+  WriteOutcome,
+} from '../../../state/item/index.ts';
+import type { Call } from '../call.ts';
+import { JsonBody } from '../encode/body.ts';
+import { consumedCapacity, type ReturnConsumedCapacity, writeCost } from '../encode/capacity.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { parseCondition } from '../expression/condition.ts';
+import { type Placeholders, refuseRepeated } from '../expression/placeholders.ts';
+import { conditionOf } from '../legacy/conditions.ts';
+import type { ConditionalOperator, ExpectedMap } from '../legacy/shapes.ts';
+import { type PlaceholderParameters, placeholdersOf } from './expressions.ts';
+import {
+  itemCollection,
+  type ReturnItemCollectionMetrics,
+  wantsCollections,
+} from './item-collections.ts';
+import type { ClientAttempt } from './retry-token.ts';
+import { failureError } from './table.ts';
+
+interface ConditionParameters {
+  readonly ConditionExpression: string | undefined;
+  readonly Expected: ExpectedMap | undefined;
+  readonly ConditionalOperator: ConditionalOperator | undefined;
+}
+
+export interface PlannedCondition {
+  readonly condition: Condition | undefined;
+  readonly nestedHeads: ReadonlySet<string>;
+}
+
+/** Each use of a placeholder is a copy in the command. A write that is far too large for one is refused before the copies are made (S4). */
+const REPEATED_BYTES_MAX = 32 * 1024 * 1024;
+
+const NO_HEADS: ReadonlySet<string> = new Set();
+
+/** The condition of a write, from the parameter that has it. Throws ValidationException. */
+export function planCondition(
+  input: ConditionParameters,
+  placeholders: Placeholders,
+): PlannedCondition {
+  const {
+    ConditionExpression: expression,
+    Expected: expected,
+    ConditionalOperator: operator,
+  } = input;
+  const planned =
+    expression === undefined
+      ? { condition: conditionOf(expected, operator), nestedHeads: NO_HEADS }
+      : parseCondition('ConditionExpression', expression, placeholders);
+  refuseRepeated(placeholders.repeatedBytes, REPEATED_BYTES_MAX);
+  return planned;
+}
+
+/** Plans what PutItem and DeleteItem have in common. Throws ValidationException. */
+export function planOverwrite(
+  input: ConditionParameters &
+    PlaceholderParameters & { readonly ReturnValues?: ReturnValues | undefined },
+): PlannedCondition & { readonly returnValues: 'NONE' | 'ALL_OLD' } {
+  const { ReturnValues: returnValues = 'NONE' } = input;
+  if (returnValues !== 'NONE' && returnValues !== 'ALL_OLD') {
+    throw validationError('ReturnValues can only be ALL_OLD or NONE');
+  }
+  const placeholders = placeholdersOf(input);
+  const { condition, nestedHeads } = planCondition(input, placeholders);
+  placeholders.requireAllUsed();
+  return { condition, nestedHeads, returnValues };
+}
+
+interface WriteParameters {
+  readonly TableName: string;
+  readonly ReturnConsumedCapacity: ReturnConsumedCapacity | undefined;
+  readonly ReturnItemCollectionMetrics: ReturnItemCollectionMetrics | undefined;
+}
+
+/** Runs one write and makes its response. Rejects with an ApiError. */
+export function write(
+  call: Call,
+  input: WriteParameters,
+  table: Table,
+  key: ItemKey,
+  operation: WriteOperation,
+  retry: ClientAttempt | undefined,
+  worded?: (message: string) => string,
+): Promise<Uint8Array> {
+  const written = call.database.write(table, key, operation, retry, call.onBackoff);
+  if (!wantsCollections(input.ReturnItemCollectionMetrics, table)) {
+    return written.then((outcome) => answerOf(writtenOf(outcome, worded), input, table));
+  }
+  return written.then(async (outcome) => {
+    const done = writtenOf(outcome, worded);
+    return answerOf(done, input, table, await itemCollection(call, table, key));
+  });
+}
+
+export type { Written };
+
+/**
+ * Throws an ApiError unless the write took effect. `worded` gives the message for a write that is impossible for the item.
+ */
+export function writtenOf(
+  outcome: WriteOutcome | Failure,
+  worded?: (message: string) => string,
+): Written {
+  switch (outcome.kind) {
+    case 'written':
+      return outcome;
+    case 'condition-failed':
+      throw conditionFailed(outcome.item);
+    case 'invalid':
+      throw validationError(worded?.(outcome.message) ?? outcome.message);
+    default:
+      throw failureError(outcome);
+  }
+}
+
+export function conditionFailed(item: Uint8Array | undefined): ApiError {
+  return new ApiError('ConditionalCheckFailedException', 'The conditional request failed', item);
+}
+
+function answerOf(
+  written: Written,
+  input: WriteParameters,
+  table: Table,
+  collection?: Uint8Array,
+): Uint8Array {
+  const { ReturnConsumedCapacity: asked, TableName: name } = input;
+  return new JsonBody()
+    .raw('Attributes', written.attributes)
+    .member('ConsumedCapacity', asked && consumedCapacity(asked, name, writeCost(table, written)))
+    .raw('ItemCollectionMetrics', collection)
+    .finish();
+}

@@ -1,0 +1,64 @@
+import { recordWith, type SegmentRecord, type Stream } from '../../../state/controller/index.ts';
+import { authorizeStream } from '../access/authorize.ts';
+import type { Call } from '../call.ts';
+import { ApiError } from '../errors.ts';
+import { failureError } from '../plan/table.ts';
+import { partsOfArn, streamLabel } from './names.ts';
+
+/** The streams as of a moment not before the call. */
+export async function newestStreams({ database }: Call): Promise<readonly Stream[]> {
+  const streams = await database.streams.newest();
+  if ('kind' in streams) throw failureError(streams);
+  return streams;
+}
+
+/** Finds the stream in the newest map, and authorizes the operation. Throws AccessDeniedException or ResourceNotFoundException. */
+export async function describedStream(call: Call, arn: string): Promise<Stream> {
+  return authorized(call, arn, streamIn(await newestStreams(call), arn));
+}
+
+/**
+ * The same for a stream and one of its segments, which is undefined if the stream has none that fits. The controller is asked only if the
+ * map of this node lacks them. With `id`, the stream is found without a search.
+ */
+export async function findSegment(
+  call: Call,
+  { arn, id }: { readonly arn: string; readonly id?: number },
+  isIt: (segment: SegmentRecord) => boolean,
+): Promise<{ readonly stream: Stream; readonly segment: SegmentRecord | undefined }> {
+  const among = (streams: readonly Stream[]) =>
+    streamIn(id === undefined ? streams : [recordWith(streams, id) ?? []].flat(), arn);
+  const known = among(call.database.streams.known());
+  const stream = authorized(
+    call,
+    arn,
+    known?.segments.some(isIt) ? known : among(await newestStreams(call)),
+  );
+  return { stream, segment: stream.segments.find(isIt) };
+}
+
+function streamIn(streams: readonly Stream[], arn: string): Stream | undefined {
+  const parts = partsOfArn(arn);
+  return streams.find(
+    (stream) => stream.tableName === parts?.tableName && streamLabel(stream) === parts.label,
+  );
+}
+
+/** Only a caller who might read a stream of this name is told that there is none. */
+function authorized(call: Call, arn: string, stream: Stream | undefined): Stream {
+  const { tableName: name = '', label = '' } = partsOfArn(arn) ?? {};
+  const table = stream && call.database.streams.tableOf(stream)?.spec;
+  authorizeStream(call, table ?? { name, tags: [], ...stream?.guard }, label);
+  if (stream) return stream;
+  throw new ApiError(
+    'ResourceNotFoundException',
+    `Requested resource not found: Stream: ${arn} not found`,
+  );
+}
+
+export function trimmedError(): ApiError {
+  return new ApiError(
+    'TrimmedDataAccessException',
+    'The operation attempted to read past the oldest stream record in a shard.',
+  );
+}

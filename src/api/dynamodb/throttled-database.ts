@@ -1,0 +1,200 @@
+import type { Database, Failure, Page } from '../../cluster/router/index.ts';
+import type { IndexThroughput, Table, TableId } from '../../state/controller/index.ts';
+import {
+  type Cost,
+  partsOf,
+  readUnits,
+  transactionReadUnits,
+  transactionWriteCost,
+  writeCost,
+} from './encode/capacity.ts';
+
+const TABLE_EXCEEDED: Failure = {
+  kind: 'over-provisioned',
+  message:
+    'The level of configured provisioned throughput for the table was exceeded. ' +
+    'Consider increasing your provisioning level with the UpdateTable API.',
+};
+const INDEX_EXCEEDED: Failure = {
+  kind: 'over-provisioned',
+  message:
+    'The level of configured provisioned throughput for one or more global secondary indexes of the table was exceeded. ' +
+    'Consider increasing your provisioning level for the under-provisioned global secondary indexes with the UpdateTable API',
+};
+const MAXIMUM_EXCEEDED: Failure = {
+  kind: 'over-maximum',
+  message: 'Throughput exceeds the maximum OnDemandThroughput configured on table or index',
+};
+
+/** A node takes the units of this many seconds at once, so that few requests have to wait for them. */
+const AHEAD_SECONDS = 0.1;
+
+/**
+ * The database with the throughput of tables and global indexes enforced (`--enforce-throughput`). The units of a request are known only
+ * after it. It is served if there are any left, and a large one may use up those of the next seconds.
+ */
+export function throttled(database: Database): Database {
+  const units = new CapacityLease(database);
+  return {
+    streams: database.streams,
+    findTable: (name, gone) => database.findTable(name, gone),
+    async write(table, key, operation, retry, onBackoff) {
+      const exceeded = await units.writeExceeds(table);
+      if (exceeded) return exceeded;
+      const outcome = await database.write(table, key, operation, retry, onBackoff);
+      units.useForWrite(table, outcome.kind === 'written' ? writeCost(table, outcome) : 1);
+      return outcome;
+    },
+    async read(table, key, consistent, onBackoff) {
+      const exceeded = await units.readExceeds(table);
+      if (exceeded) return exceeded;
+      const found = await database.read(table, key, consistent, onBackoff);
+      const size = found.kind === 'found' ? (found.item?.size ?? 0) : 0;
+      units.use(table.id, 'read', readUnits(size, consistent));
+      return found;
+    },
+    async page(table, operation, consistent, onBackoff): Promise<Page | Failure> {
+      const exceeded = await units.readExceeds(table);
+      if (exceeded) return exceeded;
+      const page = await database.page(table, operation, consistent, onBackoff);
+      units.use(table.id, 'read', readUnits(page.kind === 'page' ? page.bytesRead : 0, consistent));
+      return page;
+    },
+    nextTurn: () => database.nextTurn(),
+    async transact(actions, identity, onBackoff) {
+      for (const { table } of actions) {
+        const exceeded = await units.writeExceeds(table);
+        if (exceeded) return exceeded;
+      }
+      const outcome = await database.transact(actions, identity, onBackoff);
+      for (const [i, { table }] of actions.entries()) {
+        const written = outcome.kind === 'committed' ? outcome.outcomes[i] : undefined;
+        if (outcome.kind === 'replayed')
+          units.use(table.id, 'read', transactionReadUnits(outcome.sizes[i]));
+        else units.useForWrite(table, written ? transactionWriteCost(table, written) : 2);
+      }
+      return outcome;
+    },
+    async readTogether(items) {
+      for (const { table } of items) {
+        const exceeded = await units.readExceeds(table);
+        if (exceeded) return exceeded;
+      }
+      const outcome = await database.readTogether(items);
+      const found = outcome.kind === 'found' ? outcome.items : [];
+      for (const [i, { table }] of items.entries())
+        units.use(table.id, 'read', transactionReadUnits(found[i]?.size));
+      return outcome;
+    },
+    takeUnits: (table, use, rate, wanted) => database.takeUnits(table, use, rate, wanted),
+    createTable: (spec) => database.createTable(spec),
+    deleteTable: (table) => database.deleteTable(table),
+    setPolicy: (table, text, expected, keys) => database.setPolicy(table, text, expected, keys),
+    listKeys: () => database.listKeys(),
+    supports: (feature) => database.supports(feature),
+    oldNodes: (feature) => database.oldNodes(feature),
+    alterTable: (table, set, clear, indexes) => database.alterTable(table, set, clear, indexes),
+    createIndex: (table, index) => database.createIndex(table, index),
+    deleteIndex: (table, name) => database.deleteIndex(table, name),
+    tagTable: (table, set, remove) => database.tagTable(table, set, remove),
+    settled: (changed) => database.settled(changed),
+    describeTable: (name) => database.describeTable(name),
+    listTables: (after, limit) => database.listTables(after, limit),
+    tableStatistics: (table, localIndex) => database.tableStatistics(table, localIndex),
+  };
+}
+
+type Use = 'read' | 'write';
+
+/** The units that this node has taken from the cluster. Below zero, requests have used more than there were. */
+interface InHand {
+  units: number;
+  taking: Promise<void> | undefined;
+}
+
+class CapacityLease {
+  readonly #database: Database;
+  readonly #inHand = new Map<string, InHand>();
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** `table.id` is that of a global index if the request reads one. */
+  async readExceeds({ id, spec }: Table): Promise<Failure | undefined> {
+    const index = spec.globalIndexes?.find(({ table }) => table === id);
+    const isExceeded = await this.#isExceeded(id, 'read', limitOf(spec, index?.throughput, 'read'));
+    if (!isExceeded) return undefined;
+    return spec.billingMode === 'PAY_PER_REQUEST' ? MAXIMUM_EXCEEDED : TABLE_EXCEEDED;
+  }
+
+  /** Whether a write would change an index is not known before it, so that each index must have units left. */
+  async writeExceeds({ id, spec }: Table): Promise<Failure | undefined> {
+    const isOnDemand = spec.billingMode === 'PAY_PER_REQUEST';
+    if (await this.#isExceeded(id, 'write', limitOf(spec, undefined, 'write'))) {
+      return isOnDemand ? MAXIMUM_EXCEEDED : TABLE_EXCEEDED;
+    }
+    for (const { table, throughput } of spec.globalIndexes ?? []) {
+      if (await this.#isExceeded(table, 'write', limitOf(spec, throughput, 'write'))) {
+        return isOnDemand ? MAXIMUM_EXCEEDED : INDEX_EXCEEDED;
+      }
+    }
+    return undefined;
+  }
+
+  useForWrite({ id, spec }: Table, cost: Cost): void {
+    const { table, local, global } = partsOf(cost);
+    this.use(
+      id,
+      'write',
+      [...local.values()].reduce((sum, each) => sum + each, table),
+    );
+    for (const index of spec.globalIndexes ?? [])
+      this.use(index.table, 'write', global.get(index.name) ?? 0);
+  }
+
+  use(id: TableId, use: Use, units: number): void {
+    const inHand = this.#inHand.get(`${id} ${use}`);
+    if (inHand) inHand.units -= units;
+  }
+
+  async #isExceeded(id: TableId, use: Use, rate: number | undefined): Promise<boolean> {
+    const name = `${id} ${use}`;
+    if (rate === undefined) {
+      this.#inHand.delete(name);
+      return false;
+    }
+    let inHand = this.#inHand.get(name);
+    if (!inHand) {
+      inHand = { units: 0, taking: undefined };
+      this.#inHand.set(name, inHand);
+    }
+    if (inHand.units > 0) return false;
+    inHand.taking ??= this.#take(id, use, rate, inHand);
+    await inHand.taking;
+    return inHand.units <= 0;
+  }
+
+  async #take(id: TableId, use: Use, rate: number, inHand: InHand): Promise<void> {
+    // Requests that end in the meantime may use up what is being taken.
+    while (inHand.units <= 0) {
+      const wanted = Math.ceil(Math.max(1, rate * AHEAD_SECONDS) - inHand.units);
+      const taken = await this.#database.takeUnits({ id }, use, rate, wanted);
+      inHand.units += taken;
+      if (taken < wanted) break;
+    }
+    inHand.taking = undefined;
+  }
+}
+
+/** The units in a second; undefined if there is no limit. */
+function limitOf(
+  { billingMode, ...ofTable }: Table['spec'],
+  ofIndex: IndexThroughput | undefined,
+  use: Use,
+): number | undefined {
+  const { readCapacity, writeCapacity, onDemandMaximum: maximum } = ofIndex ?? ofTable;
+  if (billingMode === 'PROVISIONED') return use === 'read' ? readCapacity : writeCapacity;
+  const units = maximum?.[use] ?? -1;
+  return units === -1 ? undefined : units;
+}

@@ -1,0 +1,169 @@
+import type { Table } from '../../../state/controller/index.ts';
+import {
+  type Action,
+  type Condition,
+  encodeStoredItem,
+  type Item,
+  MAX_ITEM_BYTES,
+  sizeOfItem,
+  sizeOfValue,
+  type Update,
+} from '../../../state/item/index.ts';
+import { accept, attributeMap, attributeValue, refuseFaulty } from '../decode/attributes.ts';
+import { map, optional, required, structure } from '../decode/collections.ts';
+import { type Decoded, oneOf, string } from '../decode/shape.ts';
+import { memberTableName } from '../decode/table-name.ts';
+import { type ApiError, validationError } from '../errors.ts';
+import { parseCondition } from '../expression/condition.ts';
+import { parseUpdate } from '../expression/update.ts';
+import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
+import {
+  keyOfItem,
+  keyOfKey,
+  refuseIndexKeys,
+  refuseKeyUpdates,
+  refuseNestedKeys,
+} from '../plan/key.ts';
+import { wordedForExpression } from '../plan/update-messages.ts';
+import { orMisfit } from './cancellation.ts';
+import type { PlannedAction } from './run.ts';
+
+// The actions of TransactWriteItems.
+
+const common = {
+  TableName: required(memberTableName()),
+  ConditionExpression: optional(string()),
+  ExpressionAttributeNames: optional(map(string())),
+  ExpressionAttributeValues: optional(map(attributeValue())),
+  ReturnValuesOnConditionCheckFailure: optional(oneOf('ALL_OLD', 'NONE')),
+};
+const Key = required(attributeMap());
+
+export const transactWriteItem = structure('TransactWriteItem', {
+  ConditionCheck: optional(
+    structure('ConditionCheck', { Key, ...common, ConditionExpression: required(string()) }),
+  ),
+  Put: optional(structure('Put', { Item: required(attributeMap()), ...common })),
+  Delete: optional(structure('Delete', { Key, ...common })),
+  Update: optional(structure('Update', { Key, UpdateExpression: required(string()), ...common })),
+});
+
+type Given = Decoded<typeof transactWriteItem>;
+
+/** An action as far as it can be understood without its table. */
+export interface ParsedAction {
+  readonly tableName: string;
+  /** The item of a Put, or the key. */
+  readonly attributes: Item;
+  readonly action: Action;
+  readonly nestedHeads: readonly ReadonlySet<string>[];
+  /** The size of the attributes and of the values in the expressions. */
+  readonly size: number;
+  /** The bytes that the expressions add to it by using placeholders more than once. */
+  readonly repeatedBytes: number;
+}
+
+/** Throws ValidationException. */
+export function parseAction(given: Given): ParsedAction {
+  const [one, other] = Object.values(given).filter((member) => member !== undefined);
+  if (!one || other)
+    throw validationError('TransactItems can only contain one of Check, Put, Update or Delete');
+  const { TableName: tableName, ConditionExpression: expression } = one;
+  const parsed = 'Item' in one ? one.Item : one.Key;
+  checkParameters(one, ['UpdateExpression', 'ConditionExpression'], []);
+  refuseFaulty(parsed);
+  const placeholders = placeholdersOf(one);
+  const update = given.Update && parseUpdate(given.Update.UpdateExpression, placeholders);
+  const test =
+    expression === undefined
+      ? undefined
+      : parseCondition('ConditionExpression', expression, placeholders);
+  placeholders.requireAllUsed();
+  const attributes = accept(parsed);
+  const returnsOld = one.ReturnValuesOnConditionCheckFailure === 'ALL_OLD';
+  const action = actionOf(given, attributes, test?.condition, update?.actions, returnsOld);
+  let size = action.kind === 'put' ? action.item.size : sizeOfItem(attributes);
+  for (const value of one.ExpressionAttributeValues?.values() ?? []) {
+    if (value.ok) size += sizeOfValue(value.value);
+  }
+  const nestedHeads = [update?.nestedHeads, test?.nestedHeads].filter(
+    (heads) => heads !== undefined,
+  );
+  return {
+    tableName,
+    attributes,
+    action,
+    nestedHeads,
+    size,
+    repeatedBytes: placeholders.repeatedBytes,
+  };
+}
+
+function actionOf(
+  given: Given,
+  attributes: Item,
+  condition: Condition | undefined,
+  update: Update | undefined,
+  returnItemOnConditionFailure: boolean,
+): Action {
+  const returnValues = 'NONE';
+  if (given.ConditionCheck && condition)
+    return { kind: 'check', condition, returnItemOnConditionFailure };
+  if (update)
+    return {
+      kind: 'update',
+      key: attributes,
+      update,
+      condition,
+      returnItemOnConditionFailure,
+      returnValues,
+    };
+  if (given.Delete)
+    return { kind: 'delete', condition, returnItemOnConditionFailure, returnValues };
+  const item = encodeStoredItem(attributes);
+  if (item.size > MAX_ITEM_BYTES)
+    throw validationError('Item size has exceeded the maximum allowed size');
+  return { kind: 'put', item, condition, returnItemOnConditionFailure, returnValues };
+}
+
+/** The parts that a repeated request must have, too. The stored form of an item is left out, since it has the attributes in their order. */
+export function meaningOf({ tableName, attributes, action }: ParsedAction): unknown {
+  const rest =
+    action.kind === 'put' ? [action.condition, action.returnItemOnConditionFailure] : action;
+  return [tableName, attributes, rest];
+}
+
+/** Returns the error if the action does not fit the table in a way that cancels the transaction. Throws ValidationException. */
+export function planAction(
+  { attributes, action, nestedHeads }: ParsedAction,
+  table: Table,
+): PlannedAction | ApiError {
+  if (action.kind === 'update') refuseKeyUpdates(table, action.update);
+  for (const heads of nestedHeads) refuseNestedKeys(table, heads);
+  return orMisfit((): PlannedAction => {
+    if (action.kind === 'put') {
+      const key = keyOfItem(table, attributes);
+      refuseIndexKeys(table, attributes);
+      return { table, key, action };
+    }
+    const key = keyOfKey(table, attributes);
+    if (action.kind !== 'update') return { table, key, action };
+    refuseEmptyIndexKeys(table, action.update);
+    const errorFor: PlannedAction['errorFor'] = (reason) =>
+      reason.kind === 'invalid'
+        ? validationError(wordedForExpression(reason.message, action.update))
+        : undefined;
+    return { table, key, action, errorFor };
+  });
+}
+
+/** An empty value for the key of an index refuses the whole request, as it does in a Put. Throws ValidationException. */
+function refuseEmptyIndexKeys(table: Table, update: Update): void {
+  for (const one of update) {
+    if (one.kind !== 'set' || one.path.length > 1 || one.value.kind !== 'value') continue;
+    const { value } = one.value;
+    if ((value.type === 'S' || value.type === 'B') && value.value.length === 0) {
+      refuseIndexKeys(table, new Map([[one.path[0], value]]));
+    }
+  }
+}

@@ -1,0 +1,59 @@
+import { mix128, state128, utf8 } from '../../../base/bytes/index.ts';
+import { FINGERPRINT_BYTES, type TransactionIdentity } from '../../../cluster/router/index.ts';
+import type { Call } from '../call.ts';
+import { attemptOf, tokenOf } from '../plan/retry-token.ts';
+
+const TEXT_LENGTH_MAX = 16 * 1024;
+
+/**
+ * How a transaction is recognised when it comes again (T7). `meaning` is what its parameters were parsed into, so that the order of members
+ * and the names of placeholders make no difference. Must be called before the operation has returned its promise.
+ */
+export function identityOf(
+  call: Call,
+  requestToken: string | undefined,
+  meaning: unknown,
+): TransactionIdentity {
+  const attempt = attemptOf(call);
+  const caller = call.caller?.name;
+  if (requestToken === undefined) {
+    const token = attempt && { id: attempt.token, fingerprint: new Uint8Array(FINGERPRINT_BYTES) };
+    return { token, call: attempt, caller };
+  }
+  const state = state128();
+  mix128(state, utf8(`${call.operation} ${requestToken}`));
+  const id = tokenOf(state);
+  mix128(state, utf8(textOf(meaning, state)));
+  const whole = tokenOf(state);
+  // Without an invocation id, a repeat cannot be told from a new call with the same token.
+  return {
+    token: { id, fingerprint: whole.slice(0, FINGERPRINT_BYTES) },
+    call: attempt ?? { token: whole, isFirst: false, isUnnamed: true },
+    caller,
+  };
+}
+
+/** Equal for equal values, with maps in any order. Bytes are mixed into the hash instead. */
+function textOf(value: unknown, state: Uint32Array): string {
+  if (typeof value === 'string') return `${value.length}"${value}`;
+  if (typeof value !== 'object' || value === null) return `${value};`;
+  if (value instanceof Uint8Array) {
+    mix128(state, value);
+    return 'bytes;';
+  }
+  let text = '(';
+  if (value instanceof Map) {
+    for (const key of [...value.keys()].sort())
+      text = shortened(text + textOf(key, state) + textOf(value.get(key), state), state);
+  } else
+    for (const member of Object.values(value))
+      text = shortened(text + textOf(member, state), state);
+  return `${text})`;
+}
+
+/** Mixes a long text into the hash, since a text of millions of pieces takes many times its length in memory. */
+function shortened(text: string, state: Uint32Array): string {
+  if (text.length <= TEXT_LENGTH_MAX) return text;
+  mix128(state, utf8(text));
+  return '(mixed;';
+}

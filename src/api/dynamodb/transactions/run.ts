@@ -1,0 +1,135 @@
+import {
+  type CancellationReason,
+  type Failure,
+  type ItemAction,
+  type ItemAddress,
+  type OldNodes,
+  TRANSACTION_BYTES_MAX,
+  type TransactionIdentity,
+} from '../../../cluster/router/index.ts';
+import type { StoredItem } from '../../../state/item/index.ts';
+import type { Call } from '../call.ts';
+import { JsonBody } from '../encode/body.ts';
+import {
+  type CapacityUse,
+  type Cost,
+  type ReturnConsumedCapacity,
+  transactionReadUnits,
+  transactionWriteCost,
+} from '../encode/capacity.ts';
+import { ApiError, validationError } from '../errors.ts';
+import { BatchCapacity, refuseDuplicates } from '../plan/batch.ts';
+import { failureError, oldNodesError } from '../plan/table.ts';
+import { cancellation, errorFor } from './cancellation.ts';
+
+// The steps that TransactWriteItems, TransactGetItems and ExecuteTransaction have in common.
+
+export const ACTIONS_MAX = 100;
+export const TOKEN_LENGTH_MAX = 36;
+
+export interface PlannedAction extends ItemAction {
+  /** The error for a reason, where it is not the usual one. */
+  readonly errorFor?: ((reason: CancellationReason) => ApiError | undefined) | undefined;
+}
+
+export interface PlannedGet extends ItemAddress {
+  /** The JSON of the attributes that were asked for. Undefined: the response is that for an absent item. */
+  readonly shown: (item: StoredItem) => Uint8Array | undefined;
+}
+
+/** `sizes` are those of the items and values in the request. Throws ValidationException. */
+export function refuseTooLarge(sizes: readonly number[]): void {
+  const bytes = sizes.reduce((sum, size) => sum + size, 0);
+  if (bytes <= TRANSACTION_BYTES_MAX) return;
+  throw validationError(`Transaction payload size cannot exceed 4MB. Payload Size: ${bytes}`);
+}
+
+/** Returns the members if none is an error and no two have one item. Throws an ApiError otherwise. */
+export function allFitting<Member extends ItemAddress>(
+  members: readonly (Member | ApiError)[],
+): readonly Member[] {
+  const fitting = members.filter((member): member is Member => !(member instanceof ApiError));
+  refuseDuplicates(fitting, 'Transaction request cannot include multiple operations on one item');
+  if (fitting.length === members.length) return fitting;
+  // DynamoDB stops at the first member that does not fit.
+  const first = members.find((member) => member instanceof ApiError);
+  throw cancellation(members.map((member) => (member === first ? first : undefined)));
+}
+
+/** Commits the actions, and begins the response with their capacity. Rejects with an ApiError. */
+export async function runWrites(
+  { database, onBackoff }: Call,
+  actions: readonly PlannedAction[],
+  identity: TransactionIdentity,
+  asked: ReturnConsumedCapacity | undefined,
+): Promise<JsonBody> {
+  const outcome = await database.transact(actions, identity, onBackoff);
+  switch (outcome.kind) {
+    case 'committed':
+      return charged(actions, asked, 'WriteCapacityUnits', ({ table }, i) => {
+        const written = outcome.outcomes[i];
+        return written ? transactionWriteCost(table, written) : 0;
+      });
+    case 'replayed':
+      return charged(actions, asked, 'ReadCapacityUnits', (_, i) =>
+        transactionReadUnits(outcome.sizes[i]),
+      );
+    case 'cancelled':
+      throw cancellation(
+        outcome.reasons.map(
+          (reason, i) => reason && (actions[i]?.errorFor?.(reason) ?? errorFor(reason)),
+        ),
+      );
+    case 'mismatch':
+      throw new ApiError(
+        'IdempotentParameterMismatchException',
+        'Specified idempotent token was used with different request parameters within the idempotency window',
+      );
+    case 'in-progress':
+      throw new ApiError(
+        'TransactionInProgressException',
+        'The transaction with the given request token is already in progress',
+      );
+    default:
+      throw unanswered(outcome);
+  }
+}
+
+/** Reads the items at one moment, and makes the response. Rejects with an ApiError. */
+export async function runGets(
+  { database }: Call,
+  gets: readonly PlannedGet[],
+  asked: ReturnConsumedCapacity | undefined,
+): Promise<Uint8Array> {
+  const outcome = await database.readTogether(gets);
+  if (outcome.kind === 'invalid') throw validationError(outcome.message);
+  if (outcome.kind === 'cancelled')
+    throw cancellation(outcome.reasons.map((reason) => reason && errorFor(reason)));
+  if (outcome.kind !== 'found') throw unanswered(outcome);
+  const { items } = outcome;
+  const responses = items.map((item, i) =>
+    new JsonBody().raw('Item', item && gets[i]?.shown(item)).finish(),
+  );
+  return charged(gets, asked, 'ReadCapacityUnits', (_, i) => transactionReadUnits(items[i]?.size))
+    .rawList('Responses', responses)
+    .finish();
+}
+
+function unanswered(outcome: OldNodes | Failure): ApiError {
+  return outcome.kind === 'old-nodes'
+    ? oldNodesError('Transactions', outcome)
+    : failureError(outcome);
+}
+
+function charged(
+  members: readonly ItemAddress[],
+  asked: ReturnConsumedCapacity | undefined,
+  use: CapacityUse,
+  costOf: (member: ItemAddress, position: number) => Cost,
+): JsonBody {
+  if (asked === undefined) return new JsonBody();
+  const capacity = new BatchCapacity();
+  for (const [i, member] of members.entries())
+    capacity.add(member.table.spec.name, costOf(member, i));
+  return new JsonBody().member('ConsumedCapacity', capacity.total(asked, use));
+}

@@ -1,0 +1,208 @@
+import { byteLengthUtf8 } from '../../base/bytes/index.ts';
+import { actionPattern, isOfBuckets, isOfOtherService } from './actions.ts';
+import { type Condition, conditionsOf, returnValuesNamedIn } from './conditions.ts';
+import type { EvaluationBudget } from './evaluation-budget.ts';
+import { Needs } from './grammar.ts';
+import { listOf, membersOf, PolicyError, parseJson, textsOf } from './json.ts';
+import {
+  matches,
+  matchesAllFrom,
+  matchesAnyFrom,
+  type Pattern,
+  type Variables,
+  variablesOf,
+} from './pattern.ts';
+import { coverageOf } from './principals.ts';
+import { BUCKET_ARN, resourcePattern } from './resources.ts';
+
+/** A policy belongs to a key or a session, or else to a table. Only the latter names principals. */
+export type PolicyKind = 'identity' | 'resource';
+
+/** The limits of AWS for a managed policy and for the policy of a table. IAM does not count white space, and DynamoDB does. */
+const BYTES_MAX = { identity: 6144, resource: 20 * 1024 };
+
+export interface Statement {
+  readonly isDeny: boolean;
+  /** Takes the action in lower case. */
+  readonly hasAction: (action: string, budget: EvaluationBudget) => boolean;
+  readonly hasResource: (resource: string, budget: EvaluationBudget) => boolean;
+  readonly conditions: readonly Condition[];
+  /** The values of `dynamodb:ReturnValues` that its conditions ask for by name. */
+  readonly returnValues?: readonly string[];
+  /** Whether it applies to the caller only because its `Principal` has the caller's name. */
+  readonly isByName?: boolean;
+}
+
+const DENY_ALL: Statement = {
+  isDeny: true,
+  hasAction: () => true,
+  hasResource: () => true,
+  conditions: [],
+};
+
+/** What a policy needs of the cluster. A string is the reason why the text is no policy, as a sentence without full stop. */
+export function checkPolicy(text: string, kind: PolicyKind): Readonly<Needs> | string {
+  const needs = new Needs();
+  const parsed = tryToParse(text, kind, '', needs);
+  return typeof parsed === 'string' ? parsed : needs;
+}
+
+/** Why the text cannot be the policy of a key or a session; undefined if it can. */
+export function policyMistake(text: string): string | undefined {
+  const checked = checkPolicy(text, 'identity');
+  return typeof checked === 'string' ? checked : undefined;
+}
+
+/** The text in which the valid policy of a key is stored. It loses its white space only if it is too long with it. */
+export function storedPolicy(text: string): string {
+  return byteLengthUtf8(text) > BYTES_MAX.identity ? withoutSpace(text) : text;
+}
+
+/** The statements for the caller of this name, with the variables replaced. A policy with a mistake denies everything. */
+export function statementsOf(text: string, kind: PolicyKind, name: string): readonly Statement[] {
+  const parsed = tryToParse(text, kind, name, new Needs());
+  return typeof parsed === 'string' ? [DENY_ALL] : parsed;
+}
+
+function tryToParse(
+  text: string,
+  kind: PolicyKind,
+  name: string,
+  needs: Needs,
+): Statement[] | string {
+  try {
+    return parse(text, kind, name, needs);
+  } catch (error) {
+    if (error instanceof PolicyError) return error.message;
+    throw error;
+  }
+}
+
+const MEMBERS = ['Sid', 'Effect', 'Action', 'NotAction', 'Resource', 'NotResource', 'Condition'];
+
+function parse(text: string, kind: PolicyKind, name: string, needs: Needs): Statement[] {
+  checkSize(text, kind, needs);
+  const policy = membersOf(parseJson(text), 'The policy', ['Version', 'Id', 'Statement']);
+  const version = policy.get('Version');
+  if (version !== undefined && version !== '2012-10-17' && version !== '2008-10-17') {
+    throw new PolicyError('Version must be 2012-10-17 or 2008-10-17');
+  }
+  const variables = version === '2012-10-17' ? variablesOf(name) : undefined;
+  const known = kind === 'resource' ? [...MEMBERS, 'Principal'] : MEMBERS;
+  return listOf(policy.get('Statement'), 'Statement').flatMap((json) => {
+    const members = membersOf(json, 'A statement', known);
+    const statement = statementOf(members, name, variables, needs);
+    if (kind === 'identity') return statement ?? [];
+    const isDeny = members.get('Effect') === 'Deny';
+    const coverage = coverageOf(members.get('Principal'), name, isDeny, needs);
+    return statement && coverage ? { ...statement, isByName: coverage === 'named' } : [];
+  });
+}
+
+/** A string of JSON, or white space outside of one. */
+const STRING_OR_SPACE = /("[^"\\]*(?:\\.[^"\\]*)*")|[ \t\r\n]+/g;
+/** Longer texts are refused without a look at their content. */
+const SPACED_BYTES_MAX = 64 * 1024;
+
+function checkSize(text: string, kind: PolicyKind, needs: Needs): void {
+  const [bytes, bytesMax] = [byteLengthUtf8(text), BYTES_MAX[kind]];
+  if (bytes <= bytesMax) return;
+  if (kind === 'resource') throw new PolicyError(`The policy has more than ${bytesMax} bytes`);
+  if (bytes > SPACED_BYTES_MAX) {
+    throw new PolicyError(
+      `The policy has more than ${SPACED_BYTES_MAX} bytes with its white space`,
+    );
+  }
+  parseJson(text);
+  if (byteLengthUtf8(withoutSpace(text)) > bytesMax) {
+    throw new PolicyError(`The policy has more than ${bytesMax} bytes without its white space`);
+  }
+  needs.widerFor(`more than ${bytesMax} bytes with its white space`);
+}
+
+/** The text must be JSON. */
+function withoutSpace(text: string): string {
+  return text.replace(STRING_OR_SPACE, '$1');
+}
+
+/**
+ * Undefined if the statement is only about other services. Its resources and conditions are then those of these services, too. If such a
+ * statement is about buckets and has something unknown, an Allow is ignored, and a Deny holds for all buckets.
+ */
+function statementOf(
+  members: ReadonlyMap<string, unknown>,
+  name: string,
+  variables: Variables | undefined,
+  needs: Needs,
+): Statement | undefined {
+  const effect = members.get('Effect');
+  if (effect !== 'Allow' && effect !== 'Deny') {
+    throw new PolicyError('Effect must be Allow or Deny');
+  }
+  const actions = selectionOf(members, 'Action');
+  const hasAction = testOf(actions, (text) => actionPattern(text, needs));
+  const resources = selectionOf(members, 'Resource');
+  const isDeny = effect === 'Deny';
+  const whole = (): Statement => {
+    const statement = {
+      isDeny,
+      hasAction,
+      hasResource: resourceTestOf(resources, isDeny, variables, needs),
+    };
+    if (!members.has('Condition')) return { ...statement, conditions: [] };
+    const condition = members.get('Condition');
+    const conditions = conditionsOf(condition, name, variables, needs);
+    return { ...statement, conditions, returnValues: returnValuesNamedIn(condition) };
+  };
+  if (actions.isNegated || !actions.texts.every(isOfOtherService)) return whole();
+  if (!actions.texts.some(isOfBuckets)) return undefined;
+  try {
+    return whole();
+  } catch (error) {
+    if (!(error instanceof PolicyError)) throw error;
+    return isDeny ? { ...DENY_ALL, hasAction } : undefined;
+  }
+}
+
+/** An Allow must hold for all objects that a request may touch, and a Deny for any of them is enough. */
+function resourceTestOf(
+  { texts, isNegated }: Selection,
+  isDeny: boolean,
+  variables: Variables | undefined,
+  needs: Needs,
+): Statement['hasResource'] {
+  const all = texts.flatMap((text) => {
+    const pattern = resourcePattern(text, variables, needs);
+    return pattern ? { pattern, isOfTables: text.includes(':dynamodb:') } : [];
+  });
+  const matchesFrom = isDeny === isNegated ? matchesAllFrom : matchesAnyFrom;
+  return (arn, budget) => {
+    const isOfBucket = arn.startsWith(BUCKET_ARN);
+    const isNamed = all.some(({ pattern, isOfTables }) =>
+      isOfBucket ? !isOfTables && matchesFrom(pattern, arn, budget) : matches(pattern, arn, budget),
+    );
+    return isNamed !== isNegated;
+  };
+}
+
+interface Selection {
+  readonly texts: readonly string[];
+  readonly isNegated: boolean;
+}
+
+function selectionOf(members: ReadonlyMap<string, unknown>, member: string): Selection {
+  const isNegated = members.has(`Not${member}`);
+  if (isNegated === members.has(member)) {
+    throw new PolicyError(`A statement must have either ${member} or Not${member}`);
+  }
+  const given = isNegated ? `Not${member}` : member;
+  return { texts: textsOf(members.get(given), given), isNegated };
+}
+
+function testOf(
+  { texts, isNegated }: Selection,
+  toPattern: (text: string) => Pattern | undefined,
+): (text: string, budget: EvaluationBudget) => boolean {
+  const patterns = texts.map(toPattern).filter((pattern) => pattern !== undefined);
+  return (text, budget) => patterns.some((pattern) => matches(pattern, text, budget)) !== isNegated;
+}

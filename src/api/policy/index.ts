@@ -1,0 +1,22 @@
+/**
+ * Decides what a caller may do, by policies in the JSON of AWS IAM (docs/policies.md). It knows nothing of requests: the input is an
+ * action, a resource and the values of condition keys, and the output is a verdict.
+ *
+ * A Deny goes before an Allow, and without an Allow the action is refused (Z1). A policy with anything unknown in it, apart from other services,
+ * is refused when it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has been authenticated.
+ */
+export type { AdminAction, BackupAction, BucketAction, DynamoDbAction } from './actions.ts';
+export { ACCOUNT, type Caller, principalArn, REGION, ROOT, type Source } from './caller.ts';
+export { EVERY, type Facts, type Values } from './condition-keys.ts';
+export { checkPolicy, policyMistake, storedPolicy } from './document.ts';
+export { EvaluationBudget } from './evaluation-budget.ts';
+export { NAMED_POLICIES } from './named-policies.ts';
+export { BUCKET_ARN } from './resources.ts';
+export {
+  denialMessage,
+  KEPT,
+  mayAdminister,
+  type Rights,
+  rightsOf,
+  type Verdict,
+} from './rights.ts';

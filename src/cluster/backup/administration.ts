@@ -1,0 +1,255 @@
+import { MissingKeyError } from '../../base/ports/index.ts';
+import type { BackupProgress, BackupSchedule, TableId } from '../../state/controller/index.ts';
+import {
+  backupProgressOf,
+  backupsOf,
+  lookupOf,
+  storeIdOf,
+  transfersOf,
+} from '../../state/controller/index.ts';
+import type { Backups } from './backups.ts';
+import { BackupRefusal, CANCELLED, isBeingRestored } from './backups.ts';
+import type { NamedHead } from './catalogue.ts';
+import { deleteArchive } from './catalogue.ts';
+import type { PlanRequest, RestorePlan } from './cluster-restore.ts';
+import { ClusterRestore } from './cluster-restore.ts';
+import { DamagedError } from './folder.ts';
+import type { EndedArchive, Manifest } from './format.ts';
+import { archiveFolder } from './format.ts';
+import type { ClusterSource } from './restore-source.ts';
+import { endsOf } from './restore-source.ts';
+import { offeredWindows } from './snapshots.ts';
+
+/** The requests of `flotilla backup` and `flotilla restore`. */
+export type BackupRequest =
+  | {
+      readonly kind: 'create';
+      readonly name: string;
+      readonly tables?: readonly string[] | undefined;
+    }
+  | { readonly kind: 'delete'; readonly id: string }
+  | { readonly kind: 'schedule'; readonly schedule?: BackupSchedule | undefined }
+  | ({ readonly kind: 'plan' } & PlanRequest)
+  | { readonly kind: 'restore-keys'; readonly source: ClusterSource }
+  | {
+      readonly kind: 'restore-table';
+      readonly source: ClusterSource;
+      readonly table: string;
+      readonly suffix: string;
+      readonly withTtl: boolean;
+    };
+
+export interface BackupAnswers {
+  readonly create: Pick<Manifest, 'id' | 'time' | 'leftOut'>;
+  readonly delete: { readonly deleted: 'backup' | 'archive' | 'export' };
+  readonly schedule: object;
+  readonly plan: RestorePlan;
+  readonly 'restore-keys': { readonly notes: readonly string[] };
+  readonly 'restore-table': { readonly id: TableId; readonly notes: readonly string[] };
+}
+
+/** Everything in the store. Times are in milliseconds since the Unix epoch. `isOwn`: this cluster has made it, or still writes to it. */
+export interface BackupListing {
+  readonly store: string;
+  readonly backups: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly time: number;
+    readonly isScheduled: boolean;
+    readonly isOwn: boolean;
+    readonly tables: readonly string[];
+    readonly leftOut?: Manifest['leftOut'];
+    readonly items: number;
+    readonly bytes: number;
+  }[];
+  readonly archives: readonly {
+    readonly id: string;
+    readonly isOwn: boolean;
+    /** The archive that this one branches off. */
+    readonly follows?: string | undefined;
+    /** Set if a later archive says why this one was left. From `ambiguousFrom` on, its times are not listed. */
+    readonly left?: Omit<EndedArchive, 'archive'> | undefined;
+    readonly tables: readonly {
+      readonly name: string;
+      readonly isDeleted: boolean;
+      readonly windows: readonly (readonly [number, number])[];
+    }[];
+  }[];
+  /** The manifests and heads that cannot be read. */
+  readonly damaged: readonly string[];
+  /** Those that need a master key which the node lacks. Nodes of 0.2.0 leave this out. */
+  readonly locked?: readonly string[];
+  readonly progress: BackupProgress;
+}
+
+/** An archive with a head that is younger than this may belong to a cluster that runs, in milliseconds. */
+const ACTIVE_MS = 10 * 60_000;
+
+/** A command gives up after 30 s, and would blame the node. Milliseconds. */
+const STORE_MS_MAX = 25_000;
+
+/** The operators' requests for backups that the DynamoDB API lacks. Methods reject like those of {@link Backups}. */
+export class BackupAdministration {
+  readonly #backups: Backups;
+  readonly #restore: ClusterRestore;
+
+  constructor(backups: Backups, masterKeys: () => readonly string[]) {
+    this.#backups = backups;
+    this.#restore = new ClusterRestore(backups, masterKeys);
+  }
+
+  async progress(): Promise<BackupProgress> {
+    return backupProgressOf(await this.#backups.map());
+  }
+
+  list(): Promise<BackupListing> {
+    return this.#backups.within(STORE_MS_MAX, this.#list());
+  }
+
+  run(request: BackupRequest): Promise<BackupAnswers[BackupRequest['kind']]> {
+    return this.#backups.within(STORE_MS_MAX, this.#run(request));
+  }
+
+  async #list(): Promise<BackupListing> {
+    const { catalogue } = this.#backups;
+    const map = await this.#backups.map();
+    const found = await catalogue.backups();
+    const damaged = found.damaged.map(({ message }) => message);
+    const locked = found.locked.map(({ message }) => message);
+    const backups = found.manifests.map(
+      ({ id, name, time, isScheduled, clusterId, tables, leftOut }) => ({
+        id,
+        name,
+        time,
+        isScheduled,
+        isOwn: clusterId === storeIdOf(map),
+        tables: tables.map((table) => table.name),
+        leftOut,
+        items: tables.reduce((sum, { items }) => sum + items, 0),
+        bytes: tables.reduce((sum, { bytes }) => sum + bytes, 0),
+      }),
+    );
+    const heads = new Map<string, NamedHead | undefined>();
+    for (const id of await catalogue.archives()) {
+      const head = await catalogue.newestHead(id).catch((error: unknown): undefined => {
+        if (error instanceof DamagedError) damaged.push(error.message);
+        else if (error instanceof MissingKeyError) locked.push(error.message);
+        else throw error;
+      });
+      damaged.push(...(head?.skipped ?? []));
+      heads.set(id, head);
+    }
+    const ends = endsOf([...heads.values()].flatMap((head) => head ?? []));
+    const archives = Array.from(heads, ([id, head]) => {
+      const end = ends.get(id);
+      const { ambiguousFrom = Number.POSITIVE_INFINITY } = end ?? {};
+      const tables = (head?.tables ?? []).map((table) => ({
+        name: table.name,
+        isDeleted: table.deletedAt !== undefined,
+        windows: offeredWindows(table, 1000 * ambiguousFrom),
+      }));
+      return {
+        id,
+        isOwn: id === map.backups?.archive?.name,
+        follows: head?.after?.at(-1)?.archive,
+        left: end && { reason: end.reason, ambiguousFrom: end.ambiguousFrom },
+        tables,
+      };
+    });
+    return {
+      store: catalogue.access.store.location,
+      backups,
+      archives,
+      damaged,
+      locked,
+      progress: backupProgressOf(map),
+    };
+  }
+
+  async #run(request: BackupRequest): Promise<BackupAnswers[BackupRequest['kind']]> {
+    const backups = this.#backups;
+    switch (request.kind) {
+      case 'create':
+        return this.#create(request.name, request.tables);
+      case 'delete':
+        return { deleted: await this.#delete(request.id) };
+      case 'schedule':
+        if (request.schedule) backups.needStore();
+        await backups.command({
+          kind: 'schedule-backups',
+          request: backups.token(),
+          schedule: request.schedule,
+          time: backups.now(),
+        });
+        return {};
+      case 'plan':
+        return this.#restore.plan(request);
+      case 'restore-keys':
+        return { notes: await this.#restore.keys(request.source) };
+      case 'restore-table':
+        return this.#restore.table(request.source, request.table, request.suffix, request.withTtl);
+    }
+  }
+
+  async #create(
+    name: string,
+    names: readonly string[] | undefined,
+  ): Promise<BackupAnswers['create']> {
+    const map = await this.#backups.map();
+    const tables =
+      names &&
+      [...new Set(names)].map((one) => {
+        const table = lookupOf(map.tables).named(one);
+        if (!table || table.indexOf !== undefined)
+          throw new BackupRefusal('no-table', `there is no table ${one}`);
+        return table;
+      });
+    const { id, cutAt: time = 0, leftOut } = await this.#backups.create(name, tables);
+    return { id, time, leftOut };
+  }
+
+  async #delete(id: string): Promise<BackupAnswers['delete']['deleted']> {
+    const backups = this.#backups;
+    const map = await backups.map();
+    const job = backupsOf(map).jobs.find((one) => one.id === id);
+    // This needs no store, which may be the reason why the backup does not end.
+    if (job) {
+      await backups.command({
+        kind: 'end-backup',
+        cut: job.cut,
+        end: { reason: CANCELLED },
+        time: backups.now(),
+      });
+      // The backup may have been completed, or have begun another attempt, before the command came.
+      const { failures } = backupsOf(await backups.map());
+      return failures.some(({ name }) => name === id) ? 'backup' : this.#delete(id);
+    }
+    if (transfersOf(map).jobs.some((one) => one.id === id && one.kind === 'export' && !one.end)) {
+      const time = backups.now();
+      const failure = { code: 'Cancelled', message: 'An operator has cancelled the export' };
+      const end = { time, status: 'FAILED', failure } as const;
+      await backups.command({ kind: 'advance-transfer', id, from: 'any', end, time });
+      return 'export';
+    }
+    const { catalogue } = backups;
+    if (!(await catalogue.archives()).includes(id)) {
+      await backups.delete(id).catch((error: unknown) => {
+        if (!(error instanceof DamagedError)) throw error;
+        return catalogue.remove(id);
+      });
+      return 'backup';
+    }
+    if (id === map.backups?.archive?.name || isBeingRestored(map, archiveFolder(id)))
+      throw new BackupRefusal('backup-in-use', `this cluster uses the archive ${id}`);
+    const head = await catalogue.newestHead(id).catch((error: unknown) => {
+      if (!(error instanceof DamagedError)) throw error;
+    });
+    if (head && Math.abs(backups.now() - head.time) < ACTIVE_MS)
+      throw new BackupRefusal(
+        'backup-in-use',
+        `a cluster has written to the archive ${id} within the last ten minutes`,
+      );
+    await deleteArchive(catalogue.access, id);
+    return 'archive';
+  }
+}

@@ -1,0 +1,463 @@
+import { supports } from '../../base/levels/index.ts';
+import type { BackupStore } from '../../base/ports/index.ts';
+import { CLOCK_SKEW_MS, StoreError, wait } from '../../base/ports/index.ts';
+import type {
+  BackupJob,
+  ClusterMap,
+  ControllerCommand,
+  ControllerOutcome,
+  RestoreSource,
+  Table,
+  TableRestore,
+  TableSpec,
+} from '../../state/controller/index.ts';
+import {
+  backupsOf,
+  copiesOfCut,
+  lookupOf,
+  shardsOfNewTable,
+  storeIdOf,
+  THRESHOLDS,
+  transfersOf,
+} from '../../state/controller/index.ts';
+import type { ClusterClient } from '../router/index.ts';
+import { ControllerClient, newUuid, oldNodesOf } from '../router/index.ts';
+import type { NamedHead } from './catalogue.ts';
+import { Catalogue } from './catalogue.ts';
+import { takeCut } from './cut.ts';
+import { Folder, randomHex } from './folder.ts';
+import type { ArchivedTable, BackupHeader, KeyIds, Manifest, TableDefinition } from './format.ts';
+import {
+  DAY_MS,
+  definitionOf,
+  deletedTableBackup,
+  folderOf,
+  idOf,
+  RECOVERY_DAYS_MAX,
+  settingsOf,
+} from './format.ts';
+import type { TableSnapshot } from './snapshots.ts';
+import { isRestorableTo, nextSecond, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
+import type { TransferPorts } from './transfers/ports.ts';
+
+/** The reason why a request about backups was not carried out. */
+export class BackupRefusal extends Error {
+  override readonly name = 'BackupRefusal';
+  /** With `unavailable`, the request may have taken effect or not. */
+  readonly kind:
+    | 'no-store'
+    | 'no-table'
+    | 'no-backup'
+    | 'table-in-use'
+    | 'backup-in-use'
+    | 'exists'
+    | 'invalid'
+    | 'unavailable';
+
+  constructor(kind: BackupRefusal['kind'], message: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
+
+/** One table of a backup, as lists show it. */
+export interface BackupEntry {
+  readonly id: string;
+  readonly name: string;
+  readonly type: 'USER' | 'SYSTEM';
+  readonly status: 'CREATING' | 'AVAILABLE';
+  readonly time: number;
+  readonly expiresAt?: number | undefined;
+  readonly tableName: string;
+  readonly uuid: string;
+  readonly bytes: number;
+}
+
+export interface FoundBackup extends BackupEntry {
+  readonly definition: TableDefinition;
+  readonly items: number;
+  /** The number of tables in the whole backup. */
+  readonly tables: number;
+  /** Undefined while it is being created. */
+  readonly snapshot: TableSnapshot | undefined;
+}
+
+/** The reason of a backup's failure after which its files are deleted at once, even if it has a manifest. */
+export const CANCELLED = 'it was cancelled';
+
+/** A change that takes longer goes on after the response, in milliseconds. */
+const WAIT_MS_MAX = 3_000;
+const LOOK_MS = 5;
+const SHARDS_MAX = 1_024;
+
+/**
+ * The requests for backups, archives and restores, which any node takes. Methods reject with {@link BackupRefusal}, `StoreError` or
+ * `DamagedError`.
+ */
+export class Backups {
+  readonly client: ClusterClient;
+  /** Every node that has a store has these. */
+  readonly transferPorts: TransferPorts | undefined;
+  readonly #controller: ControllerClient;
+  readonly #catalogue: Catalogue | undefined;
+  readonly #splitBytes: number;
+
+  constructor(
+    client: ClusterClient,
+    store: BackupStore | undefined,
+    splitBytes = THRESHOLDS.splitBytes,
+    transferPorts?: TransferPorts,
+  ) {
+    this.transferPorts = transferPorts;
+    this.client = client;
+    this.#controller = new ControllerClient(client);
+    this.#catalogue = store && new Catalogue({ store, clock: client.clock, random: client.random });
+    this.#splitBytes = splitBytes;
+  }
+
+  get hasStore(): boolean {
+    return this.#catalogue !== undefined;
+  }
+
+  get catalogue(): Catalogue {
+    return this.needStore();
+  }
+
+  needStore(): Catalogue {
+    if (!this.#catalogue)
+      throw new BackupRefusal('no-store', 'This node runs without --backup-store');
+    return this.#catalogue;
+  }
+
+  /** The cluster's time of day. */
+  now(): number {
+    return this.client.timeOfDay();
+  }
+
+  /** Whether the clock has gone back since the head was written. Its times name no state until a round has dealt with that (P17). */
+  isAhead({ time }: Pick<NamedHead, 'time'>): boolean {
+    return time > (this.client.cluster.clusterClock?.confirmed() ?? this.now()) + CLOCK_SKEW_MS;
+  }
+
+  /** The same, or the clocks are in doubt, so that the head may be about to lose some of its times. Its latest state is still exact. */
+  isInDoubt(head: Pick<NamedHead, 'time'>): boolean {
+    return this.isAhead(head) || this.client.cluster.clusterClock?.isSteady === false;
+  }
+
+  /** A map that is not older than the call. */
+  async map(): Promise<ClusterMap> {
+    const map = await this.client.refreshMap();
+    if (!map) throw unavailable();
+    return map;
+  }
+
+  /** Rejects unless the controller has answered, and the level of the cluster lets all nodes read the command. */
+  async command(command: ControllerCommand): Promise<ControllerOutcome> {
+    await this.#needLevel();
+    const outcome = await this.#controller.command(command);
+    if (!outcome) throw unavailable();
+    return outcome;
+  }
+
+  /** Rejects with `StoreError` if the work takes longer. It goes on then, and may still take effect. */
+  within<T>(limitMs: number, work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const timer = this.client.clock.after(limitMs, () =>
+        reject(
+          new StoreError(
+            'the backup store takes too long; the request goes on, and may still take effect',
+          ),
+        ),
+      );
+      void work.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  token(): string {
+    return randomHex(this.client.random, 16);
+  }
+
+  /** Resolves when the cut is taken. Without `tables`, the backup has the keys of the cluster, and all ACTIVE tables that have no hole. */
+  async create(
+    name: string,
+    tables: readonly Table[] | undefined,
+    isScheduled = false,
+  ): Promise<BackupJob & Pick<BackupHeader, 'leftOut'>> {
+    const { access } = this.catalogue;
+    await this.#needLevel();
+    const map = await this.map();
+    const { chosen, leftOut } = tables ? { chosen: tables, leftOut: undefined } : allTablesOf(map);
+    const id = idOf(this.now(), access.random.uint32());
+    const folder = new Folder(access, folderOf({ clusterId: storeIdOf(map), id }));
+    const contents: BackupHeader = {
+      tables: chosen.map(definitionOf),
+      cluster: tables ? undefined : settingsOf(map),
+      keyIds: keyIdsOf(map, chosen),
+      leftOut,
+    };
+    const job = { id, name, isScheduled, header: await folder.putDocument('header', contents) };
+    const outcome = await takeCut(this.client, {
+      job,
+      folder: folder.path,
+      tables: chosen.map((table) => table.id),
+      now: () => this.now(),
+    });
+    if (outcome.kind === 'cut') return { ...outcome.job, leftOut };
+    if (outcome.kind === 'refused') throw new BackupRefusal('table-in-use', outcome.reason);
+    throw outcome.kind === 'no-table'
+      ? new BackupRefusal('no-table', 'A table of the backup has been deleted')
+      : unavailable();
+  }
+
+  /** Resolves when the map of this node fulfils the condition, or after a few seconds. */
+  async settled(isDone: (map: ClusterMap) => boolean): Promise<void> {
+    const { cluster, clock } = this.client;
+    await this.client.refreshMap();
+    const began = clock.monotonic();
+    for (
+      let ms = 0;
+      ms < WAIT_MS_MAX && !cluster.isStopped && !isDone(cluster.map);
+      ms = clock.monotonic() - began
+    )
+      await wait(clock, Math.max(LOOK_MS, ms / 8));
+  }
+
+  /** The tables of the backups that concern this cluster, oldest first. */
+  async list(): Promise<readonly BackupEntry[]> {
+    if (!this.#catalogue) return [];
+    // A backup that is completed meanwhile is in the store before it leaves the map.
+    const map = await this.map();
+    const { manifests } = await this.#catalogue.backups();
+    const complete = new Set(manifests.map(({ id }) => id));
+    const entries = [
+      ...listedOf(manifests, map),
+      ...backupsOf(map).jobs.flatMap((job) => (complete.has(job.id) ? [] : entriesOfJob(job, map))),
+      ...((await this.head(map))?.tables ?? []).flatMap((table) => systemEntryOf(table) ?? []),
+    ];
+    const placeOf = ({ id, tableName }: BackupEntry) => `${id} ${tableName}`;
+    return entries.sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
+  }
+
+  /** Undefined: there is no such backup of a table of this name. */
+  async find(id: string, tableName: string): Promise<FoundBackup | undefined> {
+    const catalogue = this.#catalogue;
+    if (!catalogue) return undefined;
+    const isIt = (entry: BackupEntry | undefined) =>
+      entry?.id === id && entry.tableName === tableName;
+    const map = await this.map();
+    const manifest = await catalogue.manifest(id);
+    if (manifest) {
+      const entry = entriesOf(manifest).find(isIt);
+      const snapshot = snapshotInBackup(manifest, await catalogue.header(manifest), tableName);
+      return (
+        entry && snapshot && { ...snapshot, ...entry, snapshot, tables: manifest.tables.length }
+      );
+    }
+    const job = backupsOf(map).jobs.find((one) => one.id === id);
+    if (job) {
+      const entry = entriesOfJob(job, map).find(isIt);
+      const { tables } = await catalogue.header({ ...job, clusterId: storeIdOf(map) });
+      const definition = tables.find(({ uuid }) => uuid === entry?.uuid);
+      return (
+        entry &&
+        definition && { ...entry, definition, items: 0, snapshot: undefined, tables: tables.length }
+      );
+    }
+    const head = await this.head(map);
+    const table = head?.tables.find((one) => isIt(systemEntryOf(one)));
+    const entry = table && systemEntryOf(table);
+    if (!head || !table || !entry) return undefined;
+    const last = await snapshotInArchive(catalogue.access, head.archive, table, 1000 * entry.time);
+    return {
+      ...last,
+      ...entry,
+      snapshot: { ...last, origin: { ...last.origin, backup: id } },
+      tables: 1,
+    };
+  }
+
+  /** The backup is gone when this resolves. `files` resolves when its files are, too. What it leaves, the cluster that made it deletes later. */
+  async delete(id: string): Promise<{ readonly files: Promise<void> }> {
+    const { catalogue } = this;
+    const map = await this.map();
+    const manifest = await catalogue.manifest(id);
+    const job = backupsOf(map).jobs.find((one) => one.id === id);
+    if (!manifest)
+      throw job
+        ? new BackupRefusal('backup-in-use', `Backup is being created: ${id}`)
+        : new BackupRefusal('no-backup', `Backup not found: ${id}`);
+    const folder = new Folder(catalogue.access, folderOf(manifest));
+    if (isBeingRestored(map, folder.path))
+      throw new BackupRefusal('backup-in-use', `Backup is being restored: ${id}`);
+    // Otherwise the manifest would be written again.
+    if (job)
+      await this.command({ kind: 'end-backup', cut: job.cut, end: 'completed', time: this.now() });
+    await catalogue.remove(id);
+    return { files: folder.deleteAll().catch(() => {}) };
+  }
+
+  /** The archives of this cluster as of the map. Undefined: there are none. */
+  async head(map: ClusterMap): Promise<NamedHead | undefined> {
+    const pointer = map.backups?.archive;
+    return pointer && this.#catalogue?.head(pointer);
+  }
+
+  /** Switches point-in-time recovery on for so many days, or off. */
+  async setRecovery({ id, spec }: Table, days: number | undefined): Promise<void> {
+    if (days !== undefined) this.needStore();
+    const outcome = await this.command({
+      kind: 'set-recovery',
+      request: this.token(),
+      table: id,
+      days,
+    });
+    if (outcome.kind === 'no-table')
+      throw new BackupRefusal('no-table', `Table not found: ${spec.name}`);
+    if (outcome.kind === 'refused') throw new BackupRefusal('table-in-use', outcome.reason);
+  }
+
+  /** Creates a table that is filled from the store. It is split beforehand, so that its shards are half full at most. */
+  async restore(
+    { source, origin, bytes }: TableSnapshot,
+    spec: TableSpec,
+    last: TableRestore['finally'] = {},
+  ): Promise<Table> {
+    const shards = Math.min(
+      SHARDS_MAX,
+      Math.max(
+        shardsOfNewTable(this.client.cluster.map),
+        Math.ceil((2 * bytes) / this.#splitBytes),
+      ),
+    );
+    const time = this.now();
+    const restore = { source, origin, finally: last };
+    const outcome = await this.command({
+      kind: 'create-table',
+      spec,
+      uuid: newUuid(this.client.random),
+      createdAt: time,
+      time,
+      shards,
+      restore,
+    });
+    if (outcome.kind === 'created') return outcome.table;
+    throw new BackupRefusal('exists', `Table already exists: ${spec.name}`);
+  }
+
+  async #needLevel(): Promise<void> {
+    const old = await oldNodesOf(this.client, 'backups');
+    if (!old) return;
+    const rest =
+      old.nodes.length > 0 ? `Still to be upgraded: ${old.nodes.join(', ')}` : 'Try again';
+    throw new BackupRefusal(
+      'invalid',
+      `Backups need a newer version of Flotilla on every node. ${rest}`,
+    );
+  }
+}
+
+/** The sources in this folder from which tables of the cluster are being loaded or exported. */
+export function sourcesIn(map: ClusterMap, folder: string): RestoreSource[] {
+  const restores = lookupOf(map.tables)
+    .changing()
+    .map(({ restore }) => restore);
+  return [...restores, ...transfersOf(map).jobs].flatMap((one) =>
+    one?.source?.folder === folder ? one.source : [],
+  );
+}
+
+export function isBeingRestored(map: ClusterMap, folder: string): boolean {
+  return sourcesIn(map, folder).length > 0;
+}
+
+/** Returns the settings that a restored table inherits, by DynamoDB's rules: keys, indexes, capacity and encryption. */
+export function restoredSpec({ spec }: TableDefinition, name: string): TableSpec {
+  const { stream, timeToLive, policy, onDemandSince, ...kept } = spec;
+  return { ...kept, name, tags: [], deletionProtection: false };
+}
+
+/** Below the level, a node could restore the backup without naming what it lacks. A hole then makes the controller refuse it. */
+function allTablesOf({ tables, level }: ClusterMap) {
+  const all = tables.filter(({ status, indexOf }) => status === 'ACTIVE' && indexOf === undefined);
+  const isLeftOut = ({ shards }: Table) =>
+    supports(level, 'partial-backups') && shards.some(({ state }) => state === 'lost');
+  const leftOut = all.filter(isLeftOut).map(({ spec, uuid }) => ({
+    name: spec.name,
+    uuid,
+    reason: 'it had a hole that was not reopened',
+  }));
+  return {
+    chosen: all.filter((table) => !isLeftOut(table)),
+    leftOut: leftOut.length > 0 ? leftOut : undefined,
+  };
+}
+
+function unavailable(): BackupRefusal {
+  return new BackupRefusal('unavailable', 'The cluster did not answer in time: try again');
+}
+
+function entriesOf({ id, name, time, tables }: Manifest): BackupEntry[] {
+  return tables.map(({ name: tableName, uuid, bytes }) => ({
+    id,
+    name,
+    type: 'USER',
+    status: 'AVAILABLE',
+    time,
+    tableName,
+    uuid,
+    bytes,
+  }));
+}
+
+/** A client cannot tell whose backup an entry is. Those of other clusters are left out where they could be taken for this one's (P14). */
+function listedOf(manifests: readonly Manifest[], map: ClusterMap): BackupEntry[] {
+  const isOwn = ({ clusterId }: Manifest) => clusterId === storeIdOf(map);
+  const own = manifests.filter(isOwn).flatMap(entriesOf);
+  const taken = new Set(own.map(({ name, tableName }) => `${name} ${tableName}`));
+  const others = manifests.filter((manifest) => !isOwn(manifest)).flatMap(entriesOf);
+  const isDistinct = ({ name, tableName }: BackupEntry) => {
+    const table = lookupOf(map.tables).named(tableName);
+    return (!table || table.origin !== undefined) && !taken.has(`${name} ${tableName}`);
+  };
+  return [...own, ...others.filter(isDistinct)];
+}
+
+function entriesOfJob({ id, name, cut, cutAt: time }: BackupJob, map: ClusterMap): BackupEntry[] {
+  if (time === undefined) return [];
+  return copiesOfCut(map, cut).map(({ table: { spec, uuid } }) => ({
+    id,
+    name,
+    type: 'USER',
+    status: 'CREATING',
+    time,
+    tableName: spec.name,
+    uuid,
+    bytes: 0,
+  }));
+}
+
+/** The last state of a table that was deleted while it was archived. */
+function systemEntryOf(table: ArchivedTable): BackupEntry | undefined {
+  const { name: tableName, uuid, bytes, sealed, deletedAt } = table;
+  if (deletedAt === undefined || !isRestorableTo(table, sealed)) return undefined;
+  const time = nextSecond(sealed) / 1000;
+  const expiresAt = deletedAt + RECOVERY_DAYS_MAX * DAY_MS;
+  return {
+    ...deletedTableBackup(table),
+    type: 'SYSTEM',
+    status: 'AVAILABLE',
+    time,
+    expiresAt,
+    tableName,
+    uuid,
+    bytes,
+  };
+}
+
+/** The ids of the access keys to which the policies of these tables are bound. They have no secret. */
+function keyIdsOf({ keys = [] }: ClusterMap, tables: readonly Table[]): KeyIds[] {
+  const bound = new Set(tables.flatMap(({ spec }) => spec.policy?.keys?.map(({ id }) => id) ?? []));
+  return keys
+    .filter(({ id }) => bound.has(id))
+    .map(({ id, secrets }) => ({ id, secrets: secrets.map(({ keyId }) => ({ keyId })) }));
+}

@@ -1,0 +1,205 @@
+import { Turns } from '../../base/budgets/index.ts';
+import { MissingKeyError } from '../../base/ports/index.ts';
+import type { ArchivePointer } from '../../state/controller/index.ts';
+import type { StoreAccess } from './folder.ts';
+import { DamagedError, Folder } from './folder.ts';
+import type { BackupHeader, Head, Manifest } from './format.ts';
+import {
+  ARCHIVES,
+  archiveFolder,
+  backupsFolder,
+  CATALOGUE,
+  folderOf,
+  headsFolder,
+  isId,
+  numberOfName,
+} from './format.ts';
+
+export interface NamedHead extends Head {
+  /** The name of the archive, and that of the file. */
+  readonly archive: string;
+  readonly file: string;
+  /** What is wrong with each newer head. */
+  readonly skipped?: readonly string[];
+}
+
+/** So many manifests are read at a time. */
+const READS_MAX = 8;
+/** Each damaged head takes half a second, since it is read three times, and a request has 25 s. */
+const DAMAGED_HEADS_MAX = 20;
+
+/** Finds the backups and archives in a store, of whichever cluster they are. It needs nothing but the store. */
+export class Catalogue {
+  readonly access: StoreAccess;
+  readonly #folder: Folder;
+  /** Manifests never change. */
+  readonly #manifests = new Map<string, Manifest>();
+  #head: NamedHead | undefined;
+
+  constructor(access: StoreAccess) {
+    this.access = access;
+    this.#folder = new Folder(access, CATALOGUE);
+  }
+
+  /** All complete backups, oldest first, and the errors of the manifests that cannot be read. */
+  async backups(): Promise<{
+    readonly manifests: readonly Manifest[];
+    readonly damaged: readonly DamagedError[];
+    /** These may belong to a cluster with other master keys. */
+    readonly locked: readonly MissingKeyError[];
+  }> {
+    const ids = new Set((await this.#folder.sortedNames()).filter(isId));
+    for (const id of this.#manifests.keys()) if (!ids.has(id)) this.#manifests.delete(id);
+    const damaged: DamagedError[] = [];
+    const locked: MissingKeyError[] = [];
+    const turns = new Turns(READS_MAX);
+    const read = (id: string) =>
+      this.manifest(id).catch((error: unknown) => {
+        if (error instanceof DamagedError) damaged.push(error);
+        else if (error instanceof MissingKeyError) locked.push(error);
+        else throw error;
+      });
+    await Promise.all(
+      [...ids].filter((id) => !this.#manifests.has(id)).map((id) => turns.run(() => read(id))),
+    );
+    const manifests = [...ids].flatMap((id) => this.#manifests.get(id) ?? []);
+    return { manifests: inSequence(manifests), damaged, locked };
+  }
+
+  /** Undefined: there is no complete backup with this id. */
+  async manifest(id: string): Promise<Manifest | undefined> {
+    const manifest = await this.#folder.findRoot<Manifest>(id);
+    if (manifest && manifest.id !== id)
+      throw this.#folder.damaged({ name: id }, `is the manifest of ${manifest.id}`);
+    if (manifest) this.#manifests.set(id, manifest);
+    return manifest;
+  }
+
+  /** The newest backup with this name of each cluster that has one. */
+  async newestOfEachCluster(name: string): Promise<Manifest[]> {
+    const named = (await this.backups()).manifests.filter((manifest) => manifest.name === name);
+    return [...new Map(named.map((manifest) => [manifest.clusterId, manifest])).values()];
+  }
+
+  /**
+   * The backup with this id, or the newest one with this name, of one cluster or of any. Rejects if a newer manifest cannot be read, since it
+   * may have the name (P4).
+   */
+  async named(name: string, clusterId?: string): Promise<Manifest | undefined> {
+    if (isId(name)) return this.manifest(name);
+    const { manifests, damaged, locked } = await this.backups();
+    const found = manifests.findLast(
+      (one) => one.name === name && one.clusterId === (clusterId ?? one.clusterId),
+    );
+    const isNewer = ({ file }: { readonly file: string }) =>
+      file > `${CATALOGUE}/${found?.id ?? ''}`;
+    const unread = locked.find(isNewer);
+    if (unread && (await this.#mayBeOf(clusterId, locked.filter(isNewer)))) throw unread;
+    const newer = damaged.find(isNewer);
+    if (!newer) return found;
+    const problem = newer.message.slice(newer.file.length + 1);
+    throw new DamagedError(
+      newer.file,
+      `${problem}; it may be the newest backup named ${name}, so give an id instead`,
+    );
+  }
+
+  /** The names of the folders show whose backups they are, also without the key. */
+  async #mayBeOf(
+    clusterId: string | undefined,
+    locked: readonly MissingKeyError[],
+  ): Promise<boolean> {
+    if (clusterId === undefined) return true;
+    const ids = await new Folder(this.access, backupsFolder(clusterId)).sortedNames();
+    return locked.some(({ file }) => ids.includes(file.slice(CATALOGUE.length + 1)));
+  }
+
+  header(backup: Pick<Manifest, 'clusterId' | 'id' | 'header'>): Promise<BackupHeader> {
+    return new Folder(this.access, folderOf(backup)).getDocument(backup.header);
+  }
+
+  add(manifest: Manifest): Promise<void> {
+    return this.#folder.putRoot(manifest.id, manifest);
+  }
+
+  /** The backup is gone when this resolves. Its other files are still to be deleted. */
+  remove(id: string): Promise<void> {
+    return this.#folder.delete(id);
+  }
+
+  /** The names of the archives, oldest first. */
+  async archives(): Promise<string[]> {
+    return (await new Folder(this.access, ARCHIVES).sortedNames()).filter(isId);
+  }
+
+  async head({ name, head: file }: ArchivePointer): Promise<NamedHead> {
+    if (this.#head?.archive === name && this.#head.file === file) return this.#head;
+    const head = await new Folder(this.access, headsFolder(name)).getRoot<Head>(file);
+    const named = { ...head, archive: name, file };
+    this.#head = named;
+    return named;
+  }
+
+  /**
+   * The highest number of a head in the archive. A round whose head was not committed leaves one number more than the map has, and only
+   * another cluster with the same past leaves a higher one (P19).
+   */
+  async highestHead(name: string): Promise<number> {
+    const names = await new Folder(this.access, headsFolder(name)).sortedNames();
+    return names.flatMap((one) => numberOfName(one) ?? []).at(-1) ?? 0;
+  }
+
+  /** The head that was read last, if it belongs to this archive. It may be outdated. */
+  knownHead(name: string | undefined): NamedHead | undefined {
+    return this.#head?.archive === name ? this.#head : undefined;
+  }
+
+  /**
+   * The newest head that can be read, up to the one that is known to be `committed`. A head is written after all files that it names, so
+   * that it is complete even if its cluster has never learned of it. Rejects if there are only damaged ones.
+   */
+  async newestHead(name: string, committed?: string): Promise<NamedHead | undefined> {
+    const damaged: DamagedError[] = [];
+    for await (const head of this.#headsOf(name, committed)) {
+      try {
+        const found = await this.head({ name, head });
+        const skipped = damaged.map(({ message }) => message);
+        return skipped.length > 0 ? { ...found, skipped } : found;
+      } catch (error) {
+        if (!(error instanceof DamagedError)) throw error;
+        if (damaged.push(error) === DAMAGED_HEADS_MAX) break;
+      }
+    }
+    if (damaged[0]) throw damaged[0];
+    return undefined;
+  }
+
+  /** Newest first. */
+  async *#headsOf(name: string, committed: string | undefined): AsyncIterable<string> {
+    if (committed !== undefined) yield committed;
+    const names = await new Folder(this.access, headsFolder(name)).sortedNames();
+    yield* names
+      .filter(
+        (one) => numberOfName(one) !== undefined && (committed === undefined || one < committed),
+      )
+      .reverse();
+  }
+}
+
+/** Ids begin with a time, which a wrong clock may have given. The backups of each cluster take the places of its ids in their true order. */
+function inSequence(byId: readonly Manifest[]): Manifest[] {
+  const ofClusters = new Map<string, Manifest[]>();
+  for (const manifest of byId.toSorted((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0))) {
+    const others = ofClusters.get(manifest.clusterId) ?? [];
+    ofClusters.set(manifest.clusterId, others);
+    others.push(manifest);
+  }
+  return byId.flatMap(({ clusterId }) => ofClusters.get(clusterId)?.shift() ?? []);
+}
+
+/** Deletes an archive that no cluster writes to. Its heads go first, oldest first, so that it never shows an earlier state. */
+export async function deleteArchive(access: StoreAccess, name: string): Promise<void> {
+  const heads = new Folder(access, headsFolder(name));
+  for (const head of await heads.sortedNames()) await heads.delete(head);
+  await new Folder(access, archiveFolder(name)).deleteAll();
+}

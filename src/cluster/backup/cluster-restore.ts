@@ -1,0 +1,268 @@
+import type { BackupSchedule, ClusterMap, Table, TableId } from '../../state/controller/index.ts';
+import { lookupOf, mastersInUse } from '../../state/controller/index.ts';
+import type { Backups } from './backups.ts';
+import { BackupRefusal, restoredSpec } from './backups.ts';
+import { Folder } from './folder.ts';
+import type { ClusterSettings, HeadSettings } from './format.ts';
+import { archiveFolder } from './format.ts';
+import type { Omission } from './omissions.ts';
+import { heldBack, omissionLines, omittedFromArchive } from './omissions.ts';
+import type { ClusterSource, SourceRequest } from './restore-source.ts';
+import { findSource } from './restore-source.ts';
+import type { KeysOfSource } from './restored-policy.ts';
+import { isSameKey, NO_KEY, rebound, renamed } from './restored-policy.ts';
+import { settingsAt } from './settings-history.ts';
+import type { TableSnapshot } from './snapshots.ts';
+import { snapshotInArchive, snapshotInBackup, tablesAt } from './snapshots.ts';
+
+export interface PlanRequest extends SourceRequest {
+  readonly suffix: string;
+  readonly withKeys: boolean;
+}
+
+export interface RestorePlan {
+  readonly source: ClusterSource;
+  /** The instant, in milliseconds since the Unix epoch. */
+  readonly time: number;
+  readonly tables: readonly string[];
+  /** The tables that cannot be restored, and those that keep the others from a later instant, in one line each. */
+  readonly omissions: readonly string[];
+  /** Nodes of 0.2.0 leave this out. */
+  readonly warnings?: readonly string[];
+  readonly schedule: BackupSchedule | undefined;
+}
+
+interface OpenSource extends KeysOfSource {
+  readonly time: number;
+  /** The tables that can be asked for, and those that a restore of all tables takes. */
+  readonly offered: readonly string[];
+  readonly tables: readonly string[];
+  omitted(isLatest: boolean): readonly Omission[];
+  readonly heldBack: readonly string[];
+  readonly settings: ClusterSettings | undefined;
+  snapshot(table: string): Promise<TableSnapshot | undefined>;
+}
+
+export type SourceContents = Pick<
+  OpenSource,
+  'time' | 'tables' | 'omitted' | 'heldBack' | 'snapshot' | 'settings'
+>;
+
+/**
+ * The steps of `flotilla restore`, which brings back tables with all their settings, and keys. Each step is short and may be repeated, so
+ * that the command keeps nothing but the source.
+ */
+export class ClusterRestore {
+  readonly #backups: Backups;
+  readonly #masterKeys: () => readonly string[];
+  #last: { readonly name: string; readonly open: OpenSource } | undefined;
+
+  /** `masterKeys` gives the ids of those that the node has. */
+  constructor(backups: Backups, masterKeys: () => readonly string[]) {
+    this.#backups = backups;
+    this.#masterKeys = masterKeys;
+  }
+
+  /** Finds the source, and checks everything that can be known before anything is changed. */
+  async plan(request: PlanRequest): Promise<RestorePlan> {
+    const map = await this.#backups.map();
+    const { catalogue } = this.#backups;
+    const { source, warnings } = await findSource(this.#backups, map, request);
+    const open = await this.#open(source);
+    const { time, offered, settings } = open;
+    const { tables = open.tables } = request;
+    const missing = tables.filter((table) => !offered.includes(table));
+    if (missing.length > 0)
+      throw new BackupRefusal(
+        'no-table',
+        `there is nothing to restore at that instant for: ${missing.join(', ')}`,
+      );
+    for (const table of tables) existing(map, table, request.suffix, source, time);
+    if (request.withKeys) this.#checkMasters(settings);
+    const isLatest = request.time === 'latest';
+    const omissions = request.tables
+      ? []
+      : [
+          ...(isLatest ? open.heldBack : []),
+          ...(await omissionLines(catalogue, open, open.omitted(isLatest))),
+        ];
+    return { source, time, tables, omissions, warnings, schedule: settings?.schedule };
+  }
+
+  /** What a drill needs of a source: its tables without their policies, streams and recovery, and what it lacks. */
+  contents(source: ClusterSource): Promise<SourceContents> {
+    return this.#open(source);
+  }
+
+  /** Creates the keys whose names are free. Resolves with what the operator has to know. */
+  async keys(source: ClusterSource): Promise<string[]> {
+    const { settings } = await this.#open(source);
+    this.#checkMasters(settings);
+    const { keys: present = [] } = await this.#backups.map();
+    const notes: string[] = [];
+    let restored = 0;
+    for (const key of settings?.keys ?? []) {
+      const { id: _, revision: __, ...kept } = key;
+      const old = present.find(({ name }) => name === key.name);
+      const outcome = old
+        ? undefined
+        : await this.#backups.command({
+            kind: 'put-key',
+            request: this.#backups.token(),
+            key: kept,
+            replaces: undefined,
+          });
+      if (outcome?.kind === 'done') restored++;
+      else if (outcome?.kind === 'refused')
+        notes.push(`the key ${key.name} is left out: ${outcome.reason}`);
+      else if (old && !isSameKey(old, key))
+        notes.push(`the key ${key.name} is left out: another key has its name`);
+    }
+    return restored > 0
+      ? [`${restored} ${restored === 1 ? 'key' : 'keys'} restored`, ...notes]
+      : notes;
+  }
+
+  /** Begins the restore of one table. */
+  async table(
+    source: ClusterSource,
+    name: string,
+    suffix: string,
+    withTtl: boolean,
+  ): Promise<{ readonly id: TableId; readonly notes: string[] }> {
+    const open = await this.#open(source);
+    const { time, snapshot: snapshotOf } = open;
+    const map = await this.#backups.map();
+    const old = existing(map, name, suffix, source, time);
+    if (old)
+      return {
+        id: old.id,
+        notes: [`table ${old.spec.name} has been restored from there before, and stays as it is`],
+      };
+    const snapshot = await snapshotOf(name);
+    if (!snapshot)
+      throw new BackupRefusal(
+        'no-table',
+        `there is nothing to restore at that instant for: ${name}`,
+      );
+    const { definition } = snapshot;
+    const { tags, deletionProtection, policy, stream, timeToLive } = definition.spec;
+    const spec = {
+      ...restoredSpec(definition, name + suffix),
+      tags,
+      deletionProtection,
+      ...(policy && { policy: rebound(renamed(policy, name, name + suffix), open, map) }),
+    };
+    const expiryAttribute = withTtl ? timeToLive?.attribute : undefined;
+    const { id } = await this.#backups.restore(snapshot, spec, {
+      stream,
+      expiryAttribute,
+      recoveryDays: definition.recoveryDays,
+    });
+    const notes = (spec.policy?.keys ?? []).flatMap((key) =>
+      key.id === NO_KEY
+        ? `the policy of table ${spec.name} allows ${key.name} nothing until it is put again, since the cluster lacks the key that had this name`
+        : [],
+    );
+    if (timeToLive && !withTtl)
+      notes.push(`table ${spec.name} had time to live on ${timeToLive.attribute}, which stays off`);
+    return { id, notes };
+  }
+
+  #checkMasters(settings: ClusterSettings | undefined): void {
+    const lacked = mastersInUse(settings?.keys ?? [], this.#backups.now()).filter(
+      (id) => !this.#masterKeys().includes(id),
+    );
+    if (lacked.length > 0)
+      throw new BackupRefusal(
+        'invalid',
+        `the access keys need the master key ${lacked.join(' and ')}: start the nodes with it, or give --no-keys`,
+      );
+  }
+
+  async #open(source: ClusterSource): Promise<OpenSource> {
+    const name = JSON.stringify(source);
+    if (this.#last?.name === name) return this.#last.open;
+    const open = await ('backup' in source
+      ? this.#openBackup(source.backup)
+      : this.#openArchive(source));
+    this.#last = { name, open };
+    return open;
+  }
+
+  async #openBackup(id: string): Promise<OpenSource> {
+    const { catalogue } = this.#backups;
+    const manifest = await catalogue.manifest(id);
+    if (!manifest) throw new BackupRefusal('no-backup', `the store has no complete backup ${id}`);
+    const header = await catalogue.header(manifest);
+    const snapshot = async (table: string) => snapshotInBackup(manifest, header, table);
+    const tables = manifest.tables.map(({ name }) => name);
+    return {
+      time: manifest.time,
+      offered: tables,
+      tables,
+      omitted: () => manifest.leftOut ?? [],
+      heldBack: [],
+      settings: header.cluster,
+      clusterId: manifest.clusterId,
+      keyIds: header.keyIds,
+      snapshot,
+    };
+  }
+
+  async #openArchive({
+    archive,
+    head: file,
+    stamp,
+  }: Exclude<ClusterSource, { backup: string }>): Promise<OpenSource> {
+    const { catalogue } = this.#backups;
+    const head = await catalogue.head({ name: archive, head: file });
+    const folder = new Folder(catalogue.access, archiveFolder(archive));
+    const settings = settingsAt(await folder.getDocument<HeadSettings>(head.settings), stamp);
+    const tables = new Map(tablesAt(head.tables, stamp).map((table) => [table.name, table]));
+    const time = stamp / 1000;
+    // A deleted table can be asked for until the end of its last second, but is no part of the cluster then.
+    const present = [...tables.values()].filter(({ sealed }) => stamp <= sealed);
+    const snapshot = async (name: string) => {
+      const table = tables.get(name);
+      return table && snapshotInArchive(catalogue.access, archive, table, stamp);
+    };
+    return {
+      time,
+      offered: [...tables.keys()],
+      tables: present.length > 0 ? present.map(({ name }) => name) : [...tables.keys()],
+      omitted: (isLatest) => omittedFromArchive(head, settings, stamp, isLatest),
+      heldBack: heldBack(head),
+      settings,
+      clusterId: head.clusterId,
+      keyIds: settings.keys,
+      snapshot,
+    };
+  }
+}
+
+/** The table that an earlier run of the same restore has created. Throws if the name is invalid, or another table has it. */
+function existing(
+  { tables }: ClusterMap,
+  name: string,
+  suffix: string,
+  source: ClusterSource,
+  time: number,
+): Table | undefined {
+  const target = name + suffix;
+  if (!/^[a-zA-Z0-9_.-]{3,255}$/.test(target))
+    throw new BackupRefusal('invalid', `${target} cannot be the name of a table`);
+  const table = lookupOf(tables).named(target);
+  const { tableName, backup, time: instant } = table?.origin ?? {};
+  const isSame =
+    tableName === name &&
+    instant === time &&
+    backup === ('backup' in source ? source.backup : undefined);
+  if (!table || (isSame && table.status !== 'DELETING')) return table;
+  // A new cluster that has restored a table has an archive of its own, which `--time` then takes by default.
+  const mayGoOn = tableName === name && backup === undefined && 'archive' in source;
+  throw new BackupRefusal(
+    'exists',
+    `table ${target} exists: ${mayGoOn ? 'to continue a restore from another archive, give --archive; otherwise ' : ''}delete it, or give --suffix or --tables`,
+  );
+}

@@ -1,0 +1,107 @@
+import { wait } from '../../base/ports/index.ts';
+import type { BackupJob, ClusterMap, Command, GroupId } from '../../state/controller/index.ts';
+import { copiesOfCut } from '../../state/controller/index.ts';
+import type { CutShardsCommand, CutTable, DataCommand } from '../../state/store/index.ts';
+import { decodeResult, encodeCommand } from '../../state/store/index.ts';
+import type { ClusterClient } from '../router/index.ts';
+import { ControllerClient, REQUEST_TIMEOUT_MS } from '../router/index.ts';
+import { randomHex } from './folder.ts';
+
+/** The pause after an attempt that has failed, in milliseconds. It doubles, so that writes are not held back again and again. */
+const PAUSE_MS = 50;
+
+export interface CutRequest extends Pick<Command<'begin-backup'>, 'job' | 'folder' | 'tables'> {
+  /** The cluster's time of day. */
+  readonly now: () => number;
+}
+
+export type CutOutcome =
+  | { readonly kind: 'cut'; readonly job: BackupJob }
+  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'no-table' | 'unavailable' };
+
+/**
+ * Takes the cut of a backup: one instant between the call and its end, over all shards of the tables (P2). From then on the jobs go on
+ * with the backup, whatever happens to this node.
+ */
+export async function takeCut(
+  client: ClusterClient,
+  { now, ...backup }: CutRequest,
+): Promise<CutOutcome> {
+  const controller = new ControllerClient(client);
+  const until = client.time.now() + REQUEST_TIMEOUT_MS / 2;
+  let cut: number | undefined;
+  for (
+    let pauseMs = PAUSE_MS;
+    client.time.now() < until && !client.cluster.isStopped;
+    pauseMs *= 2
+  ) {
+    const request = randomHex(client.random, 16);
+    const begun = await controller.command({
+      kind: 'begin-backup',
+      request,
+      ...backup,
+      time: now(),
+    });
+    if (begun?.kind === 'refused' || begun?.kind === 'no-table') return begun;
+    const map = begun && (await client.refreshMap());
+    const job = map?.backups?.jobs.find(({ attempt }) => attempt === request);
+    cut = job?.cut ?? cut;
+    const cutAt = map && job && (await attemptCut(client, map, job.cut, now));
+    if (job && cutAt !== undefined) {
+      const noted = await controller.command({ kind: 'backup-cut', cut: job.cut, time: cutAt });
+      if (noted?.kind === 'done') return { kind: 'cut', job: { ...job, cutAt } };
+      if (!noted) break;
+    }
+    await wait(client.clock, pauseMs);
+  }
+  if (cut !== undefined)
+    void controller.command({ kind: 'end-backup', cut, end: 'uncut', time: now() });
+  return { kind: 'unavailable' };
+}
+
+/** Resolves with the time of the cut if all groups have taken it. */
+async function attemptCut(
+  client: ClusterClient,
+  map: ClusterMap,
+  cut: number,
+  now: () => number,
+): Promise<number | undefined> {
+  const groups = new Map<GroupId, CutTable[]>();
+  for (const { table, copy } of copiesOfCut(map, cut)) {
+    for (const group of new Set(table.shards.map((shard) => shard.group))) {
+      const shards = table.shards
+        .filter((shard) => shard.group === group)
+        .map(({ id, epoch }) => ({ shard: id, epoch }));
+      const tables = groups.get(group) ?? [];
+      groups.set(group, tables);
+      tables.push({ table: table.id, space: copy.space, shards });
+    }
+  }
+  const inAll = async (step: CutShardsCommand['step']) => {
+    const sent = Array.from(groups, ([group, tables]) =>
+      isDoneIn(client, group, { kind: 'cut-shards', step, cut, tables }),
+    );
+    return !(await Promise.all(sent)).includes(false);
+  };
+  // No group holds writes back for the sake of one that has no leader.
+  const states = await Promise.all(
+    Array.from(groups.keys(), (group) => client.askLeader({ kind: 'archive-state', group })),
+  );
+  if (states.includes(undefined)) return undefined;
+  const isOpen = await inAll('open');
+  const time = now();
+  if (isOpen && (await inAll('take'))) return time;
+  await inAll('drop');
+  return undefined;
+}
+
+/** Proposes a command that may be repeated to the leader of a group. Resolves with true if it is known to have taken effect. */
+export async function isDoneIn(
+  client: ClusterClient,
+  group: GroupId,
+  command: DataCommand,
+): Promise<boolean> {
+  const reply = await client.askLeader({ kind: 'propose', group, command: encodeCommand(command) });
+  return reply?.kind === 'result' && decodeResult(reply.result).kind === 'done';
+}

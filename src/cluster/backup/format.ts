@@ -1,0 +1,253 @@
+import type {
+  AccessKey,
+  BackupSchedule,
+  ClusterMap,
+  FileList,
+  FileRef,
+  Table,
+  TableSpec,
+} from '../../state/controller/index.ts';
+
+// The documents of the backup store, as docs/internals/backups.md describes them. Times are in milliseconds since the Unix epoch, and stamps
+// in microseconds. Every file is named, with its size and checksum, by another one, up to a root: a manifest or a head.
+
+/** Rises when a reader of an earlier version would misread a file. */
+export const FORMAT_VERSION = 1;
+
+export const DAY_MS = 24 * 60 * 60_000;
+export const RECOVERY_DAYS_MAX = 35;
+
+/** Has the manifest of each complete backup, under its id. */
+export const CATALOGUE = 'catalogue';
+export const ARCHIVES = 'archives';
+
+export function claimFolder(clusterId: string): string {
+  return `claims/${clusterId}`;
+}
+
+/** The name of a head or of a claim's file: its number in 12 digits, a dash and 8 random hexadecimal digits. */
+export function numberedName(number: number, suffix: string): string {
+  return `${String(number).padStart(12, '0')}-${suffix}`;
+}
+
+/** The number in such a name. Undefined for another file, such as one that is being written. */
+export function numberOfName(name: string): number | undefined {
+  return /^\d{12}-[\da-f]{8}$/.test(name) ? Number(name.slice(0, 12)) : undefined;
+}
+
+export function backupsFolder(clusterId: string): string {
+  return `backups/${clusterId}`;
+}
+
+export function archiveFolder(name: string): string {
+  return `${ARCHIVES}/${name}/files`;
+}
+
+export function headsFolder(name: string): string {
+  return `${ARCHIVES}/${name}/heads`;
+}
+
+/** The id of a backup, or the name of an archive: 14 digits of milliseconds, a dash and 8 hexadecimal digits, as in DynamoDB's ARNs. */
+export function idOf(time: number, suffix: number): string {
+  return `${String(Math.floor(time)).padStart(14, '0')}-${suffix.toString(16).padStart(8, '0')}`;
+}
+
+export function isId(text: string): boolean {
+  return /^\d{14}-[0-9a-f]{8}$/.test(text);
+}
+
+export function timeOfId(id: string): number {
+  return Number(id.slice(0, 14));
+}
+
+/** A table without its items. */
+export interface TableDefinition {
+  readonly uuid: string;
+  readonly createdAt: number;
+  readonly spec: TableSpec;
+  /** Set if point-in-time recovery is on. */
+  readonly recoveryDays?: number | undefined;
+}
+
+/** The settings that belong to the cluster and to no table. The secrets of the keys are encrypted with the master key. */
+export interface ClusterSettings {
+  readonly keys: readonly AccessKey[];
+  readonly schedule?: BackupSchedule | undefined;
+}
+
+/** A table that a backup of the whole cluster lacks. */
+export interface LeftOutTable {
+  readonly name: string;
+  readonly uuid: string;
+  readonly reason: string;
+}
+
+/** Written before the cut of a backup. Only a backup of the whole cluster has `cluster`. */
+export interface BackupHeader {
+  readonly tables: readonly TableDefinition[];
+  readonly cluster?: ClusterSettings | undefined;
+  readonly keyIds: readonly KeyIds[];
+  readonly leftOut?: readonly LeftOutTable[] | undefined;
+}
+
+/** The ids that identify a key in any cluster. */
+export interface KeyIds {
+  readonly id: number;
+  readonly secrets: readonly { readonly keyId: string }[];
+}
+
+/** All items of a table. `parts` is a list of `CopiedPart`, which together have every hash once. */
+export interface Base {
+  readonly parts: FileRef;
+  readonly items: number;
+  readonly bytes: number;
+}
+
+/** The root of a backup. It is written last. */
+export interface Manifest {
+  readonly id: string;
+  readonly name: string;
+  readonly clusterId: string;
+  /** The instant that the backup shows. */
+  readonly time: number;
+  /** From level 5 on. It rises with each backup of the same `clusterId`, whatever the clocks show. */
+  readonly sequence?: number | undefined;
+  readonly isScheduled: boolean;
+  readonly header: FileRef;
+  /** In the order of the header. */
+  readonly tables: readonly (Base & { readonly name: string; readonly uuid: string })[];
+  /** As in the header. Undefined: no table is left out. */
+  readonly leftOut?: readonly LeftOutTable[] | undefined;
+}
+
+export function folderOf({ clusterId, id }: Pick<Manifest, 'clusterId' | 'id'>): string {
+  return `${backupsFolder(clusterId)}/${id}`;
+}
+
+/** A base of an archive. It was read while the table changed, and is exact only together with the changes after the stamp `after`. */
+export interface ArchiveBase extends Base {
+  /** The beginning of the names of its files. */
+  readonly owner: string;
+  readonly after: number;
+  /** The first stamp to which it can be restored, since none of its items has a later change. */
+  readonly from: number;
+  /** The last such stamp, if later changes were lost. */
+  readonly until?: number | undefined;
+}
+
+/** Changes in the order of their keys and stamps. A change may be in several runs. */
+export interface Run {
+  readonly owner: string;
+  readonly files: FileList;
+  /** The size of the records before compression. */
+  readonly bytes: number;
+  readonly firstStamp: number;
+  readonly lastStamp: number;
+}
+
+/** The archive of one table. */
+export interface ArchiveIndex {
+  readonly table: TableDefinition;
+  /** Oldest first. */
+  readonly bases: readonly ArchiveBase[];
+  readonly runs: readonly Run[];
+  /** Changes up to this stamp may be missing. 0: none was ever lost. */
+  readonly lostUpTo: number;
+  /** The stamps between the two of each pair do not say when their changes were made, and are not offered (P17). Oldest first. */
+  readonly ambiguous?: readonly Window[] | undefined;
+  /** The changes of the table's `spec`. */
+  readonly earlier?: readonly Undo[] | undefined;
+}
+
+/** What an object was before a change. A list of these is in the order of their stamps. */
+export interface Undo {
+  readonly stamp: number;
+  /** The members that had other values, and the names of those that did not exist. */
+  readonly had: Readonly<Record<string, unknown>>;
+  readonly lacked: readonly string[];
+}
+
+/** A table can be restored to every stamp from the first to the second, both included. */
+export type Window = readonly [from: number, until: number];
+
+export interface ArchivedTable {
+  /** The id of the archive in the map. */
+  readonly id: number;
+  readonly name: string;
+  readonly uuid: string;
+  readonly createdAt: number;
+  readonly index: FileRef;
+  /** The index has all changes up to this stamp, except those that were lost. */
+  readonly sealed: number;
+  /** Oldest first. */
+  readonly windows: readonly Window[];
+  /** The size of the newest base, by DynamoDB's rules. */
+  readonly bytes: number;
+  /** Set when the table is gone and its last changes are archived. */
+  readonly deletedAt?: number | undefined;
+}
+
+/** The root of the archives of a cluster, as of one round. */
+export interface Head {
+  readonly clusterId: string;
+  /** Counts the rounds. It is the beginning of the name of the file. */
+  readonly number: number;
+  readonly time: number;
+  /** A `HeadSettings`. */
+  readonly settings: FileRef;
+  readonly tables: readonly ArchivedTable[];
+  /** The number of the map that the round has read. This and the following members are missing in the heads of 0.2.0. */
+  readonly map?: number | undefined;
+  /** The archives that this one follows, oldest first. */
+  readonly after?: readonly EndedArchive[] | undefined;
+  /** The last times that no round has seen pass, since the cluster was down or its clock has jumped. */
+  readonly leaps?: readonly Leap[] | undefined;
+  /** Later times that the clock has shown before it went back. It may be behind now, which is proved if it leaps over one of them. */
+  readonly passed?: readonly number[] | undefined;
+}
+
+export interface Leap {
+  readonly from: number;
+  readonly to: number;
+  /** The number of the first head after it. */
+  readonly head: number;
+}
+
+/** An archive that its cluster has stopped writing to. */
+export interface EndedArchive {
+  readonly archive: string;
+  readonly reason: string;
+  /** Its times from this one on may have been dated by a wrong clock. */
+  readonly ambiguousFrom?: number | undefined;
+}
+
+export interface HeadSettings extends ClusterSettings {
+  /** The names of the tables that have no point-in-time recovery. */
+  readonly unarchived: readonly string[];
+  /** The changes of the keys and the schedule, as `flatSettings` has them. */
+  readonly earlier?: readonly Undo[] | undefined;
+}
+
+/** Indexes that are being deleted are left out, and those that are being filled count as complete. */
+export function definitionOf({ uuid, createdAt, spec, archive }: Table): TableDefinition {
+  const { globalIndexes: all = [], ...bare } = spec;
+  const globalIndexes = all
+    .filter(({ isDeleted }) => !isDeleted)
+    .map(({ filled: _, ...index }) => index);
+  return {
+    uuid,
+    createdAt,
+    spec: globalIndexes.length > 0 ? { ...bare, globalIndexes } : bare,
+    recoveryDays: archive?.days,
+  };
+}
+
+export function settingsOf({ keys = [], backups }: ClusterMap): ClusterSettings {
+  const schedule = backups?.schedule;
+  return { keys, schedule: schedule && { everyMs: schedule.everyMs, keep: schedule.keep } };
+}
+
+/** The name under which DynamoDB lists the last state of a deleted table, and its id. */
+export function deletedTableBackup({ id, name, deletedAt = 0 }: ArchivedTable) {
+  return { id: idOf(deletedAt, id), name: `${name}$DeletedTableBackup` };
+}

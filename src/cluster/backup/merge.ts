@@ -1,0 +1,166 @@
+import { equalBytes } from '../../base/bytes/index.ts';
+import type {
+  CopiedPart,
+  FileRef,
+  HashRange,
+  RestoreSource,
+  TableCopy,
+} from '../../state/controller/index.ts';
+import { FIRST_HASH, firstNotBelow } from '../../state/controller/index.ts';
+import type { StoreAccess } from './folder.ts';
+import { Folder } from './folder.ts';
+import type { ArchiveBase, ArchiveIndex, Base, Run } from './format.ts';
+import type { KeyVersion } from './runs.ts';
+import { compareVersions, filesOf, readRun } from './runs.ts';
+
+type Source = AsyncIterator<readonly KeyVersion[], void>;
+
+interface Cursor {
+  readonly source: Source;
+  records: readonly KeyVersion[];
+  at: number;
+}
+
+/** A batch ends with the record at which it has reached one of these. */
+const BATCH_RECORDS = 2_000;
+const BATCH_BYTES = 512 * 1024;
+/** The runs of a restore share so much memory. Up to twelve keep whole files in it, and more read each file several times. */
+const RUNS_BYTES = 32 * 1024 * 1024;
+
+export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
+
+/** Merges sorted sources in batches. A record that several of them have comes once. */
+export async function* merged(
+  sources: readonly Source[],
+): AsyncGenerator<readonly KeyVersion[], void> {
+  const headOf = ({ records, at }: Cursor) => records[at] as KeyVersion;
+  // The cursor with the first record is the last one.
+  const cursors: Cursor[] = [];
+  const insert = (cursor: Cursor) => {
+    const head = headOf(cursor);
+    cursors.splice(
+      firstNotBelow(cursors, (other) => compareVersions(headOf(other), head) > 0),
+      0,
+      cursor,
+    );
+  };
+  const refill = async (source: Source) => {
+    const { done, value } = await source.next();
+    if (!done) insert({ source, records: value, at: 0 });
+  };
+  for (const source of sources) await refill(source);
+  let batch: KeyVersion[] = [];
+  let bytes = 0;
+  let last: KeyVersion | undefined;
+  for (let cursor = cursors.pop(); cursor; cursor = cursors.pop()) {
+    const record = headOf(cursor);
+    if (!last || compareVersions(last, record) !== 0) {
+      batch.push(record);
+      bytes += record.key.length + record.json.length;
+    }
+    last = record;
+    if (++cursor.at < cursor.records.length) insert(cursor);
+    else await refill(cursor.source);
+    if (batch.length < BATCH_RECORDS && bytes < BATCH_BYTES) continue;
+    yield batch;
+    [batch, bytes] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** The base from which a stamp is restored. Undefined: the stamp lies in no window, whatever is sealed. */
+export function baseFor({ bases }: ArchiveIndex, stamp: number): ArchiveBase | undefined {
+  return bases.findLast(({ from, until = stamp }) => from <= stamp && stamp <= until);
+}
+
+/** The parts of a base. They must have every hash once. */
+export async function partsOf(folder: Folder, file: FileRef): Promise<readonly CopiedPart[]> {
+  const parts = await folder.getDocument<CopiedPart[]>(file);
+  const follows = ({ hashStart }: HashRange, i: number) =>
+    hashStart === (parts[i - 1]?.hashEnd ?? FIRST_HASH);
+  if (!parts.every(follows) || parts.at(-1)?.hashEnd !== '')
+    throw folder.damaged(file, 'does not have every hash once');
+  return parts;
+}
+
+/**
+ * The items that a table had in a range of hashes, in batches in the order of their keys: the newest version of each key up to the source's
+ * stamp (P5). A batch may be empty, so that the caller can pace the work.
+ */
+export async function* itemsFrom(
+  access: StoreAccess,
+  source: RestoreSource,
+  range: HashRange,
+): AsyncGenerator<readonly KeyVersion[], void> {
+  const folder = new Folder(access, source.folder);
+  const { parts: file, runs, after, stamp } = await planOf(folder, source);
+  const parts = (file ? await partsOf(folder, file) : []).filter(
+    ({ hashStart, hashEnd }) =>
+      (hashEnd === '' || hashEnd > range.hashStart) &&
+      (range.hashEnd === '' || hashStart < range.hashEnd),
+  );
+  const sources = [
+    readRun(
+      folder,
+      parts.map(({ files }) => files),
+      range,
+    ),
+    ...runs.map(({ files }) => readRun(folder, [files], range, RUNS_BYTES / runs.length)),
+  ];
+  let newest: KeyVersion | undefined;
+  for await (const batch of merged(sources)) {
+    const items: KeyVersion[] = [];
+    for (const record of batch) {
+      if (record.stamp > stamp || (record.stamp > 0 && record.stamp <= after)) continue;
+      if (newest?.json.length && !equalBytes(newest.key, record.key)) items.push(newest);
+      newest = record;
+    }
+    yield items;
+  }
+  if (newest?.json.length) yield [newest];
+}
+
+async function planOf(folder: Folder, source: RestoreSource) {
+  if ('base' in source) return { parts: source.base, runs: [], after: 0, stamp: 0 };
+  if ('runs' in source) {
+    const runs = await folder.getDocument<Run[]>(source.runs);
+    return { parts: undefined, runs, after: 0, stamp: Number.MAX_SAFE_INTEGER };
+  }
+  const { stamp } = source;
+  const index = await folder.getDocument<ArchiveIndex>(source.index);
+  const base = baseFor(index, stamp);
+  if (!base) throw folder.damaged(source.index, `has no base for the stamp ${stamp}`);
+  const { parts, after } = base;
+  const runs = index.runs.filter(
+    ({ firstStamp, lastStamp }) => lastStamp > after && firstStamp <= stamp,
+  );
+  return { parts, runs, after, stamp };
+}
+
+/**
+ * Writes the list of the parts of a complete copy. Other nodes have written their files, and this one may not see them, as when a directory
+ * is not shared. `listed` has names that are known to be in the folder.
+ */
+export async function putBase(
+  folder: Folder,
+  owner: string,
+  parts: readonly CopiedPart[],
+  listed: ReadonlySet<string>,
+): Promise<Base> {
+  for (const { files } of parts) {
+    for (const file of await filesOf(folder, files))
+      if (!listed.has(file.name)) await folder.get(file);
+  }
+  const sum = (of: (part: CopiedPart) => number) =>
+    parts.reduce((total, part) => total + of(part), 0);
+  return {
+    parts: await folder.putDocument(owner, parts),
+    items: sum(({ items }) => items),
+    bytes: sum(({ bytes }) => bytes),
+  };
+}
+
+/** The beginning of the names of the files of a copy. */
+export function ownerOfCopy({ kind, id }: TableCopy): string {
+  return kind === 'base' ? `base-${id}` : 'items';
+}

@@ -1,0 +1,176 @@
+import { MissingKeyError } from '../../base/ports/index.ts';
+import type { ClusterMap } from '../../state/controller/index.ts';
+import { storeIdOf } from '../../state/controller/index.ts';
+import type { Backups } from './backups.ts';
+import { BackupRefusal } from './backups.ts';
+import type { Catalogue, NamedHead } from './catalogue.ts';
+import { DamagedError } from './folder.ts';
+import type { EndedArchive } from './format.ts';
+import { isId } from './format.ts';
+import { latestOffered, MILLISECOND, SECOND, tablesAt, timeText } from './snapshots.ts';
+
+// Which backup or archive a request of `flotilla restore` means. A store may be shared, and only an id names the data of another cluster
+// beyond doubt (P14).
+
+/** One instant in the store. The stamp of an archive is in microseconds since the Unix epoch. */
+export type ClusterSource =
+  | { readonly backup: string }
+  | { readonly archive: string; readonly head: string; readonly stamp: number };
+
+export interface SourceRequest {
+  /** An id or a name. Either this or `time` is set. */
+  readonly backup?: string | undefined;
+  /** In milliseconds since the Unix epoch. */
+  readonly time?: 'latest' | number | undefined;
+  readonly archive?: string | undefined;
+  readonly tables?: readonly string[] | undefined;
+}
+
+export interface FoundSource {
+  readonly source: ClusterSource;
+  readonly warnings: readonly string[];
+}
+
+const SEE_LIST = 'flotilla backup list shows what the store has';
+
+/** Rejects with `BackupRefusal` unless the request has exactly one meaning. */
+export async function findSource(
+  backups: Backups,
+  map: ClusterMap,
+  request: SourceRequest,
+): Promise<FoundSource> {
+  return request.backup === undefined
+    ? inArchives(backups, map, request)
+    : {
+        source: { backup: await backupNamed(backups.catalogue, map, request.backup) },
+        warnings: [],
+      };
+}
+
+/** A cluster that has no table but restored ones may be the successor of any cluster in the store. */
+function isNew({ tables }: ClusterMap): boolean {
+  return tables.every(({ origin, indexOf }) => origin !== undefined || indexOf !== undefined);
+}
+
+async function backupNamed(catalogue: Catalogue, map: ClusterMap, name: string): Promise<string> {
+  const others = isId(name) ? [] : await catalogue.newestOfEachCluster(name);
+  const isOwn = others.some(({ clusterId }) => clusterId === storeIdOf(map));
+  if (!isOwn && others.length > (isNew(map) ? 1 : 0))
+    throw new BackupRefusal(
+      'no-backup',
+      `this cluster has made no backup ${name}: to restore that of another cluster, give its id, ${others.map(({ id }) => id).join(' or ')}`,
+    );
+  const manifest = await catalogue.named(name, isOwn ? storeIdOf(map) : undefined);
+  if (!manifest) throw new BackupRefusal('no-backup', `the store has no complete backup ${name}`);
+  return manifest.id;
+}
+
+/** An archive that has the time which was asked for. */
+interface Candidate {
+  readonly head: NamedHead;
+  readonly stamp: number;
+}
+
+/** The archive that the cluster writes comes first, then its earlier ones. */
+async function inArchives(
+  backups: Backups,
+  map: ClusterMap,
+  { archive, time = 'latest', tables: names }: SourceRequest,
+): Promise<FoundSource> {
+  const { catalogue } = backups;
+  const own = map.backups?.archive;
+  const headOf = (name: string) =>
+    catalogue.newestHead(name, name === own?.name ? own.head : undefined);
+  const candidatesIn = (head: NamedHead | undefined): Candidate[] => {
+    if (!head) return [];
+    const tables = head.tables.filter((table) => names?.includes(table.name) ?? true);
+    // The API reaches only the present archive, so no SDK has to send the time of another one back.
+    const unit = head.archive === own?.name ? SECOND : MILLISECOND;
+    const stamp = time === 'latest' ? latestOffered(head, tables, unit) : Math.round(1000 * time);
+    return stamp === undefined || tablesAt(tables, stamp).length === 0 ? [] : [{ head, stamp }];
+  };
+  const present = own && (archive ?? own.name) === own.name ? await headOf(own.name) : undefined;
+  const isInDoubt =
+    present && (time === 'latest' ? backups.isAhead(present) : backups.isInDoubt(present));
+  if (present && isInDoubt && archive === undefined)
+    throw new BackupRefusal(
+      'no-backup',
+      `the clocks disagree or have just jumped, so that times are ambiguous: try again in a minute, or give --archive ${present.archive}`,
+    );
+  const [preferred] = candidatesIn(present);
+  if (preferred) return sourceOf(preferred, undefined);
+
+  const heads: NamedHead[] = [];
+  const unreadable: Error[] = [];
+  for (const name of await catalogue.archives()) {
+    const head = await headOf(name).catch((error: unknown) => {
+      const isUnreadable = error instanceof DamagedError || error instanceof MissingKeyError;
+      if (!isUnreadable || name === archive) throw error;
+      if (archive === undefined) unreadable.push(error);
+    });
+    if (head) heads.push(head);
+  }
+  const ends = endsOf(heads);
+  const endOf = ({ head }: Candidate) => ends.get(head.archive);
+  const all = heads
+    .filter((head) => head.archive === (archive ?? head.archive))
+    .flatMap(candidatesIn);
+  const [first] = all;
+  if (!first)
+    throw (
+      unreadable[0] ??
+      new BackupRefusal('no-backup', `no archive has such a table at that time; ${SEE_LIST}`)
+    );
+  if (archive !== undefined) return sourceOf(first, endOf(first));
+
+  const isOwn = ({ clusterId }: NamedHead) => clusterId === storeIdOf(map);
+  const exact = all.filter((one) => !isAmbiguous(one, endOf(one)));
+  const earlier = exact.filter(({ head }) => isOwn(head));
+  const found = earlier.length > 0 ? earlier : exact;
+  const others = new Set(heads.flatMap((head) => (isOwn(head) ? [] : head.clusterId)));
+  const isOnlyCluster = isNew(map) && others.size + unreadable.length === 1;
+  const [only] = found;
+  if (only && found.length === 1 && (earlier.length > 0 || isOnlyCluster))
+    return sourceOf(only, endOf(only));
+  const reason = !only
+    ? 'that time is ambiguous, since a clock was wrong'
+    : found.length > 1
+      ? 'several archives have that time'
+      : 'only the archive of another cluster has that time';
+  const histories = (only ? found : all).map((one) => historyOf(one, endOf(one)));
+  throw new BackupRefusal(
+    'no-backup',
+    `${reason}: choose one with --archive: ${histories.join('; ')}`,
+  );
+}
+
+/** Why archives have ended, by their names, as the heads of their successors say. */
+export function endsOf(heads: readonly NamedHead[]): ReadonlyMap<string, EndedArchive> {
+  return new Map(
+    heads.flatMap(({ after = [] }) => after.map((one) => [one.archive, one] as const)),
+  );
+}
+
+function isAmbiguous({ stamp }: Candidate, end: EndedArchive | undefined): boolean {
+  return end?.ambiguousFrom !== undefined && stamp >= 1000 * end.ambiguousFrom;
+}
+
+/** Tells an archive from the others that a cluster and its copies have written. */
+function historyOf({ head }: Candidate, end: EndedArchive | undefined): string {
+  const before = head.after?.at(-1);
+  const branch = before ? `, which branches off ${before.archive}` : '';
+  const left = end ? `, and was left since ${end.reason}` : '';
+  return `${head.archive}${branch}, was last written at ${timeText(head.time)}${left}`;
+}
+
+function sourceOf(candidate: Candidate, end: EndedArchive | undefined): FoundSource {
+  const { head, stamp } = candidate;
+  const warnings = (head.skipped ?? []).map(
+    (problem) => `${problem}; an earlier head is used, which may lack the last changes`,
+  );
+  if (end)
+    warnings.push(
+      `the archive ${head.archive} was left since ${end.reason}${isAmbiguous(candidate, end) ? '; a wrong clock may have dated this time' : ''}`,
+    );
+  return { source: { archive: head.archive, head: head.file, stamp }, warnings };
+}

@@ -1,0 +1,276 @@
+import {
+  allocateBytes,
+  ByteReader,
+  ByteWriter,
+  compareBytes,
+  concatBytes,
+  MalformedError,
+  toHex,
+  writeU32,
+} from '../../base/bytes/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
+import type { DataFile, FileList, HashRange } from '../../state/controller/index.ts';
+import { firstNotBelow } from '../../state/controller/index.ts';
+import type { Folder } from './folder.ts';
+import type { Run } from './format.ts';
+
+/**
+ * An item, or a change of one. A data file is a compressed sequence of these:
+ *
+ *     key · stamp, varint · size, varint · JSON
+ *
+ * Key and JSON have their lengths in front.
+ */
+export interface KeyVersion {
+  /** The storage key without its table id. */
+  readonly key: Uint8Array;
+  /** 0 in a base. */
+  readonly stamp: number;
+  /** By DynamoDB's rules. */
+  readonly size: number;
+  /** Empty if the change has deleted the item. */
+  readonly json: Uint8Array;
+}
+
+const TABLE_ID_BYTES = 4;
+const HASH_BYTES = 8;
+/** A list of more files than this is a file of its own. */
+const INLINE_FILES_MAX = 1;
+/** A file is compressed in pieces of this size as it fills. All at once, it would take a processor from clients for a tenth of a second. */
+const PIECE_BYTES = 120 * 1024;
+/** So many records of a share are decoded at a time, since a small one takes several times its size as an object. */
+const DECODED_RECORDS = 32;
+/** The numbers of a record have no more bytes than this. */
+const NUMBERS_BYTES = 24;
+
+export function withoutTable(storageKey: Uint8Array): Uint8Array {
+  return storageKey.subarray(TABLE_ID_BYTES);
+}
+
+export function withTable(table: number, key: Uint8Array): Uint8Array {
+  const storageKey = allocateBytes(TABLE_ID_BYTES + key.length);
+  writeU32(storageKey, 0, table);
+  storageKey.set(key, TABLE_ID_BYTES);
+  return storageKey;
+}
+
+export function hashOf({ key }: Pick<KeyVersion, 'key'>): string {
+  return toHex(key.subarray(0, HASH_BYTES));
+}
+
+export function compareVersions(a: KeyVersion, b: KeyVersion): number {
+  return compareBytes(a.key, b.key) || a.stamp - b.stamp;
+}
+
+function writeRecord(writer: ByteWriter, { key, stamp, size, json }: KeyVersion): void {
+  writer.bytes(key).varint(stamp).varint(size).bytes(json);
+}
+
+function readRecord(reader: ByteReader): KeyVersion {
+  return {
+    key: reader.bytes(),
+    stamp: reader.varint(),
+    size: reader.varint(),
+    json: reader.bytes(),
+  };
+}
+
+/** Writes records in their order to data files. One file is uploaded while the next one is filled. */
+export class RunWriter {
+  /** The totals of the records so far. `bytes` is their size in the files before compression. */
+  readonly totals = {
+    records: 0,
+    size: 0,
+    bytes: 0,
+    firstStamp: Number.MAX_SAFE_INTEGER,
+    lastStamp: 0,
+  };
+  readonly #folder: Folder;
+  readonly #owner: string;
+  readonly #fileBytes: number;
+  readonly #files: DataFile[] = [];
+  #writer = new ByteWriter(4096);
+  /** The compressed pieces of the file that is being filled, and their size before. */
+  #pieces: Uint8Array[] = [];
+  #piecesBytes = 0;
+  #records = 0;
+  #firstHash = '';
+  #last: KeyVersion | undefined;
+  #upload: Promise<void> = Promise.resolve();
+
+  constructor(folder: Folder, owner: string, fileBytes: number) {
+    this.#folder = folder;
+    this.#owner = owner;
+    this.#fileBytes = fileBytes;
+  }
+
+  async add(records: readonly KeyVersion[]): Promise<void> {
+    const { totals } = this;
+    for (const record of records) {
+      const { stamp, size } = record;
+      invariant(
+        !this.#last || compareVersions(this.#last, record) < 0,
+        'the records of a run are out of order',
+      );
+      if (this.#records++ === 0) this.#firstHash = hashOf(record);
+      this.#last = record;
+      writeRecord(this.#writer, record);
+      totals.records++;
+      totals.size += size;
+      totals.firstStamp = Math.min(totals.firstStamp, stamp);
+      totals.lastStamp = Math.max(totals.lastStamp, stamp);
+      if (this.#piecesBytes + this.#writer.length >= this.#fileBytes) await this.#close();
+      else if (this.#writer.length >= PIECE_BYTES) await this.#compress();
+    }
+  }
+
+  /** Resolves when all records so far are in the store. More may be added afterwards. */
+  async files(): Promise<FileList> {
+    await this.#close();
+    await this.#upload;
+    return this.#files.length > INLINE_FILES_MAX
+      ? this.#folder.putDocument(this.#owner, this.#files)
+      : [...this.#files];
+  }
+
+  async run(): Promise<Run> {
+    const files = await this.files();
+    const { bytes, firstStamp, lastStamp } = this.totals;
+    return { owner: this.#owner, files, bytes, firstStamp, lastStamp };
+  }
+
+  async #compress(): Promise<void> {
+    const bytes = this.#writer.view();
+    if (bytes.length === 0) return;
+    this.#writer = new ByteWriter(bytes.length);
+    this.#piecesBytes += bytes.length;
+    this.#pieces.push(await this.#folder.compress(bytes));
+  }
+
+  async #close(): Promise<void> {
+    if (this.#records === 0 || !this.#last) return;
+    await this.#compress();
+    const bytes = concatBytes(this.#pieces);
+    const about = {
+      records: this.#records,
+      firstHash: this.#firstHash,
+      lastHash: hashOf(this.#last),
+    };
+    this.totals.bytes += this.#piecesBytes;
+    this.#pieces = [];
+    this.#piecesBytes = 0;
+    this.#records = 0;
+    await this.#upload;
+    this.#upload = this.#folder.put(this.#owner, bytes).then((file) => {
+      this.#files.push({ ...file, ...about });
+    });
+    // The next call reports a failure. There may be none, if the work is given up.
+    this.#upload.catch(() => {});
+  }
+}
+
+export async function filesOf(folder: Folder, list: FileList): Promise<readonly DataFile[]> {
+  return 'name' in list ? folder.getDocument<DataFile[]>(list) : list;
+}
+
+/** Reads a data file, and checks that it is what its list says. The bytes are views. */
+export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyVersion[]> {
+  const reader = new ByteReader(await folder.getCompressed(file));
+  const records: KeyVersion[] = [];
+  try {
+    for (let last: KeyVersion | undefined; reader.remaining > 0; ) {
+      const record = readRecord(reader);
+      if (last && compareVersions(last, record) >= 0)
+        throw new MalformedError('they are out of order');
+      records.push(record);
+      last = record;
+    }
+  } catch (error) {
+    if (error instanceof MalformedError)
+      throw folder.damaged(file, `has malformed records: ${error.message}`);
+    throw error;
+  }
+  const [first, last] = [records[0], records.at(-1)];
+  const isListed =
+    first &&
+    last &&
+    records.length === file.records &&
+    hashOf(first) === file.firstHash &&
+    hashOf(last) === file.lastHash;
+  if (!isListed) throw folder.damaged(file, 'has other records than its list says');
+  return records;
+}
+
+/**
+ * The records in a range of hashes, one file at a time. The lists must follow each other in the order of their keys. With `shareBytes`, it
+ * keeps only so much of a file, but at least one record, and reads the file again for the rest.
+ */
+export async function* readRun(
+  folder: Folder,
+  lists: readonly FileList[],
+  range: HashRange,
+  shareBytes?: number,
+): AsyncGenerator<readonly KeyVersion[], void> {
+  for (const list of lists) {
+    for (const file of await filesOf(folder, list)) {
+      if (file.lastHash < range.hashStart || !isBeforeEnd(file.firstHash, range)) continue;
+      if (shareBytes === undefined) {
+        const records = await recordsIn(folder, file, range);
+        if (records.length > 0) yield records;
+        continue;
+      }
+      for (let from: number | undefined = 0; from !== undefined; ) {
+        const { bytes, next }: Share = await readShare(folder, file, range, from, shareBytes);
+        from = next;
+        yield* decoded(bytes);
+      }
+    }
+  }
+}
+
+function isBeforeEnd(hash: string, { hashEnd }: HashRange): boolean {
+  return hashEnd === '' || hash < hashEnd;
+}
+
+async function recordsIn(folder: Folder, file: DataFile, range: HashRange): Promise<KeyVersion[]> {
+  const records = await readDataFile(folder, file);
+  return records.slice(
+    firstNotBelow(records, (record) => hashOf(record) < range.hashStart),
+    firstNotBelow(records, (record) => isBeforeEnd(hashOf(record), range)),
+  );
+}
+
+/** A copy of some records, which does not keep their file in memory, and the position of the next one unless they are the last. */
+interface Share {
+  readonly bytes: Uint8Array;
+  readonly next: number | undefined;
+}
+
+async function readShare(
+  folder: Folder,
+  file: DataFile,
+  range: HashRange,
+  from: number,
+  bytesMax: number,
+): Promise<Share> {
+  const records = await recordsIn(folder, file, range);
+  let [to, bytes] = [from, 0];
+  for (const { key, json } of records.slice(from)) {
+    const more = key.length + json.length + NUMBERS_BYTES;
+    if (to > from && bytes + more > bytesMax) break;
+    bytes += more;
+    to++;
+  }
+  const writer = new ByteWriter(bytes);
+  for (const record of records.slice(from, to)) writeRecord(writer, record);
+  return { bytes: writer.view(), next: to < records.length ? to : undefined };
+}
+
+function* decoded(bytes: Uint8Array): Generator<readonly KeyVersion[], void> {
+  for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
+    const records: KeyVersion[] = [];
+    while (reader.remaining > 0 && records.length < DECODED_RECORDS)
+      records.push(readRecord(reader));
+    yield records;
+  }
+}

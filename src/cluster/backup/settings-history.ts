@@ -1,0 +1,79 @@
+import type { AccessKey, BackupSchedule } from '../../state/controller/index.ts';
+import type { ClusterSettings, HeadSettings, Undo } from './format.ts';
+
+// An archive has the newest settings of its tables and its cluster, and the steps that lead back to those of any earlier time (P18).
+
+/** A value as it is from a stamp on. */
+export interface Dated<Value> {
+  readonly stamp: number;
+  readonly value: Value;
+}
+
+/** The list with the steps that undo these changes of a value. It is the same list if nothing has changed. */
+export function withUndos<Value extends object>(
+  undos: readonly Undo[] | undefined,
+  first: Value,
+  changes: readonly Dated<Value>[],
+): readonly Undo[] | undefined {
+  let [all, before] = [undos, membersOf(first)];
+  for (const { stamp, value } of changes) {
+    const after = membersOf(value);
+    const had = [...before].filter(
+      ([name, old]) => JSON.stringify(old) !== JSON.stringify(after.get(name)),
+    );
+    const lacked = [...after.keys()].filter((name) => !before.has(name));
+    const last = all?.at(-1)?.stamp ?? 0;
+    if (had.length + lacked.length > 0)
+      all = [
+        ...(all ?? []),
+        { stamp: Math.max(stamp, last), had: Object.fromEntries(had), lacked },
+      ];
+    before = after;
+  }
+  return all;
+}
+
+/** The value as it was at a stamp. */
+export function undone<Value extends object>(
+  value: Value,
+  undos: readonly Undo[] | undefined,
+  at: number,
+): Value {
+  const members = membersOf(value);
+  for (const { stamp, had, lacked } of undos?.toReversed() ?? []) {
+    if (stamp <= at) break;
+    for (const name of lacked) members.delete(name);
+    for (const [name, old] of Object.entries(had)) members.set(name, old);
+  }
+  return Object.fromEntries(members) as Value;
+}
+
+/** Drops the steps that no stamp from `earliest` on needs. It is the same list if there are none. */
+export function undosFrom(
+  undos: readonly Undo[] | undefined,
+  earliest: number,
+): readonly Undo[] | undefined {
+  return undos?.some(({ stamp }) => stamp <= earliest)
+    ? undos.filter(({ stamp }) => stamp > earliest)
+    : undos;
+}
+
+export type FlatSettings = Readonly<Record<string, AccessKey | BackupSchedule | undefined>>;
+
+/** Each key is a member of its own, so that a step has only the keys that have changed. */
+export function flatSettings({ keys, schedule }: ClusterSettings): FlatSettings {
+  return { schedule, ...Object.fromEntries(keys.map((key) => [`key ${key.id}`, key])) };
+}
+
+export function settingsAt(settings: HeadSettings, stamp: number): HeadSettings {
+  const { schedule, ...keys } = undone(flatSettings(settings), settings.earlier, stamp);
+  return {
+    keys: (Object.values(keys) as AccessKey[]).sort((a, b) => a.id - b.id),
+    schedule: schedule as BackupSchedule | undefined,
+    unarchived: settings.unarchived,
+  };
+}
+
+function membersOf(value: object): Map<string, unknown> {
+  return new Map(Object.entries(value).filter(([, member]) => member !== undefined));
+}

@@ -1,0 +1,136 @@
+import type { RestoreSource, TableOrigin } from '../../state/controller/index.ts';
+import type { StoreAccess } from './folder.ts';
+import { Folder } from './folder.ts';
+import type {
+  ArchivedTable,
+  ArchiveIndex,
+  BackupHeader,
+  Head,
+  Manifest,
+  TableDefinition,
+  Window,
+} from './format.ts';
+import { archiveFolder, folderOf } from './format.ts';
+import { baseFor } from './merge.ts';
+import { undone } from './settings-history.ts';
+
+/** A table as a backup or an archive has it at one instant: everything that a restore needs. */
+export interface TableSnapshot {
+  readonly definition: TableDefinition;
+  readonly source: RestoreSource;
+  readonly origin: TableOrigin;
+  /** The size of the items by DynamoDB's rules. For an archive, it is that of the base. */
+  readonly bytes: number;
+  readonly items: number;
+}
+
+/** In the microseconds of stamps. Some SDKs send only whole seconds, so that the times which are offered to them are such (P13). */
+export const SECOND = 1_000_000;
+export const MILLISECOND = 1_000;
+
+/** Undefined: the backup has no such table. */
+export function snapshotInBackup(
+  manifest: Manifest,
+  header: BackupHeader,
+  name: string,
+): TableSnapshot | undefined {
+  const base = manifest.tables.find((table) => table.name === name);
+  const definition = header.tables.find(({ uuid }) => uuid === base?.uuid);
+  if (!base || !definition) return undefined;
+  const { parts, bytes, items } = base;
+  const origin = { tableName: name, backup: manifest.id, time: manifest.time };
+  return { definition, source: { folder: folderOf(manifest), base: parts }, origin, bytes, items };
+}
+
+export function nextSecond(stamp: number): number {
+  return SECOND * Math.ceil(stamp / SECOND);
+}
+
+/** A deleted table changes no more, so that its last state is also that of the next whole second. */
+function reachOf({ windows, sealed, deletedAt }: ArchivedTable): readonly Window[] {
+  if (deletedAt === undefined) return windows;
+  return windows.map(([from, until]) => [from, until === sealed ? nextSecond(until) : until]);
+}
+
+export function isRestorableTo(table: ArchivedTable, stamp: number): boolean {
+  return reachOf(table).some(([from, until]) => from <= stamp && stamp <= until);
+}
+
+/** The stamp must lie in a window of the table. */
+export async function snapshotInArchive(
+  access: StoreAccess,
+  archive: string,
+  table: ArchivedTable,
+  stamp: number,
+): Promise<TableSnapshot> {
+  const folder = new Folder(access, archiveFolder(archive));
+  const index = await folder.getDocument<ArchiveIndex>(table.index);
+  const source = { folder: folder.path, index: table.index, stamp: Math.min(stamp, table.sealed) };
+  const { bytes = 0, items = 0 } = baseFor(index, source.stamp) ?? {};
+  const origin = { tableName: table.name, time: stamp / 1000 };
+  const definition = { ...index.table, spec: undone(index.table.spec, index.earlier, stamp) };
+  return { definition, source, origin, bytes, items };
+}
+
+/** The newest stamp to which all these tables can be restored, as far as they can be at all. Deleted ones count only if there is no other. */
+export function latestStamp(tables: readonly ArchivedTable[]): number | undefined {
+  const endOf = (table: ArchivedTable) => reachOf(table).at(-1)?.[1] ?? [];
+  const live = tables.filter(({ deletedAt }) => deletedAt === undefined).flatMap(endOf);
+  const ends = (live.length > 0 ? live : tables.flatMap(endOf)).sort((a, b) => a - b);
+  return live.length > 0 ? ends[0] : ends.at(-1);
+}
+
+/**
+ * The stamp that "latest" stands for: the last multiple of `unit` that the tables have, or a finer one if rounding would cost a table. While
+ * stamps are ahead of the clock, the writes of a long time share one millisecond, and nothing is rounded.
+ */
+export function latestOffered(
+  { time }: Head,
+  tables: readonly ArchivedTable[],
+  unit: number,
+): number | undefined {
+  const end = latestStamp(tables);
+  if (end === undefined || end > 1000 * time + SECOND) return end;
+  const wanted = tablesAt(tables, end);
+  return (
+    [unit, MILLISECOND]
+      .map((step) => end - (end % step))
+      .find((stamp) => wanted.every((table) => isRestorableTo(table, stamp))) ?? end
+  );
+}
+
+/** The tables that existed at a stamp and can be restored to it. Of two with the same name, the newer one counts. */
+export function tablesAt(tables: readonly ArchivedTable[], stamp: number): ArchivedTable[] {
+  const found = tables.filter((table) => isRestorableTo(table, stamp)).sort((a, b) => a.id - b.id);
+  return [...new Map(found.map((table) => [table.name, table])).values()];
+}
+
+/** The first and the last whole second of each window that has one, in milliseconds. */
+export function wholeSeconds(table: ArchivedTable): (readonly [number, number])[] {
+  return reachOf(table).flatMap((window) => within(window, SECOND));
+}
+
+/** The same for operators, who can also name the times of a shorter window. Only stamps `below` one are offered. */
+export function offeredWindows(
+  table: ArchivedTable,
+  below = Number.POSITIVE_INFINITY,
+): (readonly [number, number])[] {
+  return reachOf(table).flatMap(([from, until]) =>
+    [SECOND, MILLISECOND, 1]
+      .flatMap((unit) => within([from, Math.min(until, below - 1)], unit))
+      .slice(0, 1),
+  );
+}
+
+function within([from, until]: Window, unit: number): (readonly [number, number])[] {
+  const [first, last] = [from + ((unit - (from % unit)) % unit), until - (until % unit)];
+  return first <= last ? [[first / 1000, last / 1000]] : [];
+}
+
+/** A time in milliseconds as `flotilla restore --time` takes it. It has microseconds only if it needs them. */
+export function timeText(time: number): string {
+  const micros = Math.round(1000 * time) % 1000;
+  // biome-ignore lint/style/noRestrictedGlobals: this formats a given time, and reads no clock
+  const text = new Date(Math.floor(time)).toISOString();
+  return micros === 0 ? text : text.replace('Z', `${String(micros).padStart(3, '0')}Z`);
+}

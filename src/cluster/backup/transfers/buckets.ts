@@ -1,0 +1,113 @@
+import type { Bucket, BucketObject, Refusal } from '../../../base/ports/index.ts';
+import { isKeyPrefix, isObjectKey, isStoreName, StoreError } from '../../../base/ports/index.ts';
+import type { Backups } from '../backups.ts';
+import type { StoreAccess } from '../folder.ts';
+import { repeated } from '../folder.ts';
+
+/** An export or an import cannot go on. Clients see code and message, and only operators see the cause. */
+export class TransferError extends Error {
+  override readonly name = 'TransferError';
+  readonly code: string;
+
+  constructor(code: string, message: string, cause?: Error) {
+    super(message, { cause });
+    this.code = code;
+  }
+}
+
+/** Without configured buckets, they are the folders in this one of the backup store. */
+const BUCKETS = 'buckets';
+const READ_BYTES = 4 * 1024 * 1024;
+/** An import of DynamoDB has the same limit. */
+const OBJECTS_MAX = 50_000;
+/** The keys are one document, which is written and read in one step. */
+const KEYS_LENGTH_MAX = 16 * 1024 * 1024;
+
+/** The bucket that a request names. No key leads outside it (P10). Methods reject with {@link TransferError}, or `StoreError` if they may succeed later. */
+export class NamedBucket {
+  readonly #name: string;
+  readonly #place: Bucket;
+  readonly #root: string;
+  readonly #clock: StoreAccess['clock'];
+
+  private constructor(name: string, place: Bucket, root: string, clock: StoreAccess['clock']) {
+    this.#name = name;
+    this.#place = place;
+    this.#root = root;
+    this.#clock = clock;
+  }
+
+  /** Returns the error if the configuration of this node has no such bucket. */
+  static find({ catalogue, transferPorts }: Backups, name: string): NamedBucket | TransferError {
+    const { store, clock } = catalogue.access;
+    const configured = transferPorts?.buckets;
+    const place = configured ? configured.get(name) : store;
+    if (!place || !isStoreName(name) || name.includes('/'))
+      return refusalError('no-bucket', name, '');
+    return new NamedBucket(name, place, configured ? '' : `${BUCKETS}/${name}/`, clock);
+  }
+
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#call(key, isObjectKey, () => this.#place.put(this.#root + key, bytes));
+  }
+
+  /** The objects in the order of their keys, or only the first `countMax` that are found. */
+  objects(prefix: string, countMax?: number): Promise<BucketObject[]> {
+    return this.#call(prefix, isKeyPrefix, async () => {
+      const found: BucketObject[] = [];
+      let length = 0;
+      for await (const object of this.#place.objects(this.#root + prefix)) {
+        found.push({ ...object, key: object.key.slice(this.#root.length) });
+        length += object.key.length;
+        if (found.length === countMax) break;
+        if (countMax === undefined && (found.length > OBJECTS_MAX || length > KEYS_LENGTH_MAX))
+          throw new TransferError(
+            'LimitExceeded',
+            `An import can have ${OBJECTS_MAX} objects, whose keys have 16 MiB together`,
+          );
+      }
+      return found.sort((a, b) => (a.key < b.key ? -1 : 1));
+    });
+  }
+
+  /** Each piece is a call of its own, so that no connection stays open while the reader pauses. */
+  async *bytesOf(object: BucketObject): AsyncGenerator<Uint8Array, void> {
+    const placed = { ...object, key: this.#root + object.key };
+    for (let offset = 0; offset < object.bytes; offset += READ_BYTES) {
+      const length = Math.min(READ_BYTES, object.bytes - offset);
+      yield await this.#call(object.key, isObjectKey, () =>
+        this.#place.read(placed, offset, length),
+      );
+    }
+  }
+
+  async #call<T>(
+    key: string,
+    isValid: (key: string) => boolean,
+    call: () => Promise<T>,
+  ): Promise<T> {
+    if (!isValid(key)) throw refusalError('denied', this.#name, key);
+    try {
+      return await repeated(this.#clock, call);
+    } catch (error) {
+      if (!(error instanceof StoreError && error.refusal)) throw error;
+      throw refusalError(error.refusal, this.#name, key, error);
+    }
+  }
+}
+
+function refusalError(refusal: Refusal, bucket: string, key: string, cause?: Error): TransferError {
+  const object = JSON.stringify(`${bucket}/${key}`);
+  switch (refusal) {
+    case 'no-bucket':
+      return new TransferError(
+        'S3NoSuchBucket',
+        `The specified bucket does not exist: ${bucket}`,
+        cause,
+      );
+    case 'denied':
+      return new TransferError('S3AccessDenied', `Access to ${object} is denied`, cause);
+    case 'changed':
+      return new TransferError('S3ObjectChanged', `${object} has changed while it was read`, cause);
+  }
+}

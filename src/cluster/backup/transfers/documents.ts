@@ -1,0 +1,90 @@
+import { crc32c, utf8 } from '../../../base/bytes/index.ts';
+import type { TransferJob, TransferKind } from '../../../state/controller/index.ts';
+import type { StoreAccess } from '../folder.ts';
+import { Folder } from '../folder.ts';
+import type { InputFormat, OutputFormat } from './ports.ts';
+
+// The documents of exports and imports in the backup store, as docs/internals/backups.md describes them.
+
+export interface ExportPlan {
+  readonly kind: 'export';
+  readonly bucket: string;
+  /** The beginning of the keys of all exports with this prefix. It ends with a slash. */
+  readonly prefix: string;
+  readonly format: OutputFormat;
+  /** The id of the table's archive, and the instant of the export in microseconds since the Unix epoch. */
+  readonly archive: number;
+  readonly stamp: number;
+  /** The members of `manifest-summary.json` that follow from the request. */
+  readonly summary: { readonly tableArn: string } & Readonly<Record<string, unknown>>;
+}
+
+export interface ImportPlan extends InputFormat {
+  readonly kind: 'import';
+  readonly bucket: string;
+  readonly prefix: string;
+}
+
+export interface TransferRequest {
+  readonly token: string | undefined;
+  /** The parameters of the API. Only the API reads them. */
+  readonly parameters: object;
+  readonly plan: ExportPlan | ImportPlan;
+}
+
+/** An export or an import in any state. It is the record in the store when the job has ended. */
+export interface Transfer {
+  readonly job: TransferJob;
+  /** Undefined if the store has lost it. */
+  readonly request: TransferRequest | undefined;
+}
+
+/** The beginning of the keys of an export's files. */
+export function exportFolderOf({ prefix }: Pick<ExportPlan, 'prefix'>, id: string): string {
+  return `${prefix}${id}/`;
+}
+
+/** The name of a record has what lists and repeated requests look for, so that they read only the records that they need. */
+export function recordNameOf(kind: TransferKind, id: string, tableName: string): string {
+  return `${kind}.${id}.${crc32c(utf8(tableName)).toString(16)}`;
+}
+
+/** The folders of the backup store in which a cluster keeps its exports and imports. */
+export class TransferFolders {
+  readonly records: Folder;
+  /** It has a folder for each job, with its request, its checkpoints and its runs. */
+  readonly work: Folder;
+  readonly #access: StoreAccess;
+  readonly #path: string;
+
+  constructor(access: StoreAccess, clusterId: string) {
+    this.#access = access;
+    this.#path = `transfers/${clusterId}`;
+    this.records = new Folder(access, `${this.#path}/records`);
+    this.work = new Folder(access, `${this.#path}/work`);
+  }
+
+  workOf(id: string): Folder {
+    return new Folder(this.#access, `${this.work.path}/${id}`);
+  }
+
+  /** It has the lists of the bad rows of an import. */
+  errorsOf(id: string): Folder {
+    return new Folder(this.#access, `${this.#path}/errors/${id}`);
+  }
+
+  record(transfer: Transfer): Promise<void> {
+    const { kind, id, tableName } = transfer.job;
+    return this.records.putRoot(recordNameOf(kind, id, tableName), transfer);
+  }
+
+  /** The names of all records, with what they say. */
+  async recordNames(): Promise<
+    { readonly name: string; readonly kind: string; readonly id: string }[]
+  > {
+    return (await this.records.sortedNames()).flatMap((name) => {
+      const [, kind, id] = /^(export|import)\.(\d{14}-[\da-f]{8})\.[\da-f]+$/.exec(name) ?? [];
+      return kind && id ? { name, kind, id } : [];
+    });
+  }
+}

@@ -1,0 +1,59 @@
+import type { Bucket } from '../../../base/ports/index.ts';
+import type { Item, KeyType } from '../../../state/item/index.ts';
+
+/** The things that exports and imports need from their environment, apart from the backup store. */
+export interface TransferPorts {
+  readonly formats: ItemFormats;
+  /** The places that `S3Bucket` stands for. Undefined: each bucket is a folder of the backup store. */
+  readonly buckets?: ReadonlyMap<string, Bucket> | undefined;
+}
+
+export interface InputFormat {
+  readonly format: 'json' | 'ion' | 'csv';
+  readonly compression: 'none' | 'gzip' | 'zstd';
+  readonly delimiter?: string | undefined;
+  readonly header?: readonly string[] | undefined;
+  /** The partition key, the sort key, and the keys of the indexes. */
+  readonly keys: readonly {
+    readonly name: string;
+    readonly type: KeyType;
+    readonly bytesMax: number;
+    readonly isOfIndex: boolean;
+  }[];
+}
+
+export type OutputFormat = 'dynamodb-json' | 'ion';
+
+/** A valid item, or the reason why a row is none. A problem without a line says why the rest of the file cannot be read. */
+export type FileRow =
+  | { readonly line: number; readonly item: Item; readonly problem?: undefined }
+  | { readonly line?: number; readonly item?: undefined; readonly problem: string };
+
+/** A line of `manifest-files.json`. */
+export interface ExportedFile {
+  readonly itemCount: number;
+  readonly md5Checksum: string;
+  readonly etag: string;
+  readonly dataFileS3Key: string;
+}
+
+/** The formats of DynamoDB's exports and imports, which need Node.js. Errors of the sources and of `pace` pass unchanged. */
+export interface ItemFormats {
+  /** `pace` is awaited for each piece of decompressed bytes, also if it has no row. */
+  rows(
+    bytes: AsyncIterable<Uint8Array>,
+    format: InputFormat,
+    pace: (bytes: number) => Promise<void>,
+  ): AsyncIterable<FileRow>;
+  /** A compressed file with these items. The same items give the same bytes. */
+  dataFile(
+    items: AsyncIterable<Item>,
+    format: OutputFormat,
+  ): Promise<{ readonly bytes: Uint8Array } & Pick<ExportedFile, 'md5Checksum' | 'etag'>>;
+  /** The texts of the manifests by their names, in the order in which to write them. The summary gets the `times`, which are in milliseconds, as text. */
+  manifests(
+    files: readonly ExportedFile[],
+    summary: Readonly<Record<string, unknown>>,
+    times: Readonly<Record<string, number>>,
+  ): Promise<ReadonlyMap<string, string>>;
+}

@@ -1,0 +1,133 @@
+import type { Entry, Index, Raft } from '../../raft/index.ts';
+import type { ReplicaState } from '../../storage/engine/index.ts';
+import type { ApplySlice } from './apply-slice.ts';
+import type { Backlog } from './backlog.ts';
+import { EntryPrefetch } from './entry-prefetch.ts';
+import type { EntryName, ReplicaHost, ReplicaOptions } from './options.ts';
+import type { StateMachine } from './state-machine.ts';
+import type { Proposals } from './waiters.ts';
+
+/** Applies the backlog of one replica to its state, and answers the proposals. A follower gives way to leaders, as `Priorities` says. */
+export class Applier {
+  readonly #host: ReplicaHost;
+  readonly #raft: Raft;
+  readonly #state: ReplicaState;
+  readonly #machine: StateMachine;
+  readonly #backlog: Backlog;
+  readonly #proposals: Proposals;
+  readonly #prefetch: EntryPrefetch;
+  readonly #skipped: readonly EntryName[];
+  readonly #isPreferredLeader: boolean;
+  readonly #isUrgent: boolean;
+  /** The last entry that the log had at the start. */
+  readonly #replayEnd: Index;
+  #applying: Entry | undefined;
+  #hasTicked = false;
+
+  constructor(options: ReplicaOptions, raft: Raft, backlog: Backlog, proposals: Proposals) {
+    const { host, state, machine, schedule } = options;
+    this.#host = host;
+    this.#raft = raft;
+    this.#state = state;
+    this.#machine = machine;
+    this.#backlog = backlog;
+    this.#proposals = proposals;
+    this.#prefetch = new EntryPrefetch(state, machine, backlog, schedule);
+    this.#skipped = options.skipped ?? [];
+    this.#isPreferredLeader = options.isPreferredLeader;
+    this.#isUrgent = options.isUrgent ?? false;
+    this.#replayEnd = raft.lastIndex;
+  }
+
+  /** The entry whose command has thrown, if one has. */
+  get failed(): Entry | undefined {
+    return this.#applying;
+  }
+
+  /** Whether the replica is scheduled when the disk has answered. */
+  get waitsForDisk(): boolean {
+    return this.#prefetch.isWaiting;
+  }
+
+  /** Whether entries from before the start are waiting to be applied, and can be. */
+  get isReplaying(): boolean {
+    const state = this.#state;
+    return state.appliedIndex < this.#replayEnd && !this.#backlog.isEmpty && !state.isFull;
+  }
+
+  /** Whether the replay waits for that of the node's leaders. */
+  get awaitsReplay(): boolean {
+    return this.#host.priorities.hasReplayingLeader && this.#mayWait && this.isReplaying;
+  }
+
+  /** Whether the backlog may wait for the next tick, unless a read needs it. */
+  get givesWay(): boolean {
+    if (this.awaitsReplay) return true;
+    return !this.#hasTicked && this.#host.priorities.gathersEntries && this.#mayWait;
+  }
+
+  tick(): void {
+    this.#hasTicked = true;
+  }
+
+  /** Applies entries until the slice is over. If the memtables are full, it continues after the next flush. */
+  apply(slice: ApplySlice): void {
+    const [state, backlog] = [this.#state, this.#backlog];
+    const before = state.appliedIndex;
+    while (!state.isFull && !slice.isOver) {
+      const entry = backlog.first;
+      if (!entry || this.#prefetch.holds(entry)) break;
+      if (!this.#prepares(entry)) {
+        backlog.take();
+        this.#applyEntry(entry);
+      }
+      slice.count();
+      if (this.#host.buggify('group: apply one entry a turn')) break;
+    }
+    if (state.appliedIndex > before) this.#raft.applied(state.appliedIndex);
+    if (backlog.isEmpty) this.#hasTicked = false;
+    this.report();
+  }
+
+  /** Must be called after each turn of the replica, and when its backlog was dropped. */
+  report(): void {
+    this.#host.priorities.setReplayingLeader(this, this.isReplaying && this.#leads);
+  }
+
+  get #mayWait(): boolean {
+    return !this.#isUrgent && !this.#leads;
+  }
+
+  /** Whether the replica leads, or is expected to win the election. */
+  get #leads(): boolean {
+    const { role, leader } = this.#raft;
+    return role === 'leader' || (leader === 0 && this.#isPreferredLeader);
+  }
+
+  #prepares(entry: Entry): boolean {
+    if (!this.#hasEffect(entry)) return false;
+    this.#applying = entry;
+    const hasRead = this.#machine.prepare?.(entry.data, this.#state) ?? false;
+    this.#applying = undefined;
+    return hasRead;
+  }
+
+  #applyEntry(entry: Entry): void {
+    const { index, term } = entry;
+    if (!this.#hasEffect(entry)) {
+      this.#state.apply(index, term, []);
+      return;
+    }
+    this.#applying = entry;
+    const { writes, result } = this.#machine.apply(entry.data, this.#state);
+    this.#applying = undefined;
+    this.#state.apply(index, term, writes);
+    this.#proposals.applied(index, term, result);
+  }
+
+  #hasEffect({ kind, index, term }: Entry): boolean {
+    if (kind !== 'normal') return false;
+    if (this.#skipped.length === 0) return true;
+    return !this.#skipped.some((entry) => entry.index === index && entry.term === term);
+  }
+}

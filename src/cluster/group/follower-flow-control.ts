@@ -1,0 +1,100 @@
+import type { Clock } from '../../base/ports/index.ts';
+import type { Index, RaftStatus, ReplicaId } from '../../raft/index.ts';
+
+/** A follower is behind if it lacks an entry that was committed this long ago, in milliseconds. */
+const SAMPLE_MS = 1_000;
+/** The speeds of a follower and of the load are compared over this time, in milliseconds. */
+const WINDOW_MS = 10_000;
+/** Proposals may come at this part of the speed of a follower that does not gain by itself. */
+const LOAD_SHARE = 2 / 3;
+/** A follower that applies less than this part of the load is out of order, and the load is not slowed for it (F45). */
+const SLOWEST_SHARE = 1 / 3;
+
+type Followers = Pick<RaftStatus, 'followers' | 'commit'>;
+
+interface Laggard {
+  readonly since: number;
+  /** The beginning of the present window. Undefined while the follower is away or gets a snapshot. */
+  window: { readonly at: number; readonly match: Index; readonly commit: Index } | undefined;
+  /** Set while the load is slowed for it: the load before that, and its limit, in entries per millisecond. */
+  brake: { readonly load: number; readonly limit: number } | undefined;
+}
+
+/**
+ * A leader's knowledge of the followers that are behind. If one of them applies entries and does not come nearer, proposals are limited
+ * until it has caught up. Otherwise the group would have one copy fewer for as long as the load lasts (S4).
+ */
+export class FollowerFlowControl {
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  readonly #silentTicksMax: number;
+  #flowControl = new Map<ReplicaId, Laggard>();
+  #sampledAt: number;
+  #commit: Index = 0;
+  /** In proposals per millisecond. */
+  #limit = Number.POSITIVE_INFINITY;
+  #nextAt = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'monotonic'>, silentTicksMax: number) {
+    this.#clock = clock;
+    this.#silentTicksMax = silentTicksMax;
+    this.#sampledAt = clock.monotonic();
+  }
+
+  /** The followers that are behind, and for how many milliseconds they have been. */
+  get behind(): readonly { readonly id: ReplicaId; readonly ms: number }[] {
+    const now = this.#clock.monotonic();
+    return Array.from(this.#flowControl, ([id, { since }]) => ({ id, ms: now - since }));
+  }
+
+  /** Whether the next proposal would come too early. */
+  get isBraking(): boolean {
+    return this.#limit !== Number.POSITIVE_INFINITY && this.#clock.monotonic() < this.#nextAt;
+  }
+
+  /** Whether one more proposal may be made now. If so, it is counted. */
+  admits(): boolean {
+    if (this.#limit === Number.POSITIVE_INFINITY) return true;
+    const now = this.#clock.monotonic();
+    if (now < this.#nextAt) return false;
+    this.#nextAt = Math.max(this.#nextAt, now - SAMPLE_MS) + 1 / this.#limit;
+    return true;
+  }
+
+  /** Must be called at least about once a second. */
+  tick(raft: { status(): Followers }): void {
+    const now = this.#clock.monotonic();
+    if (now - this.#sampledAt < SAMPLE_MS) return;
+    const { followers, commit } = raft.status();
+    const before = this.#flowControl;
+    this.#flowControl = new Map();
+    this.#limit = Number.POSITIVE_INFINITY;
+    for (const { id, match, state, silentTicks } of followers) {
+      if (match >= this.#commit) continue;
+      const known = before.get(id);
+      const fresh = { since: known?.since ?? this.#sampledAt, window: undefined, brake: undefined };
+      const getsEntries = state !== 'snapshot' && silentTicks < this.#silentTicksMax;
+      const laggard = getsEntries && known ? known : fresh;
+      if (getsEntries) compare(laggard, { at: now, match, commit });
+      this.#flowControl.set(id, laggard);
+      this.#limit = Math.min(this.#limit, laggard.brake?.limit ?? this.#limit);
+    }
+    this.#sampledAt = now;
+    this.#commit = commit;
+  }
+}
+
+/** At the end of a window, decides how fast the load may be in the next one. */
+function compare(laggard: Laggard, now: NonNullable<Laggard['window']>): void {
+  laggard.window ??= now;
+  const { window, brake } = laggard;
+  const ms = now.at - window.at;
+  if (ms < WINDOW_MS) return;
+  const speed = (now.match - window.match) / ms;
+  const load = brake?.load ?? (now.commit - window.commit) / ms;
+  const limit = LOAD_SHARE * speed;
+  // A follower that is late by a constant time, as over a long connection, is as fast as the load and must not slow it.
+  const isFar = now.match < window.commit;
+  const isNeeded = brake !== undefined || (isFar && limit < load);
+  laggard.brake = isNeeded && speed > SLOWEST_SHARE * load ? { load, limit } : undefined;
+  laggard.window = now;
+}

@@ -1,0 +1,112 @@
+import type { Buggify, Clock, Disk, Random } from '../../base/ports/index.ts';
+import type { Config, Index, Message, ReplicaId, Term } from '../../raft/index.ts';
+import type { ReplicaState } from '../../storage/engine/index.ts';
+import type { WriteAheadLog } from '../../storage/log/index.ts';
+import type { Priorities } from './priorities.ts';
+import type { RecoveredLog } from './recovered-log.ts';
+import type { PieceReply, PieceRequest } from './snapshot-pieces.ts';
+import type { SnapshotWork } from './snapshot-work.ts';
+import type { StateMachine } from './state-machine.ts';
+
+/** Limits of memory and of the log, with sizes in bytes. */
+export interface ReplicaLimits {
+  /** The maximum size of proposals that are not committed. Beyond it, proposals are refused (R5). */
+  readonly uncommittedBytesMax: number;
+  /** The maximum size of committed entries that wait to be applied because the engine is slow. Beyond it, entries are refused (S4). */
+  readonly unappliedBytesMax: number;
+  /**
+   * The size of applied entries that stay in memory for followers that are a little behind. Older ones are read back from the log.
+   * This is small, because memory that survives two garbage collections is released much later.
+   */
+  readonly logBytesKept: number;
+  /**
+   * The maximum size of this replica's log on disk, as long as flushing keeps up. By default there is no limit, and the log is
+   * trimmed segment by segment.
+   */
+  readonly storedLogBytesMax: number;
+  /**
+   * For how many ticks the log is kept for a follower that is away. Entries cost what was missed and serve all groups at once, whereas
+   * snapshots cost all data of one group after the other.
+   */
+  readonly awayTicksMax: number;
+}
+
+export const LIMITS: ReplicaLimits = {
+  uncommittedBytesMax: 32 * 1024 * 1024,
+  unappliedBytesMax: 64 * 1024 * 1024,
+  logBytesKept: 1024 * 1024,
+  storedLogBytesMax: Number.POSITIVE_INFINITY,
+  awayTicksMax: 3_000,
+};
+
+/** The parts of a node that all its replicas use. */
+export interface ReplicaHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly disk: Disk;
+  readonly log: WriteAheadLog;
+  readonly priorities: Priorities;
+  readonly snapshotWork: SnapshotWork;
+  /** For the snapshots that are sent and those that arrive. There is no pause if they are or become urgent. */
+  paceSnapshot(bytes: number, isUrgent: () => boolean): Promise<void>;
+  /** The same for entries that are read back from the log. */
+  paceReadBack(bytes: number, isUrgent: () => boolean): Promise<void>;
+  readonly buggify: Buggify;
+  send(group: number, message: Message): void;
+  /** The name of the node that has a replica. */
+  nodeOf(group: number, replica: ReplicaId): string | undefined;
+  askForPiece(node: string, piece: PieceRequest): Promise<PieceReply>;
+  /** Tells the node that writes wait for the snapshot that it is offered (`SnapshotWork.onUrged`). The message may be lost. */
+  urgeSnapshot(node: string, group: number): void;
+  /** Called when a replica leads and has applied all entries of earlier terms (`isCurrent`). */
+  onLeading(): void;
+  /** Logs one line for the operator. */
+  notice(message: string): void;
+  /** The same, for something that the operator has to act on. */
+  warn(message: string): void;
+  /** Ends the process, since something has failed that all replicas need. */
+  fatal(error: unknown): void;
+}
+
+/** Identifies one entry of a group's log. */
+export interface EntryName {
+  readonly group: number;
+  readonly index: Index;
+  readonly term: Term;
+}
+
+export interface ReplicaOptions {
+  readonly host: ReplicaHost;
+  /** Called when the replica has something to do at the end of this turn. */
+  readonly schedule: () => void;
+  /** Called when an invariant of the replica is broken. It has stopped for good, and no other replica has (V7). */
+  readonly onBroken: (error: unknown) => void;
+  readonly group: number;
+  readonly id: ReplicaId;
+  readonly incarnation: string;
+  /**
+   * The members with which the group was created. It is empty for a replica that is added later, which gets its configuration with
+   * its first snapshot. If the state has a configuration, this one is ignored.
+   */
+  readonly initialConfig: Config;
+  /** See `RaftOptions`. */
+  readonly contacts?: readonly ReplicaId[];
+  /** Whether this replica campaigns at once in a new group and after a start, so that the cluster does not wait for election timeouts. */
+  readonly isPreferredLeader: boolean;
+  /** Whether the node needs the state of this replica also if it follows. It then never gives way to others (`Priorities`). */
+  readonly isUrgent?: boolean;
+  /**
+   * Whether the group sleeps when there is nothing to do. The node must then report lost and returned connections (raft/index.ts,
+   * duty 8).
+   */
+  readonly quiesces: boolean;
+  readonly machine: StateMachine;
+  readonly state: ReplicaState;
+  readonly limits?: Partial<ReplicaLimits>;
+  /** See `RaftOptions`. If it is above 0, `recovered` has only what was written after the last damage. */
+  readonly quarantine: number;
+  /** Entries that no replica of the group can apply, and that an operator therefore lets all of them skip. */
+  readonly skipped?: readonly EntryName[];
+  /** The content of the log; undefined for a new replica. */
+  readonly recovered: RecoveredLog | undefined;
+}

@@ -1,0 +1,578 @@
+import { utf8Text } from '../../base/bytes/index.ts';
+import { DiskError } from '../../base/ports/index.ts';
+import {
+  type Config,
+  type Index,
+  type Message,
+  Raft,
+  type RaftStatus,
+  type RaftView,
+  type Ready,
+  type ReplicaId,
+  type Term,
+} from '../../raft/index.ts';
+import { EngineDamagedError, type ReplicaState } from '../../storage/engine/index.ts';
+import type { LogHardState } from '../../storage/log/index.ts';
+import { Admission } from './admission.ts';
+import { Applier } from './applier.ts';
+import type { ApplySlice } from './apply-slice.ts';
+import { Backlog } from './backlog.ts';
+import { CatchUp } from './catch-up.ts';
+import { CONFIG_KEY, Compaction } from './compaction.ts';
+import { FollowerFlowControl } from './follower-flow-control.ts';
+import { electionCalls, type MemberPlan, nextMembership } from './membership.ts';
+import {
+  type EntryName,
+  LIMITS,
+  type ReplicaHost,
+  type ReplicaLimits,
+  type ReplicaOptions,
+} from './options.ts';
+import { reconcile } from './reconcile.ts';
+import { isSnapshotAwaited } from './retention.ts';
+import type { PieceRequest } from './snapshot-pieces.ts';
+import { Snapshots } from './snapshots.ts';
+import {
+  APPEND_BYTES_MAX,
+  EARLY_CAMPAIGN_TICKS,
+  ELECTION_TICKS,
+  HEARTBEAT_TICKS,
+  INFLIGHT_BYTES_MAX,
+  INFLIGHT_PER_SEGMENT,
+  QUIESCE_TICKS,
+} from './tuning.ts';
+import { type ProposalResult, Proposals, Reads } from './waiters.ts';
+import { writeSteps } from './write-steps.ts';
+
+/**
+ * One replica of one group. It drives Raft, the log, the engine and the state machine in the order that the promises require.
+ *
+ * When the replica has asked for a turn, the node calls `collect` and then `applyCommitted` at the end of the turn. In between, it
+ * starts the write to the log, so that disk, network and applying work at the same time.
+ */
+export class Replica {
+  readonly group: number;
+  readonly id: ReplicaId;
+  readonly #host: ReplicaHost;
+  readonly #schedule: () => void;
+  readonly #onBroken: (error: unknown) => void;
+  readonly #state: ReplicaState;
+  readonly #raft: Raft;
+  readonly #proposals = new Proposals();
+  readonly #reads: Reads;
+  readonly #snapshots: Snapshots;
+  readonly #compaction: Compaction;
+  readonly #catchUp: CatchUp;
+  readonly #isPreferredLeader: boolean;
+  readonly #limits: ReplicaLimits;
+  readonly #admission: Admission;
+  readonly #backlog: Backlog;
+  readonly #applier: Applier;
+  readonly #flowControl: FollowerFlowControl;
+  readonly #firstTerm: Term;
+  #earlyTicks = EARLY_CAMPAIGN_TICKS;
+  #leads = false;
+  #wasCurrent = false;
+  #closed = false;
+
+  constructor(options: ReplicaOptions) {
+    const { host, group, id, incarnation, machine, state } = options;
+    this.group = group;
+    this.id = id;
+    this.#host = host;
+    this.#schedule = options.schedule;
+    this.#onBroken = options.onBroken;
+    this.#state = state;
+    this.#limits = { ...LIMITS, ...options.limits };
+    const { unappliedBytesMax } = this.#limits;
+    this.#backlog = new Backlog(state);
+    this.#flowControl = new FollowerFlowControl(host.clock, ELECTION_TICKS);
+    const backlog = this.#backlog;
+    this.#admission = new Admission({ log: host.log, state, backlog, unappliedBytesMax });
+    const { hardState, compacted, stored, entries, reset } = reconcile(
+      id,
+      state,
+      options.recovered,
+      options.quarantine > 0,
+    );
+    const { segmentBytes } = host.log;
+    const inflightBytesMax = Math.min(INFLIGHT_BYTES_MAX, segmentBytes * INFLIGHT_PER_SEGMENT);
+    if (reset) host.log.append(id, { reset, hardState }, () => {});
+    const kept = state.get(CONFIG_KEY);
+    const config = kept ? (JSON.parse(utf8Text(kept)) as Config) : options.initialConfig;
+    this.#raft = new Raft({
+      id,
+      incarnation,
+      config,
+      hardState,
+      entries,
+      compacted,
+      stored,
+      applied: state.appliedIndex,
+      electionTicks: ELECTION_TICKS,
+      heartbeatTicks: HEARTBEAT_TICKS,
+      quiesceTicks: options.quiesces ? QUIESCE_TICKS : 0,
+      preVote: true,
+      checkQuorum: true,
+      appendEmptyEntry: true,
+      appendBytesMax: Math.min(APPEND_BYTES_MAX, inflightBytesMax / 2),
+      inflightBytesMax,
+      uncommittedBytesMax: this.#limits.uncommittedBytesMax,
+      randomBelow: (n) => host.random.uint32() % n,
+      canVote: config.incoming.length > 0,
+      quarantine: options.quarantine,
+      contacts: options.contacts,
+      isBusy: options.isUrgent ? undefined : () => host.priorities.isBusy,
+    });
+    this.#firstTerm = this.#raft.term;
+    this.#applier = new Applier(options, this.#raft, backlog, this.#proposals);
+    this.#reads = new Reads(1 + host.random.uint32());
+    this.#isPreferredLeader = options.isPreferredLeader;
+    this.#snapshots = new Snapshots(host, group, state);
+    this.#compaction = new Compaction({
+      host,
+      group,
+      id,
+      raft: this.#raft,
+      state,
+      machine,
+      limits: this.#limits,
+      silentTicksMax: ELECTION_TICKS,
+      isStateBusy: () => this.#catchUp.isInstalling || this.#closed,
+      isClosed: () => this.#closed,
+      onError: (error) => this.#fail(error),
+      onFlushed: () => {
+        if (!this.#closed) options.schedule();
+      },
+    });
+    this.#catchUp = new CatchUp({
+      host,
+      group,
+      id,
+      raft: this.#raft,
+      state,
+      machine,
+      backlog,
+      snapshots: this.#snapshots,
+      compaction: this.#compaction,
+      silentTicksMax: ELECTION_TICKS,
+      isClosed: () => this.#closed,
+      onError: (error) => this.#fail(error),
+      schedule: this.#schedule,
+    });
+    machine.restore(state);
+  }
+
+  /** The state of Raft, for reading only. Only this class changes it. */
+  get raft(): RaftView {
+    return this.#raft;
+  }
+
+  /** The term of an entry in the log on disk, whether or not Raft still uses the entry. */
+  loggedTermAt(index: Index): Term | undefined {
+    return this.#host.log.durableTermAt(this.id, index);
+  }
+
+  /** Term and vote in the log on disk. */
+  get loggedHardState(): LogHardState | undefined {
+    return this.#host.log.durableHardState(this.id);
+  }
+
+  /** The size of this replica's log on disk, in bytes. */
+  get loggedBytes(): number {
+    return this.#host.log.liveBytes(this.id);
+  }
+
+  get status(): RaftStatus {
+    return this.#raft.status();
+  }
+
+  /** The leader as far as this replica knows, or 0. */
+  get leader(): ReplicaId {
+    return this.#raft.leader;
+  }
+
+  get isLeader(): boolean {
+    return this.#raft.role === 'leader';
+  }
+
+  get term(): Term {
+    return this.#raft.term;
+  }
+
+  get state(): ReplicaState {
+    return this.#state;
+  }
+
+  /** Whether the replica is closed. Its state must not be read any more. */
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
+  /** Whether the state lacks entries from before the start, and is about to get them. */
+  get isReplaying(): boolean {
+    return this.#applier.isReplaying;
+  }
+
+  get hasPeers(): boolean {
+    return this.#raft.config.incoming.length > 1;
+  }
+
+  /** On a leader: whether the follower has all committed entries and may lead. */
+  isCaughtUp(id: ReplicaId): boolean {
+    const follower = this.#raft.status().followers.find((status) => status.id === id);
+    if (follower?.state !== 'replicate' || follower.quarantine > 0) return false;
+    return follower.match >= this.#raft.commit;
+  }
+
+  /** On a leader: the followers that are behind. */
+  get behind(): FollowerFlowControl['behind'] {
+    return this.#flowControl.behind;
+  }
+
+  /** On a leader: whether it has applied all entries of earlier terms. The clock of the state machine can then be continued. */
+  get isCurrent(): boolean {
+    return this.isLeader && this.#raft.termAt(this.#state.appliedIndex) === this.#raft.term;
+  }
+
+  /** Whether so much has waited for so long that a further proposal would not be applied in time. */
+  get isLate(): boolean {
+    return this.#admission.isLate(this.#proposals, this.#raft.uncommittedBytes);
+  }
+
+  /** Whether a proposal would be refused now for a reason that usually passes within a moment. */
+  get isCongested(): boolean {
+    return this.#admission.isCongested || this.#flowControl.isBraking;
+  }
+
+  /** Proposes a command. `settle` is called exactly once, never within this call. `usesReserve`: neither a full disk nor load refuses it (L4). */
+  propose(data: Uint8Array, settle: (result: ProposalResult) => void, usesReserve = false): void {
+    if (this.#closed) {
+      this.#host.clock.endOfTurn(() => settle({ kind: 'not-leader' }));
+      return;
+    }
+    const hasRoom = usesReserve ? this.#admission.takesIntoReserve : this.#admission.takesProposals;
+    if (!hasRoom || (!usesReserve && (this.isLate || !this.#flowControl.admits()))) {
+      this.#host.clock.endOfTurn(() => settle({ kind: 'overloaded' }));
+      return;
+    }
+    const outcome = this.#raft.propose(data);
+    if (outcome.accepted) {
+      this.#proposals.add(outcome.index, outcome.term, settle);
+      this.#schedule();
+      return;
+    }
+    const kind = outcome.reason === 'overloaded' ? 'overloaded' : 'not-leader';
+    this.#host.clock.endOfTurn(() => settle({ kind }));
+  }
+
+  /**
+   * Calls back with true when a read of the state is linearizable as of this call (R6). Calls back with false if another replica
+   * should be asked.
+   */
+  confirmRead(settle: (confirmed: boolean) => void): void {
+    if (this.#closed || !this.#isNearby) {
+      this.#host.clock.endOfTurn(() => settle(false));
+      return;
+    }
+    this.#reads.add(settle);
+    this.#schedule();
+  }
+
+  step(message: Message): void {
+    if (this.#closed) return;
+    try {
+      this.#step(message);
+    } catch (error) {
+      this.#break(error);
+    }
+  }
+
+  #step(message: Message): void {
+    const taken = message.type === 'append-request' ? this.#admission.takes(message) : message;
+    if (!taken) return;
+    const isAwakeLeader = this.isLeader && !this.#raft.isQuiesced;
+    this.#raft.step(taken);
+    // The slower follower's acknowledgement usually leaves nothing to do.
+    if (!isAwakeLeader || !this.isLeader || this.#raft.hasReady()) this.#schedule();
+  }
+
+  tick(): void {
+    if (this.#closed) return;
+    try {
+      this.#tick();
+    } catch (error) {
+      this.#break(error);
+    }
+  }
+
+  #tick(): void {
+    this.campaignEarly();
+    if (this.#host.buggify('group: stand out of turn')) this.#raft.campaign();
+    // A replica that has yet to begin its replay would serve later than the preferred leader, whose node may still be starting.
+    if (this.leader !== 0 || !this.#applier.awaitsReplay) this.#raft.tick();
+    this.#admission.tick(this.#raft.commit, this.#raft.lastIndex);
+    this.#proposals.tick();
+    this.#reads.tick();
+    this.#applier.tick();
+    this.tickCompaction();
+    this.#schedule();
+  }
+
+  /**
+   * Frees memory and disk space that other replicas may need, and looks at the followers. Must be called regularly if {@link isAtRest} is true, since the
+   * replica gets no ticks then.
+   */
+  tickCompaction(): void {
+    if (this.#closed) return;
+    if (this.#snapshots.isOffered) {
+      const { followers } = this.#raft.status();
+      this.#snapshots.tick((to, index) => isSnapshotAwaited(to, index, followers, ELECTION_TICKS));
+    }
+    this.#compaction.tick();
+    this.#flowControl.tick(this.#raft);
+  }
+
+  /** Whether the replica needs no ticks until it asks for a turn again. */
+  get isAtRest(): boolean {
+    if (this.#closed) return true;
+    const isApplied = this.#backlog.isEmpty && !this.#catchUp.isInstalling;
+    const isDone = isApplied && this.#proposals.isEmpty && this.#reads.isEmpty;
+    return isDone && this.#compaction.isAtRest && this.#raft.isQuiesced;
+  }
+
+  /** Must be called when a node that has the leader or a follower of this replica became silent or returned (G19). */
+  wake(): void {
+    this.#raft.wake();
+    this.#schedule();
+  }
+
+  /**
+   * Lets the preferred leader campaign at once and at each tick, instead of waiting for an election timeout: in a new group until there is
+   * a leader, and for a short time after a start. Replicas that have a leader ignore it. An only voter campaigns when it opens.
+   */
+  campaignEarly(isOpening = false): void {
+    const { lastIndex, config, term, leader } = this.#raft;
+    // Another campaign would end an election that is still waiting for a slow disk.
+    if (leader !== 0 || term !== this.#firstTerm) this.#earlyTicks = 0;
+    const isEarly = this.#earlyTicks-- > 0 || lastIndex === 0;
+    const isAlone = isOpening && config.incoming.length + config.outgoing.length === 1;
+    if (leader !== 0 || !((isEarly && this.#isPreferredLeader) || (isAlone && lastIndex > 0)))
+      return;
+    this.#raft.campaign();
+    this.#schedule();
+  }
+
+  /** On a leader: the group's configuration if it has no learners and no change is in progress. */
+  get settledConfig(): Config | undefined {
+    const { config, configIndex, commit } = this.#raft;
+    if (!this.isCurrent || config.outgoing.length + config.learners.length > 0) return undefined;
+    return configIndex <= commit ? config : undefined;
+  }
+
+  /** On a leader: the members whose logs were damaged (L2). */
+  get quarantined(): readonly ReplicaId[] {
+    if (!this.isCurrent) return [];
+    const { followers } = this.#raft.status();
+    return followers.filter(({ quarantine }) => quarantine > 0).map(({ id }) => id);
+  }
+
+  /** On a leader: takes the next step towards the voters of the plan, if one can be taken now (R7). */
+  moveTo(plan: MemberPlan): void {
+    // The plan may depend on entries of this group: the controller's own replicas are moved according to the controller's map.
+    if (!this.isCurrent) return;
+    // A new member may not be running yet, and it cannot wake the group when it is.
+    this.wake();
+    const canVote = (id: ReplicaId) => id === this.id || this.isCaughtUp(id);
+    const next = nextMembership(this.#raft.config, plan, canVote);
+    if (next) this.#raft.proposeConfig(next);
+  }
+
+  /** The last resort for a group that has lost most of its voters for good: see `Raft.becomeSoleVoter`. */
+  becomeSoleVoter(): boolean {
+    if (!this.mayBeSoleVoter || !this.#raft.becomeSoleVoter()) return false;
+    this.#schedule();
+    return true;
+  }
+
+  get mayBeSoleVoter(): boolean {
+    return !this.#closed && !this.#catchUp.isInstalling && this.#raft.mayBeSoleVoter;
+  }
+
+  transferLeader(to: ReplicaId): void {
+    this.#raft.transferLeader(to);
+    this.#schedule();
+  }
+
+  /** Hands leadership to the follower with the longest log, when the node stops (R8). */
+  stepDown(): void {
+    this.#raft.stepDown();
+    this.#schedule();
+  }
+
+  reportUnreachable(id: ReplicaId, refused: boolean): void {
+    this.#raft.reportUnreachable(id, refused);
+    if (refused) this.#snapshots.onExit(id);
+    this.#schedule();
+  }
+
+  /** Calls `use` with a piece of the snapshot for this node, or with undefined if there is none. The bytes are valid only within that call. */
+  readSnapshot(
+    node: string,
+    piece: PieceRequest,
+    use: (bytes: Uint8Array | undefined) => void,
+  ): void {
+    this.#snapshots.read(node, piece.index, piece.offset, use).catch((error) => this.#fail(error));
+  }
+
+  /** The first half of a turn: gives new writes to the log and sends messages. */
+  collect(): void {
+    if (this.#closed) return;
+    try {
+      this.#collect();
+    } catch (error) {
+      this.#break(error);
+    }
+  }
+
+  #collect(): void {
+    const { isJoint } = this.#raft;
+    if (isJoint && this.#host.buggify('group: stand in a change')) this.#raft.campaign(true);
+    if (this.#leads && !this.isLeader) this.#proposals.abandon();
+    this.#leads = this.isLeader;
+    this.#reads.ask(this.term, (context) => this.#raft.readIndex(context));
+    if (!this.#raft.hasReady()) return;
+    const ready = this.#raft.ready();
+    if (ready.writeNumber > 0) this.#write(ready);
+    for (const message of ready.messages) this.#host.send(this.group, message);
+    if (ready.committedEntries.length > 0) this.#backlog.add(ready.committedEntries);
+    for (const { context, index, rejected } of ready.readStates) {
+      this.#reads.onReadState(context, index, rejected);
+    }
+    this.#reads.onTerm(this.term);
+    if (ready.snapshot) {
+      const { from, meta } = ready.snapshot;
+      // Until its turn comes, the replica continues with its own state, which is too old for consistent reads.
+      this.#reads.stopWaiting();
+      this.#catchUp.install(from, meta);
+    }
+    for (const wanted of ready.entriesWanted) {
+      this.#catchUp.readBack(wanted).catch((error) => this.#fail(error));
+    }
+    for (const to of ready.snapshotsWanted) {
+      this.#catchUp.offerSnapshot(to).catch((error) => this.#fail(error));
+    }
+  }
+
+  #write(ready: Ready): void {
+    const steps = writeSteps(ready, this.#host.log.segmentBytes);
+    const done = () => {
+      if (this.#closed) return;
+      try {
+        for (const message of ready.messagesAfterWrite) this.#host.send(this.group, message);
+        this.#raft.persisted(ready.writeNumber);
+        if (this.#raft.hasReady()) this.#schedule();
+      } catch (error) {
+        this.#break(error);
+      }
+    };
+    steps.forEach((step, i) => {
+      this.#host.log.append(this.id, step, i === steps.length - 1 ? done : () => {});
+    });
+  }
+
+  /** The second half of a turn: applies committed entries, and answers proposals and reads. */
+  applyCommitted(slice: ApplySlice): void {
+    if (this.#closed) return;
+    try {
+      if (!this.#catchUp.isInstalling) this.#applyCommitted(slice);
+      this.#applier.report();
+    } catch (error) {
+      this.#break(error);
+    }
+  }
+
+  #applyCommitted(slice: ApplySlice): void {
+    let goesOn = false;
+    if (!this.#applier.givesWay || !this.#reads.isEmpty) {
+      this.#applier.apply(slice);
+      this.#reads.onApplied(this.#state.appliedIndex);
+      this.#compaction.afterApply();
+      goesOn = !this.#backlog.isEmpty && !this.#state.isFull;
+      if (!goesOn && !this.#admission.takesEntries) this.#reads.stopWaiting();
+    }
+    this.#announceLeading();
+    if ((goesOn && !this.#applier.waitsForDisk) || this.#raft.hasReady()) this.#schedule();
+  }
+
+  /** Makes everything that is applied durable in the engine, so that a restart has nothing to replay. */
+  flush(): Promise<void> {
+    return this.#compaction.flushAll();
+  }
+
+  /** The same for a replica that goes on running. Resolves with whether it has succeeded. */
+  flushApplied(): Promise<boolean> {
+    return this.#compaction.flushApplied();
+  }
+
+  /** The entry that the replica could not apply. Undefined if it works, or stopped for another reason. */
+  get unappliable(): EntryName | undefined {
+    const entry = this.#applier.failed;
+    return entry && { group: this.group, index: entry.index, term: entry.term };
+  }
+
+  /**
+   * Handles an error of background work. If the disk or the engine failed, which all replicas share, the process exits. Any other
+   * error stops this replica alone (V7). A node that stops closes log and engine without waiting for this work, as a crash would.
+   */
+  #fail(error: unknown): void {
+    if (this.#closed) return;
+    if (error instanceof DiskError || error instanceof EngineDamagedError) this.#host.fatal(error);
+    else this.#break(error);
+  }
+
+  /** Stops this replica after a broken invariant. The node and its other groups continue (V7). */
+  #break(error: unknown): void {
+    this.close();
+    this.#compaction.leave();
+    this.#onBroken(error);
+  }
+
+  /** Makes the other voters elect a new leader if this replica led and has stopped. They may be asleep and would not notice (G19). */
+  callElection(): void {
+    const calls = this.isLeader ? electionCalls(this.#raft.config, this.id, this.term) : [];
+    for (const call of calls) this.#host.send(this.group, call);
+  }
+
+  /** Closes the replica for good and deletes its state and log. */
+  async remove(): Promise<void> {
+    this.close();
+    await this.#catchUp.installWork;
+    await this.#state.remove();
+    this.#host.log.remove(this.id);
+    this.#host.log.flush();
+  }
+
+  /** Stops the replica. Waiting proposals are answered with `unknown`. */
+  close(): void {
+    this.#closed = true;
+    this.#backlog.clear();
+    this.#applier.report();
+    this.#proposals.abandon();
+    this.#reads.abandon();
+    this.#snapshots.close();
+  }
+
+  /** Whether this replica has the committed entries or will have them in a moment. False if it needs a snapshot or is far behind. */
+  get #isNearby(): boolean {
+    if (this.#raft.config.incoming.length === 0 || this.#catchUp.awaitsSnapshot) return false;
+    if (this.isReplaying && !this.isLeader) return false;
+    return !this.#reads.isBehind(this.#state.appliedIndex);
+  }
+
+  #announceLeading(): void {
+    const isCurrent = this.isCurrent;
+    if (isCurrent && !this.#wasCurrent) this.#host.onLeading();
+    this.#wasCurrent = isCurrent;
+  }
+}

@@ -1,0 +1,136 @@
+import { Turns } from '../../base/budgets/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
+import type { Clock } from '../../base/ports/index.ts';
+
+/** Snapshots from several nodes keep a node's disk busy while one of the senders pauses. Each takes about 2 MiB of memory. */
+const INSTALLS_MAX = 4;
+
+/** The rate at which snapshots arrive is an average over about this time, in milliseconds. */
+const RATE_MS = 5_000;
+
+/** A group whose snapshot was not refused for so long, in milliseconds, is not offered one any more, or has begun another attempt. */
+const REFUSED_MS = 60_000;
+
+/** A leader calls a snapshot urgent at each tick. That holds for so many milliseconds. */
+const URGED_MS = 1_000;
+
+/** The priority of a snapshot depends on its purpose. Snapshots with a higher number are sent first. */
+export const NEED = { move: 0, redundancy: 1, majority: 2 } as const;
+export type Need = (typeof NEED)[keyof typeof NEED];
+
+const NO_TURN = Promise.resolve(() => {});
+
+/**
+ * Orders the snapshots of all groups of a node (E3). A snapshot that is offered keeps old pages of the engine from being used again, so each
+ * other node is offered one at a time. One object lives as long as the node.
+ */
+export class SnapshotWork {
+  /** The bytes that have arrived of the snapshots that are being installed, by group. */
+  readonly arriving = new Map<number, number>();
+  readonly #sending = new Map<string, Turns>();
+  readonly #installing = new Turns(INSTALLS_MAX);
+  /** When a snapshot was last refused for lack of free space, by group. */
+  readonly #refusedAt = new Map<number, number>();
+  /** Which node has last called its snapshot urgent, and when, by group. */
+  readonly #urged = new Map<number, { readonly node: string; readonly at: number }>();
+  #offeredBytes = 0;
+  #receivedBytes = 0;
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  /** The bytes and the time of the present transfers, both of which count less as they get older. */
+  #recent = { bytes: 0, ms: 0, at: Number.NEGATIVE_INFINITY };
+
+  readonly #smallGroup: number | undefined;
+
+  /** The snapshots of `smallGroup` wait for no others, which may take minutes. */
+  constructor(clock: Pick<Clock, 'monotonic'>, smallGroup?: number) {
+    this.#smallGroup = smallGroup;
+    this.#clock = clock;
+  }
+
+  /** Resolves when a snapshot may be offered to the node, with a function that must be called once when it is sent or withdrawn. */
+  turnToSend(group: number, node: string, need: () => Need): Promise<() => void> {
+    if (group === this.#smallGroup) return NO_TURN;
+    const turns = this.#sending.get(node) ?? new Turns(1);
+    this.#sending.set(node, turns);
+    return turns.take(need);
+  }
+
+  /** Whether a snapshot that a majority depends on waits for the one that is being sent to the node. */
+  holdsUpMajority(node: string): boolean {
+    return this.#sending.get(node)?.urgency === NEED.majority;
+  }
+
+  /** The node says that writes wait for the snapshot that it offers. Each node sends one at a time, so the installs stay bounded. */
+  onUrged(group: number, node: string): void {
+    this.#urged.set(group, { node, at: this.#clock.monotonic() });
+    this.#installing.admitUrgent();
+  }
+
+  /** The node that offers this one an urgent snapshot of the group, if any does. */
+  urgedBy(group: number): string | undefined {
+    const urged = this.#urged.get(group);
+    return urged && this.#clock.monotonic() - urged.at < URGED_MS ? urged.node : undefined;
+  }
+
+  /** Runs the work when its turn has come. It does not wait for snapshots that are sent, since two nodes might then wait for each other. */
+  async installing(group: number, work: () => Promise<void>): Promise<void> {
+    const isUrgent = () => this.urgedBy(group) !== undefined;
+    const end = await (group === this.#smallGroup ? NO_TURN : this.#installing.take(isUrgent));
+    try {
+      await work();
+    } finally {
+      this.arriving.delete(group);
+      end();
+    }
+  }
+
+  received(group: number, bytes: number): void {
+    const now = this.#clock.monotonic();
+    const { ms, at, bytes: before } = this.#recent;
+    const kept = Math.exp((at - now) / RATE_MS);
+    this.#recent =
+      now - at > RATE_MS
+        ? { bytes: 0, ms: 0, at: now }
+        : { bytes: kept * before + bytes, ms: kept * ms + now - at, at: now };
+    this.#receivedBytes += bytes;
+    this.arriving.set(group, bytes + (this.arriving.get(group) ?? 0));
+  }
+
+  foundRoom(group: number, hasRoom: boolean): void {
+    if (hasRoom) this.#refusedAt.delete(group);
+    else this.#refusedAt.set(group, this.#clock.monotonic());
+  }
+
+  /** The groups whose snapshots do not fit on this node's disk. */
+  get withoutRoom(): number[] {
+    const since = this.#clock.monotonic() - REFUSED_MS;
+    return [...this.#refusedAt].filter(([, at]) => at > since).map(([group]) => group);
+  }
+
+  /** The rate of the last seconds; 0 if nothing arrives. */
+  get receivedPerSecond(): number {
+    const { bytes, ms, at } = this.#recent;
+    const idleMs = this.#clock.monotonic() - at;
+    return idleMs > RATE_MS || ms === 0 ? 0 : (1000 * bytes) / (ms + idleMs);
+  }
+
+  /** The size of all that has arrived since the start, in bytes. */
+  get receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
+  /** The size of what followers have fetched of the snapshots that are offered at present, in bytes. */
+  get offeredBytes(): number {
+    return this.#offeredBytes;
+  }
+
+  /** Adds the size of a piece, or, as a negative number, that of a snapshot that is not offered any more. */
+  offered(bytes: number): void {
+    this.#offeredBytes += bytes;
+    if (this.#offeredBytes < 0) {
+      throw new InvariantError(
+        `${this.#offeredBytes} bytes of snapshots are offered after ${bytes}`,
+      );
+    }
+  }
+}

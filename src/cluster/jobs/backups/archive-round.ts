@@ -1,0 +1,483 @@
+import { Turns } from '../../../base/budgets/index.ts';
+import type { ArchiveReport } from '../../../base/monitor/index.ts';
+import type {
+  ArchivePointer,
+  BackupState,
+  ClusterMap,
+  Command,
+  FileRef,
+  GroupId,
+  Table,
+  TableArchive,
+  TableCopy,
+} from '../../../state/controller/index.ts';
+import { backupsOf, isCopied, storeIdOf } from '../../../state/controller/index.ts';
+import type {
+  ArchivedTable,
+  ArchiveIndex,
+  Head,
+  HeadSettings,
+  Run,
+  Timeline,
+  Window,
+} from '../../backup/index.ts';
+import {
+  advanced,
+  agedTo,
+  archiveFolder,
+  DAY_MS,
+  DamagedError,
+  DraftFolder,
+  definitionOf,
+  flatSettings,
+  headsFolder,
+  isRestorableTo,
+  needsBase,
+  needsChanges,
+  numberedName,
+  ownerOf,
+  ownerOfCopy,
+  putBase,
+  RECOVERY_DAYS_MAX,
+  RunWriter,
+  randomHex,
+  settingsOf,
+  timeText,
+  undosFrom,
+  windowsOf,
+  withAmbiguous,
+  withLoss,
+  withoutDamaged,
+  withoutExpired,
+  withUndos,
+} from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import type { GroupSurvey } from './group-survey.ts';
+import type { Allowance, Drained } from './journal-drain.ts';
+import { drainJournals, skipJournals } from './journal-drain.ts';
+import type { SettingsChanges } from './settings-log.ts';
+
+/** So many tables are read and uploaded at a time. */
+const TABLES_MAX = 4;
+
+/** What the work between the rounds has found: a run that replaces others, or the owner of a damaged file. */
+export type Finding = { readonly archive: number } & (
+  | { readonly inputs: readonly Run[]; readonly output: Run }
+  | { readonly damaged: string; readonly problem: string }
+);
+
+export interface RoundInput {
+  readonly before: ArchiveSnapshot;
+  readonly map: ClusterMap;
+  readonly survey: GroupSurvey;
+  readonly findings: readonly Finding[];
+  readonly changes: SettingsChanges;
+  /** The time of day after the survey. Undefined: it is uncertain, and the survey has an obstacle. */
+  readonly time: number | undefined;
+  /** A time that is safe for deleting. 0 if there is none. */
+  readonly confirmed: number;
+  /** The stamps that the cluster's time has skipped or repeated. */
+  readonly gaps: readonly Window[];
+  readonly allowance: Allowance;
+  /** The beginning of the names of new files. They are no garbage until the round has ended. */
+  readonly newOwner: (kind: string) => string;
+}
+
+type Advance = Command<'archive-advanced'>;
+
+/** One round of the archives: it uploads what has changed in each table, and then the next head. It changes nothing else. */
+export class ArchiveRound {
+  readonly begun: Advance['begun'][number][] = [];
+  readonly ended: number[] = [];
+  readonly restorable: number[] = [];
+  readonly drained: number[] = [];
+  readonly positions: Drained['positions'][number][] = [];
+  readonly reports: ArchiveReport[] = [];
+  /** What can no longer be restored, in one line each. */
+  readonly losses: string[] = [];
+  /** Whether records are left for the next round. */
+  isCutShort = false;
+  readonly #context: JobContext;
+  readonly #input: RoundInput;
+  readonly #folder: DraftFolder;
+  readonly #heads: DraftFolder;
+  readonly #number: number;
+  readonly #timeline: Timeline;
+  /** The time by which old changes are dropped. */
+  readonly #agedTo: number;
+  readonly #indexes = new Map<number, ArchiveIndex>();
+  #listed: Promise<ReadonlySet<string>> | undefined;
+
+  constructor(context: JobContext, input: RoundInput) {
+    const { backups, thresholds } = context;
+    const { name, head, inherited } = input.before;
+    this.#context = context;
+    this.#input = input;
+    this.#folder = new DraftFolder(backups.catalogue.access, archiveFolder(name));
+    this.#heads = new DraftFolder(backups.catalogue.access, headsFolder(name));
+    this.#number = (head?.number ?? 0) + 1;
+    const time = input.time ?? head?.time ?? backups.now();
+    this.#timeline = advanced(head, time, inherited?.passed);
+    const heldHeads = thresholds.leapHoldMs / thresholds.archiveMs;
+    this.#agedTo = agedTo(this.#timeline, this.#number, Math.min(time, input.confirmed), heldHeads);
+  }
+
+  /** Deletes what the round has written. Its head must not have been committed. */
+  async discard(): Promise<void> {
+    if (await this.#heads.discard()) await this.#folder.discard();
+  }
+
+  async run(): Promise<ArchiveSnapshot & { readonly pointer: ArchivePointer }> {
+    const { before, map } = this.#input;
+    const known = new Map(before.head?.tables.map((entry) => [entry.id, entry]));
+    const turns = new Turns(TABLES_MAX);
+    const tasks: Promise<ArchivedTable | undefined>[] = [];
+    for (const table of map.tables) {
+      const { archive } = table;
+      if (!archive) continue;
+      const entry = known.get(archive.id);
+      known.delete(archive.id);
+      tasks.push(turns.run(() => this.#advance(table, archive, entry)));
+    }
+    const live = new Set(map.tables.map(({ archive }) => archive?.id));
+    const gone = backupsOf(map).deleted.filter(({ id }) => !live.has(id));
+    for (const { id } of gone) if (!known.has(id)) this.drained.push(id);
+    for (const entry of known.values())
+      tasks.push(
+        turns.run(() =>
+          this.#afterDeletion(
+            entry,
+            gone.find(({ id }) => id === entry.id),
+          ),
+        ),
+      );
+    // No upload may outlast the round, after which its files count as garbage.
+    await Promise.allSettled(tasks);
+    const tables = (await Promise.all(tasks)).flatMap((entry) => entry ?? []);
+
+    const { settings, file } = await this.#settings();
+    const head: Head = {
+      clusterId: storeIdOf(map),
+      number: this.#number,
+      ...this.#timeline,
+      map: map.number,
+      after: before.head?.after ?? before.inherited?.after,
+      settings: file,
+      tables,
+    };
+    const suffix = randomHex(this.#context.client.random, 4);
+    const pointer = { name: before.name, head: numberedName(head.number, suffix) };
+    await this.#heads.putRoot(pointer.head, head);
+    return { name: before.name, pointer, head, settings, indexes: this.#indexes };
+  }
+
+  /** The keys and the schedule with their history. They are uploaded if they have changed, or their file is damaged. */
+  async #settings(): Promise<{ readonly settings: HeadSettings; readonly file: FileRef }> {
+    const { before, map, changes, newOwner } = this.#input;
+    const unarchived = map.tables
+      .filter(
+        ({ archive, indexOf, status }) => !archive && indexOf === undefined && status === 'ACTIVE',
+      )
+      .map(({ spec }) => spec.name);
+    const present = settingsOf(map);
+    const steps = [...changes.settings, this.#unseen(flatSettings(present))];
+    const all =
+      before.settings && withUndos(before.settings.earlier, flatSettings(before.settings), steps);
+    // A deleted table can be restored to the beginning of its period for as long again.
+    const earlier = undosFrom(all, 1000 * (this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS));
+    const settings = { ...present, unarchived, earlier };
+    const known = this.#unlessDamaged(before.head?.settings);
+    if (known && JSON.stringify(settings) === JSON.stringify(before.settings))
+      return { settings, file: known };
+    return { settings, file: await this.#folder.putDocument(newOwner('settings'), settings) };
+  }
+
+  /** A change that this node has not seen was made before its start, and so right after the last round. */
+  #unseen<Value>(value: Value) {
+    return { stamp: 1000 * (this.#input.before.head?.time ?? 0) + 1, value };
+  }
+
+  #unlessDamaged(file: FileRef | undefined): FileRef | undefined {
+    const owner = file && ownerOf(file.name);
+    return this.#input.findings.some((one) => 'damaged' in one && one.damaged === owner)
+      ? undefined
+      : file;
+  }
+
+  async #advance(
+    table: Table,
+    archive: TableArchive,
+    entry: ArchivedTable | undefined,
+  ): Promise<ArchivedTable> {
+    const { before, survey } = this.#input;
+    const definition = definitionOf(table);
+    const old = before.indexes.get(archive.id) ?? {
+      table: definition,
+      bases: [],
+      runs: [],
+      lostUpTo: 0,
+    };
+    let sealed = entry?.sealed ?? 0;
+    const copy = table.copies?.find((one) => one.kind === 'base');
+    const isCopiedHere = copy?.kind === 'base' && copy.folder === this.#folder.path;
+    let { index, unfinished } = await this.#withChanges(
+      archive,
+      this.#withDefinition(archive.id, old, definition),
+      sealed,
+      isCopiedHere ? copy.after : undefined,
+    );
+    const resolved = unfinished ?? survey.resolved(table, archive);
+    let obstacle =
+      typeof resolved === 'string'
+        ? resolved
+        : resolved.stamp <= sealed
+          ? `shard ${resolved.lowest} waits for a transaction`
+          : null;
+    if (typeof resolved !== 'string') sealed = Math.max(sealed, resolved.stamp);
+    if (index.ambiguous?.some(([from, until]) => from < sealed && sealed < until))
+      obstacle ??= "the cluster's time has jumped";
+
+    let pending = sealed;
+    if (copy?.kind === 'base') {
+      const isUseless = !isCopiedHere || copy.after < index.lostUpTo;
+      if (isUseless || isCopied(copy.parts)) this.ended.push(copy.id);
+      else pending = copy.after;
+      if (!isUseless && isCopied(copy.parts)) index = await this.#withBase(index, copy);
+    } else if (
+      table.status === 'ACTIVE' &&
+      sealed > 0 &&
+      sealed >= index.lostUpTo &&
+      needsBase(index, sealed, this.#context.thresholds)
+    ) {
+      this.begun.push({ archive: archive.id, folder: this.#folder.path, after: sealed });
+    }
+
+    const { uuid, createdAt, spec } = table;
+    const names = { id: archive.id, name: spec.name, uuid, createdAt };
+    const next = await this.#entryOf(names, index, {
+      sealed,
+      pending,
+      known: entry?.index,
+      periodEnd: this.#agedTo,
+    });
+    const isRestorable = isRestorableTo(next, sealed);
+    if (isRestorable && !archive.isRestorable) this.restorable.push(archive.id);
+    if (table.status === 'ACTIVE')
+      this.reports.push({
+        table: spec.name,
+        completeAt: sealed > 0 ? Math.floor(sealed / 1000) : this.#timeline.time,
+        isRestorable,
+        wasRestorable: archive.isRestorable,
+        obstacle,
+      });
+    return next;
+  }
+
+  /** The archive of a table that is gone stays for 35 days. One that was switched off has no `deletion`, and ends at once. */
+  async #afterDeletion(
+    entry: ArchivedTable,
+    deletion: BackupState['deleted'][number] | undefined,
+  ): Promise<ArchivedTable | undefined> {
+    const { before, survey } = this.#input;
+    const known = before.indexes.get(entry.id);
+    if (!known || (!deletion && (entry.deletedAt === undefined || isExpired(entry, this.#agedTo))))
+      return undefined;
+    const time = deletion?.time ?? entry.deletedAt ?? 0;
+    const old = this.#withDefinition(entry.id, known, undefined);
+    const { index, unfinished } = await this.#withChanges(
+      deletion ?? { id: entry.id, groups: [] },
+      old,
+      entry.sealed,
+      undefined,
+    );
+    const isFinal = !deletion || (unfinished ?? survey.obstacleFor(deletion.groups)) === undefined;
+    // Nothing changes any more, so that the archive is complete up to any stamp.
+    const stamps = [
+      1000 * time,
+      ...index.runs.map(({ lastStamp }) => lastStamp),
+      ...index.bases.map(({ from }) => from),
+    ];
+    const sealed =
+      isFinal && deletion ? stamps.reduce((a, b) => Math.max(a, b), entry.sealed) : entry.sealed;
+    const next = await this.#entryOf(entry, isFinal ? withLastState(index, sealed) : index, {
+      sealed,
+      pending: sealed,
+      known: entry.index,
+      periodEnd: Math.min(this.#agedTo, time),
+    });
+    if (!isFinal) return next;
+    if (deletion) this.drained.push(entry.id);
+    return { ...next, deletedAt: time };
+  }
+
+  /** The index with the changes of the table's settings. `present` is undefined if the table is gone. */
+  #withDefinition(
+    archive: number,
+    old: ArchiveIndex,
+    present: ArchiveIndex['table'] | undefined,
+  ): ArchiveIndex {
+    const seen = this.#input.changes.specs.get(archive) ?? [];
+    const table = present ?? { ...old.table, spec: seen.at(-1)?.value ?? old.table.spec };
+    const earlier = withUndos(old.earlier, old.table.spec, [...seen, this.#unseen(table.spec)]);
+    const isSame = earlier === old.earlier && JSON.stringify(old.table) === JSON.stringify(table);
+    return isSame ? old : { ...old, table, earlier };
+  }
+
+  /**
+   * The index with the findings and with the records of the journals. `pending` is the `after` of a base that is being copied. `unfinished`
+   * says why records are left.
+   */
+  async #withChanges(
+    { id, groups }: { readonly id: number; readonly groups: readonly GroupId[] },
+    old: ArchiveIndex,
+    sealed: number,
+    pending: number | undefined,
+  ) {
+    const { survey, allowance, newOwner } = this.#input;
+    let index = this.#withGaps(this.#withFindings(id, old, sealed), groups, sealed);
+    const newWriter = () =>
+      new RunWriter(this.#folder, newOwner('run'), this.#context.thresholds.backupFileBytes);
+    const segments = groups.length > 0 ? survey.segmentsOf(id) : [];
+    const { runs, positions, lostUpTo, silent, isCutShort } = needsChanges(index, pending)
+      ? await drainJournals(this.#context, segments, newWriter, allowance)
+      : skipJournals(segments);
+    for (const position of positions) this.positions.push(position);
+    if (runs.length > 0) index = { ...index, runs: [...index.runs, ...runs] };
+    if (lostUpTo > index.lostUpTo)
+      this.losses.push(
+        `the archive of table ${old.table.spec.name} has lost changes: it cannot be restored to the time until its next base is copied`,
+      );
+    if (lostUpTo > 0) index = withLoss(index, sealed, lostUpTo);
+    this.isCutShort ||= isCutShort;
+    const unread = isCutShort ? 'the store has failed, and is given small rounds' : undefined;
+    return { index, unfinished: silent === undefined ? unread : `group ${silent} does not answer` };
+  }
+
+  #withFindings(archive: number, old: ArchiveIndex, sealed: number): ArchiveIndex {
+    let index = old;
+    for (const finding of this.#input.findings) {
+      if (finding.archive !== archive) continue;
+      if ('output' in finding) {
+        index = withMerge(index, finding.inputs, finding.output);
+        continue;
+      }
+      const next = withoutDamaged(index, finding.damaged, sealed);
+      if (next !== index)
+        this.losses.push(
+          `the archive of table ${old.table.spec.name} has lost the times that need a damaged file: ${finding.problem}`,
+        );
+      index = next;
+    }
+    return index;
+  }
+
+  /** Changes whose stamps do not say when they were made lie between the last seal and the present (P17). */
+  #withGaps(old: ArchiveIndex, groups: readonly GroupId[], sealed: number): ArchiveIndex {
+    const { survey, time } = this.#input;
+    if (time === undefined || sealed === 0) return old;
+    const present = Math.max(1000 * time, survey.highestStamp) + 1;
+    const misdated: Window[] = survey.hasMisdated(groups, sealed) ? [[sealed, present]] : [];
+    const gaps = [...this.#input.gaps, ...misdated]
+      .filter(([from]) => from < (groups.length > 0 ? present : sealed))
+      .map(([from, until]): Window => [from, Math.min(until, present)]);
+    const index = gaps.reduce(withAmbiguous, old);
+    const isKnown = ([from]: Window) =>
+      old.ambiguous?.some((one) => one[0] <= from && from <= one[1]);
+    const fresh = gaps.find((gap) => !isKnown(gap));
+    if (fresh) {
+      const [from, until] = [Math.max(fresh[0], old.bases[0]?.from ?? 0), fresh[1]].map((stamp) =>
+        timeText(Math.floor(stamp / 1000)),
+      );
+      this.losses.push(
+        `table ${old.table.spec.name} cannot be restored to the times from ${from} to ${until}, since a clock was wrong`,
+      );
+    }
+    return index;
+  }
+
+  /** A copy whose files are not all there is given up, so that the next round begins another. */
+  async #withBase(
+    index: ArchiveIndex,
+    copy: TableCopy & { readonly kind: 'base' },
+  ): Promise<ArchiveIndex> {
+    const owner = ownerOfCopy(copy);
+    this.#listed ??= this.#namesOfBases();
+    try {
+      const base = await putBase(this.#folder, owner, copy.parts, await this.#listed);
+      const from = copy.parts.reduce((highest, { stamp }) => Math.max(highest, stamp), copy.after);
+      return { ...index, bases: [...index.bases, { ...base, owner, after: copy.after, from }] };
+    } catch (error) {
+      if (!(error instanceof DamagedError)) throw error;
+      this.#context.runner.failed(error);
+      return index;
+    }
+  }
+
+  async #namesOfBases(): Promise<ReadonlySet<string>> {
+    const owners = new Set(
+      this.#input.map.tables.flatMap(({ copies = [] }) => copies.map(ownerOfCopy)),
+    );
+    const names = new Set<string>();
+    for await (const name of this.#folder.names()) if (owners.has(ownerOf(name))) names.add(name);
+    return names;
+  }
+
+  /** Drops what is older than the recovery period, and uploads the index if it has changed. */
+  async #entryOf(
+    { id, name, uuid, createdAt }: Pick<ArchivedTable, 'id' | 'name' | 'uuid' | 'createdAt'>,
+    changed: ArchiveIndex,
+    {
+      sealed,
+      pending,
+      known,
+      periodEnd,
+    }: {
+      readonly sealed: number;
+      readonly pending: number;
+      readonly known: FileRef | undefined;
+      readonly periodEnd: number;
+    },
+  ): Promise<ArchivedTable> {
+    const { before, newOwner } = this.#input;
+    const earliest =
+      1000 * Math.max(0, periodEnd - (changed.table.recoveryDays ?? RECOVERY_DAYS_MAX) * DAY_MS);
+    const index = withoutExpired(changed, earliest, sealed, pending);
+    const isStored = known && this.#unlessDamaged(known) && index === before.indexes.get(id);
+    const file = isStored ? known : await this.#folder.putDocument(newOwner('index'), index);
+    this.#indexes.set(id, index);
+    const bytes = index.bases.at(-1)?.bytes ?? 0;
+    return {
+      id,
+      name,
+      uuid,
+      createdAt,
+      index: file,
+      sealed,
+      windows: windowsOf(index, sealed, earliest),
+      bytes,
+    };
+  }
+}
+
+/** A merge has no effect if one of its runs has left the index meanwhile. */
+function withMerge(index: ArchiveIndex, inputs: readonly Run[], output: Run): ArchiveIndex {
+  const runs = index.runs.filter((run) => !inputs.includes(run));
+  return runs.length + inputs.length === index.runs.length
+    ? { ...index, runs: [...runs, output] }
+    : index;
+}
+
+/** The last state of a deleted table stays restorable, whatever its time was. */
+function withLastState(index: ArchiveIndex, sealed: number): ArchiveIndex {
+  if (!index.ambiguous?.some(([, until]) => until > sealed)) return index;
+  const ambiguous = index.ambiguous.flatMap(([from, until]): Window[] =>
+    from < sealed ? [[from, Math.min(until, sealed)]] : [],
+  );
+  return { ...index, ambiguous };
+}
+
+/** Whether the archive of a deleted table has been kept for long enough. */
+export function isExpired({ deletedAt }: ArchivedTable, now: number): boolean {
+  return deletedAt !== undefined && now > deletedAt + RECOVERY_DAYS_MAX * DAY_MS;
+}

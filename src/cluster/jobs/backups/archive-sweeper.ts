@@ -1,0 +1,80 @@
+import type { ClusterMap } from '../../../state/controller/index.ts';
+import type { ArchiveIndex } from '../../backup/index.ts';
+import {
+  archiveFolder,
+  Folder,
+  headsFolder,
+  ownerOf,
+  ownerOfCopy,
+  ownersOf,
+  sourcesIn,
+} from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import { Garbage } from './garbage.ts';
+
+/** The state of the archiver, which may change during a sweep. */
+export interface ArchiveWriter {
+  committed(): ArchiveSnapshot | undefined;
+  /** The owners of the files that are being written. */
+  owners(): Iterable<string>;
+}
+
+/** Deletes the other heads, and the files that neither the committed head nor a restore or an export in progress needs. */
+export class ArchiveSweeper {
+  readonly garbage: Garbage;
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #writer: ArchiveWriter;
+
+  constructor(node: LocalNode, context: JobContext, writer: ArchiveWriter) {
+    this.#node = node;
+    this.#context = context;
+    this.#writer = writer;
+    this.garbage = new Garbage(context.clock, context.thresholds.garbageMs);
+  }
+
+  async sweep(): Promise<void> {
+    const { backups, claim } = this.#context;
+    const name = this.#writer.committed()?.name ?? '';
+    const [heads, files] = [headsFolder(name), archiveFolder(name)].map(
+      (path) => new Folder(backups.catalogue.access, path),
+    ) as [Folder, Folder];
+    const oldHeads = await heads.sortedNames();
+    const map = await claim.check();
+    const { head, indexes, pointer } = this.#writer.committed() ?? {};
+    if (!head || !indexes || pointer?.name !== name || pointer.head !== map.backups?.archive?.head)
+      return;
+    const used = new Set([
+      ...[head.settings, ...head.tables.map(({ index }) => index)].map((file) =>
+        ownerOf(file.name),
+      ),
+      ...[...indexes.values()].flatMap(ownersOf),
+      ...map.tables.flatMap(({ copies = [] }) => copies.map(ownerOfCopy)),
+      ...this.#writer.owners(),
+    ]);
+    for (const owner of await ownersInUse(files, map)) used.add(owner);
+    // A head that was never committed may sort after the committed one, and must not outlive its files.
+    const unused = oldHeads
+      .filter((one) => one !== pointer.head)
+      .map((one) => `${heads.path}/${one}`);
+    for await (const file of files.names())
+      if (!used.has(ownerOf(file))) unused.push(`${files.path}/${file}`);
+    for (const path of this.garbage.ripe(unused)) {
+      if (!this.#node.leadsController) return;
+      await backups.catalogue.access.store.delete(path);
+    }
+  }
+}
+
+/** The owners of the files that restores and exports are reading. These may have begun with any earlier head. */
+async function ownersInUse(files: Folder, map: ClusterMap): Promise<string[]> {
+  const owners: string[][] = [];
+  for (const source of sourcesIn(map, files.path)) {
+    if (!('index' in source)) continue;
+    const index = await files.getDocument<ArchiveIndex>(source.index);
+    owners.push([ownerOf(source.index.name), ...ownersOf(index)]);
+  }
+  return owners.flat();
+}

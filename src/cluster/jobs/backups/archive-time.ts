@@ -1,0 +1,54 @@
+import { supports } from '../../../base/levels/index.ts';
+import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
+import type { ClusterMap } from '../../../state/controller/index.ts';
+import type { Window } from '../../backup/index.ts';
+import { afterSetback, timeText, wasBehind } from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import { hasSealed, newArchive } from './archive-snapshot.ts';
+import type { GroupSurvey } from './group-survey.ts';
+
+export const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';
+const UNREWOUND = 'its groups have stamps from a clock that was ahead';
+
+/** What a round works with. */
+export interface Judged {
+  /** The archive that it continues, or a new one. */
+  readonly before: ArchiveSnapshot;
+  readonly survey: GroupSurvey;
+  /** The stamps that were given before their time. */
+  readonly ahead: readonly Window[];
+}
+
+/**
+ * Compares the archive and the stamps of the groups with the time, which is undefined if it is uncertain (P17). If the stamps are a little
+ * ahead, the times up to them are left out. If they are far ahead, a new archive begins, which seals nothing until the groups are rewound.
+ */
+export function judged(
+  context: Pick<JobContext, 'backups' | 'thresholds'>,
+  { level }: ClusterMap,
+  before: ArchiveSnapshot,
+  survey: GroupSurvey,
+  time: number | undefined,
+): Judged {
+  if (time === undefined) return { before, survey: survey.withObstacle(UNCERTAIN), ahead: [] };
+  const { name: archive } = before;
+  const head = hasSealed(before) ? before.head : undefined;
+  const highest = Math.floor(survey.highestStamp / 1000);
+  let next = before;
+  if (highest > time + CLOCK_ERROR_MS && supports(level, 'wrong-clocks')) {
+    if (head) {
+      const { ambiguousFrom, passed } = afterSetback(head, time);
+      const reason = `the clock has gone back from ${timeText(highest)} to ${timeText(time)}`;
+      next = newArchive(context, before, { archive, reason, ambiguousFrom }, passed);
+    }
+    return { before: next, survey: survey.withObstacle(UNREWOUND), ahead: [] };
+  }
+  if (head && wasBehind(head, time)) {
+    const reason = `the clock was behind, and has leapt from ${timeText(head.time)} to ${timeText(time)}`;
+    next = newArchive(context, before, { archive, reason, ambiguousFrom: 0 }, head.passed);
+  }
+  const from = 1000 * (time - context.thresholds.archiveMs - CLOCK_SKEW_MS);
+  const ahead: Window[] = highest > time + CLOCK_SKEW_MS ? [[from, survey.highestStamp + 1]] : [];
+  return { before: next, survey, ahead };
+}

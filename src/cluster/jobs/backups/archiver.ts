@@ -1,0 +1,329 @@
+import { supports } from '../../../base/levels/index.ts';
+import type { ArchiveReport } from '../../../base/monitor/index.ts';
+import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
+import type { ClusterMap, GroupId, Table } from '../../../state/controller/index.ts';
+import { archivingGroups, backupsOf, isCopied } from '../../../state/controller/index.ts';
+import type { ArchivedPosition, ArchiveState } from '../../../state/store/index.ts';
+import type { ArchivedTable } from '../../backup/index.ts';
+import { isDoneIn, nextSecond, randomHex } from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+import { ArchiveRound, isExpired } from './archive-round.ts';
+import { ArchiveScrubber } from './archive-scrubber.ts';
+import type { ArchiveSnapshot } from './archive-snapshot.ts';
+import { hasSealed, loadArchive } from './archive-snapshot.ts';
+import { ArchiveSweeper } from './archive-sweeper.ts';
+import { judged, UNCERTAIN } from './archive-time.ts';
+import { ClockWatch } from './clock-watch.ts';
+import { GroupSurvey } from './group-survey.ts';
+import { RunMerger } from './run-merger.ts';
+import { SettingsLog } from './settings-log.ts';
+
+/** After a round that has left a table behind, as while a shard moves, the next one comes after this part of the interval. */
+const RETRY_SHARE = 1 / 5;
+const LOOK_MS = 1_000;
+/** So many rounds may follow each other at once while tables wait for their bases, with this pause between them. */
+const QUICK_ROUNDS = 10;
+const QUICK_MS = 40;
+/** The bounds for the bytes of records in a round. One that fails lowers the allowance, and one that succeeds doubles it. */
+const ALLOWANCE_MIN = 32 * 1024;
+const ALLOWANCE_MAX = 2 ** 40;
+/** The map is told of so many losses of one round. */
+const FAILURES_MAX = 3;
+
+/**
+ * On the controller's leader: keeps the archives of the tables that have point-in-time recovery (P5, P6). Each round seals the groups, moves
+ * their records to the store, writes a head, and has the controller commit it. Only then do the groups learn that they may trim. Between
+ * rounds, small runs are merged, files are checked, and unused ones are deleted.
+ */
+export class Archiver {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #merger: RunMerger;
+  readonly #scrubber: ArchiveScrubber;
+  readonly #sweeper: ArchiveSweeper;
+  readonly #settings = new SettingsLog();
+  readonly #clockWatch = new ClockWatch();
+  #committed: ArchiveSnapshot | undefined;
+  /** What the groups have yet to learn. If it is lost, records are archived twice. */
+  readonly #archived = new Map<GroupId, ArchivedPosition[]>();
+  #highestStamp = 0;
+  #allowance = ALLOWANCE_MAX;
+  #roundAt = 0;
+  #quickRounds = 0;
+  #hasRetried = false;
+  #wake: (() => void) | undefined;
+  /** The owners of the files that the round in progress is writing. */
+  #owners: string[] = [];
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    this.#merger = new RunMerger(node, context);
+    this.#scrubber = new ArchiveScrubber(node, context);
+    this.#sweeper = new ArchiveSweeper(node, context, {
+      committed: () => this.#committed,
+      owners: () => [...this.#owners, ...this.#merger.owners],
+    });
+  }
+
+  run(changed?: readonly Table[]): void {
+    const { map, leadsController, monitor, clusterClock } = this.#node;
+    const hasNewSettings = this.#settings.note(map, clusterClock.now());
+    if (!map.backups) return;
+    if (!leadsController) {
+      this.#committed = undefined;
+      this.#sweeper.garbage.forget();
+      this.#clockWatch.forget();
+      monitor.backups.archives = [];
+      return;
+    }
+    if (hasNewSettings) this.#hurry(0);
+    if (this.#hasJumped() || changed?.some(awaitsRound)) this.#hurry(QUICK_ROUNDS);
+    const { runner } = this.#context;
+    if (this.#hasWork()) runner.begin('rounds', () => this.#rounds());
+    const committed = this.#committed;
+    if (changed || !committed?.head) return;
+    if (this.#sweeper.garbage.isDue) runner.begin('garbage', () => this.#sweeper.sweep());
+    if (this.#scrubber.isDue && committed.head.tables.length > 0)
+      runner.begin('scrub', async () => {
+        await this.#scrubber.pass(committed);
+        if (this.#scrubber.findings.length > 0) this.#hurry(QUICK_ROUNDS);
+      });
+  }
+
+  /** The next round begins at once, and so many more while some table cannot be restored. */
+  #hurry(quickRounds: number): void {
+    this.#quickRounds = Math.max(this.#quickRounds, quickRounds);
+    this.#roundAt = 0;
+    this.#wake?.();
+  }
+
+  #hasJumped(): boolean {
+    const { remembered } = this.#node.clusterClock;
+    return (
+      remembered !== undefined && this.#clockWatch.look(remembered, this.#context.clock.monotonic())
+    );
+  }
+
+  #hasWork(): boolean {
+    const { map, clusterClock } = this.#node;
+    const { deleted, archive } = backupsOf(map);
+    if (deleted.length > 0 || map.tables.some((table) => table.archive)) return true;
+    if (!archive) return false;
+    if (!this.#committed?.head || this.#scrubber.findings.length > 0) return true;
+    const now = clusterClock.confirmed() ?? 0;
+    return this.#committed.head.tables.some(
+      (table) => table.deletedAt === undefined || isExpired(table, now),
+    );
+  }
+
+  async #rounds(): Promise<void> {
+    const { clock, thresholds, runner } = this.#context;
+    const { backups: monitor } = this.#node.monitor;
+    while (this.#node.leadsController && this.#hasWork()) {
+      const began = clock.monotonic();
+      if (began < this.#roundAt) {
+        await this.#sleep(Math.min(this.#roundAt - began, LOOK_MS));
+        continue;
+      }
+      this.#roundAt = began + thresholds.archiveMs;
+      const reports = await this.#round().catch((error: unknown) => {
+        this.#reportFailure(error instanceof Error ? error.message : String(error));
+        this.#roundAt = 0;
+        throw error;
+      });
+      if (reports) monitor.archives = reports;
+      else this.#reportFailure('the controller does not answer');
+      const isBehind = !reports || reports.some(({ obstacle }) => obstacle !== null);
+      this.#hasRetried = isBehind && !this.#hasRetried;
+      if (this.#hasRetried)
+        this.#roundAt = Math.min(this.#roundAt, began + RETRY_SHARE * thresholds.archiveMs);
+      // The API offers only whole seconds, which a window that has just begun may lack.
+      if (this.#committed?.head?.tables.some(awaitsWholeSecond))
+        this.#roundAt = Math.min(this.#roundAt, began + 1_000);
+      if (this.#quickRounds-- > 0 && reports?.some(({ isRestorable }) => !isRestorable))
+        this.#roundAt = 0;
+      await runner.pause(QUICK_MS);
+    }
+  }
+
+  /** Ends early if a table begins to wait. */
+  async #sleep(ms: number): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      this.#context.clock.after(ms, resolve);
+    });
+    await this.#context.runner.pause(0);
+  }
+
+  /** The archives stay as far as they were known to be. Those that this leader has never advanced count from now. */
+  #reportFailure(obstacle: string): void {
+    const { map, monitor, clusterClock } = this.#node;
+    const known = new Map(monitor.backups.archives.map((report) => [report.table, report]));
+    monitor.backups.archives = map.tables.flatMap(({ archive, spec: { name: table } }) =>
+      archive
+        ? {
+            table,
+            completeAt: clusterClock.now(),
+            isRestorable: archive.isRestorable,
+            ...known.get(table),
+            obstacle,
+          }
+        : [],
+    );
+  }
+
+  /** Resolves with undefined if nothing is known to be committed. */
+  async #round(): Promise<readonly ArchiveReport[] | undefined> {
+    const { client, claim } = this.#context;
+    const { clusterClock } = this.#node;
+    const map = await claim.check();
+    this.#settings.note(map, clusterClock.now());
+    const loaded = await this.#loaded(map);
+    if (!this.#hasWork()) return [];
+    const answers = await this.#survey(map, loaded);
+    this.#hasJumped();
+    const time = clusterClock.isCertain ? clusterClock.now() : undefined;
+    const { before, survey, ahead } = judged(this.#context, map, loaded, answers, time);
+    this.#committed = before;
+    const merges = this.#merger.results;
+    const damage = this.#scrubber.findings;
+    const jumps = time === undefined ? [] : this.#clockWatch.gaps;
+    const allowance = { bytes: this.#allowance };
+    this.#owners = [];
+    const newOwner = (kind: string) => {
+      const owner = `${kind}-${randomHex(client.random, 8)}`;
+      this.#owners.push(owner);
+      return owner;
+    };
+    const round = new ArchiveRound(this.#context, {
+      before,
+      map,
+      survey,
+      findings: [...merges, ...damage],
+      changes: this.#settings.between(before.head?.map ?? map.number, map.number),
+      time,
+      confirmed: clusterClock.confirmed() ?? 0,
+      gaps: [...jumps, ...ahead],
+      allowance,
+      newOwner,
+    });
+    const next = await round.run().catch(async (error: unknown) => {
+      this.#allowance = Math.max(ALLOWANCE_MIN, (this.#allowance - allowance.bytes) / 4);
+      await round.discard();
+      throw error;
+    });
+    if (!(await this.#commit(map, before, round, next))) return undefined;
+    this.#allowance = Math.min(ALLOWANCE_MAX, 2 * this.#allowance);
+    if (round.isCutShort) this.#hurry(0);
+    this.#clockWatch.settle(jumps);
+    this.#scrubber.settle(damage);
+    // A merge would take the space that the rounds need to catch up.
+    if (!round.isCutShort) this.#merger.committed(next, merges);
+    return round.reports;
+  }
+
+  /** Resolves with whether the controller is known to have taken the head. */
+  async #commit(
+    map: ClusterMap,
+    before: ArchiveSnapshot,
+    round: ArchiveRound,
+    next: Awaited<ReturnType<ArchiveRound['run']>>,
+  ): Promise<boolean> {
+    const { controller, backups, warn } = this.#context;
+    if (!this.#node.leadsController) return false;
+    const { pointer: from, inherited } = before;
+    const left = from && inherited?.after?.at(-1);
+    const losses = [
+      ...(left
+        ? [
+            `point-in-time recovery begins anew in the archive ${next.name}, and flotilla restore --archive ${left.archive} reaches the time before: ${left.reason}`,
+          ]
+        : []),
+      ...round.losses,
+    ];
+    const failures = losses
+      .slice(0, supports(map.level, 'store-claims') ? FAILURES_MAX : 0)
+      .map(
+        (reason) => ({ kind: 'archive', name: next.name, time: backups.now(), reason }) as const,
+      );
+    const { begun, ended, restorable, drained } = round;
+    const outcome = await controller.command({
+      kind: 'archive-advanced',
+      request: backups.token(),
+      from,
+      to: next.pointer,
+      begun,
+      ended,
+      restorable,
+      drained,
+      ...(failures.length > 0 && { failures }),
+    });
+    if (outcome?.kind !== 'done') return false;
+
+    this.#committed = next;
+    for (const { group, ...position } of round.positions) {
+      const others = this.#archived.get(group) ?? [];
+      this.#archived.set(group, others);
+      others.push(position);
+    }
+    this.#node.monitor.backups.gaps += losses.length;
+    for (const loss of losses) warn(loss);
+    if (losses.length > 0 || !before.head) this.#hurry(QUICK_ROUNDS);
+    return true;
+  }
+
+  /** Reads the archives from the store, unless this node has committed their head itself. */
+  async #loaded(map: ClusterMap): Promise<ArchiveSnapshot> {
+    const known = this.#committed;
+    const pointer = map.backups?.archive;
+    const isSame = known?.pointer?.name === pointer?.name && known?.pointer?.head === pointer?.head;
+    this.#committed = known && isSame ? known : await loadArchive(this.#context, map);
+    return this.#committed;
+  }
+
+  /**
+   * Seals each group, and asks it afterwards. The stamp is not below that of any group, so that a restore to the latest time misses nothing.
+   * A time that is uncertain goes into no stamp.
+   */
+  async #survey(map: ClusterMap, before: ArchiveSnapshot): Promise<GroupSurvey> {
+    const { client } = this.#context;
+    const { clusterClock } = this.#node;
+    const mayRewind = supports(map.level, 'wrong-clocks');
+    if (mayRewind && this.#highestStamp > 1000 * (clusterClock.now() + CLOCK_ERROR_MS))
+      this.#highestStamp = 0;
+    const stamp = clusterClock.isCertain
+      ? Math.max(1000 * clusterClock.now(), this.#highestStamp + 1)
+      : 0;
+    const rewinds = (mayRewind && before.head && !hasSealed(before)) || undefined;
+    const states = new Map<GroupId, ArchiveState>();
+    const ask = async (group: GroupId) => {
+      const archived = this.#archived.get(group) ?? [];
+      if (!(await isDoneIn(client, group, { kind: 'seal-journal', stamp, archived, rewinds })))
+        return;
+      this.#archived.delete(group);
+      const reply = await client.askLeader({ kind: 'archive-state', group });
+      if (reply?.kind === 'archive-state') states.set(group, reply);
+    };
+    await Promise.all(Array.from(archivingGroups(map), ask));
+    const survey = new GroupSurvey(states);
+    this.#highestStamp = Math.max(stamp, survey.highestStamp);
+    return stamp === 0 ? survey.withObstacle(UNCERTAIN) : survey;
+  }
+}
+
+/** Whether a round would bring the table's next window nearer. */
+function awaitsRound({ archive, copies = [], status }: Table): boolean {
+  const bases = copies.filter(({ kind }) => kind === 'base');
+  return (
+    status === 'ACTIVE' &&
+    (archive?.isRestorable === false || bases.length > 0) &&
+    bases.every(({ parts }) => isCopied(parts))
+  );
+}
+
+function awaitsWholeSecond({ windows, sealed, deletedAt }: ArchivedTable): boolean {
+  const [from, until] = windows.at(-1) ?? [];
+  return deletedAt === undefined && until === sealed && nextSecond(from ?? 0) > sealed;
+}

@@ -1,0 +1,192 @@
+import { Turns } from '../../../base/budgets/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import type { BackupJob, ClusterMap, Command, Table } from '../../../state/controller/index.ts';
+import {
+  backupsOf,
+  copiesOfCut,
+  isBackupDue,
+  isCopied,
+  storeIdOf,
+} from '../../../state/controller/index.ts';
+import {
+  backupsFolder,
+  beyondRetention,
+  CANCELLED,
+  CATALOGUE,
+  DamagedError,
+  Folder,
+  folderOf,
+  isBeingRestored,
+  isId,
+  putBase,
+} from '../../backup/index.ts';
+import { REQUEST_TIMEOUT_MS } from '../../router/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+import { Garbage } from './garbage.ts';
+
+/** An attempt to cut that is this old has lost its node, in milliseconds. */
+const UNCUT_MS_MAX = 3 * REQUEST_TIMEOUT_MS;
+const UPLOADS_MAX = 8;
+
+export const SCHEDULED_NAME = 'scheduled';
+
+/**
+ * On the controller's leader: completes the backups whose tables are copied, begins scheduled ones, and deletes those beyond the retention
+ * and whatever failed backups have left in the store.
+ */
+export class BackupReconciler {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #garbage: Garbage;
+  /** The state of the schedule for which old backups were last deleted. */
+  #retained = '';
+  /** The cancelled backups whose files this node has deleted. */
+  #discarded: readonly string[] = [];
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    this.#garbage = new Garbage(context.clock, context.thresholds.garbageMs);
+  }
+
+  run(changed?: readonly Table[]): void {
+    const { map, leadsController, clusterClock } = this.#node;
+    if (!map.backups) return;
+    if (!leadsController) {
+      this.#garbage.forget();
+      return;
+    }
+    const { runner, backups } = this.#context;
+    const { jobs, schedule, failures } = map.backups;
+    const time = clusterClock.now();
+    for (const job of jobs) {
+      const { cut, cutAt, beganAt } = job;
+      if (cutAt === undefined) {
+        if (Math.abs(time - beganAt) > UNCUT_MS_MAX)
+          runner.begin(cut, () => this.#end(cut, 'uncut'));
+      } else if (copiesOfCut(map, cut).every(({ copy }) => isCopied(copy.parts)))
+        runner.begin(job.id, () => this.#complete(job, cutAt, map));
+    }
+    const cancelled = failures.flatMap(({ name, reason }) => (reason === CANCELLED ? name : []));
+    this.#discarded = this.#discarded.filter((id) => cancelled.includes(id));
+    // With this key, it follows an attempt to complete the backup, which may still write the manifest.
+    for (const id of cancelled)
+      if (!this.#discarded.includes(id)) runner.begin(id, () => this.#discard(id));
+    if (changed) return;
+    if (
+      clusterClock.isCertain &&
+      isBackupDue(map, time) &&
+      !jobs.some(({ isScheduled }) => isScheduled)
+    )
+      runner.begin('schedule', () => this.#beginScheduled());
+    const retained = schedule ? `${schedule.newestAt} ${schedule.keep}` : '';
+    if (schedule && retained !== this.#retained)
+      runner.begin('retention', () => this.#retain(schedule.keep, retained));
+    if (backups.hasStore && this.#garbage.isDue) runner.begin('garbage', () => this.#sweep());
+  }
+
+  async #beginScheduled(): Promise<void> {
+    await this.#context.claim.check();
+    await this.#context.backups.create(SCHEDULED_NAME, undefined, true);
+  }
+
+  async #complete(
+    { id, name, header, isScheduled, cut }: BackupJob,
+    time: number,
+    map: ClusterMap,
+  ): Promise<void> {
+    const { catalogue } = this.#context.backups;
+    // A store that is not mounted yet would seem to have lost the files.
+    if (!backupsOf(await this.#context.claim.check()).jobs.some((job) => job.cut === cut)) return;
+    const sequence = supports(map.level, 'wrong-clocks') ? cut : undefined;
+    const backup = { sequence, id, name, clusterId: storeIdOf(map), time, isScheduled, header };
+    const folder = new Folder(catalogue.access, folderOf(backup));
+    const turns = new Turns(UPLOADS_MAX);
+    try {
+      const listed = new Set(await folder.sortedNames());
+      const { leftOut } = await catalogue.header(backup);
+      const tables = await Promise.all(
+        copiesOfCut(map, cut).map(async ({ table: { spec, uuid }, copy }) => ({
+          name: spec.name,
+          uuid,
+          ...(await turns.run(() => putBase(folder, 'parts', copy.parts, listed))),
+        })),
+      );
+      // The backup may have been cancelled, or completed by another leader and deleted since.
+      if (!(await this.#context.client.refreshMap())?.backups?.jobs.some((job) => job.cut === cut))
+        return;
+      await catalogue.add({ ...backup, tables, leftOut });
+      for (const table of leftOut ?? [])
+        this.#context.warn(`the backup ${id} leaves out table ${table.name}: ${table.reason}`);
+    } catch (error) {
+      if (!(error instanceof DamagedError)) throw error;
+      const reason = `${error.message}${error.isMissing ? ': do all nodes have the same backup store?' : ''}`;
+      this.#context.warn(`the backup ${id} has failed: ${reason}`);
+      return this.#end(cut, { reason });
+    }
+    await this.#end(cut, 'completed');
+  }
+
+  async #end(cut: number, end: Command<'end-backup'>['end']): Promise<void> {
+    await this.#context.controller.command({
+      kind: 'end-backup',
+      cut,
+      end,
+      time: this.#node.clusterClock.now(),
+    });
+  }
+
+  /** This does not wait for the sweep, since the backup may have been cancelled for filling the store. */
+  async #discard(id: string): Promise<void> {
+    const { backups, claim } = this.#context;
+    const map = await claim.check();
+    const folder = new Folder(
+      backups.catalogue.access,
+      folderOf({ clusterId: storeIdOf(map), id }),
+    );
+    if (backupsOf(map).jobs.some((job) => job.id === id) || isBeingRestored(map, folder.path))
+      return;
+    // The original of a cluster that was copied may have completed the backup.
+    const manifest = await backups.catalogue.manifest(id).catch((error: unknown) => {
+      if (!(error instanceof DamagedError)) throw error;
+    });
+    if (!manifest || manifest.clusterId === storeIdOf(map)) await backups.catalogue.remove(id);
+    await folder.deleteAll();
+    this.#discarded = [...this.#discarded, id];
+  }
+
+  /** Only complete backups without known damage count, so that a schedule which fails deletes nothing. */
+  async #retain(keep: number, retained: string): Promise<void> {
+    const { backups, claim } = this.#context;
+    const { manifests } = await backups.catalogue.backups();
+    const map = await claim.check();
+    const { damaged } = this.#node.monitor.backups;
+    if (map.backups?.schedule?.keep !== keep) return;
+    const own = manifests.filter(
+      ({ id, isScheduled, clusterId }) =>
+        isScheduled && clusterId === storeIdOf(map) && !damaged.some((one) => one.id === id),
+    );
+    const old = beyondRetention(own, keep);
+    const unused = old.filter((manifest) => !isBeingRestored(map, folderOf(manifest)));
+    for (const { id } of unused) await (await backups.delete(id)).files;
+    if (unused.length === old.length) this.#retained = retained;
+  }
+
+  /** Deletes the folders of this cluster that belong neither to a complete backup nor to one in progress. */
+  async #sweep(): Promise<void> {
+    const { backups, claim } = this.#context;
+    const { catalogue } = backups;
+    const clusterId = storeIdOf(await claim.check());
+    const ids = (await new Folder(catalogue.access, backupsFolder(clusterId)).sortedNames()).filter(
+      isId,
+    );
+    // In this order, a backup that is completed meanwhile is found in one of the two.
+    const used = new Set(backupsOf(await backups.map()).jobs.map(({ id }) => id));
+    for (const id of await new Folder(catalogue.access, CATALOGUE).sortedNames()) used.add(id);
+    for (const id of this.#garbage.ripe(ids.filter((one) => !used.has(one)))) {
+      if (!(await catalogue.manifest(id)))
+        await new Folder(catalogue.access, folderOf({ clusterId, id })).deleteAll();
+    }
+  }
+}

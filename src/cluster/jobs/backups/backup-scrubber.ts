@@ -1,0 +1,123 @@
+import type { DamagedBackup } from '../../../base/monitor/index.ts';
+import { StoreError } from '../../../base/ports/index.ts';
+import type { ClusterMap } from '../../../state/controller/index.ts';
+import { backupsOf, isBackupDue, storeIdOf } from '../../../state/controller/index.ts';
+import type { Manifest } from '../../backup/index.ts';
+import { backupsFolder, DamagedError, Folder, folderOf, timeText } from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+import { StoreScrubber } from './store-scrubber.ts';
+
+/** A root in the folder of a backup that names a damaged file. The next leader then reads that one first. */
+const NOTE = 'damaged';
+
+/** On the controller's leader: checks the cluster's complete backups again and again, and reports those that cannot be restored (P20). */
+export class BackupScrubber {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #scrubber: StoreScrubber;
+  /** By the ids of the backups: the name of the file that is damaged, or undefined if the store has no such note. */
+  #suspects = new Map<string, string | undefined>();
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    this.#scrubber = new StoreScrubber(context);
+  }
+
+  run(changed?: unknown): void {
+    const { map, leadsController, monitor } = this.#node;
+    const { backups, runner } = this.#context;
+    if (changed || !map.backups || !backups.hasStore) return;
+    if (!leadsController) {
+      monitor.backups.damaged = [];
+      this.#suspects.clear();
+    } else if (this.#scrubber.isDue) runner.begin('pass', () => this.#pass());
+  }
+
+  async #pass(): Promise<void> {
+    const { backups, claim, warn } = this.#context;
+    const { catalogue } = backups;
+    const { backups: monitor } = this.#node.monitor;
+    const map = await claim.check();
+    const clusterId = storeIdOf(map);
+    const { manifests, damaged, locked } = await catalogue.backups();
+    const own = manifests.filter((manifest) => manifest.clusterId === clusterId);
+    const folderFor = (manifest: Manifest) => new Folder(catalogue.access, folderOf(manifest));
+    const known = this.#suspects;
+    this.#suspects = new Map();
+    for (const manifest of own) {
+      const { id } = manifest;
+      this.#suspects.set(id, known.has(id) ? known.get(id) : await noteIn(folderFor(manifest)));
+    }
+    const sets = own.map((manifest) => ({
+      key: manifest.id,
+      folder: folderFor(manifest),
+      documents: [manifest.header],
+      bases: manifest.tables,
+      suspect: this.#suspects.get(manifest.id),
+    }));
+    const damage = await this.#scrubber.pass(sets, () => this.#node.leadsController);
+    if (damage.size > 0) await claim.check();
+
+    // Only its folder tells whose a manifest is that cannot be read.
+    const unreadable = [...damaged, ...locked].map(({ file, message }) => ({
+      id: nameOf(file),
+      problem: message,
+    }));
+    const ids =
+      unreadable.length > 0
+        ? await new Folder(catalogue.access, backupsFolder(clusterId)).sortedNames()
+        : [];
+    const reports = unreadable.filter(({ id }) => ids.includes(id));
+    if (reports.length === 0 && !isBackupDue(map, backups.now()))
+      reports.push(...lostOfSchedule(map, own));
+    for (const { key: id, folder, suspect } of sets) {
+      // The catalogue keeps manifests in memory, and a backup may have been deleted meanwhile.
+      const error = await catalogue
+        .manifest(id)
+        .then((manifest) => manifest && damage.get(id), damagedOnly);
+      if (error) reports.push({ id, problem: error.message });
+      const file = error && nameOf(error.file);
+      if (file === suspect) continue;
+      this.#suspects.set(id, file);
+      await (file ? folder.putRoot(NOTE, { file }) : folder.delete(NOTE)).catch(
+        (thrown: unknown) => {
+          if (!(thrown instanceof StoreError)) throw thrown;
+        },
+      );
+    }
+    if (!this.#node.leadsController) return;
+    for (const { id, problem } of reports)
+      if (!monitor.damaged.some((one) => one.id === id))
+        warn(`the backup ${id} cannot be restored: ${problem}`);
+    monitor.damaged = reports;
+  }
+}
+
+/** A manifest that the store has lost leaves no trace, except that the schedule remembers its newest backup. */
+function lostOfSchedule(map: ClusterMap, own: readonly Manifest[]): DamagedBackup[] {
+  const { schedule, jobs } = backupsOf(map);
+  const isAwaited = !schedule || jobs.some(({ isScheduled }) => isScheduled);
+  if (isAwaited || own.some(({ time }) => time >= schedule.newestAt)) return [];
+  return [
+    {
+      id: 'scheduled',
+      problem: `the newest one, of ${timeText(schedule.newestAt)}, is not in the store`,
+    },
+  ];
+}
+
+async function noteIn(folder: Folder): Promise<string | undefined> {
+  const note = await folder.findRoot<{ readonly file: string }>(NOTE).catch(damagedOnly);
+  return note instanceof DamagedError ? undefined : note?.file;
+}
+
+function damagedOnly(error: unknown): DamagedError {
+  if (error instanceof DamagedError) return error;
+  throw error;
+}
+
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}

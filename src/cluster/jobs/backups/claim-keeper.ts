@@ -1,0 +1,206 @@
+import { supports } from '../../../base/levels/index.ts';
+import { StoreError, wait } from '../../../base/ports/index.ts';
+import type { ClusterMap, Command, StoreClaim } from '../../../state/controller/index.ts';
+import { claimOf, isSamePlace } from '../../../state/controller/index.ts';
+import { claimFolder, Folder, numberedName, numberOfName, randomHex } from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+
+/** A claim that is in use gets a new file after so many intervals of the archive. A store that lacks the claim is waited for as long. */
+const RENEWAL_INTERVALS = 6;
+/** A leader whose directory is a copy gives the other nodes so long to say the same of theirs, in milliseconds. */
+const ANNOUNCE_MS = 10_000;
+const LOOK_MS = 100;
+
+const OTHER_STORE =
+  'the backup store lacks the files of this cluster: it is another one, is not mounted, or was emptied';
+const OTHER_WRITER =
+  'the backup store has later files of this cluster than its nodes know: their data directories are older copies or clones';
+const ALL_COPIED = 'the data directories of all running nodes are copies';
+
+type Anew = NonNullable<Command<'claim-store'>['anew']>;
+
+/**
+ * Keeps the cluster's claim in the backup store (P19). On the controller's leader, all work that writes heads or manifests, or deletes
+ * anything, calls {@link check} first. A copy of the cluster thereby leaves the files to the original, and a store that was exchanged is not
+ * taken for the old one. One instance serves all jobs of a node.
+ */
+export class ClaimKeeper {
+  readonly #node: LocalNode;
+  readonly #context: Omit<JobContext, 'runner' | 'claim'>;
+  readonly #place: string | undefined;
+  /** The file that this leader has added last, and when. */
+  #own: { readonly file: string; readonly at: number } | undefined;
+  #missingSince: number | undefined;
+  #running: Promise<ClusterMap> | undefined;
+
+  /** `place` tells the node's data directory from its copies. */
+  constructor(
+    node: LocalNode,
+    context: Omit<JobContext, 'runner' | 'claim'>,
+    place: string | undefined,
+  ) {
+    this.#node = node;
+    this.#context = context;
+    this.#place = place;
+  }
+
+  /** Whether there is something to do that no other work may ask for: after a start, a change of the leader, or a failure. */
+  isDue(): boolean {
+    const { map, leadsController, monitor } = this.#node;
+    if (!leadsController) {
+      [this.#own, this.#missingSince] = [undefined, undefined];
+      monitor.backups.unclaimed = undefined;
+    }
+    if (!map.backups || !this.#context.backups.hasStore || !supports(map.level, 'store-claims'))
+      return false;
+    const { copied, found } = claimOf(map);
+    const isOpen = !this.#own || !found || this.#missingSince !== undefined || copied.length > 0;
+    return this.#isUnplaced(map) || (leadsController && isOpen);
+  }
+
+  async keep(): Promise<void> {
+    if (this.#node.leadsController) await this.check();
+    else await this.#announce(this.#node.map);
+  }
+
+  /**
+   * Resolves with a map that is not older than the call, when the files under its id in the store are the cluster's own. Rejects with
+   * `StoreError` while the store lacks the claim.
+   */
+  async check(): Promise<ClusterMap> {
+    // A check that has begun earlier may have an older map.
+    while (this.#running) await this.#running.catch(() => {});
+    this.#running = this.#check().finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  async #check(): Promise<ClusterMap> {
+    const { backups, clock, thresholds } = this.#context;
+    const before = await backups.map();
+    if (!supports(before.level, 'store-claims')) return before;
+    await this.#announce(before);
+    const isCopy = await this.#isCopy();
+    const { id, found: expected } = claimOf(before);
+    const folder = new Folder(backups.catalogue.access, claimFolder(id));
+    const stored = (await folder.sortedNames()).filter((name) => numberOfName(name) !== undefined);
+    const pointer = this.#own ? undefined : before.backups?.archive;
+    const highestHead = pointer ? await backups.catalogue.highestHead(pointer.name) : 0;
+    // Whatever this cluster has written is in a map that is read afterwards.
+    const map = await backups.map();
+    const claim = claimOf(map);
+    if (claim.id !== id) return this.#check();
+
+    const head = map.backups?.archive;
+    const hasLaterHeads =
+      head?.name === pointer?.name && highestHead > 1 + (numberOfName(head?.head ?? '') ?? 0);
+    if (isCopy || hasLaterHeads || stored.some((name) => isForeign(name, claim))) {
+      const next = `${map.clusterId}-${randomHex(backups.client.random, 4)}`;
+      return this.#renew(claim, [], { id: next, reason: isCopy ? ALL_COPIED : OTHER_WRITER });
+    }
+    const now = clock.monotonic();
+    const patienceMs = RENEWAL_INTERVALS * thresholds.archiveMs;
+    if (
+      expected !== undefined &&
+      claim.found !== undefined &&
+      !stored.some((name) => name >= expected)
+    ) {
+      this.#missingSince ??= now;
+      if (now - this.#missingSince >= patienceMs)
+        return this.#renew(claim, stored, { reason: OTHER_STORE });
+      this.#node.monitor.backups.unclaimed = OTHER_STORE;
+      throw new StoreError(OTHER_STORE);
+    }
+    [this.#missingSince, this.#node.monitor.backups.unclaimed] = [undefined, undefined];
+
+    const own = this.#own;
+    if (!own || own.file !== claim.files.at(-1) || claim.copied.length > 0)
+      return this.#renew(claim, stored);
+    if (!stored.includes(own.file)) await this.#write(folder, own.file, stored);
+    else if (!claim.found || now - own.at >= patienceMs) return this.#renew(claim, stored);
+    return map;
+  }
+
+  /** Has the controller add a file to the claim, and writes it. */
+  async #renew(claim: StoreClaim, stored: readonly string[], anew?: Anew): Promise<ClusterMap> {
+    const { backups, clock, warn } = this.#context;
+    if (!this.#node.leadsController) throw new StoreError('another node leads the controller now');
+    const after = claim.files.at(-1);
+    const number = 1 + (numberOfName(after ?? '') ?? 0);
+    const file = numberedName(number, randomHex(backups.client.random, 4));
+    const found = anew ? undefined : (stored.at(-1) ?? claim.found);
+    const request = backups.token();
+    const command = {
+      kind: 'claim-store',
+      request,
+      after,
+      file,
+      found,
+      anew,
+      time: backups.now(),
+    } as const;
+    if ((await backups.command(command)).kind !== 'done') return this.#check();
+    this.#own = { file, at: clock.monotonic() };
+    [this.#missingSince, this.#node.monitor.backups.unclaimed] = [undefined, undefined];
+    if (anew) {
+      this.#node.monitor.backups.gaps++;
+      warn(
+        `${anew.reason}; backups and point-in-time recovery begin anew, and earlier files stay as they are`,
+      );
+    }
+    await this.#write(
+      new Folder(backups.catalogue.access, claimFolder(anew?.id ?? claim.id)),
+      file,
+      stored,
+    );
+    return backups.map();
+  }
+
+  /** A store that is full takes no file, and the work that makes room must go on. The next check tries again. */
+  async #write(folder: Folder, file: string, stored: readonly string[]): Promise<void> {
+    try {
+      await folder.putRoot(file, { node: this.#node.record.name });
+      // The newest file that was found stays, in case the store has only pretended to take this one.
+      for (const name of stored.slice(0, -1)) await folder.delete(name);
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+    }
+  }
+
+  #isUnplaced(map: ClusterMap): boolean {
+    const known = claimOf(map).places[this.#node.record.incarnation];
+    return this.#place !== undefined && !isSamePlace(known, this.#place);
+  }
+
+  async #announce(map: ClusterMap): Promise<void> {
+    if (this.#place === undefined || !this.#isUnplaced(map)) return;
+    const { backups } = this.#context;
+    const { incarnation } = this.#node.record;
+    await backups.command({ kind: 'place-directory', incarnation, place: this.#place });
+    await backups.map();
+  }
+
+  /** Whether all nodes that run do so on copies of their directories. One that was moved to another disk is no reason to begin anew. */
+  async #isCopy(): Promise<boolean> {
+    const { clock, client } = this.#context;
+    for (const until = clock.monotonic() + ANNOUNCE_MS; ; await wait(clock, LOOK_MS)) {
+      const { map, record, isStopped } = this.#node;
+      const { places, copied } = claimOf(map);
+      if (!copied.includes(record.incarnation) || clock.monotonic() >= until || isStopped)
+        return false;
+      const isOriginal = ({ name, incarnation }: ClusterMap['nodes'][number]) =>
+        incarnation in places &&
+        !copied.includes(incarnation) &&
+        client.cluster.levelOf(name) !== undefined;
+      if (!map.nodes.some(isOriginal)) return true;
+    }
+  }
+}
+
+/** Names that sort before those of the map may be older ones of the cluster itself. */
+function isForeign(name: string, { files }: StoreClaim): boolean {
+  const oldest = numberOfName(files[0] ?? '') ?? 0;
+  return !files.includes(name) && (numberOfName(name) ?? 0) >= oldest;
+}

@@ -1,0 +1,41 @@
+import { CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
+import type { Window } from '../../backup/index.ts';
+
+/** The monotonic clock may gain or lose this share on the time of day. */
+const DRIFT = 1 / 4;
+
+/** Notices jumps of the cluster's time. The times that a jump has skipped, or shows a second time, do not name one state (P17). */
+export class ClockWatch {
+  /** In stamps, oldest first. The archives have yet to learn of them. */
+  gaps: readonly Window[] = [];
+  #last: { readonly now: number; readonly at: number } | undefined;
+  #jump: { readonly byMs: number; readonly from: number } | undefined;
+
+  /** Must be called every few seconds with the cluster's time and the monotonic one. Returns whether the time has jumped since the last call. */
+  look(now: number, at: number): boolean {
+    const last = this.#last ?? { now, at };
+    this.#last = { now, at };
+    const passedMs = at - last.at;
+    const byMs = now - last.now - passedMs;
+    const errorMs = CLOCK_SKEW_MS + DRIFT * passedMs;
+    if (Math.abs(byMs) <= errorMs) return false;
+    let from = Math.floor(Math.min(last.now, now - passedMs));
+    const until = Math.ceil(Math.max(last.now + passedMs, now));
+    // If this jump undoes the last one, the clock was wrong all the time in between.
+    if (this.#jump && Math.abs(this.#jump.byMs + byMs) <= errorMs)
+      from = Math.min(from, this.#jump.from);
+    this.#jump = { byMs, from };
+    this.gaps = [...this.gaps, [1000 * from, 1000 * until]];
+    return true;
+  }
+
+  /** The archives have taken these gaps. */
+  settle(taken: readonly Window[]): void {
+    this.gaps = this.gaps.filter((gap) => !taken.includes(gap));
+  }
+
+  /** Another node is in charge. The monotonic clock of this one may stand still without any effect on the archives. */
+  forget(): void {
+    [this.gaps, this.#last] = [[], undefined];
+  }
+}

@@ -1,0 +1,35 @@
+import type { Clock } from '../../../base/ports/index.ts';
+
+/**
+ * Files in the store that nothing names. Another node may be about to name one, or may still be reading it, so a file is deleted only when
+ * it has been unused at every look for some time.
+ */
+export class Garbage {
+  readonly #clock: Clock;
+  readonly #graceMs: number;
+  #unusedSince = new Map<string, number>();
+  #lookAt = 0;
+
+  constructor(clock: Clock, graceMs: number) {
+    this.#clock = clock;
+    this.#graceMs = graceMs;
+  }
+
+  get isDue(): boolean {
+    return this.#clock.monotonic() >= this.#lookAt;
+  }
+
+  /** Takes all names that are unused now, and returns those that are to be deleted. */
+  ripe(unused: readonly string[]): string[] {
+    const now = this.#clock.monotonic();
+    const known = this.#unusedSince;
+    this.#unusedSince = new Map(unused.map((name) => [name, known.get(name) ?? now]));
+    this.#lookAt = now + this.#graceMs / 2;
+    return unused.filter((name) => now - (known.get(name) ?? now) >= this.#graceMs);
+  }
+
+  /** Another node is in charge, and may use any of the files again. */
+  forget(): void {
+    this.#unusedSince.clear();
+  }
+}

@@ -1,0 +1,70 @@
+import type { GroupId, ShardId, Table, TableArchive } from '../../../state/controller/index.ts';
+import type { ArchiveState } from '../../../state/store/index.ts';
+import { archiveOf } from '../../../state/store/index.ts';
+import type { ReportedSegment } from './journal-drain.ts';
+
+/** The answers of the groups in one round. All were asked after the map of the round was read. */
+export class GroupSurvey {
+  readonly #states: ReadonlyMap<GroupId, ArchiveState>;
+  /** Why no table can advance in this round. */
+  readonly #obstacle: string | undefined;
+  readonly #resolved = new Map<string, number>();
+  readonly #segments = new Map<number | undefined, ReportedSegment[]>();
+
+  constructor(states: ReadonlyMap<GroupId, ArchiveState>, obstacle?: string) {
+    this.#states = states;
+    this.#obstacle = obstacle;
+    for (const [group, { stamp, shards, segments }] of states) {
+      for (const { archive, shard, epoch, resolved } of shards)
+        this.#resolved.set(`${archive} ${shard} ${epoch}`, resolved);
+      for (const segment of segments) {
+        const others = this.#segments.get(archiveOf(segment)) ?? [];
+        this.#segments.set(archiveOf(segment), others);
+        others.push({ group, stamp, segment });
+      }
+    }
+  }
+
+  get highestStamp(): number {
+    return [...this.#states.values()].reduce((highest, { stamp }) => Math.max(highest, stamp), 0);
+  }
+
+  /** The same answers, with which no table advances. */
+  withObstacle(obstacle: string): GroupSurvey {
+    return new GroupSurvey(this.#states, obstacle);
+  }
+
+  /** Whether one of these groups has given a stamp above this one that does not say when its change was made. */
+  hasMisdated(groups: readonly GroupId[], after: number): boolean {
+    return groups.some((group) => (this.#states.get(group)?.misdated ?? 0) > after);
+  }
+
+  segmentsOf(archive: number): readonly ReportedSegment[] {
+    return this.#segments.get(archive) ?? [];
+  }
+
+  /** Why the reported segments may lack changes of an archive that these groups write. */
+  obstacleFor(groups: readonly GroupId[]): string | undefined {
+    const silent = groups.find((group) => !this.#states.has(group));
+    return this.#obstacle ?? (silent === undefined ? undefined : `group ${silent} does not answer`);
+  }
+
+  /**
+   * The stamp up to which the reported segments have all changes of the table (P5), or the reason why there is none. Each shard must be
+   * served exactly as the map says. Its predecessors have then written their last records before any group was asked.
+   */
+  resolved(
+    { shards }: Table,
+    { id: archive, groups }: TableArchive,
+  ): { readonly stamp: number; readonly lowest: ShardId } | string {
+    const obstacle = this.obstacleFor(groups);
+    if (obstacle !== undefined) return obstacle;
+    let found = { stamp: Number.POSITIVE_INFINITY, lowest: 0 };
+    for (const { id, epoch } of shards) {
+      const stamp = this.#resolved.get(`${archive} ${id} ${epoch}`);
+      if (stamp === undefined) return `shard ${id} is not served with the archive`;
+      if (stamp < found.stamp) found = { stamp, lowest: id };
+    }
+    return found;
+  }
+}

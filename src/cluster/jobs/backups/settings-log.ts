@@ -1,0 +1,72 @@
+import type { ClusterMap, TableSpec } from '../../../state/controller/index.ts';
+import { recordChanges, recordWith } from '../../../state/controller/index.ts';
+import type { ClusterSettings, Dated, FlatSettings } from '../../backup/index.ts';
+import { definitionOf, flatSettings, settingsOf } from '../../backup/index.ts';
+
+/** A round takes the changes within seconds, unless the store is away. Those that are dropped before are dated by the next one. */
+const CHANGES_MAX = 1_000;
+
+type Change = { readonly map: number; readonly stamp: number } & (
+  | { readonly archive: number; readonly spec: TableSpec }
+  | { readonly settings: ClusterSettings }
+);
+
+/**
+ * The changes of archived tables' settings, of the keys and of the schedule, with the times at which this node saw them. A round is too
+ * coarse for that: a key that was made a second after the time of a restore must not come back (P18). Every node keeps it, since it may be
+ * the next leader.
+ */
+export class SettingsLog {
+  #known: ClusterMap | undefined;
+  #changes: Change[] = [];
+
+  /** Returns whether the map has such a change. */
+  note(map: ClusterMap, now: number): boolean {
+    const known = this.#known;
+    if (known && map.number <= known.number) return false;
+    this.#known = map;
+    if (!known?.backups || !map.backups) return false;
+    const at = { map: map.number, stamp: 1000 * now };
+    const found: Change[] = [];
+    for (const table of recordChanges(known.tables, map.tables).changed) {
+      const old = recordWith(known.tables, table.id);
+      if (!table.archive || !old || old.spec === table.spec) continue;
+      const { spec } = definitionOf(table);
+      if (differ(spec, definitionOf(old).spec))
+        found.push({ ...at, archive: table.archive.id, spec });
+    }
+    const settings = settingsOf(map);
+    const hasOtherKeys = known.keys !== map.keys && differ(known.keys, map.keys);
+    if (hasOtherKeys || differ(settings.schedule, settingsOf(known).schedule))
+      found.push({ ...at, settings });
+    if (found.length > 0) this.#changes = [...this.#changes, ...found].slice(-CHANGES_MAX);
+    return found.length > 0;
+  }
+
+  /** The changes in the maps after one number and up to another. */
+  between(after: number, upTo: number): SettingsChanges {
+    const specs = new Map<number, Dated<TableSpec>[]>();
+    const settings: Dated<FlatSettings>[] = [];
+    for (const change of this.#changes) {
+      const { map, stamp } = change;
+      if (map <= after || map > upTo) continue;
+      if ('archive' in change)
+        specs.set(change.archive, [
+          ...(specs.get(change.archive) ?? []),
+          { stamp, value: change.spec },
+        ]);
+      else settings.push({ stamp, value: flatSettings(change.settings) });
+    }
+    return { specs, settings };
+  }
+}
+
+export interface SettingsChanges {
+  /** By the ids of the archives. */
+  readonly specs: ReadonlyMap<number, readonly Dated<TableSpec>[]>;
+  readonly settings: readonly Dated<FlatSettings>[];
+}
+
+function differ(one: unknown, other: unknown): boolean {
+  return JSON.stringify(one) !== JSON.stringify(other);
+}

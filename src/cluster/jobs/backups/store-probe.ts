@@ -1,0 +1,58 @@
+import { utf8 } from '../../../base/bytes/index.ts';
+import { StoreError } from '../../../base/ports/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+
+/** In milliseconds. The store is looked at more often while something is wrong, but not for ever. */
+const PROBE_MS = 60_000;
+const QUICK_PROBES = 10;
+
+/**
+ * Writes a file for this node to the backup store once a minute, and looks for those of the others. This shows a store that is away before a
+ * backup needs it, and a directory that the nodes do not share. It also keeps the cluster's claim while no other job uses the store.
+ */
+export class StoreProbe {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  #probeAt = 0;
+  #quickProbes = QUICK_PROBES;
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+  }
+
+  run(changed?: unknown): void {
+    const { backups, claim, clock, runner } = this.#context;
+    if (claim.isDue()) runner.begin('claim', () => claim.keep());
+    if (changed || !backups.hasStore || this.#node.map.number === 0) return;
+    if (clock.monotonic() >= this.#probeAt) runner.begin('probe', () => this.#probe());
+  }
+
+  async #probe(): Promise<void> {
+    const { backups, clock, warn, notice } = this.#context;
+    const { map, record, monitor, clusterClock } = this.#node;
+    const { store } = backups.catalogue.access;
+    const folder = `nodes/${map.clusterId}`;
+    const before = monitor.backups.store;
+    let { writtenAt = null } = before ?? {};
+    let [checkedAt, error] = [clusterClock.now(), null as string | null];
+    const found = new Set<string>();
+    try {
+      await store.put(`${folder}/${record.incarnation}`, utf8(`${record.name}\n`));
+      checkedAt = clusterClock.now();
+      writtenAt ??= checkedAt;
+      for await (const name of store.list(folder)) found.add(name);
+    } catch (thrown) {
+      if (!(thrown instanceof StoreError)) throw thrown;
+      error = thrown.message;
+    }
+    const sees = map.nodes.flatMap(({ name, incarnation }) => (found.has(incarnation) ? name : []));
+    monitor.backups.store = { location: store.location, checkedAt, writtenAt, sees, error };
+    if (error !== null && !before?.error) warn(`the backup store cannot be used: ${error}`);
+    if (error === null && before?.error) notice('the backup store works again');
+    this.#quickProbes = sees.length === map.nodes.length ? QUICK_PROBES : this.#quickProbes - 1;
+    const isQuick = sees.length < map.nodes.length && this.#quickProbes > 0;
+    this.#probeAt = clock.monotonic() + (isQuick ? 1_000 : PROBE_MS);
+  }
+}

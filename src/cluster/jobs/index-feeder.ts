@@ -1,0 +1,206 @@
+import { Turns } from '../../base/budgets/index.ts';
+import { nameOf } from '../../base/bytes/index.ts';
+import type { Clock } from '../../base/ports/index.ts';
+import type { GroupId, TableId } from '../../state/controller/index.ts';
+import {
+  encodeCommand,
+  type GlobalEntry,
+  type PendingEntries,
+  pendingEntries,
+  type RestOfChange,
+} from '../../state/store/index.ts';
+import { DISK_FULL_MS, EntrySender } from './entry-sender.ts';
+import type { JobContext } from './job-context.ts';
+import type { JobRunner } from './job-runner.ts';
+import type { LedGroup, LocalNode } from './local-node.ts';
+
+/** The longest pause after messages that came too late, in milliseconds. */
+const CONGESTED_MS_MAX = 5_000;
+
+/** The limits of one step: numbers of changes and of entries, and the size in bytes of all that is read and sent. One change may exceed them. */
+const CHANGES_MAX = 1_000;
+const ENTRIES_MAX = 2_000;
+const STEP_BYTES = 1024 * 1024;
+/** The steps that all tables of the node have in flight together. */
+const STEPS_MAX = 8;
+/**
+ * If a step has delivered at least so many entries and a small backlog has come meanwhile, the table is written steadily. The next step
+ * then waits for more changes, so that they share its four entries of the log. A reader cuts that short.
+ */
+const STEADY_ENTRIES = 16;
+const GATHER_MS = 40;
+/** The pause after a step in which some index has not applied everything, in milliseconds. */
+const PAUSE_MS = 50;
+/** The same while a reader waits for the changes (D3). */
+const AWAITED_PAUSE_MS = 5;
+/** It is longer by so many times what reading the changes took, since they may be in vain for long. */
+const PAUSE_SHARE = 4;
+/** An index that does not answer for so long no longer keeps the changes from the others, in milliseconds. */
+const PATIENCE_MS = 500;
+
+/**
+ * Brings the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends what the
+ * indexes have to apply, and notes which of them have done so. The next leader continues with the rest. A change that is sent again does no
+ * harm. Each table has steps of its own, so that a backlog of one does not delay the indexes of another (Q1).
+ */
+export class IndexFeeder {
+  readonly #node: LocalNode;
+  readonly #clock: Clock;
+  readonly #sender: EntrySender;
+  readonly #refreshMap: () => Promise<unknown>;
+  readonly #runner: JobRunner;
+  readonly #slots = new Turns(STEPS_MAX);
+  /** Ends the pause of a task, if it is one that a reader may cut short. */
+  readonly #resumes = new Map<string, () => void>();
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#clock = context.clock;
+    this.#sender = new EntrySender(context.client, PATIENCE_MS);
+    this.#refreshMap = () => context.client.refreshMap();
+    this.#runner = context.runner;
+    node.onPendingChange(() => this.run());
+  }
+
+  run(): void {
+    for (const { id, outbox } of this.#node.led()) {
+      for (const table of outbox.tables()) {
+        this.#runner.begin(`${id} ${table}`, () => this.#feed(id, table));
+        if (outbox.isAwaited(table)) this.#resumes.get(`${id} ${table}`)?.();
+      }
+    }
+  }
+
+  /** Works until the table has no change left or another node leads the group. */
+  async #feed(id: GroupId, table: TableId): Promise<void> {
+    let skipped = 0;
+    let isOldest = false;
+    let expiries = 0;
+    const isAwaited = () => this.#led(id)?.outbox.isAwaited(table) ?? false;
+    for (;;) {
+      // A reader waits for the oldest changes. Under a steady stream of writes, the steps might never come back to them.
+      isOldest = !isOldest && skipped > 0 && isAwaited();
+      const from = isOldest ? 0 : skipped;
+      const step = await this.#slots.run(() => this.#step(id, table, from));
+      const items = this.#led(id)?.outbox.itemsOf(table) ?? 0;
+      if (!step || items === 0) return;
+      const { sent, left, isExpired, isDiskFull, readMs } = step;
+      // An index that does not apply its changes must not keep them from the others.
+      if (!isOldest) skipped = skipped + left < items ? skipped + left : 0;
+      else if (left === 0) skipped = 0;
+      expiries = isExpired ? expiries + 1 : 0;
+      if (left === 0 && sent >= STEADY_ENTRIES && this.#mayGather(id, table))
+        await this.#pause(`${id} ${table}`, GATHER_MS);
+      if (left === 0 || expiries % 2 === 1) continue;
+      // The second message knew the time and came too late. More of them at once would keep a congested connection congested.
+      if (isExpired) await this.#runner.pause(Math.min(PAUSE_MS * expiries, CONGESTED_MS_MAX));
+      // The controller may be away, and the changes do not need it (C4).
+      this.#runner.begin('map', this.#refreshMap);
+      const isFull = isDiskFull && skipped === 0;
+      await this.#runner.pause((isFull ? DISK_FULL_MS : AWAITED_PAUSE_MS) + PAUSE_SHARE * readMs);
+      if (!isFull && !isAwaited()) await this.#pause(`${id} ${table}`, PAUSE_MS - AWAITED_PAUSE_MS);
+    }
+  }
+
+  #mayGather(id: GroupId, table: TableId): boolean {
+    const outbox = this.#led(id)?.outbox;
+    if (!outbox || outbox.isAwaited(table)) return false;
+    const { changes, owedBytes } = outbox.sizeOf(table);
+    return 4 * changes < CHANGES_MAX && owedBytes < STEP_BYTES;
+  }
+
+  #pause(task: string, ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const resume = () => {
+        timer.cancel();
+        this.#resumes.delete(task);
+        resolve();
+      };
+      const timer = this.#clock.after(ms, resume);
+      this.#resumes.set(task, resume);
+    });
+  }
+
+  #led(id: GroupId): LedGroup | undefined {
+    for (const group of this.#node.led()) if (group.id === id) return group;
+    return undefined;
+  }
+
+  /** Undefined: another node leads the group. */
+  async #step(id: GroupId, table: TableId, skipped: number): Promise<Step | undefined> {
+    const group = this.#led(id);
+    if (!group) return undefined;
+    const sending = this.#sender.begin();
+    // Another leader may have newer items.
+    if (!(await group.isCurrent()))
+      return { sent: 0, left: 1, isExpired: false, isDiskFull: false, readMs: 0 };
+    const began = this.#clock.monotonic();
+    const changes = changesOf(group.query(pendingEntries(table, skipped)));
+    const readMs = this.#clock.monotonic() - began;
+    const entries = changes.flatMap((change) => change.entries ?? []);
+    await this.#runner.spend('index', changes.at(-1)?.bytes ?? 0);
+    const { taken, isExpired, isDiskFull, late } = await sending.send(
+      entries,
+      group.newestSettings(),
+    );
+    // The responses of slow indexes count as well.
+    late?.then(() => forget(group, changes, taken)).catch((error) => this.#runner.failed(error));
+    const left = await forget(group, changes, taken);
+    return { sent: entries.length, left, isExpired, isDiskFull, readMs };
+  }
+}
+
+interface Step {
+  /** The number of entries. */
+  readonly sent: number;
+  /** The number of items with changes that some index has not applied. */
+  readonly left: number;
+  /** See `Sent`. */
+  readonly isExpired: boolean;
+  readonly isDiskFull: boolean;
+  /** How long the processor was busy reading, in milliseconds. */
+  readonly readMs: number;
+}
+
+/** Notes which indexes have applied the changes. Returns the number of items with changes that some index has yet to apply. */
+async function forget(
+  group: LedGroup,
+  changes: readonly PendingEntries[],
+  taken: ReadonlySet<string>,
+): Promise<number> {
+  const done: RestOfChange[] = [];
+  let left = 0;
+  let isItemLeft = false;
+  for (const { change: id, entries, isLastOfItem } of changes) {
+    const rest = entries?.filter(({ key }) => !taken.has(nameOf(key)));
+    if (rest?.length !== 0 && !isItemLeft) left++;
+    isItemLeft = !isLastOfItem && (isItemLeft || rest?.length !== 0);
+    if (!entries || !rest) continue;
+    const indexes = idsOf(rest);
+    if (indexes.length === 0 || indexes.length < idsOf(entries).length) done.push({ id, indexes });
+  }
+  if (done.length === 0) return left;
+  // After a refusal the changes are still there, and the next step must not follow at once.
+  const isNoted = await group.propose(encodeCommand({ kind: 'forget-changes', changes: done }));
+  return isNoted ? left : Math.max(left, 1);
+}
+
+function idsOf(entries: readonly GlobalEntry[]): readonly number[] {
+  return [...new Set(entries.map(({ index }) => index))];
+}
+
+/** The changes of one step. It ends within an item's changes only if they are very many, because the next step would send the item again. */
+function changesOf(pending: Iterable<PendingEntries>): readonly PendingEntries[] {
+  const changes: PendingEntries[] = [];
+  let entries = 0;
+  let keyBytes = 0;
+  for (const change of pending) {
+    changes.push(change);
+    keyBytes += change.change.length;
+    for (const { key } of change.entries ?? []) keyBytes += key.length;
+    entries += change.entries?.length ?? 0;
+    if (changes.length === CHANGES_MAX || entries >= ENTRIES_MAX || keyBytes >= STEP_BYTES) break;
+    if (change.isLastOfItem && change.bytes >= STEP_BYTES) break;
+  }
+  return changes;
+}

@@ -1,0 +1,228 @@
+import type { ExpiryReport } from '../../base/monitor/index.ts';
+import { type GroupId, recordWith, type Table } from '../../state/controller/index.ts';
+import {
+  countUnexpirable,
+  type DueRequest,
+  dueEntries,
+  dueSeconds,
+  type ExpiryPlace,
+  type ExpirySchedule,
+  encodeCommand,
+  isRetired,
+  lacksExpiryEntries,
+} from '../../state/store/index.ts';
+import type { JobContext } from './job-context.ts';
+import type { LedGroup, LocalNode } from './local-node.ts';
+import { pacedQuery } from './paced-query.ts';
+import { ShardSteps } from './shard-steps.ts';
+
+const MIB = 1024 * 1024;
+/** The schedules are looked at this often while a group has any, in milliseconds. */
+const LOOK_MS = 500;
+/** One command deletes so much. Applying it takes about a millisecond. */
+const STEP = { entriesMax: 32, bytesMax: MIB / 4 };
+/**
+ * Each item costs as much as so many bytes, in addition to its size, since every replica reads it and changes two distant keys. The least
+ * budget, which holds while clients are delayed, then deletes about 1 200 small items a second on a node.
+ */
+const ITEM_BYTES = 1_100;
+/** The cost of a slice that has only passed over entries. */
+const SLICE_BYTES = 16 * 1024;
+/** Expiry waits while a table owes its global indexes so much. That is well below the limits at which clients are throttled (I6). */
+const OUTBOX_MAX = { changes: 20_000, owedBytes: 16 * MIB, memoryBytes: 4 * MIB };
+const OUTBOX_PAUSE_MS = 50;
+/** The time between finding items and proposing their deletion when a simulation makes it long, in milliseconds. */
+const LATE_MS = 1_500;
+/** Values that never expire are counted up to this number in each group. */
+const COUNT_MAX = 100_000;
+/** They are counted again after this time plus a millisecond for each, unless there were none and the table has not changed. */
+const RECOUNT_MS = 5_000;
+
+/** What the job remembers of one setting in a group that this node leads. Times are monotonic. */
+interface Watch {
+  readonly report: ExpiryReport;
+  isInPass: boolean;
+  /** Every item that was due at this time has been deleted. */
+  caughtUpAt: number;
+  countAt: number;
+  /** `ExpirySchedule.changes` at the last count. */
+  countedChanges: number | undefined;
+}
+
+/**
+ * Deletes the items whose time to live is over (X2, X4). It also lists the items that a table had before it got a time to live, deletes the
+ * entries of earlier settings, and counts the values that never expire. A group in which nothing is due gets no command.
+ */
+export class ItemExpirer {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #steps: ShardSteps;
+  #watches = new Map<string, Watch>();
+  #isLookDue = false;
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    this.#steps = new ShardSteps(context);
+  }
+
+  run(changed?: readonly Table[]): void {
+    if (this.#isLookDue) return;
+    if (!changed) this.#look();
+    // The shards get their settings meanwhile.
+    else if (changed.some(({ spec }) => spec.timeToLive)) this.#lookLater();
+  }
+
+  #lookLater(): void {
+    this.#isLookDue = true;
+    this.#context.clock.after(LOOK_MS, () => {
+      this.#isLookDue = false;
+      if (!this.#node.isStopped) this.#look();
+    });
+  }
+
+  #look(): void {
+    const watches = new Map<string, Watch>();
+    const reports: ExpiryReport[] = [];
+    for (const group of this.#node.led()) {
+      for (const schedule of group.expiry.schedules()) {
+        const key = `${group.id} ${schedule.id}`;
+        const watch = this.#watches.get(key) ?? this.#newWatch(schedule);
+        watches.set(key, watch);
+        if (isRetired(schedule.id, group.shards(schedule.table))) {
+          this.#context.runner.begin(key, () => this.#drop(group, schedule));
+          continue;
+        }
+        this.#keep(key, group, schedule, watch);
+        reports.push(watch.report);
+      }
+    }
+    this.#watches = watches;
+    this.#node.monitor.expiry.reports = reports;
+    if (watches.size > 0) this.#lookLater();
+  }
+
+  #newWatch({ table }: ExpirySchedule): Watch {
+    const name = recordWith(this.#node.map.tables, table)?.spec.name ?? `${table}`;
+    const now = this.#context.clock.monotonic();
+    const report = { table: name, delayMs: 0, notNumbers: 0, tooOld: 0, tooFar: 0, isAll: true };
+    return { report, isInPass: false, caughtUpAt: now, countAt: now, countedChanges: undefined };
+  }
+
+  #keep(key: string, group: LedGroup, schedule: ExpirySchedule, watch: Watch): void {
+    const { clock, runner } = this.#context;
+    const { clusterClock } = this.#node;
+    const at = clock.monotonic();
+    const now = clusterClock.confirmed();
+    const isDue = schedule.next <= dueSeconds(now ?? clusterClock.now()).last;
+    if (!isDue && !watch.isInPass) watch.caughtUpAt = at;
+    watch.report.delayMs = Math.round(at - watch.caughtUpAt);
+    if (now === undefined) return;
+    if (isDue) runner.begin(key, () => this.#pass(group, schedule, watch, now));
+    if (at >= watch.countAt && schedule.changes !== watch.countedChanges)
+      runner.begin(`${key} count`, () => this.#count(group, schedule, watch, now));
+  }
+
+  /** Deletes the items that are due at `now`. What has to stay, such as a locked item, is left to the next pass. */
+  async #pass(group: LedGroup, schedule: ExpirySchedule, watch: Watch, now: number): Promise<void> {
+    const { clock, runner, buggify } = this.#context;
+    const { id, table } = schedule;
+    const beganAt = clock.monotonic();
+    const { first, last } = dueSeconds(now);
+    let from: ExpiryPlace | undefined = { second: Math.max(group.expiry.take(id), first) };
+    let isBehind = this.#backfill(group, schedule);
+    watch.isInPass = true;
+    try {
+      while (from) {
+        if (!this.#isOn(group.id, schedule)) return;
+        if (isOutboxFull(group, table)) {
+          await runner.pause(OUTBOX_PAUSE_MS);
+          continue;
+        }
+        const request: DueRequest = { id, from, last, ...STEP };
+        const found = await group.inSlices(dueEntries(request));
+        if (!found) return;
+        const { entries, bytes, next, left, isAnyLocked } = found;
+        group.expiry.wake(schedule, left);
+        isBehind ||= isAnyLocked;
+        if (entries.length > 0) {
+          if (buggify('jobs: a late expiry')) await runner.pause(LATE_MS);
+          const { expired } = schedule;
+          const command = { kind: 'expire-items', table, id, now, entries, isLast: false } as const;
+          if (!(await group.propose(encodeCommand(command)))) return;
+          this.#node.monitor.expiry.deletedItems += schedule.expired - expired;
+          await runner.spend('bulk', bytes + ITEM_BYTES * entries.length);
+        } else if (next) await runner.spend('bulk', SLICE_BYTES);
+        from = next;
+      }
+      if (!isBehind) watch.caughtUpAt = beganAt;
+    } finally {
+      watch.isInPass = false;
+      if (from) group.expiry.wake(schedule, from.second);
+    }
+  }
+
+  /** Whether this node leads the group, and its map does not show that the setting has ended. Shards may learn that later. */
+  #isOn(group: GroupId, { id, table }: ExpirySchedule): boolean {
+    const { map } = this.#node;
+    const record = recordWith(map.tables, table);
+    const isSet = record?.status === 'ACTIVE' && record.spec.timeToLive?.id === id;
+    return isSet && this.#watches.has(`${group} ${id}`);
+  }
+
+  /** Starts the backfill of each shard that needs one. Returns true if there is any. */
+  #backfill(group: LedGroup, schedule: ExpirySchedule): boolean {
+    const shards = [...group.shards(schedule.table)].filter(({ unlisted }) => unlisted);
+    if (shards.length > 0) group.expiry.wake(schedule, 0);
+    const served = shards.filter(lacksExpiryEntries);
+    for (const { id: shard, epoch } of served) {
+      const task = () => this.#steps.listExpiry(group, { shard, epoch });
+      this.#context.runner.begin(`backfill ${shard}`, task);
+    }
+    return served.length > 0;
+  }
+
+  /** Deletes the entries of a setting that no shard has any more. No item is due at the time 0. */
+  async #drop(group: LedGroup, { id, table }: ExpirySchedule): Promise<void> {
+    const last = Number.POSITIVE_INFINITY;
+    for (let from: ExpiryPlace | undefined = { second: 0 }; from; ) {
+      const request: DueRequest = { id, from, last, ...STEP, entriesMax: 8 * STEP.entriesMax };
+      const found = await group.inSlices(dueEntries(request));
+      if (!found || !isRetired(id, group.shards(table))) return;
+      const { entries, bytes, next } = found;
+      const command = { kind: 'expire-items', table, id, now: 0, entries, isLast: !next } as const;
+      if (!(await group.propose(encodeCommand(command)))) return;
+      if (next) await this.#context.runner.spend('bulk', bytes + SLICE_BYTES);
+      from = next;
+    }
+  }
+
+  async #count(
+    group: LedGroup,
+    { id, table, changes }: ExpirySchedule,
+    watch: Watch,
+    now: number,
+  ): Promise<void> {
+    const { clock, runner } = this.#context;
+    const counts = await pacedQuery(group, runner, countUnexpirable(id, now, COUNT_MAX));
+    if (!counts) return;
+    const { notNumbers, tooOld, tooFar } = counts;
+    const sum = notNumbers + tooOld + tooFar;
+    Object.assign(watch.report, counts, {
+      isAll: Math.max(notNumbers, tooOld, tooFar) < COUNT_MAX,
+    });
+    // A shard that leaves or begins to be served changes the counts, but no item.
+    const isSteady = [...group.shards(table)].every(({ state }) => state === 'serving');
+    watch.countedChanges = sum === 0 && isSteady ? changes : undefined;
+    watch.countAt = clock.monotonic() + RECOUNT_MS + sum;
+  }
+}
+
+function isOutboxFull({ outbox }: LedGroup, table: number): boolean {
+  const { changes, owedBytes, memoryBytes } = outbox.sizeOf(table);
+  return (
+    changes >= OUTBOX_MAX.changes ||
+    owedBytes >= OUTBOX_MAX.owedBytes ||
+    memoryBytes >= OUTBOX_MAX.memoryBytes
+  );
+}

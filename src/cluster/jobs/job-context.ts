@@ -1,0 +1,25 @@
+import type { Buggify, Clock } from '../../base/ports/index.ts';
+import type { ClusterMap, Thresholds } from '../../state/controller/index.ts';
+import type { Backups } from '../backup/index.ts';
+import type { ClusterClient, ControllerClient } from '../router/index.ts';
+import type { JobRunner } from './job-runner.ts';
+
+/** Everything that jobs work with, apart from the node. */
+export interface JobContext {
+  readonly controller: ControllerClient;
+  /** Asks the leaders of groups on other nodes. */
+  readonly client: ClusterClient;
+  readonly backups: Backups;
+  /** Says whether the cluster may write to its files in the backup store, and delete them. */
+  readonly claim: { isDue(): boolean; keep(): Promise<void>; check(): Promise<ClusterMap> };
+  readonly clock: Clock;
+  /** The sizes and loads at which shards are split and merged. */
+  readonly thresholds: Thresholds;
+  readonly buggify: Buggify;
+  /** Tells an operator something, in one line. */
+  readonly notice: (message: string) => void;
+  /** The same, for something that the operator has to act on. */
+  readonly warn: (message: string) => void;
+  /** Each job has its own. */
+  readonly runner: JobRunner;
+}

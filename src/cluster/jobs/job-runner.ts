@@ -1,0 +1,112 @@
+import type { BackgroundBudget, Priority } from '../../base/budgets/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
+import type { JobReport } from '../../base/monitor/index.ts';
+import {
+  type Clock,
+  DiskError,
+  MissingKeyError,
+  StoreError,
+  wait,
+} from '../../base/ports/index.ts';
+import { EngineDamagedError } from '../../storage/engine/index.ts';
+import { BackupRefusal, DamagedError } from '../backup/index.ts';
+
+/** The backoff after a task has failed, in milliseconds. It doubles with each failure of the job in a row. */
+const BACKOFF_MS = 2_000;
+const BACKOFF_MS_MAX = 60_000;
+/** A broken invariant or a failure of the node's own storage terminates the process. After any other error, the task is tried again. */
+const FATAL = [InvariantError, EngineDamagedError, DiskError];
+
+/** These are to be expected, since the backup store may fail in any way (P8). */
+const EXTERNAL = [StoreError, DamagedError, MissingKeyError, BackupRefusal];
+
+export interface FailureOptions {
+  /** Tells an operator something, in one line. */
+  readonly notice: (message: string) => void;
+  /** The same as `notice`, for something that the operator has to act on. */
+  readonly warn?: (message: string) => void;
+  /** Called with each error that a job survives. A simulation can end the run here. */
+  readonly onBroken?: (error: unknown) => void;
+  /** Terminates the process. */
+  readonly fatal: (error: unknown) => void;
+}
+
+export interface RunnerOptions extends FailureOptions {
+  readonly clock: Clock;
+  readonly background: BackgroundBudget;
+  readonly isStopped: () => boolean;
+}
+
+/** The node has stopped. */
+class CancelledError extends Error {
+  override readonly name = 'CancelledError';
+}
+
+/**
+ * Runs the tasks of one job, one at a time for each key. It pauses them within the node's budget, backs off after failures, cancels them
+ * when the node stops, and keeps the report that status and metrics show.
+ */
+export class JobRunner {
+  readonly #options: RunnerOptions;
+  readonly #report: JobReport;
+  readonly #inFlight = new Set<string | number>();
+  #backoffMs = BACKOFF_MS;
+
+  constructor(report: JobReport, options: RunnerOptions) {
+    this.#report = report;
+    this.#options = options;
+  }
+
+  /** Starts the task, unless one is in flight for the key, or has just failed. */
+  begin(key: string | number, task: () => Promise<unknown>): void {
+    if (this.#inFlight.has(key) || this.#options.isStopped()) return;
+    this.#inFlight.add(key);
+    this.#report.running++;
+    const end = () => this.#inFlight.delete(key);
+    task().then(
+      () => {
+        this.#report.running--;
+        this.#report.done++;
+        this.#backoffMs = BACKOFF_MS;
+        end();
+      },
+      (error: unknown) => {
+        this.#report.running--;
+        if (error instanceof CancelledError) return;
+        this.failed(error);
+        this.#options.clock.after(this.#backoffMs, end);
+        this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX);
+      },
+    );
+  }
+
+  /** Must be called after each piece of a long task, with its size. Rejects, and so ends the task, if the node has stopped. */
+  async spend(priority: Priority, bytes: number): Promise<void> {
+    this.#report.bytes += bytes;
+    await this.#options.background.spend(priority, bytes);
+    this.#goOn();
+  }
+
+  /** Rejects, and so ends the task, if the node has stopped. */
+  async pause(ms: number): Promise<void> {
+    await wait(this.#options.clock, ms);
+    this.#goOn();
+  }
+
+  /** Takes an error that no task handles. */
+  failed(error: unknown): void {
+    const { clock, notice, warn = notice, onBroken, fatal } = this.#options;
+    if (FATAL.some((kind) => error instanceof kind)) {
+      fatal(error);
+      return;
+    }
+    this.#report.failures++;
+    this.#report.lastError = { time: clock.wall(), message: String(error) };
+    warn(`background work has failed and will be tried again: ${String(error)}`);
+    if (!EXTERNAL.some((kind) => error instanceof kind)) onBroken?.(error);
+  }
+
+  #goOn(): void {
+    if (this.#options.isStopped()) throw new CancelledError();
+  }
+}

@@ -1,0 +1,136 @@
+import type { BackgroundBudget } from '../../base/budgets/index.ts';
+import type { FeatureLevel } from '../../base/levels/index.ts';
+import type { Monitor } from '../../base/monitor/index.ts';
+import type { Pace } from '../../base/ports/index.ts';
+import type {
+  ClusterMap,
+  GroupId,
+  NodeName,
+  NodeRecord,
+  ShardId,
+  TableId,
+  Thresholds,
+  Weighing,
+} from '../../state/controller/index.ts';
+import type {
+  Attempt,
+  ExpiryView,
+  ItemRecord,
+  JournalView,
+  OutboxView,
+  Query,
+  Shard,
+} from '../../state/store/index.ts';
+import type { Range } from '../../storage/engine/index.ts';
+
+/** The node that the jobs run on, as they see it. `Node` in node/ has all of this. */
+export interface LocalNode {
+  /** The newest map that the node has seen. */
+  readonly map: ClusterMap;
+  /** The name, the incarnation and the addresses with which the node was started. */
+  readonly record: NodeRecord;
+  readonly background: BackgroundBudget;
+  readonly monitor: Pick<Monitor, 'job' | 'expiry' | 'backups'>;
+  /**
+   * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that
+   * `isCertain` may be stored in a value that never goes back (X1).
+   */
+  readonly clusterClock: {
+    now(): number;
+    readonly isCertain: boolean;
+    /** The time that was certain last, continued. Undefined: none has been since the start. */
+    readonly remembered: number | undefined;
+    confirmed(): number | undefined;
+  };
+  readonly isStopped: boolean;
+  /** Whether the node leads the controller's group. */
+  readonly leadsController: boolean;
+  /**
+   * Calls back when the map has changed or the node begins to lead a group, and every two seconds
+   * besides.
+   */
+  onChange(listener: () => void): void;
+
+  /** Calls back when a table has a change for global indexes after it had none, and when a reader begins to wait for one. */
+  onPendingChange(listener: () => void): void;
+
+  /** `onObstacle` is called with a transaction for which a request on this node has waited long enough. */
+  readonly locks: { onObstacle: (attempt: Attempt) => void };
+
+  /** The data groups that the node leads. */
+  led(): Iterable<LedGroup>;
+  /**
+   * All groups that the node leads, the controller's included, with their voters and the plan that
+   * these follow. Groups whose members are being changed are left out.
+   */
+  settled(): Iterable<SettledGroup>;
+  /**
+   * Replicas that must be replaced by new ones: those in quarantine in the groups that the node
+   * leads, and its own ones that have stopped alone.
+   */
+  quarantined(): Iterable<{ readonly group: GroupId; readonly replica: number }>;
+
+  /** Says whether some group takes no more data, since disks are full. */
+  readonly diskSpace: {
+    readonly isAnyGroupFull: boolean;
+    /** The size that the journal of a group may have, and the member whose disk allows no more. */
+    journalBound(group: GroupId): { readonly bytes: number; readonly node: NodeName };
+    /** Calls back ten times a second while the journal of a group that is led here is near that bound. */
+    onTightJournal(listener: () => void): void;
+  };
+  weights(thresholds: Thresholds): Promise<Weighing>;
+  /** The highest level that a node supports; undefined if there is no connection to it. */
+  levelOf(node: NodeName): FeatureLevel | undefined;
+  /** Resolves with true once the node has recorded the level on its disk. */
+  prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean>;
+}
+
+export interface SettledGroup {
+  readonly id: GroupId;
+  readonly members: readonly number[];
+  readonly plan: number;
+}
+
+/** A data group that this node leads and whose entries of earlier terms it has all applied. */
+export interface LedGroup {
+  readonly id: GroupId;
+  /** The level whose rules the group's next entry follows (V3). */
+  readonly level: FeatureLevel;
+  /** The shards that the group holds, of one table or of all. The iteration may be continued in later turns. */
+  shards(table?: TableId): Iterable<Readonly<Shard>>;
+  /** The number of a map that is at least as new as those from which the shards have their settings. */
+  newestSettings(): number;
+  /** The shards that were read or written lately. */
+  usedShards(): Iterable<Readonly<Shard>>;
+  shard(id: ShardId): Readonly<Shard> | undefined;
+  /** Runs a query of `store/queries/` that takes one step. */
+  query<Result>(query: Query<Result>): Result;
+  /** Runs a query that takes many steps, one each turn. Resolves with undefined if the replica is closed meanwhile. */
+  inSlices<Result>(query: Query<Result | 'more'>): Promise<Result | undefined>;
+  /** See `ReplicaState.verify`. */
+  verify(range: Range, pace: Pace): Promise<Uint8Array>;
+  /**
+   * Resolves with true if everything is applied here that the group had committed before the call.
+   */
+  isCurrent(): Promise<boolean>;
+  /** The changes that global indexes have yet to apply. */
+  readonly outbox: OutboxView;
+  /** When items are due to expire. */
+  readonly expiry: ExpiryView;
+  /** The records of streams. */
+  readonly journal: JournalView;
+  /** Whether an entry would free stored responses that have expired. */
+  haveResponsesExpired(): boolean;
+  /** The records of transactions for which the group answers. */
+  transactions(): Iterable<ItemRecord>;
+  /** Reads and writes of a shard per second. */
+  perSecond(id: ShardId): number;
+  /** The size limit of a command in bytes. It must fit into the log. */
+  readonly commandBytesMax: number;
+  /**
+   * Proposes a command to the group's own replica on this node, once. Resolves with true when it
+   * took effect, and with false if it was lost or refused: then the job tries again when it runs
+   * next, if this node still leads the group.
+   */
+  propose(command: Uint8Array): Promise<boolean>;
+}

@@ -1,0 +1,119 @@
+import {
+  recordChanges,
+  type Table,
+  THRESHOLDS,
+  type Thresholds,
+} from '../../state/controller/index.ts';
+import type { Backups } from '../backup/index.ts';
+import { type ClusterClient, ControllerClient } from '../router/index.ts';
+import { AddressReconciler } from './address-reconciler.ts';
+import { Archiver } from './backups/archiver.ts';
+import { BackupReconciler } from './backups/backup-reconciler.ts';
+import { BackupScrubber } from './backups/backup-scrubber.ts';
+import { ClaimKeeper } from './backups/claim-keeper.ts';
+import { CutSweeper } from './backups/cut-sweeper.ts';
+import { StoreProbe } from './backups/store-probe.ts';
+import { TableCopier } from './backups/table-copier.ts';
+import { TableLoader } from './backups/table-loader.ts';
+import { IndexBackfill } from './index-backfill.ts';
+import { IndexFeeder } from './index-feeder.ts';
+import { ItemExpirer } from './item-expirer.ts';
+import type { JobContext } from './job-context.ts';
+import { type FailureOptions, JobRunner } from './job-runner.ts';
+import { JournalTrimmer } from './journal-trimmer.ts';
+import { LevelReconciler } from './level-reconciler.ts';
+import type { LocalNode } from './local-node.ts';
+import { MemberReconciler } from './member-reconciler.ts';
+import { ResponseSweeper } from './response-sweeper.ts';
+import { ShardBalancer } from './shard-balancer.ts';
+import { ShardMover } from './shard-mover.ts';
+import { ShardReconciler } from './shard-reconciler.ts';
+import { ShardSplitter } from './shard-splitter.ts';
+import { StreamReconciler } from './stream-reconciler.ts';
+import { TransactionReconciler } from './transaction-reconciler.ts';
+import { TransferReconciler } from './transfers/transfer-reconciler.ts';
+
+interface Job {
+  /**
+   * Compares the map with the node, and starts the work that is missing. Called when one of them
+   * has changed, and every two seconds besides. `changed` has the tables of the map that are new to
+   * the jobs; undefined: the job looks for everything that is still to be done.
+   */
+  run(changed?: readonly Table[]): void;
+}
+
+/** While the map changes often, the jobs look for all their work once in so many milliseconds. */
+const COMPLETE_MS = 2_000;
+
+/** All jobs by their names in status and metrics, in the order in which they run. */
+const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) => Job>> = {
+  shards: ShardReconciler,
+  moves: ShardMover,
+  splits: ShardSplitter,
+  balance: ShardBalancer,
+  'index-delivery': IndexFeeder,
+  'index-backfill': IndexBackfill,
+  expiry: ItemExpirer,
+  transactions: TransactionReconciler,
+  responses: ResponseSweeper,
+  streams: StreamReconciler,
+  journal: JournalTrimmer,
+  'backup-copies': TableCopier,
+  backups: BackupReconciler,
+  cuts: CutSweeper,
+  archive: Archiver,
+  restores: TableLoader,
+  transfers: TransferReconciler,
+  'backup-store': StoreProbe,
+  'backup-scrub': BackupScrubber,
+  members: MemberReconciler,
+  addresses: AddressReconciler,
+  level: LevelReconciler,
+};
+
+export interface JobOptions extends FailureOptions {
+  /** The sizes and loads at which shards are split and merged, if they differ from the defaults. */
+  readonly resharding?: Partial<Thresholds> | undefined;
+  /** Marks of the data directory that a copy of it does not have, with blanks between them. Undefined: copies are not recognized by them. */
+  readonly directoryMarks?: (() => string | undefined) | undefined;
+}
+
+/** Starts the part of the background work that this node does. */
+export function startJobs(
+  node: LocalNode,
+  client: ClusterClient,
+  backups: Backups,
+  { resharding, directoryMarks, ...options }: JobOptions,
+): void {
+  const context = {
+    client,
+    controller: new ControllerClient(client),
+    backups,
+    clock: client.clock,
+    buggify: client.buggify,
+    thresholds: { ...THRESHOLDS, ...resharding },
+    notice: options.notice,
+    warn: options.warn ?? options.notice,
+  };
+  const claim = new ClaimKeeper(node, context, directoryMarks?.());
+  const { background, monitor } = node;
+  const running = { ...options, clock: client.clock, background, isStopped: () => node.isStopped };
+  const jobs = Object.entries(JOBS).map(([name, Job]) => {
+    const runner = new JobRunner(monitor.job(name), running);
+    return new Job(node, { ...context, claim, runner });
+  });
+  let known: readonly Table[] = [];
+  let completeAt = 0;
+  node.onChange(() => {
+    const { tables } = node.map;
+    const now = client.clock.monotonic();
+    const isComplete = tables === known || now >= completeAt;
+    // The first map may have thousands of tables, in which nothing has changed.
+    const changed = completeAt === 0 ? [] : recordChanges(known, tables).changed;
+    known = tables;
+    if (changed.length > 0) for (const job of jobs) job.run(changed);
+    if (!isComplete) return;
+    completeAt = now + COMPLETE_MS;
+    for (const job of jobs) job.run();
+  });
+}

@@ -1,0 +1,69 @@
+import type { Clock } from '../../base/ports/index.ts';
+import type { Vote } from '../../state/store/index.ts';
+import { type Attempt, encodeCommand, type ItemRecord } from '../../state/store/index.ts';
+import { REQUEST_TIMEOUT_MS, TransactionResolver } from '../router/index.ts';
+import type { JobContext } from './job-context.ts';
+import type { JobRunner } from './job-runner.ts';
+import type { LedGroup, LocalNode } from './local-node.ts';
+
+/** The records are looked at no more often than this, in milliseconds. */
+const LOOK_MS = 1_000;
+/** The router of a record that is open for this long counts as gone, in milliseconds. A wrong guess costs it another attempt. */
+const ABANDONED_MS = 1_500;
+/** No router asks for a record that is this old, in milliseconds. After a wrong guess it answers that the outcome is not known. */
+const EXPIRED_MS = 2 * REQUEST_TIMEOUT_MS;
+
+/**
+ * Ends the transactions that their routers have left, and those that are in the way of a request on this node (T3, T6). It also lets the
+ * groups that this node leads forget the last records of routers that are idle or gone.
+ */
+export class TransactionReconciler {
+  readonly #node: LocalNode;
+  readonly #clock: Clock;
+  readonly #resolver: TransactionResolver;
+  readonly #runner: JobRunner;
+  /** When each record was first seen, by the monotonic clock. */
+  readonly #seen = new WeakMap<ItemRecord, number>();
+  #lookAt = 0;
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#clock = context.clock;
+    this.#resolver = new TransactionResolver(context.client);
+    this.#runner = context.runner;
+    node.locks.onObstacle = (attempt) => this.#end(attempt);
+  }
+
+  run(): void {
+    const now = this.#clock.monotonic();
+    if (now < this.#lookAt) return;
+    this.#lookAt = now + LOOK_MS;
+    for (const group of this.#node.led()) this.#keep(group, now);
+  }
+
+  #keep(group: LedGroup, now: number): void {
+    const expired = new Map<number, number>();
+    for (const record of group.transactions()) {
+      const since = this.#seen.get(record);
+      const { id, attempt, lock } = record;
+      if (since === undefined) this.#seen.set(record, now);
+      else if (attempt && now - since >= ABANDONED_MS) {
+        this.#end(attempt, lock ? undefined : record.vote);
+      } else if (now - since >= EXPIRED_MS) {
+        expired.set(id.router, Math.max(id.sequence, expired.get(id.router) ?? 0));
+      }
+    }
+    if (expired.size === 0) return;
+    const floors = Array.from(expired, ([router, last]) => ({ router, sequence: last + 1 }));
+    const command = encodeCommand({ kind: 'settle', steps: [], floors });
+    this.#runner.begin(group.id, () => group.propose(command));
+  }
+
+  /** `committed` is the vote of an item that has been committed. Without one, the outcome has to be found out. */
+  #end(attempt: Attempt, committed?: Vote): void {
+    const resolver = this.#resolver;
+    this.#runner.begin(`${attempt.router} ${attempt.sequence}`, () =>
+      committed ? resolver.commit(attempt, committed.mark) : resolver.recover(attempt),
+    );
+  }
+}

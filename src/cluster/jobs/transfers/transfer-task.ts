@@ -1,0 +1,104 @@
+import type { Command, TransferJob } from '../../../state/controller/index.ts';
+import { storeIdOf, transfersOf } from '../../../state/controller/index.ts';
+import type { Folder, ItemFormats } from '../../backup/index.ts';
+import { BackupRefusal, NamedBucket, TransferError, TransferFolders } from '../../backup/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+
+/** The job has ended, has another checkpoint or another leader. Its next task begins with what the map says. */
+export class Superseded extends Error {
+  override readonly name = 'Superseded';
+}
+
+type Advance = Pick<Command<'advance-transfer'>, 'source' | 'end'>;
+
+/** The work pauses after so many bytes or milliseconds. */
+const SLICE_BYTES = 128 * 1024;
+const SLICE_MS = 5;
+
+/** One attempt of the controller's leader at an export or an import: its checkpoints and its pace. */
+export class TransferTask {
+  readonly context: JobContext;
+  readonly folders: TransferFolders;
+  readonly folder: Folder;
+  /** As of the last checkpoint. */
+  job: TransferJob;
+  readonly #node: LocalNode;
+  #unpaid = 0;
+  #pausedAt: number;
+
+  constructor(node: LocalNode, context: JobContext, job: TransferJob) {
+    this.#node = node;
+    this.context = context;
+    this.job = job;
+    this.folders = new TransferFolders(context.backups.catalogue.access, storeIdOf(node.map));
+    this.folder = this.folders.workOf(job.id);
+    this.#pausedAt = context.clock.monotonic();
+  }
+
+  get formats(): ItemFormats {
+    const formats = this.context.backups.transferPorts?.formats;
+    if (!formats) throw new BackupRefusal('no-store', 'This node runs without --backup-store');
+    return formats;
+  }
+
+  bucket(name: string): NamedBucket {
+    const bucket = NamedBucket.find(this.context.backups, name);
+    if (bucket instanceof TransferError) throw bucket;
+    return bucket;
+  }
+
+  async lastCheckpoint<State>(): Promise<State | undefined> {
+    const { checkpoint } = this.job;
+    return checkpoint && this.folder.getDocument<State>(checkpoint);
+  }
+
+  /** Resolves when every later leader will continue from this state. */
+  async checkpoint(
+    state: object,
+    progress: Pick<TransferJob, 'counts' | 'done' | 'problems'>,
+    more: Advance = {},
+  ): Promise<void> {
+    const old = this.job.checkpoint;
+    const set = { ...progress, checkpoint: await this.folder.putDocument('checkpoint', state) };
+    await this.advance({ ...more, set });
+    if (old) await this.folder.delete(old.name);
+  }
+
+  async advance(change: Advance & Pick<Command<'advance-transfer'>, 'set'>): Promise<void> {
+    const { id, checkpoint } = this.job;
+    const outcome = await this.context.controller.command({
+      kind: 'advance-transfer',
+      id,
+      from: checkpoint?.name,
+      ...change,
+      time: this.#node.clusterClock.now(),
+    });
+    if (outcome?.kind !== 'done') throw new Superseded();
+    this.job = { ...this.job, ...change.set };
+  }
+
+  /** Counts a piece of work. Returns true if {@link pause} is due. */
+  isDue(bytes: number): boolean {
+    this.#unpaid += bytes;
+    return (
+      this.#unpaid >= SLICE_BYTES || this.context.clock.monotonic() - this.#pausedAt >= SLICE_MS
+    );
+  }
+
+  /** Waits for the budget, and lets the node do its other work. */
+  async pause(): Promise<void> {
+    const bytes = this.#unpaid;
+    this.#unpaid = 0;
+    await this.context.runner.spend('bulk', bytes);
+    this.#pausedAt = this.context.clock.monotonic();
+    const isWanted = transfersOf(this.#node.map).jobs.some(
+      ({ id, end }) => id === this.job.id && !end,
+    );
+    if (!isWanted || !this.#node.leadsController) throw new Superseded();
+  }
+
+  async pace(bytes: number): Promise<void> {
+    if (this.isDue(bytes)) await this.pause();
+  }
+}

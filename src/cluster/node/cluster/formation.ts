@@ -1,0 +1,230 @@
+import { hash64, utf8 } from '../../../base/bytes/index.ts';
+import type { FeatureLevel } from '../../../base/levels/index.ts';
+import type { Random } from '../../../base/ports/index.ts';
+import { type NodeRecord, nameAlone } from '../../../state/controller/index.ts';
+import {
+  type Hello,
+  NO_CLUSTER,
+  type PeerAddress,
+  type Progress,
+  type Refusal,
+  type Witnessed,
+} from '../../wire/index.ts';
+import { type ClusterRecord, randomId } from '../records/identity.ts';
+import type { Roster } from '../records/roster.ts';
+
+export interface FormationOptions {
+  readonly self: Pick<NodeRecord, 'name' | 'incarnation' | 'http' | 'peer' | 'zone'>;
+  /** `--initial-cluster`, in the order given. Empty for a node that belongs to a cluster or wants to join one. */
+  readonly list: readonly PeerAddress[];
+  /** See `ClusterRecord`. The value of the first node in the list counts. */
+  readonly groups?: number | undefined;
+  readonly random: Random;
+  /** See `Hello`. */
+  readonly levels: readonly [FeatureLevel, FeatureLevel];
+  readonly progress: () => Progress;
+  readonly witnessed: () => readonly Witnessed[];
+  /** The nodes of the cluster, and those that were removed. Empty before there is a cluster. */
+  readonly roster: () => Roster;
+  readonly persist: (record: ClusterRecord) => Promise<void>;
+  /** Called when the record is durable, so that the node belongs to the cluster. */
+  readonly onFormed: (record: ClusterRecord) => void;
+  /** Called if the record cannot be made durable. */
+  readonly fatal: (error: unknown) => void;
+  /** Sends the record to a peer that waits for it. */
+  readonly send: (name: string, record: ClusterRecord) => void;
+  /** Tells the operator something, in one line. */
+  readonly notice: (message: string) => void;
+  /** Called if the node cannot go on, with the reason in one line (C7). */
+  readonly refuse: (reason: string) => void;
+}
+
+/**
+ * Forms a cluster, and afterwards decides which peers may connect (C7).
+ *
+ * The first node of the list waits for the hellos of all others. All of them must be empty and started with the same list. Then it writes a
+ * record with a random cluster id and the incarnations of all nodes. Each node stores the record once, and sends it to nodes of the record
+ * that lack it.
+ *
+ * Afterwards the controller's map says which nodes belong to the cluster. A data directory with another incarnation under the name of one
+ * of them was emptied, or is another one. All nodes refuse it, so that it never takes part.
+ */
+export class Formation {
+  readonly #options: FormationOptions;
+  /** See `Hello`. */
+  readonly run: string;
+  readonly #listHash: string;
+  readonly #hellos = new Map<string, Hello>();
+  /** The peers that have refused this node since it started. */
+  readonly #refusedBy = new Set<string>();
+  #record: ClusterRecord | undefined;
+  #persisting = false;
+
+  constructor(options: FormationOptions, record: ClusterRecord | undefined) {
+    this.#options = options;
+    this.#record = record;
+    this.run = randomId(options.random);
+    this.#listHash = hashOfList(options.list);
+  }
+
+  get record(): ClusterRecord | undefined {
+    return this.#record;
+  }
+
+  hello(): Hello {
+    const { name, incarnation, http, peer, zone } = this.#options.self;
+    const clusterId = this.#record?.clusterId ?? NO_CLUSTER;
+    const listHash = this.#record ? '' : this.#listHash;
+    const { levels } = this.#options;
+    const self = { name, incarnation, http, peer, zone };
+    const { run } = this;
+    const progress = this.#options.progress();
+    const witnessed = this.#options.witnessed();
+    return { stream: 'main', ...self, clusterId, listHash, levels, run, progress, witnessed };
+  }
+
+  /** The names that this node still waits for; empty once it is formed. */
+  waitingFor(): string[] {
+    if (this.#record) return [];
+    const { list, self } = this.#options;
+    const missing = list.filter(({ name }) => name !== self.name && !this.#hellos.has(name));
+    if (missing.length > 0) return missing.map(({ name }) => name);
+    return list[0] && list[0].name !== self.name ? [list[0].name] : [];
+  }
+
+  /** Decides whether a peer may connect. */
+  onHello(hello: Hello): Refusal | undefined {
+    return this.#record ? this.#judge(hello, this.#record) : this.#meet(hello);
+  }
+
+  /** Called when the connection to a peer is up, after its hello was accepted. */
+  onUp(hello: Hello): void {
+    if (this.#record && hello.clusterId === NO_CLUSTER && hello.listHash !== '') {
+      this.#options.send(hello.name, this.#record);
+    } else {
+      this.#maybeForm();
+    }
+  }
+
+  /** Called when a peer has sent the record. Resolves with true once the record is durable here. */
+  async onRecord(record: ClusterRecord): Promise<boolean> {
+    if (this.#record) return this.#record.clusterId === record.clusterId;
+    const { self, list } = this.#options;
+    const mine = record.nodes.find(({ name }) => name === self.name);
+    const sameList = record.nodes.map(({ name }) => name).join() === list.map((p) => p.name).join();
+    if (mine?.incarnation !== self.incarnation || !sameList || this.#persisting) return false;
+    await this.#adopt(record);
+    return true;
+  }
+
+  onRefusal(name: string, { reason, isFinal }: Refusal): void {
+    // The peer expected another node at this address, which may have been there before. This says nothing about a node that wants to join.
+    if (MISDIALED.test(reason) && this.#options.list.length === 0) return;
+    const text = `${name} refuses this node: ${reason}`;
+    if (isFinal || !this.#record) this.#options.refuse(text);
+    else if (!this.#refusedBy.has(name)) {
+      // The node tries to connect again and again. The operator is told once for each peer.
+      this.#refusedBy.add(name);
+      this.#options.notice(text);
+    }
+  }
+
+  /** Records that the cluster has added this node. */
+  async join(record: ClusterRecord): Promise<void> {
+    await this.#options.persist(record);
+    this.#record = record;
+    this.#options.onFormed(record);
+  }
+
+  #judge(hello: Hello, { clusterId }: ClusterRecord): Refusal | undefined {
+    const { name, incarnation } = hello;
+    const isNew = hello.clusterId === NO_CLUSTER;
+    if (!isNew && hello.clusterId !== clusterId) {
+      return no(`this is cluster ${clusterId}, not ${hello.clusterId}`);
+    }
+    const { nodes, removed } = this.#options.roster();
+    if (removed.some((gone) => gone.incarnation === incarnation)) {
+      return { reason: removedText(name, clusterId), isFinal: true };
+    }
+    const known = nodes.find((node) => node.name === name);
+    if (known && known.incarnation !== incarnation) {
+      return no(
+        `cluster ${clusterId} is formed already, and node ${name} of it had another data ` +
+          'directory: one that was emptied or replaced can not take its place. When that node was ' +
+          `removed (flotilla nodes remove ${nameAlone(nodes, name)}), it may join (--join)`,
+      );
+    }
+    // The node may have joined so recently that this one does not know it yet, or it may want to join. The controller decides that.
+    if (known || !isNew || hello.listHash === '') return undefined;
+    return no(
+      `cluster ${clusterId} is formed already and has no node ${name}: to join it, start with --join`,
+    );
+  }
+
+  #meet(hello: Hello): Refusal | undefined {
+    const { list, refuse } = this.#options;
+    // The peer or this node wants to join a cluster. This node can judge it only when it belongs to one.
+    if (list.length === 0 || hello.listHash === '') return undefined;
+    if (!list.some(({ name }) => name === hello.name)) {
+      return no(`node ${hello.name} is not in the --initial-cluster of ${this.#options.self.name}`);
+    }
+    if (hello.clusterId !== NO_CLUSTER) return undefined; // it will send the record, or refuse us
+    if (hello.listHash !== this.#listHash) {
+      const reason = `--initial-cluster differs between ${hello.name} and ${this.#options.self.name} in names, addresses or their order`;
+      refuse(reason);
+      return no(reason);
+    }
+    this.#hellos.set(hello.name, hello);
+    return undefined;
+  }
+
+  #maybeForm(): void {
+    const { list, self, random, groups } = this.#options;
+    if (this.#record || this.#persisting || list[0]?.name !== self.name) return;
+    const records: NodeRecord[] = [];
+    for (const { name, address } of list) {
+      const from = name === self.name ? self : this.#hellos.get(name);
+      if (!from) return;
+      const { incarnation, http, zone } = from;
+      records.push({ name, incarnation, http, peer: address, zone });
+    }
+    const clusterId = randomId(random);
+    const record = { clusterId, nodes: records, ...(groups !== undefined && { groups }) };
+    this.#adopt(record).catch(this.#options.fatal);
+  }
+
+  /** Forms the cluster if the list has only this node. */
+  formAlone(): void {
+    if (this.#options.list.length === 1) this.#maybeForm();
+  }
+
+  async #adopt(record: ClusterRecord): Promise<void> {
+    this.#persisting = true;
+    await this.#options.persist(record);
+    this.#record = record;
+    this.#options.onFormed(record);
+    for (const { name } of record.nodes) {
+      if (name !== this.#options.self.name) this.#options.send(name, record);
+    }
+  }
+}
+
+/** Matches the text of `wire/peers.ts`, which must stay the same in every build. */
+const MISDIALED = / was expected here, not /;
+
+function hashOfList(list: readonly PeerAddress[]): string {
+  if (list.length === 0) return '';
+  const { high, low } = hash64(
+    utf8(list.map(({ name, address }) => `${name}=${address}`).join(',')),
+  );
+  return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');
+}
+
+/** The message to a node that was removed, which it also shows to its operator. */
+export function removedText(name: string, clusterId: string): string {
+  return `node ${name} was removed from cluster ${clusterId}: only an empty data directory may join it`;
+}
+
+function no(reason: string): Refusal {
+  return { reason, isFinal: false };
+}

@@ -1,0 +1,119 @@
+import { levelFor, supports } from '../../../base/levels/index.ts';
+import { type Clock, wait } from '../../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  type ControllerReply,
+  type ControllerRequest,
+  controllersOf,
+  type NodeName,
+  type NodeRecord,
+} from '../../../state/controller/index.ts';
+import type { Peers } from '../../wire/index.ts';
+
+const TIMEOUT_MS = 4_000;
+/** The pauses grow by the first one. A connection, or the leader that another node has named, is usually there at once. */
+const FIRST_PAUSE_MS = 25;
+const PAUSE_MS = 200;
+/** After this many turns, the node calls the given addresses again and forgets what it knows about the controller. */
+const TURNS_OF_A_ROUND = 15;
+/** A node that waits for a higher level says so about once a minute. */
+const TURNS_OF_A_WARNING = 20 * TURNS_OF_A_ROUND;
+
+export interface JoiningOptions {
+  readonly self: NodeRecord;
+  /** `--join`: the addresses of some nodes of the cluster. */
+  readonly addresses: readonly string[];
+  readonly clock: Clock;
+  readonly peers: Pick<Peers, 'call' | 'callOnAll' | 'follow' | 'missed' | 'up'>;
+  readonly ask: (
+    node: NodeName,
+    request: ControllerRequest,
+    timeoutMs: number,
+  ) => Promise<ControllerReply>;
+  readonly isStopped: () => boolean;
+  /** Whether the log is ready. A node that joins gets replicas and shards at once, and has to write megabytes. */
+  readonly isPrepared: () => boolean;
+  /** Called if the cluster does not accept this node, with the reason in one line. */
+  readonly refuse: (reason: string) => void;
+  readonly notice: (message: string) => void;
+  /** The default is `notice`. */
+  readonly warn?: ((message: string) => void) | undefined;
+}
+
+/**
+ * Adds a node with an empty directory to a running cluster (C7). Any node that it reaches has a map, the map names the nodes of the
+ * controller, and the controller adds the new node. Resolves with a map that has the new node. Nothing is written here, and after a crash
+ * the node can ask again. Resolves with undefined if the node stops or is refused.
+ */
+export async function joinCluster(options: JoiningOptions): Promise<ClusterMap | undefined> {
+  const { self, clock, peers, ask, isStopped, isPrepared, refuse, notice, warn = notice } = options;
+  const addresses = options.addresses.filter((address) => address !== self.peer);
+  let map: ClusterMap | undefined;
+  let leader: NodeName | undefined;
+  let isAdded = false;
+  let tooLow: string | undefined;
+  let waits = 0;
+  const pause = () => wait(clock, Math.min(PAUSE_MS, FIRST_PAUSE_MS * ++waits));
+  while (!isPrepared() && !isStopped()) await pause();
+  waits = 0;
+  for (let turn = 0; !isStopped(); turn++) {
+    if (turn % TURNS_OF_A_ROUND === 0) {
+      const missed = addresses.map((address) => {
+        const reason = peers.missed(address);
+        return reason ? `${address} (${reason})` : address;
+      });
+      for (const address of addresses) peers.call(address);
+      map = undefined;
+      if (turn > 0 && tooLow === undefined) notice(`waits for ${missed.join(', ')} to be let in`);
+      else if (turn % TURNS_OF_A_WARNING === TURNS_OF_A_ROUND && tooLow) warn(tooLow);
+    }
+    const candidates = map ? controllersOf(map) : peers.up();
+    const node = leader ?? candidates[turn % candidates.length];
+    leader = undefined;
+    if (node !== undefined) {
+      const request: ControllerRequest =
+        map && !isAdded && tooLow === undefined
+          ? { kind: 'command', command: { kind: 'add-node', node: self } }
+          : { kind: 'map', consistent: isAdded };
+      const reply = await ask(node, request, TIMEOUT_MS);
+      switch (reply.kind) {
+        case 'map':
+          map = reply.map;
+          peers.follow(map.nodes.map(({ name, peer }) => ({ name, address: peer })));
+          peers.callOnAll();
+          if (map.nodes.some(({ incarnation }) => incarnation === self.incarnation)) return map;
+          // `nodes forget` may have gone back to a map from before this node was added.
+          isAdded = false;
+          tooLow = levelObstacle(self, map);
+          if (tooLow === undefined) continue;
+          break;
+        case 'outcome':
+          if (reply.outcome.kind === 'refused') {
+            refuse(reply.outcome.reason);
+            return undefined;
+          }
+          isAdded = true;
+          continue;
+        case 'not-leader':
+          if (reply.leader !== '') leader = reply.leader;
+          break;
+        case 'unavailable':
+          break;
+      }
+    }
+    await pause();
+  }
+  return undefined;
+}
+
+/**
+ * Why a further node of a host cannot join yet. An older build would add it without regard to its host (C14). The node waits instead of
+ * ending, since the level of a new or upgraded cluster rises by itself.
+ */
+function levelObstacle({ host }: NodeRecord, { level }: ClusterMap): string | undefined {
+  if (host === undefined || supports(level, 'hosts')) return undefined;
+  return (
+    `this process cannot join: the cluster has level ${level}, and --processes above 1 needs level ${levelFor('hosts')}. ` +
+    `Only the first process of ${host} serves until all nodes run this build without a lower --max-level`
+  );
+}

@@ -1,0 +1,72 @@
+import type { NodeRecord } from '../../../state/controller/index.ts';
+import type { WriteAheadLog } from '../../../storage/log/index.ts';
+import { NO_CLUSTER, type Peers } from '../../wire/index.ts';
+import type { Replicas } from '../hosting/replicas.ts';
+import type { NodeOptions } from '../options.ts';
+import { whereThereIsRoom } from '../records/identity.ts';
+import { type Roster, rosterOf, writeRoster } from '../records/roster.ts';
+import type { Services } from '../rpc/services.ts';
+import { type Formation, removedText } from './formation.ts';
+import { joinCluster } from './joining.ts';
+
+export interface MembershipOptions {
+  readonly node: Pick<NodeOptions, 'join' | 'clock' | 'disk' | 'refuse' | 'notice' | 'warn'>;
+  readonly self: NodeRecord;
+  readonly peers: Peers;
+  readonly services: Services;
+  readonly formation: Formation;
+  readonly replicas: Replicas;
+  readonly log: Pick<WriteAheadLog, 'isPrepared'>;
+}
+
+/** Connects this node to the nodes of the newest map, and stops it if it does not belong to them any more. */
+export class Membership {
+  readonly #options: MembershipOptions;
+  #stopped = false;
+
+  constructor(options: MembershipOptions) {
+    this.#options = options;
+  }
+
+  /** The node belongs to a cluster. Must be called once. */
+  know(roster: Roster): void {
+    this.#options.replicas.know(roster);
+    this.follow();
+  }
+
+  /** Connects to the nodes of the newest map. A node that was removed stops (F26). */
+  follow(): void {
+    const { self, peers, formation, node, replicas } = this.#options;
+    const { nodes, removed } = replicas.roster;
+    if (removed.some(({ incarnation }) => incarnation === self.incarnation)) {
+      node.refuse(removedText(self.name, formation.record?.clusterId ?? NO_CLUSTER));
+    }
+    peers.follow(nodes.map(({ name, peer }) => ({ name, address: peer })));
+  }
+
+  /** Adds an empty node to a running cluster, however long that takes. */
+  async join(): Promise<void> {
+    const { self, peers, services, formation, node, log } = this.#options;
+    const map = await joinCluster({
+      self,
+      addresses: node.join ?? [],
+      clock: node.clock,
+      peers,
+      ask: (name, request, timeoutMs) => services.askController(name, request, timeoutMs),
+      isStopped: () => this.#stopped,
+      isPrepared: () => log.isPrepared,
+      refuse: node.refuse,
+      notice: node.notice,
+      warn: node.warn,
+    });
+    if (!map || this.#stopped) return;
+    // The roster is written first, because the record of the cluster does not say which nodes have the controller.
+    await whereThereIsRoom(() => writeRoster(node.disk, rosterOf(map)));
+    this.know(rosterOf(map));
+    await formation.join({ clusterId: map.clusterId, nodes: map.nodes });
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+}

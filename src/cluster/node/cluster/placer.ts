@@ -1,0 +1,126 @@
+import type { Clock } from '../../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  encodeControllerCommand,
+  type NodeName,
+  nextSteps,
+} from '../../../state/controller/index.ts';
+import type { Replica } from '../../group/index.ts';
+import type { Peers } from '../../wire/index.ts';
+import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
+import type { NodeOptions } from '../options.ts';
+
+/**
+ * The default of `--replace-after`: how long a node may be away before its replicas are given to others, in milliseconds.
+ *
+ * It has to be longer than a node needs from its start to its hello, which it sends when it has read its log. That takes about a second for
+ * every 100 MiB. A log usually has 128 MiB, 1 024 MiB with a follower that is behind, and more only while large snapshots are sent. What
+ * takes longer comes after the hello: opening the replicas, a new engine, or snapshots.
+ */
+const REPLACE_AFTER_MS = 5 * 60_000;
+/** The interval at which the controller's leader looks for work, in milliseconds. */
+const LOOK_MS = 500;
+/** If a look comes later than this, this process was stalled and could not have heard any node (R10). Milliseconds. */
+const STALL_MS = 2_000;
+
+export interface PlacerOptions {
+  readonly node: Pick<NodeOptions, 'identity' | 'clock' | 'replaceAfterMs' | 'fatal'>;
+  readonly replicas: Pick<Replicas, 'controller'>;
+  readonly peers: Pick<Peers, 'isUp'>;
+  /** Whether any node can hear this one. */
+  readonly isHeard: (node: NodeName) => Promise<boolean>;
+}
+
+/**
+ * Runs on the controller's leader. It finds out which nodes are away, and proposes the next steps that the placement of replicas needs
+ * (C5).
+ *
+ * A node is away while the connection to it is down. It is dead when that lasts for `replaceAfterMs` and no other node hears it either
+ * (F11). Only time counts in which this leader could have heard it: after an election the time starts again, and a stall counts as one
+ * look. The steps are computed when the command is applied, so that a new leader continues in the same way.
+ */
+export class Placer {
+  readonly #replicas: Pick<Replicas, 'controller'>;
+  readonly #clock: Clock;
+  readonly #isUp: (node: NodeName) => boolean;
+  readonly #isHeard: (node: NodeName) => Promise<boolean>;
+  readonly #fatal: (error: unknown) => void;
+  readonly #replaceAfterMs: number;
+  readonly #heardAt = new Map<NodeName, number>();
+  #lookedAt = -Infinity;
+  #term = 0;
+  #isBusy = false;
+  /**
+   * The last map for which there was nothing to do while every node was up. This is the usual case, and thousands of groups need not be
+   * checked again.
+   */
+  #evenMap: ClusterMap | undefined;
+
+  constructor({ node, replicas, peers, isHeard }: PlacerOptions) {
+    const { identity, clock, fatal, replaceAfterMs = REPLACE_AFTER_MS } = node;
+    this.#replicas = replicas;
+    this.#clock = clock;
+    this.#isUp = (name) => name === identity.name || peers.isUp(name);
+    this.#isHeard = isHeard;
+    this.#fatal = fatal;
+    this.#replaceAfterMs = replaceAfterMs;
+  }
+
+  /** Must be called with each tick of the node. */
+  tick(): void {
+    const now = this.#clock.monotonic();
+    const held = this.#replicas.controller;
+    if (!held?.replica.isCurrent || held.machine.map.number === 0) {
+      this.#term = 0;
+      return;
+    }
+    const sinceLook = now - this.#lookedAt;
+    if (sinceLook < LOOK_MS) return;
+    if (this.#term !== held.replica.term) this.#heardAt.clear();
+    // The stall is left out, but the time does not start again. Otherwise a leader that stalls every few minutes would never replace a
+    // node.
+    else if (sinceLook > STALL_MS)
+      for (const [name, at] of this.#heardAt) this.#heardAt.set(name, at + sinceLook - LOOK_MS);
+    this.#term = held.replica.term;
+    this.#lookedAt = now;
+    this.#look(held, now);
+  }
+
+  #look({ replica, machine }: ControllerReplica, now: number): void {
+    const { map } = machine;
+    const names = map.nodes.map(({ name }) => name);
+    for (const name of this.#heardAt.keys()) if (!names.includes(name)) this.#heardAt.delete(name);
+    for (const name of names) {
+      if (this.#isUp(name) || !this.#heardAt.has(name)) this.#heardAt.set(name, now);
+    }
+    const down = names.filter((name) => !this.#isUp(name));
+    const dead = down.filter(
+      (name) => now - (this.#heardAt.get(name) ?? now) >= this.#replaceAfterMs,
+    );
+    if (this.#isBusy || (down.length === 0 && map === this.#evenMap)) return;
+    if (nextSteps(map, { down, dead }).length === 0) {
+      if (down.length === 0) this.#evenMap = map;
+      return;
+    }
+    this.#isBusy = true;
+    this.#place(replica, down, dead).catch(this.#fatal);
+  }
+
+  async #place(
+    replica: Replica,
+    down: readonly NodeName[],
+    dead: readonly NodeName[],
+  ): Promise<void> {
+    const { term } = replica;
+    const isThere = await Promise.all(dead.map((name) => this.#isHeard(name)));
+    const now = this.#clock.monotonic();
+    for (const [i, name] of dead.entries()) if (isThere[i]) this.#heardAt.set(name, now);
+    if (isThere.includes(true) || replica.term !== term) {
+      this.#isBusy = false;
+      return;
+    }
+    replica.propose(encodeControllerCommand({ kind: 'place', down, dead }), () => {
+      this.#isBusy = false;
+    });
+  }
+}

@@ -1,0 +1,113 @@
+import { supports } from '../../../base/levels/index.ts';
+import { type Buggify, NEVER } from '../../../base/ports/index.ts';
+import {
+  type DataMachine,
+  type GroupReply,
+  indexBehind,
+  returnsItem,
+  type WrittenItem,
+} from '../../../state/store/index.ts';
+import type { DataReplica } from '../hosting/replicas.ts';
+
+const MIB = 1024 * 1024;
+
+/** The changes that one table may have in a group for its global indexes, and the bytes that it may owe them. These bound an index's lag. */
+const CHANGES_MAX = 50_000;
+const OWED_BYTES_MAX = 64 * MIB;
+/** A table whose outbox is smaller is not the cause of what the node holds in all, in bytes. */
+const OUTBOX_BYTES_MIN = 64 * 1024;
+/** Indexes store up to four bytes for each that they are owed, and the other nodes' groups owe them as much again. */
+const SPACE_PER_OWED_BYTE = 8;
+/** Deletes are how a table gets out of a full disk, in which its indexes wait. They are refused only at this multiple of the limits. */
+const DELETES_FACTOR = 2;
+
+/**
+ * The bytes of a group's responses in memory from which on a table that holds at least the minimum gets no further items back, and from which
+ * on no table with large responses does. The state machine refuses every write at 64 MiB, of which the index of retry tokens may take half.
+ */
+const UNRELEASED_BYTES_SOFT = 16 * MIB;
+const UNRELEASED_BYTES_HARD = 24 * MIB;
+const UNRELEASED_BYTES_MIN = MIB;
+/** The bytes by which a shard's responses on disk may exceed the ordinary size. DynamoDB writes 1 MB a second to a partition. */
+const EXCESS_BYTES_PER_SHARD = 128 * MIB;
+/** The responses of all tables may take this part of the free space, and those of each table the minimum. */
+const RETAINED_SHARE = 1 / 8;
+const RETAINED_BYTES_MIN = 4 * MIB;
+
+export interface BacklogOptions {
+  /** All data replicas of the node. Followers count, since they hold what their leaders have admitted. */
+  readonly replicas: () => Iterable<Pick<DataReplica, 'machine'>>;
+  /** The free space of the node's disk beyond its reserve. */
+  readonly spareBytes: () => number;
+  /** The memory of the node for the outboxes of all groups, and for their unreleased responses. */
+  readonly outboxBytes: number;
+  readonly responseBytes: number;
+  readonly buggify?: Buggify;
+}
+
+/**
+ * Backpressure for what a write leaves behind: changes for global indexes (I6), and stored responses (S1). The table that has caused a backlog
+ * is throttled, and other tables are not (Q1). A leader decides this alone, before it proposes, so the limits may differ between nodes.
+ */
+export class Backlogs {
+  readonly #options: BacklogOptions;
+
+  constructor(options: BacklogOptions) {
+    this.#options = options;
+  }
+
+  /** The refusal of a command that writes these items; undefined if their tables may go on. */
+  refusal(held: DataReplica, items: readonly WrittenItem[]): GroupReply | undefined {
+    const { machine, replica } = held;
+    for (const item of items) {
+      if (item.globalIndexes > 0 && this.#isOutboxFull(machine, item)) {
+        const index = machine.query(indexBehind(item.table), replica.state);
+        if (index !== undefined) return { kind: 'index-behind', index };
+      }
+      if (returnsItem(item.action) && this.#areResponsesFull(machine, item.table)) {
+        return { kind: 'overloaded', reason: 'stored-responses' };
+      }
+    }
+    return undefined;
+  }
+
+  #isOutboxFull({ outbox }: DataMachine, { table, action }: WrittenItem): boolean {
+    const { outboxBytes, spareBytes, buggify = NEVER } = this.#options;
+    if (action.kind === 'check' || action.kind === 'get') return false;
+    const { changes, memoryBytes, owedBytes } = outbox.sizeOf(table);
+    if (changes === 0) return false;
+    if (buggify('node: a global index is behind')) return true;
+    const factor = action.kind === 'delete' ? DELETES_FACTOR : 1;
+    if (changes >= factor * CHANGES_MAX) return true;
+    const isLarge = memoryBytes >= OUTBOX_BYTES_MIN;
+    if (isLarge && this.#sum((one) => one.outbox.size.memoryBytes) >= factor * outboxBytes)
+      return true;
+    if (action.kind === 'delete' || owedBytes < OUTBOX_BYTES_MIN) return false;
+    if (owedBytes >= OWED_BYTES_MAX) return true;
+    return SPACE_PER_OWED_BYTE * this.#sum((one) => one.outbox.size.owedBytes) >= spareBytes();
+  }
+
+  #areResponsesFull(machine: DataMachine, table: number): boolean {
+    // At lower levels only further writes free responses, so a table that is refused here would be refused for ever.
+    if (!supports(machine.level, 'response-release')) return false;
+    const { responseBytes, spareBytes } = this.#options;
+    const { responses } = machine;
+    const { unreleasedBytes, retainedBytes, excessBytes } = responses.of(table);
+    if (unreleasedBytes > 0 && responses.unreleasedBytes >= UNRELEASED_BYTES_HARD) return true;
+    if (unreleasedBytes >= UNRELEASED_BYTES_MIN) {
+      if (responses.unreleasedBytes >= UNRELEASED_BYTES_SOFT) return true;
+      if (this.#sum((one) => one.responses.unreleasedBytes) >= responseBytes) return true;
+    }
+    if (retainedBytes < RETAINED_BYTES_MIN) return false;
+    if (this.#sum((one) => one.responses.retainedBytes) >= RETAINED_SHARE * spareBytes())
+      return true;
+    if (excessBytes < EXCESS_BYTES_PER_SHARD) return false;
+    return excessBytes >= EXCESS_BYTES_PER_SHARD * [...machine.shards(table)].length;
+  }
+
+  #sum(sizeOf: (machine: DataMachine) => number): number {
+    let sum = 0;
+    for (const { machine } of this.#options.replicas()) sum += sizeOf(machine);
+    return sum;
+  }
+}

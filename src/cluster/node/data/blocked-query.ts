@@ -1,0 +1,37 @@
+import type { Clock } from '../../../base/ports/index.ts';
+import type { Blocked, GroupReply } from '../../../state/store/index.ts';
+
+/** A query is blocked for so long at most, in milliseconds. Its sender has given up the attempt by then. */
+const BLOCKED_MS_MAX = 3_000;
+/** It is also looked at so often without progress, since its shard or the leadership may have gone. */
+const LOOK_MS = 25;
+
+/** Calls `step` again until it has a reply, at most once a turn. */
+export function whileBlocked(
+  clock: Clock,
+  blocked: Blocked,
+  step: () => GroupReply | Blocked | 'more',
+  reply: (reply: GroupReply) => void,
+): void {
+  const until = clock.monotonic() + BLOCKED_MS_MAX;
+  let isLooking = false;
+  const look = () => {
+    const outcome = step();
+    const isBlocked = outcome === 'more' || outcome.kind === 'blocked';
+    timer.cancel();
+    if (isBlocked && clock.monotonic() < until) {
+      isLooking = false;
+      timer = clock.after(LOOK_MS, wake);
+      return;
+    }
+    stopListening();
+    reply(isBlocked ? { kind: 'unknown' } : outcome);
+  };
+  // Progress is reported while an entry is applied, when the state must not be read.
+  const wake = () => {
+    if (!isLooking) clock.endOfTurn(look);
+    isLooking = true;
+  };
+  let timer = clock.after(LOOK_MS, wake);
+  const stopListening = blocked.onProgress(wake);
+}

@@ -1,0 +1,175 @@
+import { BackgroundBudget, budgetsOf } from '../../../base/budgets/index.ts';
+import { type Buggify, type Clock, NEVER } from '../../../base/ports/index.ts';
+import type { NodeName } from '../../../state/controller/index.ts';
+import {
+  applicable,
+  type GroupReply,
+  type GroupRequest,
+  isSamePlace,
+  keysOfCommand,
+  type PartRequest,
+  START,
+} from '../../../state/store/index.ts';
+import type { Replica } from '../../group/index.ts';
+import { ownTimeOfDay } from '../cluster/cluster-clock.ts';
+import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
+import type { DataReplica, Replicas } from '../hosting/replicas.ts';
+import { Backlogs } from './backlogs.ts';
+import { CapacityMeter } from './capacity-meter.ts';
+import { LockQueues } from './lock-queues.ts';
+import { Proposer } from './proposer.ts';
+import { QueryRunner } from './query-runner.ts';
+import { ShardRates } from './shard-rates.ts';
+
+/** The part of `Replicas` that is needed here. */
+export type HeldGroups = Pick<Replicas, 'data' | 'allData' | 'nodeOf'>;
+
+/** Answers the requests of routers to the data groups on this node. */
+export class DataService {
+  readonly rates: ShardRates;
+  readonly locks: LockQueues;
+  readonly queries: QueryRunner;
+  readonly #replicas: HeldGroups;
+  readonly #clock: Clock;
+  readonly #buggify: Buggify;
+  readonly #background: BackgroundBudget;
+  readonly #proposer: Proposer;
+  readonly #meter = new CapacityMeter();
+  /**
+   * The copies of shards of which this node has sent the last part. If the receiver begins such a copy again, its items did not agree with
+   * the shard's counts. The replica here may lack something, so it hands over the leadership, and another replica makes the next copy.
+   */
+  readonly #copied = new Set<string>();
+
+  constructor(
+    replicas: HeldGroups,
+    clock: Clock,
+    buggify: Buggify = NEVER,
+    diskSpace?: Pick<
+      DiskSpaceMonitor,
+      'fullNode' | 'isNewlyFull' | 'hasCrowdedMember' | 'spareBytes'
+    >,
+    budgets = budgetsOf(),
+    background = new BackgroundBudget(clock),
+    timeOfDay = ownTimeOfDay(clock),
+  ) {
+    this.#background = background;
+    this.#replicas = replicas;
+    this.#clock = clock;
+    this.#buggify = buggify;
+    this.#proposer = new Proposer({
+      clock,
+      timeOfDay,
+      backlogs: new Backlogs({
+        replicas: () => replicas.allData(),
+        spareBytes: () => diskSpace?.spareBytes ?? Number.POSITIVE_INFINITY,
+        outboxBytes: budgets.indexOutbox,
+        responseBytes: budgets.responses,
+        buggify,
+      }),
+      waitingBytes: budgets.waitingWrites,
+      fullNode: (group) => diskSpace?.fullNode(group),
+      isNewlyFull: () => diskSpace?.isNewlyFull ?? false,
+      hasCrowdedMember: (group) => diskSpace?.hasCrowdedMember(group) ?? false,
+      notLeader: (replica) => this.#notLeader(replica),
+    });
+    this.locks = new LockQueues(clock, buggify, this.#proposer, budgets.lockQueue);
+    this.rates = new ShardRates(clock.monotonic());
+    const { locks, rates } = this;
+    const notLeader = (replica: Replica) => this.#notLeader(replica);
+    this.queries = new QueryRunner({
+      clock,
+      buggify,
+      locks,
+      rates,
+      notLeader,
+      clients: background.clients,
+    });
+  }
+
+  /** `reply` is called exactly once, now or later. */
+  handle(request: GroupRequest, reply: (reply: GroupReply) => void): void {
+    const held = this.#replicas.data(request.group);
+    if (!held) {
+      reply({ kind: 'not-leader', leader: '' });
+      return;
+    }
+    if (request.kind === 'propose') this.propose(held, request.command, reply);
+    else if (request.kind === 'part') this.#part(held, request, reply);
+    else if (request.kind !== 'take-units') this.queries.handle(held, request, reply);
+    else if (!held.replica.isCurrent) reply(this.#notLeader(held.replica));
+    else reply({ kind: 'units', units: this.#meter.take(request, this.#clock.monotonic()) });
+  }
+
+  /** The source of a move also keeps track of its copies, and holds back writes that a copy cannot keep up with. */
+  #part(held: DataReplica, request: PartRequest, reply: (reply: GroupReply) => void): void {
+    const { group, shard, epoch, cursor } = request;
+    const copy = `${group} ${shard} ${epoch}`;
+    if (held.replica.isCurrent && isSamePlace(cursor, START) && this.#copied.delete(copy)) {
+      held.replica.stepDown();
+      reply({ kind: 'not-leader', leader: '' });
+      return;
+    }
+    this.queries.handle(held, request, (outcome) => {
+      if (outcome.kind === 'part') {
+        this.#proposer.resharding.onStep(held.machine, shard, cursor);
+        if (outcome.isLast) this.#copied.add(copy);
+      }
+      reply(outcome);
+    });
+  }
+
+  /** Measures the load of all shards on this node. Must be called regularly. */
+  measureRates(groups: Iterable<DataReplica>): void {
+    const now = this.#clock.monotonic();
+    this.rates.measure(groups, now);
+    this.#meter.forgetUnused(now);
+  }
+
+  /** Proposes a command to the group. Takes over the command's bytes. */
+  propose(held: DataReplica, command: Uint8Array, reply: (reply: GroupReply) => void): void {
+    const { replica } = held;
+    if (!replica.isLeader) {
+      reply(this.#notLeader(replica));
+      return;
+    }
+    const decoded = applicable(command, held.machine.level);
+    // The command comes from a newer build, or from a mistake. `overloaded` says that nothing was done, and every build knows this response.
+    if (!decoded || this.#buggify('node: refuse a command')) {
+      reply({ kind: 'overloaded', reason: 'unknown-command' });
+      return;
+    }
+    const isOfClient = decoded.kind === 'write' || decoded.kind === 'prepare';
+    this.#background.proposed(command.length, isOfClient);
+    const settle = isOfClient ? this.#background.clients.timed('write', reply) : reply;
+    // The leader looks at the stored items to admit a client's write (E12).
+    if (isOfClient && replica.state.isCold) {
+      const goOn = () => {
+        if (replica.isClosed || !replica.isLeader) settle(this.#notLeader(replica));
+        else this.locks.propose(held, command, decoded, settle);
+      };
+      const outcome = replica.state.prefetch(keysOfCommand(decoded), 'request', goOn);
+      if (outcome === 'refused') settle({ kind: 'overloaded', reason: 'disk-reads' });
+      if (outcome !== 'ready') return;
+    }
+    this.locks.propose(held, command, decoded, settle);
+  }
+
+  /** The time for which the oldest change waits for a global index, in milliseconds. */
+  indexLagMs(held: DataReplica): number {
+    const { since } = held.machine.outbox;
+    return since === undefined ? 0 : Math.max(0, this.#proposer.sessionTime(held) - since);
+  }
+
+  haveResponsesExpired(held: DataReplica): boolean {
+    return held.machine.responses.haveExpired(this.#proposer.sessionTime(held));
+  }
+
+  /** A leader that hands over its leadership names no leader, because asking it again at once would be in vain. */
+  #notLeader(replica: Replica): GroupReply {
+    const leader: NodeName | undefined = replica.isLeader
+      ? undefined
+      : this.#replicas.nodeOf(replica.group, replica.leader);
+    return { kind: 'not-leader', leader: leader ?? '' };
+  }
+}

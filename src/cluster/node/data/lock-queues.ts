@@ -1,0 +1,74 @@
+import type { Buggify, Clock } from '../../../base/ports/index.ts';
+import {
+  type Attempt,
+  type DataCommand,
+  isLockedResult,
+  type PreparedRecord,
+} from '../../../state/store/index.ts';
+import type { Replica } from '../../group/index.ts';
+import type { DataReplica } from '../hosting/replicas.ts';
+import { type LockCounts, LockQueue, type Reply } from './lock-queue.ts';
+import type { Proposer } from './proposer.ts';
+
+/** Passes requests through the lock queues of their replicas. A replica gets its queue when it first meets a transaction. */
+export class LockQueues {
+  readonly counts: LockCounts = { waits: 0, conflicts: 0 };
+  onObstacle: (attempt: Attempt) => void = () => {};
+  readonly #queues = new WeakMap<Replica, LockQueue>();
+  readonly #clock: Clock;
+  readonly #buggify: Buggify;
+  readonly #proposer: Pick<Proposer, 'propose'>;
+  readonly #bytesMax: number;
+
+  /** `bytesMax` bounds the requests that wait in one group. */
+  constructor(
+    clock: Clock,
+    buggify: Buggify,
+    proposer: Pick<Proposer, 'propose'>,
+    bytesMax: number,
+  ) {
+    this.#clock = clock;
+    this.#buggify = buggify;
+    this.#proposer = proposer;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Proposes a command in its turn. `bytes` is its encoded form, which is taken over. */
+  propose(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
+    if (command.kind === 'prepare') this.#of(held).prepare(bytes, command, reply);
+    else if (command.kind === 'settle') this.#of(held).settle(bytes, command, reply);
+    else if (command.kind !== 'write') this.#proposer.propose(held, bytes, command, reply);
+    else {
+      this.#proposer.propose(held, bytes, command, (answer) => {
+        if (answer.kind !== 'result' || !isLockedResult(answer.result)) reply(answer);
+        else this.#of(held).write(bytes, command, reply);
+      });
+    }
+  }
+
+  /** Calls `read` when these locks are gone, or `reply` if that takes too long. */
+  read(held: DataReplica, locks: readonly PreparedRecord[], reply: Reply, read: () => void): void {
+    if (locks.length === 0) read();
+    else this.#of(held).read(locks, read, reply);
+  }
+
+  #of(held: DataReplica): LockQueue {
+    const { replica, machine } = held;
+    let queue = this.#queues.get(replica);
+    if (!queue) {
+      queue = new LockQueue({
+        ledger: machine.ledger,
+        answersFor: (place) => machine.answersFor(place),
+        replica,
+        clock: this.#clock,
+        buggify: this.#buggify,
+        counts: this.counts,
+        bytesMax: this.#bytesMax,
+        propose: (bytes, command, reply) => this.#proposer.propose(held, bytes, command, reply),
+        onObstacle: (attempt) => this.onObstacle(attempt),
+      });
+      this.#queues.set(replica, queue);
+    }
+    return queue;
+  }
+}

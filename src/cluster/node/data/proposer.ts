@@ -1,0 +1,261 @@
+import { readU32 } from '../../../base/bytes/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import type { Clock } from '../../../base/ports/index.ts';
+import type { GroupId, NodeName } from '../../../state/controller/index.ts';
+import {
+  type DataCommand,
+  type GroupReply,
+  stampCommand,
+  usesReserve,
+  WorkEstimator,
+  type WrittenItem,
+  withWallTime,
+} from '../../../state/store/index.ts';
+import type { ProposalResult, Replica } from '../../group/index.ts';
+import type { TimeOfDay } from '../cluster/cluster-clock.ts';
+import type { DataReplica } from '../hosting/replicas.ts';
+import type { Backlogs } from './backlogs.ts';
+import { CutGate } from './cut-gate.ts';
+import type { Reply } from './lock-queue.ts';
+import { ShardBackpressure } from './shard-backpressure.ts';
+import { type WaitingBudget, WriteScheduler } from './write-scheduler.ts';
+
+/**
+ * From this size of a group's locks and outcomes on, transactions of more than the given work are refused. The state machine refuses all
+ * transactions at twice the size.
+ */
+const TRANSACTION_BYTES_SOFT = 16 * 1024 * 1024;
+const SMALL_TRANSACTION_WORK = 128 * 1024;
+
+/**
+ * The session time of a group on its leader. It goes on from the last session time that was applied, with the leader's monotonic clock
+ * (S1).
+ */
+interface SessionClock {
+  readonly term: number;
+  readonly time: number;
+  readonly at: number;
+}
+
+export interface ProposerOptions {
+  readonly clock: Clock;
+  readonly timeOfDay: TimeOfDay;
+  readonly backlogs: Pick<Backlogs, 'refusal'>;
+  /** The memory for the writes that wait in all groups. */
+  readonly waitingBytes: number;
+  /** See `DiskSpaceMonitor.fullNode`. */
+  readonly fullNode: (group: GroupId) => NodeName | undefined;
+  /** See `DiskSpaceMonitor.isNewlyFull`. */
+  readonly isNewlyFull: () => boolean;
+  /** See `DiskSpaceMonitor.hasCrowdedMember`. */
+  readonly hasCrowdedMember: (group: GroupId) => boolean;
+  readonly notLeader: (replica: Replica) => GroupReply;
+}
+
+/** Admits commands to the logs of the groups that this node leads, by the work, memory and disk space that they cause (Q1). */
+export class Proposer {
+  readonly resharding: ShardBackpressure;
+  readonly #options: ProposerOptions;
+  readonly #budget: WaitingBudget;
+  readonly #estimator = new WorkEstimator();
+  readonly #gate: CutGate;
+  readonly #schedulers = new WeakMap<Replica, WriteScheduler>();
+  readonly #clocks = new Map<GroupId, SessionClock>();
+
+  constructor(options: ProposerOptions) {
+    this.#options = options;
+    this.resharding = new ShardBackpressure(options.clock);
+    this.#gate = new CutGate(options.clock);
+    this.#budget = { freeBytes: options.waitingBytes };
+  }
+
+  /** Proposes a command that is applicable and waits for no lock. `bytes` is its encoded form, which is taken over. */
+  propose(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
+    const items = held.machine.writtenItems(command);
+    const queue = queueOf(command, items);
+    if (queue === undefined) {
+      if (command.kind === 'split-shard') this.resharding.onStep(held.machine, command.shard);
+      const refusal = this.#refusal(held, command, items);
+      if (refusal) reply(refusal);
+      else this.#append(held, this.#timed(held, bytes, command, items), command, reply);
+      return;
+    }
+    const estimator = this.#estimator;
+    let work = 0;
+    this.#schedulerOf(held.replica).submit(queue, {
+      bytes: bytes.length,
+      isRefused: () => {
+        const refusal = this.#refusal(held, command, items);
+        if (refusal) reply(refusal);
+        return refusal !== undefined;
+      },
+      estimate: () => {
+        work = estimator.estimate(items, bytes.length, held.replica.state);
+        return work;
+      },
+      propose: (done) => {
+        estimator.count(items, bytes.length, 1);
+        const settle: Reply = (result) => {
+          estimator.count(items, bytes.length, -1);
+          done();
+          reply(result);
+        };
+        const refuse = (refusal: GroupReply) =>
+          this.#options.clock.endOfTurn(() => settle(refusal));
+        if (crowdsOutTransactions(held, command, work)) refuse(TRANSACTIONS_FULL);
+        else if (!this.resharding.admits(held.machine, command)) refuse(RESHARDING);
+        else this.#append(held, this.#timed(held, bytes, command, items), command, settle);
+      },
+      throttle: (awaitsFlush) =>
+        reply(awaitsFlush && mayAwaitFlush(held, command, items) ? JOURNAL_FLUSH : TABLE_WRITES),
+    });
+  }
+
+  /** The session time that an entry would get now. */
+  sessionTime({ replica, machine }: DataReplica): number {
+    const now = this.#options.clock.monotonic();
+    let clock = this.#clocks.get(replica.group);
+    if (clock?.term !== replica.term) {
+      // The last session time is not known before all entries of earlier terms are applied. An older one does no harm, since session time
+      // never goes back.
+      if (!replica.isCurrent) return machine.sessionTime;
+      clock = { term: replica.term, time: machine.sessionTime, at: now };
+      this.#clocks.set(replica.group, clock);
+    }
+    return Math.floor(clock.time + now - clock.at);
+  }
+
+  #refusal(
+    held: DataReplica,
+    command: DataCommand,
+    items: readonly WrittenItem[],
+  ): GroupReply | undefined {
+    const { fullNode, isNewlyFull, notLeader, backlogs, timeOfDay } = this.#options;
+    const { replica } = held;
+    if (!replica.isLeader || replica.isClosed) return notLeader(replica);
+    if (!timeOfDay.isCertain && items.some(isJournaled) && timeOfDay.isAwaited()) return TOO_EARLY;
+    const full = fullNode(replica.group);
+    if (full !== undefined && !usesReserve(command)) {
+      const mayPass = isNewlyFull() && mayAwaitFlush(held, command, items);
+      return mayPass ? JOURNAL_FLUSH : overloaded(held, full);
+    }
+    if (full === undefined && items.length > 0 && replica.isLate) return overloaded(held, full);
+    // A restore would fill the memtables until applying pauses for all tables. It tries again after a pause.
+    if (command.kind === 'load-items' && replica.state.isNearlyFull) return overloaded(held, full);
+    return backlogs.refusal(held, items);
+  }
+
+  /**
+   * The command with the time of day, unless it is known to write no record to the journal. A write that is proposed just before its shard
+   * gets a stream has the time of the command that brings the settings.
+   */
+  #timed(
+    { replica, machine }: DataReplica,
+    bytes: Uint8Array,
+    { kind }: DataCommand,
+    items: readonly WrittenItem[],
+  ): Uint8Array {
+    if (kind === 'update-entries' || !supports(machine.level, 'streams')) return bytes;
+    const hasNoRecord = items.length > 0 && replica.isCurrent && !items.some(isJournaled);
+    if (hasNoRecord) return bytes;
+    const { timeOfDay } = this.#options;
+    if (timeOfDay.isCertain || supports(machine.level, 'wrong-clocks'))
+      return withWallTime(bytes, timeOfDay.now(), timeOfDay.isCertain);
+    // The group would take a guess for the truth, so it gets a time that is known to have passed.
+    const passed = Math.max(timeOfDay.confirmed() ?? 0, machine.journal.time);
+    return withWallTime(bytes, passed || timeOfDay.now());
+  }
+
+  #append(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
+    if (this.#gate.isClosed && this.#isHeld(held, bytes, command, reply)) return;
+    const { replica } = held;
+    const full = this.#options.fullNode(replica.group);
+    stampCommand(bytes, this.sessionTime(held));
+    const settle = (result: ProposalResult) => {
+      switch (result.kind) {
+        case 'applied':
+          return reply({ kind: 'result', result: result.result });
+        case 'not-leader':
+          return reply(this.#options.notLeader(replica));
+        case 'overloaded':
+          return reply(overloaded(held, full));
+        case 'unknown':
+          return reply({ kind: 'unknown' });
+      }
+    };
+    // A command that frees locks is not refused for load (T8).
+    replica.propose(bytes, settle, command.kind === 'settle' || full !== undefined);
+    if (command.kind === 'cut-shards' && replica.isLeader) this.#gate.appended(replica, command);
+  }
+
+  #isHeld(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): boolean {
+    const { replica } = held;
+    return this.#gate.holds(replica, command, () => {
+      if (replica.isClosed || !replica.isLeader) reply(this.#options.notLeader(replica));
+      else this.#append(held, bytes, command, reply);
+    });
+  }
+
+  #schedulerOf(replica: Replica): WriteScheduler {
+    let scheduler = this.#schedulers.get(replica);
+    if (!scheduler) {
+      const { clock, hasCrowdedMember } = this.#options;
+      scheduler = new WriteScheduler(clock, replica, this.#budget, () =>
+        hasCrowdedMember(replica.group),
+      );
+      this.#schedulers.set(replica, scheduler);
+    }
+    return scheduler;
+  }
+}
+
+/**
+ * The queue in which a command waits: that of its table or index. Transactions over several tables have queues of their own, so that they do
+ * not hold up the single writes of a quiet one. Undefined for the cluster's own commands, which their jobs pace.
+ */
+function queueOf(command: DataCommand, items: readonly WrittenItem[]): number | undefined {
+  const entry = command.kind === 'update-entries' ? command.entries[0] : undefined;
+  if (entry) return readU32(entry.key, 0);
+  const table = items[0]?.table;
+  if (table === undefined || items.length === 1) return table;
+  return items.every((item) => item.table === table) ? table : -table;
+}
+
+function isJournaled(item: WrittenItem): boolean {
+  return item.isJournaled;
+}
+
+/** The router tries again after a short pause. */
+const TOO_EARLY: GroupReply = { kind: 'not-leader', leader: '' };
+/**
+ * Records fill the memtables, and so claim the disk, even if the writes keep replacing the same items. A stream must not throttle its table
+ * (Y5), so that the router sends such a write again.
+ */
+function mayAwaitFlush(
+  { machine }: DataReplica,
+  { kind }: DataCommand,
+  items: readonly WrittenItem[],
+): boolean {
+  return kind === 'write' && items.some(isJournaled) && supports(machine.level, 'flush-waits');
+}
+
+const JOURNAL_FLUSH: GroupReply = { kind: 'overloaded', reason: 'journal-flush' };
+const TABLE_WRITES: GroupReply = { kind: 'overloaded', reason: 'table-writes' };
+const TRANSACTIONS_FULL: GroupReply = { kind: 'overloaded', reason: 'transactions' };
+const RESHARDING: GroupReply = { kind: 'overloaded', reason: 'resharding' };
+
+function crowdsOutTransactions(
+  { machine }: DataReplica,
+  { kind }: DataCommand,
+  work: number,
+): boolean {
+  if (kind !== 'prepare' || work <= SMALL_TRANSACTION_WORK) return false;
+  return machine.responses.transactionBytes >= TRANSACTION_BYTES_SOFT;
+}
+
+/** The reply to a proposal that the replica cannot take. `full` is the node whose full disk is the reason. */
+function overloaded({ machine }: DataReplica, full: NodeName | undefined): GroupReply {
+  if (full !== undefined && supports(machine.level, 'indexes'))
+    return { kind: 'disk-full', node: full };
+  return { kind: 'overloaded', reason: 'replication' };
+}

@@ -1,0 +1,47 @@
+import type { Clock } from '../../../base/ports/index.ts';
+import type { Work } from '../../../storage/engine/index.ts';
+import { FairQueue } from './fair-queue.ts';
+
+/**
+ * Bounds the reads of one turn of the event loop, however many requests there are (E9). Reads run at once until they have done a certain
+ * amount of work. The others wait for later turns, in which tables take turns (Q1).
+ */
+export class ReadQueue {
+  readonly #clock: Clock;
+  readonly #unitsMax: number;
+  readonly #waiting = new FairQueue<{ readonly work: Work; readonly read: () => void }>();
+  /** The work since the last pause. It may be of several turns, which saves a callback at the end of each. */
+  #units = 0;
+  #isPaused = false;
+
+  /** `unitsMax` is in the units of `Work`. */
+  constructor(clock: Clock, unitsMax: number) {
+    this.#clock = clock;
+    this.#unitsMax = unitsMax;
+  }
+
+  /** `work` is what counts the work of the read. */
+  run(table: number, work: Work, read: () => void): void {
+    if (this.#isPaused) this.#waiting.push(table, { work, read });
+    else this.#read(work, read);
+  }
+
+  #read(work: Work, read: () => void): void {
+    const before = work.units;
+    read();
+    this.#units += work.units - before;
+    if (this.#units < this.#unitsMax || this.#isPaused) return;
+    this.#isPaused = true;
+    this.#clock.endOfTurn(() => this.#resume());
+  }
+
+  #resume(): void {
+    this.#isPaused = false;
+    this.#units = 0;
+    while (!this.#isPaused) {
+      const next = this.#waiting.shift();
+      if (!next) return;
+      this.#read(next.work, next.read);
+    }
+  }
+}

@@ -1,0 +1,85 @@
+import type { GroupId, ShardId } from '../../../state/controller/index.ts';
+import type { DataReplica } from '../hosting/replicas.ts';
+
+/** The weight of the newest measurement in a rate. A short burst shows, but does not decide. */
+const NEWEST = 0.3;
+/** A lower rate per second is forgotten, so that shards without load cost nothing. */
+const RATE_MIN = 0.01;
+
+type ByShard = Map<ShardId, number>;
+
+interface Seen {
+  readonly sessionTime: number;
+  readonly leads: boolean;
+  /** Whether it led at the measurement before, too. */
+  readonly isMeasured: boolean;
+}
+
+const NONE: ReadonlyMap<ShardId, number> = new Map();
+
+/**
+ * Measures how many reads and writes per second the shards on this node have: all writes, and the reads that this node answers. Followers
+ * measure, too. A group would otherwise look idle after each election, and the balancer would move shards to it.
+ */
+export class ShardRates {
+  #rates = new Map<GroupId, ByShard>();
+  readonly #reads = new Map<GroupId, ByShard>();
+  /** The groups at the last measurement. */
+  #last = new Map<GroupId, Seen>();
+  #measuredAt: number;
+
+  constructor(now: number) {
+    this.#measuredAt = now;
+  }
+
+  countRead(group: GroupId, shard: ShardId): void {
+    const reads = this.#reads.get(group);
+    if (reads) reads.set(shard, (reads.get(shard) ?? 0) + 1);
+    else this.#reads.set(group, new Map([[shard, 1]]));
+  }
+
+  /** Must be called regularly, with all data groups on this node. `now` is in milliseconds. */
+  measure(groups: Iterable<DataReplica>, now: number): void {
+    const seconds = (now - this.#measuredAt) / 1000;
+    if (seconds <= 0) return;
+    const all = new Map<GroupId, ByShard>();
+    const seen = new Map<GroupId, Seen>();
+    for (const { replica, machine } of groups) {
+      const writes = machine.summed.takeWrites();
+      const { sessionTime } = machine;
+      const leads = replica.isCurrent;
+      const last = this.#last.get(replica.group);
+      const isMeasured = leads && last?.leads === true;
+      seen.set(replica.group, { sessionTime, leads, isMeasured });
+      if (!last && !leads) continue;
+      // A replica that catches up applies the writes of a longer time.
+      const appliedMs = !last || last.leads ? 0 : sessionTime - last.sessionTime;
+      const writeSeconds = Math.max(seconds, appliedMs / 1000);
+      const before = this.of(replica.group);
+      const reads = this.#reads.get(replica.group) ?? NONE;
+      const rates: ByShard = new Map();
+      for (const id of [...before.keys(), ...writes.keys(), ...reads.keys()]) {
+        const newest = (writes.get(id) ?? 0) / writeSeconds + (reads.get(id) ?? 0) / seconds;
+        const average = (1 - NEWEST) * (before.get(id) ?? 0) + NEWEST * newest;
+        // The average of a new leader lacks the time before its start, and the reads that went to the old one.
+        const rate = isMeasured && !last?.isMeasured ? Math.max(average, newest) : average;
+        if (rate >= RATE_MIN && machine.shard(id)) rates.set(id, rate);
+      }
+      all.set(replica.group, rates);
+    }
+    this.#rates = all;
+    this.#reads.clear();
+    this.#last = seen;
+    this.#measuredAt = now;
+  }
+
+  /** Whether this node has led the group for a whole interval. Until then, its rates may be far too low. */
+  isMeasured(group: GroupId): boolean {
+    return this.#last.get(group)?.isMeasured ?? false;
+  }
+
+  /** The rates per second of those shards of a group that have any load. */
+  of(group: GroupId): ReadonlyMap<ShardId, number> {
+    return this.#rates.get(group) ?? NONE;
+  }
+}

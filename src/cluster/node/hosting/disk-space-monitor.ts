@@ -1,0 +1,201 @@
+import { DiskError } from '../../../base/ports/index.ts';
+import type { ClusterMap, GroupId, NodeName } from '../../../state/controller/index.ts';
+import type { ReplicaStates } from '../../../storage/engine/index.ts';
+import type { WriteAheadLog } from '../../../storage/log/index.ts';
+import type { DiskState, Peers } from '../../wire/index.ts';
+import type { NodeOptions } from '../options.ts';
+import { replicasOn } from '../records/roster.ts';
+import { JournalRoom } from './journal-room.ts';
+import type { DataReplica, Replicas } from './replicas.ts';
+
+/** A node that writes nothing asks for the free space once in this many ticks. */
+const IDLE_TICKS = 10;
+/** Peers are told the room for journals when it has changed by this part, and once in this many ticks besides. */
+const ROOM_STEP = 1 / 16;
+const ROOM_TICKS = 50;
+/** For so many ticks, a full disk may only be waiting for a flush and for trimmed journals. */
+const NEWLY_FULL_TICKS = 50;
+
+/** The size that the journal of a group may have, and the node whose disk allows no more. */
+export interface JournalBound {
+  readonly bytes: number;
+  readonly node: NodeName;
+}
+
+export interface DiskSpaceMonitorOptions {
+  readonly node: Pick<NodeOptions, 'identity' | 'background' | 'notice' | 'warn' | 'fatal'>;
+  readonly log: WriteAheadLog;
+  readonly states: ReplicaStates;
+  readonly replicas: Replicas;
+  readonly peers: Pick<
+    Peers,
+    'isUp' | 'diskState' | 'sendDiskState' | 'journalRoom' | 'sendJournalRoom'
+  >;
+  readonly map: () => ClusterMap;
+  readonly isStopped: () => boolean;
+}
+
+/** Watches the free space on this node's disk, and knows which groups take no more data because disks are full (L4). */
+export class DiskSpaceMonitor {
+  readonly #options: DiskSpaceMonitorOptions;
+  #ticks = 0;
+  #writes = -1;
+  #announced: DiskState = 'roomy';
+  #isDeleting = false;
+  #isAnyPeerFull = false;
+  /** The ticks since no disk was full. */
+  #fullTicks = 0;
+  #crowdedPeers: readonly NodeName[] = [];
+  readonly #journalRoom = new JournalRoom();
+  #roomBytes = Number.POSITIVE_INFINITY;
+  #toldRoomBytes = Number.POSITIVE_INFINITY;
+  #onTightJournal = () => {};
+
+  constructor(options: DiskSpaceMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** Whether this node has no more than its reserve. */
+  get isFull(): boolean {
+    return this.#options.states.isDiskFull || this.#options.log.isFull;
+  }
+
+  /** The free space that writes may still use, in bytes. */
+  get spareBytes(): number {
+    return this.#options.states.reserve.spareBytes;
+  }
+
+  /** Whether some group has no majority with free space. */
+  get isAnyGroupFull(): boolean {
+    if (!this.#isAnyPeerFull && !this.isFull) return false;
+    return this.#options.replicas.roster.groups.some(({ id }) => this.#missedBy(id) !== undefined);
+  }
+
+  /** The node whose full disk keeps a group that is led here from taking more data; undefined if there is none. */
+  fullNode(group: GroupId): NodeName | undefined {
+    if (this.isFull) return this.#options.node.identity.name;
+    return this.#isAnyPeerFull ? this.#missedBy(group) : undefined;
+  }
+
+  /** Whether it is only a few seconds since all disks had room. */
+  get isNewlyFull(): boolean {
+    return this.#fullTicks < NEWLY_FULL_TICKS;
+  }
+
+  /** Whether a burst of writes to the group would fill the disk of another member, which would then refuse those of all tables (Q1). */
+  hasCrowdedMember(group: GroupId): boolean {
+    if (this.#crowdedPeers.length === 0) return false;
+    return this.#crowdedPeers.some(
+      (name) => this.#options.replicas.replicaOn(group, name) !== undefined,
+    );
+  }
+
+  /** The smallest disk among the group's members that are connected bounds its journal, since every replica has all records (Y5). */
+  journalBound(group: GroupId): JournalBound {
+    const { node, replicas, peers } = this.#options;
+    let bound = { bytes: this.#roomBytes, node: node.identity.name };
+    for (const { name } of replicas.roster.nodes) {
+      // An older build tells only when its disk is full.
+      const bytes = peers.journalRoom(name) ?? (peers.diskState(name) === 'full' ? 0 : bound.bytes);
+      if (bytes < bound.bytes && replicas.replicaOn(group, name) !== undefined)
+        bound = { bytes, node: name };
+    }
+    return bound;
+  }
+
+  /** Calls back in each tick in which a journal of a group that is led here has more than half of its bound. */
+  onTightJournal(listener: () => void): void {
+    this.#onTightJournal = listener;
+  }
+
+  tick(): void {
+    const { node, log, states, replicas, peers } = this.#options;
+    if (++this.#ticks % IDLE_TICKS === 0 || log.writes !== this.#writes) {
+      this.#writes = log.writes;
+      states.reserve.look().catch(node.fatal);
+    }
+    log.tick(states.reserve.isNear(log.segmentBytes));
+    const names = replicas.roster.nodes.map(({ name }) => name);
+    this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
+    this.#crowdedPeers = names.filter((name) => peers.diskState(name) === 'crowded');
+    this.#fullTicks = this.#isAnyPeerFull || this.isFull ? this.#fullTicks + 1 : 0;
+    this.#announce();
+    this.#boundJournals();
+    if (this.#isDeleting || !states.hasDeletedSpaces) return;
+    if (!this.#isBeingDrained || this.#needsSpace) this.#deleteSpaces();
+  }
+
+  /**
+   * Such a node deletes its replicas when the last one has left. It soon leads no groups, and its budget would then not see how it delays
+   * those that it still follows. It is usually removed anyway.
+   */
+  get #isBeingDrained(): boolean {
+    const self = this.#options.node.identity.name;
+    const map = this.#options.map();
+    const isDraining = map.nodes.some(({ name, draining }) => draining && name === self);
+    return isDraining && replicasOn(map, self).length > 0;
+  }
+
+  get #needsSpace(): boolean {
+    const { log, states } = this.#options;
+    return this.isFull || states.reserve.isNear(log.segmentBytes);
+  }
+
+  /** A node with a full disk, if the nodes that have free space are no majority of the group. */
+  #missedBy(group: GroupId): NodeName | undefined {
+    const { node, replicas, peers } = this.#options;
+    const self = node.identity.name;
+    const nodes = replicas.members(group).flatMap((id) => replicas.nodeOf(group, id) ?? []);
+    const isFull = (name: NodeName) =>
+      name === self ? this.isFull : peers.diskState(name) === 'full';
+    const withRoom = nodes.filter((name) => !isFull(name) && (name === self || peers.isUp(name)));
+    return 2 * withRoom.length > nodes.length ? undefined : nodes.find(isFull);
+  }
+
+  #announce(): void {
+    const { isFull } = this;
+    const { states, peers } = this.#options;
+    const [before, otherwise] = [
+      this.#announced,
+      states.reserve.isCrowded ? 'crowded' : 'roomy',
+    ] as const;
+    this.#announced = isFull ? 'full' : otherwise;
+    if (this.#announced !== before) peers.sendDiskState(this.#announced);
+    if (isFull === (before === 'full')) return;
+    const { identity, notice, warn = notice } = this.#options.node;
+    if (isFull) warn(`disk full on node ${identity.name}: delete items or tables, or enlarge it`);
+    else notice(`the disk of node ${identity.name} has room again`);
+  }
+
+  #boundJournals(): void {
+    const { replicas, peers } = this.#options;
+    const journaled = [...replicas.allData()].filter(({ machine }) => machine.journal.bytes > 0);
+    const sizes = journaled.map(({ machine }) => machine.journal.bytes);
+    const bytes = this.#journalRoom.look(sizes, this.spareBytes, this.#announced !== 'roomy');
+    this.#roomBytes = bytes;
+    const isNews = Math.abs(bytes - this.#toldRoomBytes) > ROOM_STEP * bytes;
+    if (isNews || this.#ticks % ROOM_TICKS === 0) {
+      this.#toldRoomBytes = bytes;
+      peers.sendJournalRoom(bytes);
+    }
+    const isTight = ({ replica, machine }: DataReplica) =>
+      replica.isLeader && 2 * machine.journal.bytes > this.journalBound(replica.group).bytes;
+    if (journaled.some(isTight)) this.#onTightJournal();
+  }
+
+  /** Deletes the states of replicas that were replaced or removed. If the disk is full, a later tick tries again. */
+  #deleteSpaces(): void {
+    const { node, states, isStopped } = this.#options;
+    const needsSpace = () => this.#needsSpace;
+    this.#isDeleting = true;
+    states
+      .deleteSpaces((bytes) => node.background.spend('bulk', bytes, needsSpace))
+      .catch((error) => {
+        const isFull = error instanceof DiskError && error.code === 'full';
+        if (!isFull && !isStopped()) node.fatal(error);
+      })
+      .finally(() => {
+        this.#isDeleting = false;
+      });
+  }
+}

@@ -1,0 +1,151 @@
+import { type Buggify, type Clock, wait } from '../../../base/ports/index.ts';
+import type { GroupId, NodeName } from '../../../state/controller/index.ts';
+import type { ReplicaStates } from '../../../storage/engine/index.ts';
+import type { WriteAheadLog } from '../../../storage/log/index.ts';
+import type { Peers } from '../../wire/index.ts';
+import { Health } from './health.ts';
+import type { Replicas } from './replicas.ts';
+
+const POLL_MS = 20;
+/** How long a stopping node waits for others to take over its groups, in milliseconds. */
+const STEP_ASIDE_MS_MAX = 2_000;
+/**
+ * How many ticks a node waits between the trouble and the handover. What stalled this node may have stalled others, too, and they need a
+ * moment to report it.
+ */
+const STEP_DOWN_TICKS = 3;
+/**
+ * How long a leader with a full disk keeps a group, in milliseconds. Disks of one size fill up together, and a handover helps only if a
+ * majority has free space. A node that cannot lead may also be slow and have free space, so the leader does not wait for ever.
+ */
+const FULL_DISK_GRACE_MS = 3_000;
+const FULL_DISK_WITHOUT_MAJORITY_MS = 60_000;
+/**
+ * A replica that catches up has the entries in its log long before it has applied them, and fills the memtables that all groups of its node
+ * share. A leader on that node could not respond meanwhile. So a node takes over no group while it has a learner or more than so many bytes
+ * wait to be applied, and for some milliseconds afterwards. It keeps those that it leads.
+ */
+const BACKLOG_BYTES_MAX = 1024 * 1024;
+const CATCH_UP_HOLD_MS = 1_000;
+
+export interface LeadersOptions {
+  readonly self: NodeName;
+  readonly clock: Clock;
+  readonly log: WriteAheadLog;
+  readonly states: ReplicaStates;
+  readonly replicas: Replicas;
+  readonly peers: Pick<Peers, 'canLead' | 'sendHealth'>;
+  /** All nodes of the cluster. */
+  readonly nodes: () => readonly NodeName[];
+  readonly notice: (text: string) => void;
+  readonly buggify: Buggify;
+}
+
+/**
+ * Hands over the leadership of groups: to the replicas that should lead them, and to other nodes while this one is not fit to lead (R8).
+ */
+export class Leaders {
+  readonly #options: LeadersOptions;
+  readonly #health: Health;
+  #ticks = 0;
+  #stepDownAt = 0;
+  #goes = false;
+  /** The last value sent to the other nodes: whether they may hand groups over to this one. */
+  #isOffered = true;
+  #catchesUpAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: LeadersOptions) {
+    this.#options = options;
+    this.#health = new Health(options.log, options.states);
+  }
+
+  /**
+   * Called with each tick of the node, which was at `at` and `lateMs` late. A node that cannot keep up hands its groups over for a while.
+   */
+  tick(at: number, lateMs: number): void {
+    const { peers, nodes, notice } = this.#options;
+    this.#ticks++;
+    const trouble = this.#health.tick(at, lateMs);
+    if (this.#catchesUp) this.#catchesUpAt = at;
+    const isOffered = this.#health.isWell && at - this.#catchesUpAt >= CATCH_UP_HOLD_MS;
+    if (isOffered !== this.#isOffered && !this.#goes) peers.sendHealth(isOffered);
+    this.#isOffered = isOffered;
+    if (trouble !== undefined) {
+      notice(`others shall lead for a while: ${trouble}`);
+      this.#stepDownAt = this.#ticks + STEP_DOWN_TICKS;
+    }
+    if (this.#ticks !== this.#stepDownAt || this.#goes) return;
+    // If only free space is lacking, `balance` decides for each group.
+    if (this.#health.lacksRoomMs !== undefined) return;
+    if (nodes().some((name) => peers.canLead(name))) this.#stepDown();
+  }
+
+  /**
+   * Hands each group over to the replica that should lead it, as soon as that one has caught up. Without this, the leaders would gather on
+   * the nodes that did not restart. A node that is not fit to lead hands over to any replica on a node that is.
+   */
+  balance(): void {
+    if (this.#goes) return;
+    const { self, replicas, buggify } = this.#options;
+    for (const replica of replicas.all()) {
+      if (!replica.isLeader) continue;
+      const preferred = replicas.preferredLeader(replica.group);
+      const stays = this.#keeps(replica.group) && !buggify('node: lead elsewhere');
+      const candidates = stays ? [preferred] : replicas.members(replica.group);
+      const next = candidates.find((id) => {
+        const node = id === undefined ? undefined : replicas.nodeOf(replica.group, id);
+        if (id === undefined || node === undefined || node === self) return false;
+        return this.#canLead(node) && replica.isCaughtUp(id);
+      });
+      if (next !== undefined) replica.transferLeader(next);
+    }
+  }
+
+  /** Hands over all groups for good. Resolves when others lead them, or after {@link STEP_ASIDE_MS_MAX}. */
+  async stepAside(): Promise<void> {
+    const { replicas, clock } = this.#options;
+    this.#goes = true;
+    // Otherwise they would give back what this node should lead.
+    this.#options.peers.sendHealth(false);
+    const until = clock.monotonic() + STEP_ASIDE_MS_MAX;
+    const led = [...replicas.all()].filter((replica) => replica.isLeader && replica.hasPeers);
+    this.#stepDown();
+    while (led.some((replica) => replica.isLeader) && clock.monotonic() < until) {
+      await wait(clock, POLL_MS);
+    }
+  }
+
+  get #catchesUp(): boolean {
+    const { states, replicas } = this.#options;
+    if (states.budget.waitingBytes > BACKLOG_BYTES_MAX) return true;
+    for (const { replica } of replicas.moving()) {
+      if (!replica.raft.config.incoming.some(({ id }) => id === replica.id)) return true;
+    }
+    return false;
+  }
+
+  /** Asks followers to take over. Groups without other voters keep their leader. */
+  #stepDown(): void {
+    for (const replica of this.#options.replicas.all()) {
+      if (replica.isLeader && replica.hasPeers) replica.stepDown();
+    }
+  }
+
+  #keeps(group: GroupId): boolean {
+    const { lacksRoomMs } = this.#health;
+    if (lacksRoomMs === undefined) return false;
+    if (lacksRoomMs < FULL_DISK_GRACE_MS) return true;
+    const { replicas } = this.#options;
+    const members = replicas.members(group);
+    const fit = members.filter((id) => {
+      const node = replicas.nodeOf(group, id);
+      return node !== undefined && this.#canLead(node);
+    });
+    return 2 * fit.length <= members.length && lacksRoomMs < FULL_DISK_WITHOUT_MAJORITY_MS;
+  }
+
+  #canLead(node: NodeName): boolean {
+    const { self, peers } = this.#options;
+    return node === self ? this.#health.isWell : peers.canLead(node);
+  }
+}

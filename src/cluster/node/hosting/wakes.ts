@@ -1,0 +1,59 @@
+import type { NodeName } from '../../../state/controller/index.ts';
+import type { Replica } from '../../group/index.ts';
+import type { Replicas } from './replicas.ts';
+
+/** The memory and the log of a sleeping replica are looked after once in this many ticks, which is once a second. */
+const COMPACTION_TICKS = 10;
+
+/**
+ * Knows which replicas of the node are awake, so that a tick only costs what these need. A replica is woken when something happens to it,
+ * and when the connection changes to a node that has its leader, or a follower if it leads itself (G19).
+ */
+export class Wakes {
+  readonly #replicas: Replicas;
+  readonly #awake = new Set<Replica>();
+  #ticks = 0;
+
+  constructor(replicas: Replicas) {
+    this.#replicas = replicas;
+  }
+
+  /** Something happened to the replica. It gets ticks until it is at rest. */
+  add(replica: Replica): void {
+    this.#awake.add(replica);
+  }
+
+  tick(): void {
+    this.#ticks++;
+    for (const replica of [...this.#awake]) {
+      replica.tick();
+      if (replica.isAtRest) this.#awake.delete(replica);
+    }
+    let number = this.#ticks;
+    for (const replica of this.#replicas.all()) {
+      if (number++ % COMPACTION_TICKS === 0 && !this.#awake.has(replica)) replica.tickCompaction();
+    }
+  }
+
+  /** The connection to a node is lost, or could not be made. `refused` means that the node's process is gone (R10). */
+  onDown(node: NodeName, refused: boolean): void {
+    this.#eachBetween(node, (replica, there) => replica.reportUnreachable(there, refused));
+  }
+
+  /** A node has become silent, or is connected again and may have forgotten everything. */
+  onChange(node: NodeName): void {
+    this.#eachBetween(node, (replica) => replica.wake());
+  }
+
+  /**
+   * Calls `act` for each replica that leads a group with a replica on the node, or follows a leader there. `there` is the replica on that
+   * node.
+   */
+  #eachBetween(node: NodeName, act: (replica: Replica, there: number) => void): void {
+    for (const replica of this.#replicas.all()) {
+      const there = this.#replicas.replicaOn(replica.group, node);
+      if (there === undefined) continue;
+      if (replica.isLeader || replica.leader === there) act(replica, there);
+    }
+  }
+}

@@ -1,0 +1,427 @@
+import { type BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
+import type { FeatureLevel } from '../../base/levels/index.ts';
+import type { Monitor } from '../../base/monitor/index.ts';
+import { NEVER, wait } from '../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  type ControllerReply,
+  type ControllerRequest,
+  EMPTY_MAP,
+  type GroupId,
+  type NodeName,
+  type NodeRecord,
+  type Thresholds,
+} from '../../state/controller/index.ts';
+import { type GroupReply, type GroupRequest, RESTORED_RANGES } from '../../state/store/index.ts';
+import { openReplicaStates, type ReplicaStates } from '../../storage/engine/index.ts';
+import type { Replica } from '../group/index.ts';
+import { newestLevelOf } from '../wire/index.ts';
+import type { ClusterClock } from './cluster/cluster-clock.ts';
+import { newestMap } from './cluster/newest-map.ts';
+import { watchMap } from './cluster/watch-map.ts';
+import type { DataService } from './data/data-service.ts';
+import { ledGroups, quarantinedMembers, settledGroups } from './data/led-groups.ts';
+import { giveUp } from './give-up.ts';
+import type { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
+import type { Replicas } from './hosting/replicas.ts';
+import { Ticker } from './hosting/ticker.ts';
+import { Listeners } from './listeners.ts';
+import { type OpenedDirectory, openDirectory } from './opening.ts';
+import { type NodeOptions, type NodeWatcher, stateSizes } from './options.ts';
+import { recordOf } from './own-record.ts';
+import { Parts } from './parts.ts';
+import type { ClusterRecord } from './records/identity.ts';
+import { clearWrongStates, type QuarantineRecord } from './records/quarantine.ts';
+import { firstRoster } from './records/roster.ts';
+import type { RescueHost } from './repair/forget.ts';
+import { rescueHere } from './repair/rescue.ts';
+import { collectHistory } from './status/history.ts';
+import { collectStatus, collectWeights, type StatusPage } from './status/reports.ts';
+import type { ClusterStatus } from './status/status.ts';
+
+const READY_POLL_MS_MAX = 10;
+/** An entry and its headers must fit into half a segment of the log. Commands get a quarter. */
+const COMMANDS_PER_SEGMENT = 4;
+const BALANCE_TICKS = 20;
+const RATE_TICKS = 50;
+const CLOCK_TICKS = 10;
+/** The delay of a map when a simulation makes it late, in milliseconds. */
+const LATE_MAP_MS = 2_000;
+const WAITING_NOTICE_TICKS = 30;
+
+export interface NodeStartOptions extends NodeOptions {
+  /** Called with the node as soon as the object exists, long before it serves, so that a simulator can watch it from the beginning. */
+  readonly onCreated?: (node: Node) => void;
+}
+
+/**
+ * One server: its replicas of many groups over one log, one engine and one main connection to each other node.
+ *
+ * It implements the interface `Cluster` of `router/`.
+ */
+export class Node {
+  readonly self: NodeName;
+  readonly diskSpace: DiskSpaceMonitor;
+  readonly monitor: Monitor;
+  readonly background: BackgroundBudget;
+  readonly clusterClock: ClusterClock;
+  watcher: NodeWatcher | undefined;
+  readonly #options: NodeOptions;
+  readonly #parts: Parts;
+  #quarantine: readonly QuarantineRecord[];
+  readonly #listeners: Listeners;
+  readonly #ticker: Ticker;
+  /** For each replica that leads, the last plan that its group has carried out. */
+  readonly #arrived = new WeakMap<Replica, number>();
+  #map: ClusterMap = EMPTY_MAP;
+  #ticks = 0;
+  /** Resolves when the replicas are open, if this process formed or joined the cluster. */
+  #opening = Promise.resolve();
+  #serving = false;
+  #startedAt = 0;
+  #stopping = false;
+  #stopped = false;
+
+  /** Rejects if the node cannot listen on the address for other nodes. */
+  static async start(options: NodeStartOptions): Promise<Node> {
+    const { engine, random, identity, limits = {} } = options;
+    const sizes = stateSizes(limits, budgetsOf(options.memoryLimit));
+    const states = openReplicaStates(engine, {
+      hashSeed: random.uint32(),
+      restoredRanges: RESTORED_RANGES,
+      ...sizes,
+    });
+    const opened = await openDirectory(options, states);
+    const { cluster, roster, isRosterLost } = opened;
+    const node = new Node(options, states, opened);
+    options.onCreated?.(node);
+    if (cluster) node.replicas.know(roster, isRosterLost);
+    try {
+      await node.#begin(cluster !== undefined);
+    } catch (error) {
+      // The caller gets no node that it could stop.
+      await node.#abandon().catch(() => {});
+      throw error;
+    }
+    options.notice(`node ${identity.name} listens for nodes on ${options.peer}`);
+    return node;
+  }
+
+  async #begin(isMember: boolean): Promise<void> {
+    const { peers, membership, formation } = this.#parts;
+    const { peer, initialCluster } = this.#options;
+    await peers.start(peer);
+    if (isMember) {
+      membership.follow();
+      await this.#serve();
+    } else if (initialCluster.length > 0) {
+      peers.follow(initialCluster);
+      formation.formAlone();
+    } else {
+      membership.join().catch((error) => giveUp(this.#options, error));
+    }
+    this.#startedAt = this.#options.clock.monotonic();
+    this.#ticker.start();
+  }
+
+  private constructor(options: NodeOptions, states: ReplicaStates, opened: OpenedDirectory) {
+    const { identity, clock, random } = options;
+    this.self = identity.name;
+    this.monitor = options.monitor;
+    this.background = options.background;
+    this.#options = options;
+    this.#listeners = new Listeners(clock);
+    this.#quarantine = opened.inQuarantine;
+    this.#ticker = new Ticker(clock, random, (lateMs) => this.#onTick(lateMs));
+    this.#parts = new Parts(options, states, opened, {
+      map: () => this.#map,
+      watcher: () => this.watcher,
+      isStopped: () => this.#stopped,
+      onFormed: (record) => this.#onFormed(record),
+      onLeading: () => this.#onLeading(),
+      afterApply: (replicas) => this.#afterApply(replicas),
+    });
+    this.diskSpace = this.#parts.diskSpace;
+    this.clusterClock = this.#parts.services.clusterClock;
+  }
+
+  /** The newest map that this node has seen. */
+  get map(): ClusterMap {
+    return this.#map;
+  }
+
+  get replicas(): Replicas {
+    return this.#parts.replicas;
+  }
+
+  /** The name, incarnation, addresses, zone and host of this node. */
+  get record(): NodeRecord {
+    return recordOf(this.#options);
+  }
+
+  get hasOldKeys(): boolean {
+    return this.#map.number < (this.#parts.replicas.roster.confirmed ?? 0);
+  }
+
+  learnMap(map: ClusterMap): void {
+    if (map.number <= this.#map.number) return;
+    const { buggify = NEVER, clock } = this.#options;
+    if (!buggify('node: a map is late')) this.#takeMap(map);
+    else clock.after(LATE_MAP_MS, () => this.#takeMap(map));
+  }
+
+  #takeMap(map: ClusterMap): void {
+    const { levels, replicas, membership, controller } = this.#parts;
+    if (map.number <= this.#map.number) return;
+    this.#map = map;
+    this.background.limit = map.backgroundLimit ?? Number.POSITIVE_INFINITY;
+    // A node that joins later learns the level from the map. If its disk has no free space, the next map tries again.
+    if (map.level > levels.known) levels.prepare(map.level).catch(() => {});
+    if (replicas.onMap(map)) membership.follow();
+    controller.onMap(map);
+    this.#listeners.tell();
+  }
+
+  /** Calls back after each change of the map, when this node begins to lead a group, and every two seconds. */
+  onChange(listener: () => void): void {
+    this.#listeners.add(listener);
+  }
+
+  onPendingChange(listener: () => void): void {
+    this.#parts.replicas.onPendingChange(listener);
+  }
+
+  isFit(node: NodeName): boolean {
+    return this.#parts.peers.canLead(node);
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
+  get locks(): DataService['locks'] {
+    return this.#parts.data.locks;
+  }
+
+  leaderOf(group: GroupId): NodeName | undefined {
+    const replica = this.#parts.replicas.get(group);
+    return replica && this.#parts.replicas.nodeOf(group, replica.leader);
+  }
+
+  sessionTime(group: GroupId): number | undefined {
+    return this.#parts.replicas.data(group)?.machine.sessionTime;
+  }
+
+  askGroup(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply> {
+    return this.#parts.services.askGroup(node, request, timeoutMs);
+  }
+
+  askController(
+    node: NodeName,
+    request: ControllerRequest,
+    timeoutMs: number,
+  ): Promise<ControllerReply> {
+    return this.#parts.services.askController(node, request, timeoutMs);
+  }
+
+  /** Resolves when the node can serve: it has a map, and every group with a replica on this node has a leader. */
+  async whenReady(): Promise<void> {
+    const hasLeaders = () => [...this.#parts.replicas.all()].every(({ leader }) => leader !== 0);
+    const isDone = () => this.#stopping || (this.#map.number > 0 && hasLeaders());
+    for (let ms = 1; !isDone(); ms++)
+      await wait(this.#options.clock, Math.min(ms, READY_POLL_MS_MAX));
+  }
+
+  /** Whether reads and writes would be answered through this node now, as far as it knows (O1). */
+  get isReady(): boolean {
+    return this.#serving && this.#parts.readiness.isReady(this.#map);
+  }
+
+  /** Whether a replica is applying entries from before the start. */
+  get isReplaying(): boolean {
+    return [...this.replicas.all()].some((replica) => replica.isReplaying);
+  }
+
+  /** Hands over the leadership of all groups, and serves on. */
+  handOver = async (): Promise<void> => {
+    if (this.#options.handsOver?.() ?? true) await this.#parts.leaders.stepAside();
+  };
+
+  led() {
+    const { log, replicas, data } = this.#parts;
+    const commandBytesMax = log.segmentBytes / COMMANDS_PER_SEGMENT;
+    return ledGroups(replicas, data, commandBytesMax);
+  }
+
+  settled() {
+    return settledGroups(this.#parts.replicas);
+  }
+
+  *quarantined() {
+    yield* quarantinedMembers(this.#parts.replicas);
+    yield* this.#parts.repair.broken.renewable();
+  }
+
+  get leadsController(): boolean {
+    return this.#parts.replicas.controller?.replica.isCurrent ?? false;
+  }
+
+  levelOf(node: NodeName): FeatureLevel | undefined {
+    if (node === this.self) return this.#parts.levels.supported[1];
+    const hello = this.#parts.peers.hello(node);
+    return hello && newestLevelOf(hello);
+  }
+
+  prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean> {
+    return this.#parts.services.askForLevel(node, level);
+  }
+
+  status(page: StatusPage = {}): Promise<ClusterStatus> {
+    return collectStatus(this.#map, this.#parts.services, page, this.#options.clock);
+  }
+
+  history = (ms: number) => collectHistory(this, this.#parts.services, ms);
+
+  weights = (thresholds: Thresholds) => collectWeights(this.#map, this.#parts.services, thresholds);
+
+  /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
+  rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {
+    const { services, replicas, log } = this.#parts;
+    return {
+      ...own,
+      ...services.rescuing(),
+      clock: this.#options.clock,
+      startedAt: this.#startedAt,
+      roster: replicas.roster,
+      commandBytesMax: log.segmentBytes / COMMANDS_PER_SEGMENT,
+    };
+  }
+
+  /** Hands over the leadership of all groups, makes everything durable, and ends (R8). */
+  async stop(): Promise<void> {
+    const { membership, replicas, peers, rollbacks, log } = this.#parts;
+    if (this.#stopping) return;
+    this.#stopping = true;
+    membership.stop();
+    await this.handOver();
+    this.#stopped = true;
+    this.#ticker.stop();
+    await Promise.all([...replicas.all()].map((replica) => replica.flush()));
+    await replicas.close();
+    await this.#opening;
+    await peers.close();
+    await rollbacks.write().catch(() => {});
+    await log.close();
+  }
+
+  /** Closes what a start has opened that failed. */
+  async #abandon(): Promise<void> {
+    const { replicas, peers, log } = this.#parts;
+    this.#stopping = true;
+    this.#stopped = true;
+    await replicas.close();
+    await peers.close();
+    await log.close();
+  }
+
+  #onFormed(record: ClusterRecord): void {
+    const { peers, replicas, membership } = this.#parts;
+    peers.joinCluster(record.clusterId);
+    this.#options.notice(`cluster ${record.clusterId} is formed`);
+    if (replicas.roster.nodes.length === 0) membership.know(firstRoster(record));
+    this.#opening = this.#serve().catch(this.#options.fatal);
+  }
+
+  async #serve(): Promise<void> {
+    const { states, log, replicas, services, data, controller, repair, peers } = this.#parts;
+    const { clock, disk } = this.#options;
+    this.#quarantine = await clearWrongStates(this.#quarantine, states, log, disk);
+    await replicas.open();
+    services.serve({
+      replicas,
+      data,
+      diskSpace: this.diskSpace,
+      controller,
+      comparison: repair.comparison,
+      rescue: (group, first) => rescueHere(replicas, group, clock, first),
+      onDifference: (difference) => repair.faults.onDifference(difference),
+    });
+    this.#serving = true;
+    if (replicas.isUnsettled) this.#settle().catch(this.#options.fatal);
+    this.#afterApply([]);
+    watchMap(
+      this,
+      clock,
+      () => this.#stopping,
+      () => peers.up(),
+    );
+  }
+
+  /** The roster here may not be the newest. Some decisions about replicas wait until the controller has sent the newest map. */
+  async #settle(): Promise<void> {
+    const { peers, replicas, membership } = this.#parts;
+    const map = await newestMap({
+      self: this.self,
+      clock: this.#options.clock,
+      peers,
+      ask: (node, request, timeoutMs) => this.askController(node, request, timeoutMs),
+      isStopped: () => this.#stopping,
+      notice: this.#options.notice,
+    });
+    if (!map) return;
+    await replicas.settle(map);
+    membership.follow();
+    this.learnMap(map);
+  }
+
+  #onLeading(): void {
+    const cluster = this.#parts.formation.record;
+    if (cluster) this.#parts.controller.tick(cluster);
+    this.#listeners.tell();
+  }
+
+  #afterApply(replicas: readonly Replica[]): void {
+    if (this.watcher) for (const replica of replicas) this.watcher.onApplied(replica);
+    const machine = this.#parts.replicas.controller?.machine;
+    if (machine && !machine.isRecovering) this.learnMap(machine.map);
+  }
+
+  /** The jobs hear at once of a group that has its new members, since the next move may wait for their report. */
+  #moveReplicas(): void {
+    for (const { replica, plan } of this.#parts.replicas.moving()) {
+      replica.moveTo(plan);
+      const { number } = plan;
+      if (replica.settledConfig?.plan !== number || this.#arrived.get(replica) === number) continue;
+      this.#arrived.set(replica, number);
+      this.#listeners.tell();
+    }
+  }
+
+  #onTick(lateMs: number): void {
+    const { leaders, wakes, replicas, formation, controller, data } = this.#parts;
+    const { readiness, repair, placer, rollbacks } = this.#parts;
+    this.#ticks++;
+    leaders.tick(this.#ticker.at, lateMs);
+    this.diskSpace.tick();
+    wakes.tick();
+    this.#moveReplicas();
+    const cluster = formation.record;
+    if (cluster && this.#serving) controller.tick(cluster);
+    if (this.#serving && !this.#stopping) {
+      readiness.tick();
+      repair.tick();
+      placer.tick();
+      rollbacks.tick(() => replicas.roster.nodes.map(({ incarnation }) => incarnation));
+    }
+    if (this.#ticks % CLOCK_TICKS === 0 || !this.clusterClock.isSet) this.clusterClock.tick();
+    if (this.#ticks % RATE_TICKS === 0) data.measureRates(replicas.allData());
+    if (this.#ticks % BALANCE_TICKS === 0) {
+      leaders.balance();
+      this.#listeners.tell();
+    }
+    const waiting = formation.waitingFor();
+    if (waiting.length > 0 && this.#ticks % WAITING_NOTICE_TICKS === 10) {
+      this.#options.notice(`waits for ${waiting.join(', ')} to form the cluster`);
+    }
+  }
+}

@@ -1,0 +1,123 @@
+import type { BackgroundBudget, Budgets } from '../../base/budgets/index.ts';
+import type { FeatureLevel } from '../../base/levels/index.ts';
+import type { Monitor } from '../../base/monitor/index.ts';
+import type { Buggify, Clock, Disk, Network, Random } from '../../base/ports/index.ts';
+import type { Message } from '../../raft/index.ts';
+import type { GroupId, HostName } from '../../state/controller/index.ts';
+import type { MachineLimits } from '../../state/store/index.ts';
+import type { Engine } from '../../storage/engine/index.ts';
+import type { EntryName, Replica, ReplicaLimits } from '../group/index.ts';
+import type { PeerAddress } from '../wire/index.ts';
+import type { Identity } from './records/identity.ts';
+
+/** Sizes that have defaults. A node in memory or a test may need smaller ones. */
+export interface NodeLimits {
+  /** See `LogOptions`. An entry takes at most half of a segment, so that large commands do not fit if this is below 8 MiB. */
+  readonly logSegmentBytes?: number;
+  readonly logSegmentsMax?: number;
+  readonly isLogSparse?: boolean;
+  /** See `ReplicaStateOptions`. */
+  readonly memtableBytes?: number;
+  readonly flushPartBytes?: number;
+  /** See `ReplicaStatesOptions`. */
+  readonly memtablesBytesMax?: number;
+  readonly memtablesReserveBytes?: number;
+  readonly diskReserveBytes?: number;
+  /** A simulation can give snapshots, and entries that are read back from the log, limits of their own beside the background budget. */
+  readonly snapshotBytesPerSecond?: number;
+  readonly readBackBytesPerSecond?: number;
+  readonly replica?: Partial<ReplicaLimits>;
+  /** Must be the same on every node of a cluster. */
+  readonly machine?: MachineLimits;
+}
+
+/** The limits of the states in the engine. */
+export function stateSizes(limits: NodeLimits, budgets: Budgets) {
+  const { memtableBytes, flushPartBytes, memtablesReserveBytes } = limits;
+  const { diskReserveBytes } = limits;
+  return {
+    ...(diskReserveBytes !== undefined && { diskReserveBytes }),
+    ...(memtableBytes !== undefined && { memtableBytes }),
+    ...(flushPartBytes !== undefined && { flushPartBytes }),
+    memtablesBytesMax: limits.memtablesBytesMax ?? budgets.memtables,
+    ...(memtablesReserveBytes !== undefined && { memtablesReserveBytes }),
+  };
+}
+
+/** The limits of each replica. A log that was made short on purpose is not kept for followers that are away, unless that is asked for. */
+export function replicaLimits(
+  { logSegmentBytes, replica }: NodeLimits,
+  budgets: Budgets,
+): Partial<ReplicaLimits> {
+  return {
+    uncommittedBytesMax: budgets.uncommitted,
+    unappliedBytesMax: budgets.unapplied,
+    ...(logSegmentBytes !== undefined && { awayTicksMax: 0 }),
+    ...replica,
+  };
+}
+
+export interface NodeOptions {
+  readonly identity: Identity;
+  /** The addresses of the DynamoDB endpoint and of the listener for nodes, as `host:port`, where others reach them. */
+  readonly http: string;
+  readonly peer: string;
+  readonly zone: string;
+  /** Set for the further nodes of a machine that runs several. Such a node can only join a cluster. */
+  readonly processOf?: HostName | undefined;
+  /** The first nodes in the order given, this one included. Not used once the node belongs to a cluster. */
+  readonly initialCluster: readonly PeerAddress[];
+  /**
+   * The addresses of some nodes of a running cluster, as `host:port`. A node with an empty directory has either this or a list of first
+   * nodes.
+   */
+  readonly join?: readonly string[];
+  /** How long a node may be away before its replicas are given to others, in milliseconds. The default is five minutes. */
+  readonly replaceAfterMs?: number;
+  /** How many data groups a new cluster begins with. The value of the first node counts. The default is one for each node. */
+  readonly initialGroups?: number | undefined;
+  /** The highest level that the node takes part in. The default is the newest that it knows. */
+  readonly maxLevel?: FeatureLevel | undefined;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: Network;
+  readonly disk: Disk;
+  readonly engine: Engine;
+  readonly monitor: Monitor;
+  readonly background: BackgroundBudget;
+  /** The memory from which all budgets derive, in bytes: see budgets/. */
+  readonly memoryLimit?: number | undefined;
+  readonly limits?: NodeLimits;
+  /** Whether the node hands over its groups when it stops, which it does by default. That takes seconds if nobody can take them. */
+  readonly handsOver?: () => boolean;
+  /** Makes rare paths common in a simulation. By default it does nothing. */
+  readonly buggify?: Buggify;
+  /** Tells the operator something in one line. */
+  readonly notice: (message: string) => void;
+  /** The same for something that the operator has to act on. The default is `notice`. */
+  readonly warn?: (message: string) => void;
+  /**
+   * Called if the node cannot go on because of its options, or because the directory does not belong here. The reason has one line, and no
+   * data was changed.
+   */
+  readonly refuse: (reason: string) => void;
+  /**
+   * Called when a replica has met a broken invariant and has stopped alone (V7), or a job has failed. The node goes on and tells the operator in any case. A
+   * simulation can end the run here.
+   */
+  readonly onBroken?: (error: unknown) => void;
+  /** Entries that no replica of their groups can apply, and that this node skips because an operator said so. */
+  readonly skippedEntries?: readonly EntryName[];
+  /** Called when an invariant of the whole node is broken, or a disk has failed. It must terminate the process. */
+  readonly fatal: (error: unknown) => void;
+}
+
+/** Observes a node without changing it. */
+export interface NodeWatcher {
+  /** A Raft message is about to be sent. */
+  onMessage(group: GroupId, message: Message): void;
+  /** Something has happened to a replica. */
+  onReplica(replica: Replica): void;
+  /** A replica may have applied entries. */
+  onApplied(replica: Replica): void;
+}

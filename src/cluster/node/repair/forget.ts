@@ -1,0 +1,260 @@
+import { type FeatureLevel, FIRST_LEVEL, levelFor, supports } from '../../../base/levels/index.ts';
+import { wait } from '../../../base/ports/index.ts';
+import {
+  CONTROLLER_GROUP,
+  type ControllerCommand,
+  type ControllerOutcome,
+  type ControllerReply,
+  commandsFor,
+  type GroupId,
+  LOST_MAPS,
+  maximum,
+  type NodeName,
+  nodesNamed,
+  type RebuiltState,
+  rebuildState,
+} from '../../../state/controller/index.ts';
+import type { Roster } from '../records/roster.ts';
+import { collectRemains, type InventoryHost, type Situation, sourcesOf } from './remains.ts';
+import { nameOf, newestRoster, planRescue, type Survey, type Surveys } from './rescue.ts';
+
+// `nodes forget`, as the node that was asked carries it out (C10). `rescue.ts` continues single groups, `remains.ts` collects what is
+// left, and controller/recovery/ makes the new map of it.
+
+/** How long a command looks for the leader of the controller, and the pause between two nodes. Milliseconds. */
+const CONTROLLER_MS = 10_000;
+const POLL_MS = 50;
+/** So long after its start, every node that runs has dropped its old link to this one and has called again (wire/peers.ts). */
+const CONNECTED_MS = 8_000;
+const PART_LENGTH_MAX = 128 * 1024;
+/** A character of a part takes at most so many bytes in its command. */
+const CHARACTER_BYTES = 6;
+
+export interface RescueHost extends InventoryHost {
+  readonly roster: Roster;
+  /** The nodes that are connected to this one. Some of them may have joined after its roster. */
+  connected(): readonly NodeName[];
+  /** When this node began to listen, by the monotonic clock. */
+  readonly startedAt: number;
+  /** A random token of this attempt. */
+  readonly attempt: string;
+  readonly commandBytesMax: number;
+  /** Whether any node that this one reaches can hear the node. A node that is cut off from this one alone is not lost. */
+  isHeard(node: NodeName): Promise<boolean>;
+  /** Undefined if the node does not answer. */
+  survey(node: NodeName): Promise<Survey | undefined>;
+  /**
+   * Asks a node to make its replica of the group the only voter. `first` is a command that the controller's replica then applies before
+   * any other. Resolves with false if it did not.
+   */
+  rescue(node: NodeName, group: GroupId, first?: ControllerCommand): Promise<boolean>;
+  /** Resolves with true once the node has recorded the level on its disk. */
+  prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean>;
+  /** Sends a command to the controller's replica on a node, once. */
+  command(node: NodeName, command: ControllerCommand): Promise<ControllerReply>;
+  /** Tells the controller to remove the nodes from its map as it is. Undefined if it did not answer. */
+  forget(nodes: readonly NodeName[]): Promise<ControllerOutcome | undefined>;
+}
+
+/** What the operator agrees to lose. */
+export interface Consent {
+  /** Everything that only the lost nodes had, whether it was acknowledged or not. */
+  readonly loseData: boolean;
+  /** Also whole groups, of which no usable replica is left. */
+  readonly loseGroups?: boolean | undefined;
+}
+
+/**
+ * Continues the cluster without nodes that are lost for good. `names` has theirs or those of their hosts, and all other nodes must be up.
+ * Without `loseData` nothing is done, and the refusal says what would be lost. Repeating the command does no harm. Undefined: the
+ * controller did not answer, and may have removed the nodes or not.
+ */
+export async function forgetNodes(
+  host: RescueHost,
+  names: readonly string[],
+  { loseData, loseGroups = false }: Consent,
+): Promise<ControllerOutcome | undefined> {
+  // A node that joined after this node's roster would be left out, with its map and its replicas.
+  const earlyMs = host.startedAt + CONNECTED_MS - host.clock.monotonic();
+  if (earlyMs > 0) await wait(host.clock, earlyMs);
+  const lost = nodesMeant(host.roster, names);
+  const situation = await situationOf(host, lost, loseGroups);
+  if (typeof situation === 'string') return refused(situation);
+  const { surveys } = situation;
+  // Earlier builds do not say what their groups hold.
+  const isKnown = [...surveys.values()].every(({ levels }) => levels);
+  const remains = isKnown ? await collectRemains(host, situation) : undefined;
+  if (typeof remains === 'string') return refused(remains);
+  const expected = remains && rebuildState(remains);
+  const older = [...surveys].flatMap(([node, { levels }]) =>
+    supports(levels?.supported ?? FIRST_LEVEL, 'recovery') ? [] : node,
+  );
+  const reason = needless(situation, expected) ?? beyondLevel(situation, expected, older);
+  if (reason !== undefined) return refused(reason);
+  if (!loseData) return refused(warningOf(situation, older, expected?.findings ?? []));
+  if (older.length === 0) return recover(host, situation);
+  const failure = await rescueAll(host, situation);
+  return failure === undefined ? host.forget(lost) : refused(failure);
+}
+
+/** A name that the roster does not know stays as it is, since its node may have joined later. */
+function nodesMeant({ nodes, removed }: Roster, names: readonly string[]): readonly NodeName[] {
+  const meant = names.flatMap((name) => {
+    const named = nodesNamed([...nodes, ...removed], name);
+    return named.length > 0 ? named.map((node) => node.name) : name;
+  });
+  return [...new Set(meant)];
+}
+
+async function situationOf(
+  host: RescueHost,
+  lost: readonly NodeName[],
+  loseGroups: boolean,
+): Promise<Situation | string> {
+  const heard = await Promise.all(lost.map((node) => host.isHeard(node)));
+  const up = lost.find((_, i) => heard[i]);
+  if (up !== undefined) return `node ${up} is up: stop it for good first`;
+  const { surveys, roster } = await surveysOf(host, lost);
+  const names = roster.nodes.map(({ name }) => name);
+  const known = [...names, ...roster.removed.map(({ name }) => name)];
+  // The end of the controller's log may add a node that no roster has yet. A misspelt name shows below, as a node that does not answer.
+  if (!lost.some((name) => known.includes(name))) return `there is no node ${lost.join(', ')}`;
+  const silent = names.find((name) => !lost.includes(name) && !surveys.has(name));
+  if (silent !== undefined) {
+    return `node ${silent} does not answer: start it first, or give it up as well`;
+  }
+  if (surveys.size === 0) return 'there would be no node left';
+  const plan = planRescue(surveys, lost, loseGroups);
+  return typeof plan === 'string' ? plan : { lost, surveys, plan };
+}
+
+/** Asks all nodes that any of them knows, except the lost ones. Returns the responses of those that the newest roster has. */
+async function surveysOf(
+  host: RescueHost,
+  lost: readonly NodeName[],
+): Promise<{ readonly surveys: Surveys; readonly roster: Roster }> {
+  const answers = new Map<NodeName, Survey>();
+  const asked = new Set(lost);
+  for (let { roster } = host; ; roster = answers.size > 0 ? newestRoster(answers) : roster) {
+    const members = roster.nodes.map(({ name }) => name);
+    const names = [...new Set([...members, ...host.connected()])].filter(
+      (name) => !asked.has(name),
+    );
+    if (names.length === 0) {
+      return { surveys: new Map([...answers].filter(([name]) => members.includes(name))), roster };
+    }
+    const found = await Promise.all(names.map((name) => host.survey(name)));
+    for (const [i, name] of names.entries()) {
+      const survey = found[i];
+      asked.add(name);
+      if (survey) answers.set(name, survey);
+    }
+  }
+}
+
+/** The reason why there is nothing to do. The command may be repeated for nodes that are removed, to repair a map that does not fit. */
+function needless({ lost, surveys, plan }: Situation, expected?: RebuiltState): string | undefined {
+  const isUnfinished = [...surveys.values()].some(({ isRecovering }) => isRecovering);
+  if (isUnfinished || plan.rescues.length + plan.gone.length > 0) return undefined;
+  if (newestRoster(surveys).nodes.some(({ name }) => lost.includes(name))) {
+    return 'every group has its majority without them: drain and remove them, or wait until they are replaced';
+  }
+  return expected?.differs ? undefined : `there is no node ${lost.join(', ')}`;
+}
+
+/** Below the level of recoveries, the controller can only go on with its own map. That must not cost data which is intact. */
+function beyondLevel(
+  { surveys, plan }: Situation,
+  expected: RebuiltState | undefined,
+  older: readonly NodeName[],
+): string | undefined {
+  if (older.length === 0) return undefined;
+  const keeper = plan.rescues.find(({ group }) => group === CONTROLLER_GROUP)?.node;
+  const own = keeper === undefined ? undefined : surveys.get(keeper)?.roster.number;
+  const isBehind = own !== undefined && own < newestRoster(surveys).number;
+  if (!isBehind && plan.gone.length === 0 && !expected?.differs) return undefined;
+  return (
+    `the map that is left does not say what the groups hold, and its repair needs level ${levelFor('recovery')}: ` +
+    `start ${older.join(', ')} with a build that knows it, and without a lower --max-level. ` +
+    'A node that restarts forgets the newest map that it has seen, so save the definitions of recent tables with DescribeTable first'
+  );
+}
+
+function warningOf(
+  { lost, plan }: Situation,
+  older: readonly NodeName[],
+  findings: readonly string[],
+): string {
+  const steps = [
+    ...plan.rescues.map(({ group, node }) => `${nameOf(group)} with what ${node} has`),
+    ...plan.gone.map((group) => `nothing of ${nameOf(group)}`),
+  ];
+  const unchecked = `${older.join(', ')} cannot take part in a repair of the map: afterwards, run flotilla doctor and create global indexes again`;
+  const warning =
+    `nothing was done. It would go on with ${steps.join(', ') || 'what the groups hold'}, and whatever only ${lost.join(', ')} had ` +
+    'is lost for good, acknowledged or not. They must never come back';
+  return [warning, ...(older.length > 0 ? [unchecked] : findings)].join('; ');
+}
+
+/** Returns the reason in one line if a group was not rescued. The controller's own group comes first. */
+async function rescueAll(
+  host: RescueHost,
+  { plan }: Situation,
+  first?: ControllerCommand,
+): Promise<string | undefined> {
+  for (const { group, node } of plan.rescues.toSorted((a, b) => a.group - b.group)) {
+    if (await host.rescue(node, group, group === CONTROLLER_GROUP ? first : undefined)) continue;
+    return `node ${node} did not go on with ${nameOf(group)} by itself: say it again`;
+  }
+  return undefined;
+}
+
+/** Stops the controller, rescues the groups, and gives the controller a map that says what they hold. */
+async function recover(
+  host: RescueHost,
+  situation: Situation,
+): Promise<ControllerOutcome | undefined> {
+  const { surveys, plan } = situation;
+  const { attempt } = host;
+  for (const node of surveys.keys()) {
+    if (await host.prepareLevel(node, levelFor('recovery'))) continue;
+    return refused(`node ${node} could not record level ${levelFor('recovery')}: say it again`);
+  }
+  const newest = maximum([...surveys.values()].map(({ roster }) => roster.number));
+  const begin = { kind: 'begin-recovery', attempt, before: newest + LOST_MAPS } as const;
+  const failure = await rescueAll(host, situation, begin);
+  if (failure !== undefined) return refused(failure);
+  const controllers = sourcesOf(CONTROLLER_GROUP, surveys, plan);
+  const begun = await tell(host, controllers, begin);
+  if (begun?.outcome.kind !== 'done') return begun?.outcome;
+  const remains = await collectRemains(host, situation, begun.leader);
+  if (typeof remains === 'string') return refused(remains);
+  const { state, findings } = rebuildState(remains);
+  const partLength = Math.min(PART_LENGTH_MAX, Math.floor(host.commandBytesMax / CHARACTER_BYTES));
+  const leaderFirst = [...new Set([begun.leader, ...controllers])];
+  for (const command of commandsFor(state, attempt, partLength)) {
+    const outcome = (await tell(host, leaderFirst, command))?.outcome;
+    if (outcome?.kind !== 'done') return outcome;
+  }
+  return { kind: 'done', ...(findings.length > 0 && { findings }) };
+}
+
+/** Asks these nodes in turn until one leads the controller. The map of this node may name others. */
+async function tell(
+  host: RescueHost,
+  nodes: readonly NodeName[],
+  command: ControllerCommand,
+): Promise<{ readonly leader: NodeName; readonly outcome: ControllerOutcome } | undefined> {
+  const end = host.clock.monotonic() + CONTROLLER_MS;
+  for (let turn = 0; host.clock.monotonic() < end; turn++) {
+    const leader = nodes[turn % nodes.length] as NodeName;
+    const reply = await host.command(leader, command);
+    if (reply.kind === 'outcome') return { leader, outcome: reply.outcome };
+    await wait(host.clock, POLL_MS);
+  }
+  return undefined;
+}
+
+function refused(reason: string): ControllerOutcome {
+  return { kind: 'refused', reason };
+}

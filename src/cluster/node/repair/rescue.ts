@@ -1,0 +1,175 @@
+import type { FeatureLevel } from '../../../base/levels/index.ts';
+import { type Clock, wait } from '../../../base/ports/index.ts';
+import {
+  type Config,
+  type Index,
+  type ReplicaId,
+  voteResult,
+  voters,
+} from '../../../raft/index.ts';
+import {
+  CONTROLLER_GROUP,
+  type ControllerCommand,
+  encodeControllerCommand,
+  type GroupId,
+  holdersOf,
+  type NodeName,
+} from '../../../state/controller/index.ts';
+import type { Replicas } from '../hosting/replicas.ts';
+import type { Roster } from '../records/roster.ts';
+
+// An operator can continue groups that have lost their majorities for good. The nodes that are left report their replicas, and each such
+// group goes on with the replica that has the most up-to-date log (Raft paper §5.4.1). That replica has every committed entry that is left
+// anywhere.
+
+/** How long a node waits until a replica leads alone, and how often it looks. Milliseconds. */
+const PATIENCE_MS = 5_000;
+const POLL_MS = 50;
+
+/** The report of a node about itself. */
+export interface Survey {
+  readonly roster: Roster;
+  readonly replicas: readonly Survivor[];
+  /** The highest level that the node supports, and the one on its disk. Builds before level 4 report neither this nor the following. */
+  readonly levels?: { readonly supported: FeatureLevel; readonly recorded: FeatureLevel };
+  /** The number of the map that the node has in memory. */
+  readonly cached?: number;
+  /** Whether its replica of the controller waits for the end of a recovery. */
+  readonly isRecovering?: boolean;
+}
+
+/** A replica on a node that is left. */
+export interface Survivor {
+  readonly group: GroupId;
+  readonly id: ReplicaId;
+  /** The term and the index of the last entry in its log. */
+  readonly term: number;
+  readonly index: Index;
+  /** The newest configuration in its log, committed or not. */
+  readonly config: Config;
+  /** Whether it still has everything that it has promised, so that it may vote. */
+  readonly mayVote: boolean;
+  /** Whether it also has everything that it needs to go on alone. */
+  readonly isWhole: boolean;
+}
+
+/** A group that has lost its majority, and the node whose replica it goes on with. */
+interface Rescue {
+  readonly group: GroupId;
+  readonly node: NodeName;
+}
+
+export type Surveys = ReadonlyMap<NodeName, Survey>;
+
+export interface Plan {
+  readonly rescues: readonly Rescue[];
+  /** The data groups that are given up, since no usable replica of them is left. */
+  readonly gone: readonly GroupId[];
+}
+
+export function newestRoster(surveys: Surveys): Roster {
+  const rosters = [...surveys.values()].map(({ roster }) => roster);
+  return rosters.reduce((a, b) => (b.number > a.number ? b : a));
+}
+
+/**
+ * Decides which groups have to be rescued, and with which replica, or returns the reason in one line why it cannot be done. A group that
+ * still has a majority is left alone: it can change its members as usual, and a second majority beside it would be a second group.
+ */
+export function planRescue(
+  surveys: Surveys,
+  lost: readonly NodeName[],
+  loseGroups = false,
+): Plan | string {
+  const rescues: Rescue[] = [];
+  const gone: GroupId[] = [];
+  for (const group of newestRoster(surveys).groups) {
+    const { id } = group;
+    const left = survivorsOf(id, surveys);
+    // The members of a group may follow a plan that only the lost nodes had in their maps.
+    const isAhead = left.some(({ config }) => config.plan > group.plan);
+    if (!isAhead && !holdersOf(group).some((name) => lost.includes(name))) continue;
+    const sole = alone(left);
+    if (!sole && hasMajority(left)) continue;
+    const one = sole ?? left.find(({ isWhole }) => isWhole);
+    if (one) rescues.push({ group: id, node: one.node });
+    else if (loseGroups && id !== CONTROLLER_GROUP) gone.push(id);
+    else {
+      const reason =
+        left.length === 0
+          ? `of ${nameOf(id)} nothing is left elsewhere: that data is gone`
+          : `what is left of ${nameOf(id)} is damaged, or was never complete`;
+      return id === CONTROLLER_GROUP ? reason : `${reason}. --lose-groups goes on without it`;
+    }
+  }
+  return { rescues, gone };
+}
+
+interface Left extends Survivor {
+  readonly node: NodeName;
+}
+
+/** The replicas of a group that are left, the one with the most up-to-date log first. */
+export function survivorsOf(group: GroupId, surveys: Surveys): readonly Left[] {
+  const left = [...surveys].flatMap(([node, { replicas }]) =>
+    replicas.filter((replica) => replica.group === group).map((replica) => ({ ...replica, node })),
+  );
+  return left.sort((a, b) => b.term - a.term || b.index - a.index);
+}
+
+function hasMajority(left: readonly Left[]): boolean {
+  const newest = left.find(({ mayVote }) => mayVote);
+  const votes = (id: ReplicaId) => left.some((one) => one.id === id && one.mayVote);
+  return newest !== undefined && voteResult(newest.config, votes) === 'won';
+}
+
+/**
+ * The replica that is the group's only voter already, if there is one. An earlier attempt may have ended before the controller was told.
+ */
+function alone(left: readonly Left[]): Left | undefined {
+  const newest = left.find(({ mayVote }) => mayVote);
+  const [first, second] = newest ? voters(newest.config) : [];
+  return second ? undefined : left.find(({ id }) => id === first?.id);
+}
+
+export function surveyHere(replicas: Replicas, own: Pick<Survey, 'levels' | 'cached'>): Survey {
+  const survivors = [...replicas.all()].map((replica): Survivor => {
+    const { raft, group, id, mayBeSoleVoter } = replica;
+    const index = raft.lastIndex;
+    const term = raft.termAt(index) ?? 0;
+    const mayVote = raft.quarantine === 0;
+    return { group, id, term, index, config: raft.config, mayVote, isWhole: mayBeSoleVoter };
+  });
+  const isRecovering = replicas.controller?.machine.isRecovering ?? false;
+  return { roster: replicas.roster, replicas: survivors, ...own, isRecovering };
+}
+
+/**
+ * Makes the replica on this node the only voter of its group. Resolves with true if it leads alone, also if it already did. `first` is
+ * the command with which a recovery begins. It is proposed in the same turn, so that the controller never works with its outdated map.
+ */
+export async function rescueHere(
+  replicas: Replicas,
+  group: GroupId,
+  clock: Clock,
+  first?: ControllerCommand,
+): Promise<boolean> {
+  const replica = replicas.get(group);
+  if (!replica) return false;
+  const isAlone = () => replica.isCurrent && !replica.hasPeers;
+  if (isAlone()) return true;
+  if (!replica.becomeSoleVoter()) return false;
+  if (first) {
+    replicas.controller?.machine.awaitRecovery();
+    replica.propose(encodeControllerCommand(first), () => {}, true);
+  }
+  for (let waitedMs = 0; waitedMs < PATIENCE_MS && !replica.isClosed; waitedMs += POLL_MS) {
+    if (isAlone()) return true;
+    await wait(clock, POLL_MS);
+  }
+  return false;
+}
+
+export function nameOf(id: GroupId): string {
+  return id === CONTROLLER_GROUP ? 'the controller' : `group ${id}`;
+}

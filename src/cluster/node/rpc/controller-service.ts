@@ -1,0 +1,214 @@
+import { supports } from '../../../base/levels/index.ts';
+import { CLOCK_ERROR_MS, type Clock } from '../../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  type ControllerCommand,
+  type ControllerReply,
+  type ControllerRequest,
+  decodeControllerOutcome,
+  encodeControllerCommand,
+  isRecoveryCommand,
+  type MapChanges,
+  type MapVersion,
+  RECOVERING,
+  RecentMaps,
+} from '../../../state/controller/index.ts';
+import type { ProposalResult } from '../../group/index.ts';
+import { ownTimeOfDay, type TimeOfDay } from '../cluster/cluster-clock.ts';
+import type { Replicas } from '../hosting/replicas.ts';
+import type { ClusterRecord } from '../records/identity.ts';
+
+/** A watcher gets a response after at most this long, in milliseconds, even if the map has not changed. */
+const WATCH_MS_MAX = 2_000;
+
+interface Watcher {
+  readonly after: number;
+  readonly expiresAt: number;
+  readonly reply: (reply: ControllerReply) => void;
+}
+
+/** The part of `Replicas` that is needed here. */
+export type HeldController = Pick<Replicas, 'controller' | 'nodeOf' | 'confirm'>;
+
+/** Answers requests to the controller's replica on this node. Any node answers requests for a map that need not be the newest. */
+export class ControllerService {
+  readonly #replicas: HeldController;
+  readonly #clock: Clock;
+  readonly #timeOfDay: TimeOfDay;
+  #watchers: Watcher[] = [];
+  #forming = false;
+  /** The newest map that this node has seen. */
+  #map: ClusterMap | undefined;
+  readonly #recent = new RecentMaps();
+
+  constructor(replicas: HeldController, clock: Clock, timeOfDay = ownTimeOfDay(clock)) {
+    this.#timeOfDay = timeOfDay;
+    this.#replicas = replicas;
+    this.#clock = clock;
+  }
+
+  /** `reply` is called exactly once, now or later. */
+  handle(request: ControllerRequest, reply: (reply: ControllerReply) => void): void {
+    const held = this.#replicas.controller;
+    const map = this.#map;
+    const after = request.kind === 'watch' ? request.after : 0;
+    if (request.kind === 'watch' && request.durable) {
+      void this.#durableMap(after).then(reply);
+      return;
+    }
+    const isAnyMap = request.kind === 'watch' || (request.kind === 'map' && !request.consistent);
+    if (isAnyMap && map && map.number > after) {
+      reply({ kind: 'map', map });
+      return;
+    }
+    if (!held) {
+      reply({ kind: 'not-leader', leader: '' });
+      return;
+    }
+    const { replica, machine } = held;
+    // A leader that hands over its leadership names no leader, because asking it again at once would be in vain.
+    const notLeader = (): ControllerReply => ({
+      kind: 'not-leader',
+      leader:
+        (replica.isLeader ? undefined : this.#replicas.nodeOf(replica.group, replica.leader)) ?? '',
+    });
+    switch (request.kind) {
+      case 'command': {
+        if (!replica.isLeader) {
+          reply(notLeader());
+          return;
+        }
+        // The first command must be the one that forms the cluster (C7). A map without groups would let every node delete its replicas.
+        // During a recovery, the controller is unavailable to everything else (C10).
+        if (
+          machine.map.number === 0 ||
+          (machine.isRecovering && !isRecoveryCommand(request.command))
+        ) {
+          reply({ kind: 'unavailable' });
+          return;
+        }
+        const command = this.#dated(request.command, machine.map);
+        if (!command) {
+          reply({ kind: 'unavailable' });
+          return;
+        }
+        // The command can only be judged when all entries of earlier terms are applied, because it may refer to them.
+        if (replica.isCurrent) {
+          const reason = machine.mistakeIn(command);
+          if (reason !== undefined) {
+            reply({ kind: 'outcome', outcome: { kind: 'refused', reason } });
+            return;
+          }
+        }
+        const settle = (result: ProposalResult) => {
+          if (result.kind === 'applied') {
+            const outcome = decodeControllerOutcome(result.result);
+            const isEarly = outcome.kind === 'refused' && outcome.reason === RECOVERING;
+            reply(isEarly ? { kind: 'unavailable' } : { kind: 'outcome', outcome });
+          } else {
+            reply(result.kind === 'not-leader' ? notLeader() : { kind: 'unavailable' });
+          }
+        };
+        // All commands may use the reserve of a full disk. They are small, and they delete tables and add nodes (L4).
+        replica.propose(encodeControllerCommand(command), settle, true);
+        break;
+      }
+      case 'map':
+        if (!request.consistent) {
+          reply({ kind: 'unavailable' });
+          return;
+        }
+        replica.confirmRead((confirmed) =>
+          reply(
+            confirmed && machine.map.number > 0 && !machine.isRecovering
+              ? { kind: 'map', map: machine.map }
+              : notLeader(),
+          ),
+        );
+        break;
+      case 'query':
+        replica.confirmRead((confirmed) => {
+          if (!confirmed) {
+            reply(notLeader());
+            return;
+          }
+          const found = machine.configuration(request.number, replica.state);
+          if (typeof found === 'string') reply({ kind: 'no-configuration', reason: found });
+          else reply({ kind: 'configuration', configuration: found });
+        });
+        break;
+      case 'watch': {
+        const expiresAt = this.#clock.monotonic() + WATCH_MS_MAX;
+        this.#watchers.push({ after: request.after, expiresAt, reply });
+        break;
+      }
+    }
+  }
+
+  /**
+   * The sender may have dated the command by its own clock, as it does just after its start. The map keeps such times, and deletes by them
+   * (X1). Undefined: this node is about to know the time.
+   */
+  #dated(command: ControllerCommand, { level }: ClusterMap): ControllerCommand | undefined {
+    if (command.time === undefined || !supports(level, 'cluster-clock')) return command;
+    if (this.#timeOfDay.isAwaited()) return undefined;
+    const time = this.#timeOfDay.now();
+    if (Math.abs(time - command.time) <= CLOCK_ERROR_MS) return command;
+    return { ...command, time, ...(command.kind === 'create-table' && { createdAt: time }) };
+  }
+
+  /**
+   * Answers when no restart can bring back older keys (A7). A replica applies an entry as soon as a majority has it, so that its own disk
+   * may be behind. It is flushed first, or the node would start with no keys that it may use.
+   */
+  async #durableMap(after: number): Promise<ControllerReply> {
+    const held = this.#replicas.controller;
+    const map = this.#map;
+    if (!map || map.number <= after) return { kind: 'unavailable' };
+    const isStored =
+      !held || (held.machine.map.number >= map.number && (await held.replica.flushApplied()));
+    return isStored && (await this.#replicas.confirm(map))
+      ? { kind: 'map', map }
+      : { kind: 'unavailable' };
+  }
+
+  /** The changes since the map that another node knows. */
+  changesSince(known: MapVersion, map: ClusterMap): MapChanges {
+    const applied = this.#replicas.controller?.machine.recent;
+    const recent = applied?.has(known) && applied.has(map) ? applied : this.#recent;
+    return recent.changesSince(known, map);
+  }
+
+  onMap(map: ClusterMap): void {
+    this.#map = map;
+    this.#recent.remember(map);
+    const told = this.#watchers.filter(({ after }) => map.number > after);
+    this.#watchers = this.#watchers.filter(({ after }) => map.number <= after);
+    for (const { reply } of told) reply({ kind: 'map', map });
+  }
+
+  /**
+   * Answers watchers that have waited long enough. On the leader of a new cluster, it also proposes the first command, which forms the
+   * cluster.
+   */
+  tick(cluster: ClusterRecord): void {
+    const now = this.#clock.monotonic();
+    const expired = this.#watchers.filter(({ expiresAt }) => expiresAt <= now);
+    this.#watchers = this.#watchers.filter(({ expiresAt }) => expiresAt > now);
+    for (const { reply } of expired) reply({ kind: 'unavailable' });
+
+    const held = this.#replicas.controller;
+    if (!held?.replica.isCurrent || held.machine.map.number > 0 || this.#forming) return;
+    this.#forming = true;
+    const { clusterId, nodes, groups } = cluster;
+    const command = {
+      kind: 'form',
+      clusterId,
+      nodes,
+      ...(groups !== undefined && { groups }),
+    } as const;
+    held.replica.propose(encodeControllerCommand(command), () => {
+      this.#forming = false;
+    });
+  }
+}

@@ -1,0 +1,113 @@
+import {
+  arrivingOf,
+  type ClusterMap,
+  CONTROLLER_GROUP,
+  type GroupId,
+  holdersOf,
+  type NodeName,
+} from '../../../state/controller/index.ts';
+
+/** What a node says about the snapshots that it receives. */
+export interface Arrivals {
+  readonly bytesPerSecond: number;
+  /** The bytes that have arrived, by group. */
+  readonly bytes: Readonly<Record<GroupId, number>>;
+  /** The groups whose snapshots do not fit on its disk. */
+  readonly withoutRoom?: readonly GroupId[];
+}
+
+/** How far the copying of replicas has come. The sizes are estimates. */
+export interface CopyProgress {
+  readonly groups: number;
+  readonly bytesLeft: number;
+  readonly bytesPerSecond: number;
+  /** Null while nothing arrives, or a copy does not fit. */
+  readonly secondsLeft: number | null;
+  /** The groups whose copies do not fit on the disk of their receiver. Undefined if there are none. */
+  readonly withoutRoom?: readonly GroupId[];
+}
+
+/** What the leader of a group says about it. */
+export interface LedReport {
+  readonly voters: readonly NodeName[];
+  readonly sums?: { readonly items: number; readonly bytes: number };
+  /** The last entry of the snapshot that each node gets, or 0 while it waits for one. Builds before level 4 do not report this. */
+  readonly needSnapshots?: Readonly<Record<NodeName, number>>;
+}
+
+/** Key, header and JSON of an item take about this much in a snapshot, beyond its size by DynamoDB's rules. */
+const ITEM_BYTES = 80;
+
+/** Finds out what is left to copy, for the nodes that get replicas and for those that are drained. */
+export function copiesIn(
+  { groups }: ClusterMap,
+  reportOf: (group: GroupId) => LedReport | undefined,
+  arrivalsAt: (node: NodeName) => Arrivals | undefined,
+  appliedAt: (node: NodeName, group: GroupId) => number,
+) {
+  const sizes = new Map<GroupId, number>();
+  for (const { id } of groups) {
+    const sums = reportOf(id)?.sums;
+    if (sums) sizes.set(id, sums.bytes + ITEM_BYTES * sums.items);
+  }
+  // Only its leader reports the size of a group. One without a leader would otherwise look as if it had been copied.
+  const meanSize = Math.round(sum([...sizes.values()]) / Math.max(1, sizes.size));
+  const sizeOf = (group: GroupId) =>
+    group === CONTROLLER_GROUP ? 0 : (sizes.get(group) ?? meanSize);
+  const copies = groups.flatMap((record) => {
+    const { voters = [], needSnapshots = {} } = reportOf(record.id) ?? {};
+    const planned = arrivingOf(record)
+      .map(({ node }) => node)
+      .filter((node) => !voters.includes(node));
+    // A new replica has applied nothing until it has its snapshot. The receiver knows before the leader that one is installed.
+    const indexes = new Map(planned.map((node) => [node, 1]));
+    for (const [node, index] of Object.entries(needSnapshots)) indexes.set(node, index);
+    return [...indexes].map(([to, index]) => {
+      const isInstalled = index > 0 && appliedAt(to, record.id) >= index;
+      const arrived = isInstalled ? sizeOf(record.id) : (arrivalsAt(to)?.bytes[record.id] ?? 0);
+      return { group: record.id, to, bytesLeft: Math.max(0, sizeOf(record.id) - arrived) };
+    });
+  });
+  const progressOf = (count: number, bytesLeft: number, begun: typeof copies) => {
+    const receivers = begun.map(({ to }) => to);
+    const withoutRoom = begun
+      .filter(({ group, to }) => arrivalsAt(to)?.withoutRoom?.includes(group))
+      .map(({ group }) => group);
+    const bytesPerSecond = Math.round(
+      sum([...new Set(receivers)].map((to) => arrivalsAt(to)?.bytesPerSecond ?? 0)),
+    );
+    const secondsLeft =
+      bytesPerSecond > 0 && withoutRoom.length === 0 ? Math.ceil(bytesLeft / bytesPerSecond) : null;
+    return {
+      groups: count,
+      bytesLeft,
+      bytesPerSecond,
+      secondsLeft,
+      ...(withoutRoom.length > 0 && { withoutRoom }),
+    } satisfies CopyProgress;
+  };
+  return {
+    /** Undefined if the node gets nothing. */
+    to(node: NodeName): CopyProgress | undefined {
+      const own = copies.filter(({ to }) => to === node);
+      if (own.length === 0) return undefined;
+      return progressOf(own.length, sum(own.map(({ bytesLeft }) => bytesLeft)), own);
+    },
+    /** What has to be copied elsewhere until the node is empty. */
+    from(node: NodeName): CopyProgress {
+      const held = groups.filter((group) => holdersOf(group).includes(node));
+      const ids = new Set(held.map(({ id }) => id));
+      const begun = copies.filter(({ group, to }) => ids.has(group) && to !== node);
+      const waiting = held.filter(({ replicas }) => replicas.some((one) => one.node === node));
+      const bytes = [
+        ...begun.map(({ bytesLeft }) => bytesLeft),
+        ...waiting.map(({ id }) => sizeOf(id)),
+      ];
+      return progressOf(held.length, sum(bytes), begun);
+    },
+  };
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b, 0);
+}

@@ -1,0 +1,89 @@
+import {
+  type ClusterMap,
+  findShard,
+  type GroupId,
+  type HashRange,
+  lookupOf,
+  type ShardId,
+  type ShardRecord,
+  successors,
+  type Table,
+} from '../../../state/controller/index.ts';
+import type { DataMachine } from '../../../state/store/index.ts';
+
+/** A range of a table that no group serves (C10). */
+export interface Hole extends HashRange {
+  readonly table: string;
+  readonly shard: ShardId;
+  readonly group: GroupId;
+  /**
+   * - `lost`: a recovery found no complete copy. The range waits for the operator.
+   * - `recovering`: its group counts the items, and serves it afterwards.
+   * - `missing`: the map gives the shard to a group that does not have it.
+   */
+  readonly state: 'lost' | 'recovering' | 'missing';
+}
+
+export interface MissingShards {
+  readonly group: GroupId;
+  readonly shards: readonly ShardId[];
+}
+
+/**
+ * The shards that the map gives or moves to a group, and that its state lacks. The state must be that of a leader which has applied
+ * everything. It goes through all tables, so that it is done only on request (C9).
+ */
+export function missingShards(
+  { number, tables }: ClusterMap,
+  group: GroupId,
+  machine: DataMachine,
+): readonly ShardId[] {
+  if (machine.config > number) return [];
+  const isHeld = ({ id, epoch }: Pick<ShardRecord, 'id' | 'epoch'>) => {
+    const shard = machine.shard(id);
+    return shard?.epoch === epoch && (shard.state === 'serving' || shard.state === 'fenced');
+  };
+  const missing: ShardId[] = [];
+  for (const { status, shards } of tables) {
+    if (status === 'DELETING') continue;
+    for (const record of shards) {
+      const { id, epoch, movingTo } = record;
+      if (movingTo === group && !isHeld({ id, epoch: epoch + 1 })) missing.push(id);
+      if (record.group !== group || record.state !== 'serving' || isHeld(record)) continue;
+      const made = successors(shards).filter(({ parents }) => parents.includes(id));
+      if (made.length === 0 || !made.every(isHeld)) missing.push(id);
+    }
+  }
+  return missing;
+}
+
+/** The holes that the map has, and those that the leaders of the groups report. */
+export function holesIn(map: ClusterMap, missing: readonly MissingShards[]): readonly Hole[] {
+  const holeOf = ({ spec }: Table, record: ShardRecord, state: Hole['state']): Hole => {
+    const { id: shard, hashStart, hashEnd, group } = record;
+    return { table: spec.name, shard, hashStart, hashEnd, group, state };
+  };
+  const living = lookupOf(map.tables)
+    .changing()
+    .filter(({ status }) => status !== 'DELETING');
+  const marked = living.flatMap((table) =>
+    table.shards.flatMap((record) => {
+      const { state } = record;
+      return state === 'lost' || state === 'recovering' ? holeOf(table, record, state) : [];
+    }),
+  );
+  const unmarked = missing.flatMap(({ group, shards }) =>
+    shards.flatMap((shard) => {
+      const found = findShard(map, shard);
+      if (found?.record.group !== group) return [];
+      // After a recovery, the map may have yet to learn that a move has ended.
+      const { movingTo } = found.record;
+      const lacks = (other: MissingShards) =>
+        other.group === movingTo && other.shards.includes(shard);
+      return movingTo === 0 || missing.some(lacks)
+        ? holeOf(found.table, found.record, 'missing')
+        : [];
+    }),
+  );
+  return [...marked, ...unmarked];
+}

@@ -1,0 +1,116 @@
+import type { Clock } from '../../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  lookupOf,
+  type NodeName,
+  type Table,
+  type Thresholds,
+  tablesToWeigh,
+  type Weighing,
+} from '../../../state/controller/index.ts';
+import type { Services } from '../rpc/services.ts';
+import { holesIn, type MissingShards } from './holes.ts';
+import {
+  type ClusterStatus,
+  clusterStatus,
+  type NodeStatus,
+  sumsIn,
+  unmeasuredIn,
+  weightsIn,
+} from './status.ts';
+import type { RoundTrip } from './vitals.ts';
+
+// These functions collect the reports of all nodes, each with the shards of only those tables that are needed.
+
+/** Which tables a status lists. Without any member, these are all in the order of their creation. */
+export interface StatusPage {
+  /** Only the table with this name. */
+  readonly table?: string | undefined;
+  /** At most so many, in the order of their names. */
+  readonly limit?: number | undefined;
+  /** Those after this name, in the order of their names. */
+  readonly after?: string | undefined;
+  /** Only tables that are being created or deleted, or whose indexes or shards change. `after` does not apply. */
+  readonly changing?: true | undefined;
+  /** Also lists the holes of all tables. Each leader then compares all of its shards with the map. */
+  readonly holes?: true | undefined;
+}
+
+type Asking = Pick<Services, 'askForStatus'>;
+
+export async function collectStatus(
+  map: ClusterMap,
+  services: Asking & Pick<Services, 'askForInventory'>,
+  page: StatusPage,
+  clock: Clock,
+): Promise<ClusterStatus> {
+  const found = tablesFrom(map, page);
+  const listed = found?.slice(0, page.limit);
+  const next = found?.length === listed?.length ? undefined : listed?.at(-1)?.spec.name;
+  const trips = new Map<NodeName, RoundTrip>();
+  const askForStatus: Asking['askForStatus'] = async (node, tables) => {
+    const askedAt = clock.wall();
+    const report = await services.askForStatus(node, tables);
+    trips.set(node, [askedAt, clock.wall()]);
+    return report;
+  };
+  const said = await reports(map, { askForStatus }, listed);
+  const status = clusterStatus(map, said, trips, listed);
+  const holes = page.holes && holesIn(map, await missingIn(status, said, services));
+  return { ...status, ...(holes && { holes }), ...(next !== undefined && { next }) };
+}
+
+/** Asks the leaders which shards they lack. Builds before level 4, which do not report `recovering`, would not answer. */
+async function missingIn(
+  { groups }: ClusterStatus,
+  said: ReadonlyMap<NodeName, NodeStatus | undefined>,
+  services: Pick<Services, 'askForInventory'>,
+): Promise<readonly MissingShards[]> {
+  const asked = [...said]
+    .filter(([, report]) => report?.recovering !== undefined)
+    .map(async ([name]) => {
+      const { missing = [] } = (await services.askForInventory(name, { missing: true })) ?? {};
+      return missing.filter(({ group }) =>
+        groups.some(({ id, leader }) => id === group && leader === name),
+      );
+    });
+  return (await Promise.all(asked)).flat();
+}
+
+/** The tables of the page and the one after them; undefined: all tables. */
+function tablesFrom(
+  { tables }: ClusterMap,
+  { table, limit, after, changing }: StatusPage,
+): readonly Table[] | undefined {
+  if (table !== undefined) return [lookupOf(tables).named(table) ?? []].flat();
+  if (changing) return lookupOf(tables).changing().slice(0, limit);
+  if (limit === undefined && after === undefined) return undefined;
+  return lookupOf(tables).after(after ?? '', (limit ?? tables.length) + 1);
+}
+
+export async function collectWeights(
+  map: ClusterMap,
+  services: Asking,
+  thresholds: Thresholds,
+): Promise<Weighing> {
+  const sums = sumsIn(map, await reports(map, services, []));
+  const groupBytes = Array.from(sums.values(), ({ bytes }) => bytes);
+  const tables = tablesToWeigh(map, sums, thresholds);
+  if (tables?.length === 0) return { groupBytes, shards: new Map() };
+  const said = await reports(map, services, tables);
+  const shards = weightsIn(tables ?? map.tables, said);
+  return { groupBytes, shards, unmeasured: unmeasuredIn(map, said) };
+}
+
+/** `undefined` stands for a node that did not answer. */
+async function reports(
+  { nodes }: ClusterMap,
+  services: Asking,
+  tables: readonly Table[] | undefined,
+): Promise<Map<NodeName, NodeStatus | undefined>> {
+  const ids = tables?.map(({ id }) => id);
+  const asked = nodes.map(
+    async ({ name }) => [name, await services.askForStatus(name, ids)] as const,
+  );
+  return new Map(await Promise.all(asked));
+}

@@ -1,0 +1,61 @@
+import type { KeyRate, Vitals } from '../../../base/monitor/index.ts';
+import { type ClusterMap, recordWith, type ShardId } from '../../../state/controller/index.ts';
+import { hashToHex } from '../../../state/item/index.ts';
+
+// The part of the status that comes from the monitors of the nodes.
+
+/** The largest TotalSegments of a Scan. */
+const SEGMENTS = 1_000_000n;
+const HOT_KEYS_MAX = 10;
+/** A key with fewer requests a second is no load worth naming. */
+const HOT_PER_SECOND = 20;
+
+export interface NodeVitals extends Omit<Vitals, 'time' | 'hotKeys'> {
+  /** The node's time of day is ahead of that of the node that was asked by `offsetMs`, give or take `errorMs`. */
+  readonly clock: { readonly offsetMs: number; readonly errorMs: number };
+}
+
+/**
+ * A partition key with many requests. A reader of the status need not be allowed to read items, so that neither its value is given nor
+ * its hash, by which a guess could be confirmed.
+ */
+export interface HotKey {
+  readonly table: string;
+  readonly shard: ShardId;
+  /** A Scan of this one of 1 000 000 segments finds its items. */
+  readonly segment: number;
+  readonly perSecond: number;
+}
+
+/** The wall times at which a node was asked and had answered. */
+export type RoundTrip = readonly [askedAt: number, answeredAt: number];
+
+export function nodeVitals(
+  vitals: Vitals | undefined,
+  trip: RoundTrip | undefined,
+): NodeVitals | null {
+  if (!vitals || !trip) return null;
+  const [askedAt, answeredAt] = trip;
+  const { time, hotKeys: _, ...rest } = vitals;
+  const errorMs = Math.ceil(Math.abs(answeredAt - askedAt) / 2);
+  return { ...rest, clock: { offsetMs: Math.round(time - (askedAt + answeredAt) / 2), errorMs } };
+}
+
+/** Adds up the rates of all nodes. */
+export function hotKeysOf({ tables }: ClusterMap, rates: readonly KeyRate[]): readonly HotKey[] {
+  const keys = new Map<string, HotKey>();
+  for (const rate of rates) {
+    const hash = hashToHex(rate.hash);
+    const table = recordWith(tables, rate.table);
+    const shard = table?.shards.findLast(({ hashStart }) => hashStart <= hash);
+    if (!table || !shard) continue;
+    const name = `${table.id} ${hash}`;
+    const perSecond = Math.round(rate.perSecond) + (keys.get(name)?.perSecond ?? 0);
+    const segment = Number(((BigInt(`0x${hash}`) + 1n) * SEGMENTS - 1n) >> 64n);
+    keys.set(name, { table: table.spec.name, shard: shard.id, segment, perSecond });
+  }
+  return [...keys.values()]
+    .filter(({ perSecond }) => perSecond >= HOT_PER_SECOND)
+    .sort((a, b) => b.perSecond - a.perSecond)
+    .slice(0, HOT_KEYS_MAX);
+}

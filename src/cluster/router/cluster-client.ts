@@ -1,0 +1,251 @@
+import { budgetsOf } from '../../base/budgets/index.ts';
+import { type Buggify, type Clock, NEVER, type Random } from '../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  CONTROLLER_GROUP,
+  type ControllerReply,
+  type ControllerRequest,
+  controllersOf,
+  type GroupId,
+  type NodeName,
+} from '../../state/controller/index.ts';
+import type { GroupReply, GroupRequest } from '../../state/store/index.ts';
+import type { Cluster } from './cluster.ts';
+import { Leaders } from './leaders.ts';
+import { ReadLanes } from './read-lanes.ts';
+import { Refusals } from './refusals.ts';
+import { RequestTime } from './request-time.ts';
+import {
+  AGAIN,
+  AT_ONCE,
+  type RetriedRequest,
+  STALE,
+  type Unknown,
+  type Verdict,
+} from './retried-request.ts';
+import { RetryState } from './retry-state.ts';
+import { RoutingTable } from './routing-table.ts';
+import { SeenStamps } from './seen-stamps.ts';
+import type { OnBackoff } from './types.ts';
+
+/** The memory of a request besides its item, which it has as a body and as an operation. */
+const BACKOFF_OVERHEAD_BYTES = 8 * 1024;
+
+export interface ClientOptions {
+  /** The memory for requests in backoff. */
+  readonly backoffBytes?: number;
+  /** Gets the number of refusals by their reasons. */
+  readonly refusals?: Map<string, number>;
+}
+
+/**
+ * The client of the cluster on one node. All requests of the node to groups and to the controller
+ * go through it, because it has the only loop that repeats requests and the only memory of the
+ * groups' leaders.
+ */
+export class ClusterClient {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly buggify: Buggify;
+  readonly time: RequestTime;
+  readonly leaders: Leaders;
+  readonly lanes: ReadLanes;
+  readonly cluster: Cluster;
+  readonly refusals: Refusals;
+  readonly stamps = new SeenStamps(() => this.timeOfDay());
+  /** Requests for a group that does not respond must not take the memory that those for other groups need (Q1). */
+  #backoffBytesFree: number;
+  #routing: RoutingTable | undefined;
+  #refresh: Promise<ClusterMap | undefined> | undefined;
+
+  constructor(
+    cluster: Cluster,
+    clock: Clock,
+    random: Random,
+    buggify: Buggify = NEVER,
+    { backoffBytes = budgetsOf().backoff, refusals = new Map() }: ClientOptions = {},
+  ) {
+    this.refusals = new Refusals(refusals);
+    this.#backoffBytesFree = backoffBytes;
+    this.clock = clock;
+    this.random = random;
+    this.buggify = buggify;
+    this.time = new RequestTime(clock);
+    this.leaders = new Leaders(cluster, clock);
+    this.lanes = new ReadLanes(cluster, clock);
+    this.cluster = cluster;
+  }
+
+  /** The cluster's time of day, in whole milliseconds since the Unix epoch. */
+  timeOfDay(): number {
+    return this.cluster.clusterClock?.now() ?? Math.floor(this.clock.wall());
+  }
+
+  /** The newest map that this node has seen. */
+  get routing(): RoutingTable {
+    const { map } = this.cluster;
+    if (this.#routing?.map !== map) this.#routing = new RoutingTable(map);
+    return this.#routing;
+  }
+
+  /**
+   * Fetches a map that is not older than the call. All calls of one turn of the event loop share
+   * one request. Resolves with undefined if there was no response in time.
+   */
+  refreshMap(): Promise<ClusterMap | undefined> {
+    this.#refresh ??= new Promise((resolve) => {
+      this.clock.endOfTurn(() => {
+        this.#refresh = undefined;
+        resolve(this.#freshMap());
+      });
+    });
+    return this.#refresh;
+  }
+
+  /**
+   * Repeats a request until it has a response. Resolves with `late` if there is none within
+   * REQUEST_TIMEOUT_MS.
+   */
+  async run<Reply, Answer>(
+    request: RetriedRequest<Reply, Answer>,
+    late: Answer,
+    attempts = this.begin(),
+    onBackoff?: OnBackoff,
+  ): Promise<Answer> {
+    while (attempts.remainingMs > 0) {
+      const sent = request.send(attempts);
+      const verdict =
+        sent instanceof Promise ? request.judge(this.#received(await sent), attempts) : sent;
+      if (verdict.kind === 'answer') return verdict.answer;
+      if (verdict.kind === 'at-once' && attempts.mayHurry()) continue;
+      // A move, a split or a merge may be done before the map says so.
+      if (verdict.kind === 'stale' && attempts.refused()) continue;
+      const bytes = request.shed ? BACKOFF_OVERHEAD_BYTES + 2 * (request.bytes ?? 0) : 0;
+      if (request.shed && bytes > this.#backoffBytesFree) return request.shed();
+      this.#backoffBytesFree -= bytes;
+      if (verdict.kind !== 'stale') onBackoff?.();
+      try {
+        const map = verdict.kind === 'stale' ? await this.refreshMap() : undefined;
+        const onMap = map && request.judgeMap?.(map);
+        if (onMap?.kind === 'answer') return onMap.answer;
+        await attempts.pause();
+      } finally {
+        this.#backoffBytesFree += bytes;
+      }
+    }
+    return late;
+  }
+
+  /** Lets a request wait for something else than its own attempts. It does not wait if too many requests are in backoff already. */
+  async inBackoff(wait: () => Promise<void>, onBackoff: OnBackoff): Promise<void> {
+    if (BACKOFF_OVERHEAD_BYTES > this.#backoffBytesFree) return;
+    this.#backoffBytesFree -= BACKOFF_OVERHEAD_BYTES;
+    onBackoff?.();
+    try {
+      await wait();
+    } finally {
+      this.#backoffBytesFree += BACKOFF_OVERHEAD_BYTES;
+    }
+  }
+
+  /**
+   * Asks the leader of a group on behalf of the cluster itself. The request must do no harm if it
+   * is carried out more than once. Resolves with undefined if no leader answered in time.
+   */
+  askLeader(request: GroupRequest): Promise<GroupReply | undefined> {
+    return this.#askLeader(request.group, (attempts) =>
+      this.sendToLeader(ownCopy(request), attempts),
+    );
+  }
+
+  /** Does the same for the leader of the controller. */
+  askController(request: ControllerRequest): Promise<ControllerReply | undefined> {
+    return this.#askLeader(CONTROLLER_GROUP, (attempts) => {
+      const controllers = controllersOf(this.cluster.map);
+      // There is no map until the cluster is formed. The command that forms it must be the first
+      // one, so that no leader may be asked before, even if this node knows it.
+      if (controllers.length === 0) return AGAIN;
+      const node = this.leaders.next(CONTROLLER_GROUP, controllers, attempts);
+      if (node === undefined) return AGAIN;
+      return this.cluster.askController(node, request, attempts.tryTimeoutMs);
+    });
+  }
+
+  /**
+   * The time and the attempts of a new request. Requests that {@link run} repeats need it only to
+   * share the deadline of another one.
+   */
+  begin(deadline?: number): RetryState {
+    return new RetryState(this.time, this.random, deadline);
+  }
+
+  /**
+   * Sends one attempt to the leader of the group. `leaders.learn` must be called with the reply.
+   */
+  sendToLeader(request: GroupRequest, attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+    const { group } = request;
+    const node = this.leaders.next(group, this.routing.replicas(group), attempts);
+    return this.sendTo(node, request, attempts);
+  }
+
+  /** Sends one attempt to a node; undefined if the map has no replica of the group. */
+  sendTo(
+    node: NodeName | undefined,
+    request: GroupRequest,
+    attempts: RetryState,
+  ): Promise<GroupReply> | Verdict<never> {
+    if (node === undefined) return STALE;
+    return this.cluster.askGroup(node, request, attempts.tryTimeoutMs);
+  }
+
+  /**
+   * Chooses the replica for the next attempt of a read: the one on this node if there is one,
+   * because it asks its leader for no more than the read index (R6).
+   */
+  nextReplica(group: GroupId, attempts: RetryState): NodeName | undefined {
+    const replicas = this.routing.replicas(group);
+    const { self } = this.cluster;
+    const preferred = replicas.includes(self) ? self : this.leaders.lastHeard(group);
+    return attempts.next(preferred, replicas);
+  }
+
+  async #freshMap(): Promise<ClusterMap | undefined> {
+    const reply = await this.askController({ kind: 'map', consistent: true });
+    if (reply?.kind !== 'map') return undefined;
+    this.cluster.learnMap(reply.map);
+    return reply.map;
+  }
+
+  #askLeader<Reply extends GroupReply | ControllerReply>(
+    group: GroupId,
+    send: (attempts: RetryState) => Promise<Reply> | Verdict<never>,
+  ): Promise<Reply | undefined> {
+    const judge = (reply: Reply | Unknown, attempts: RetryState): Verdict<Reply> => {
+      this.leaders.learn(group, reply, attempts);
+      switch (reply.kind) {
+        case 'not-leader':
+          return reply.leader === '' ? AGAIN : AT_ONCE;
+        case 'unknown':
+        case 'unavailable':
+        case 'overloaded':
+          return AGAIN;
+        default:
+          return { kind: 'answer', answer: reply as Reply };
+      }
+    };
+    return this.run<Reply, Reply | undefined>({ send, judge }, undefined);
+  }
+
+  /** Any reply may be lost on its way. */
+  #received<Reply>(reply: Reply): Reply | Unknown {
+    return this.buggify('router: miss the answer') ? { kind: 'unknown' } : reply;
+  }
+}
+
+/**
+ * The node that receives a command takes over its bytes. They may be part of a log by the time that
+ * the command is sent again (E8).
+ */
+function ownCopy(request: GroupRequest): GroupRequest {
+  return request.kind === 'propose' ? { ...request, command: request.command.slice() } : request;
+}

@@ -1,0 +1,64 @@
+import type {
+  ConfigNumber,
+  Configuration,
+  ControllerCommand,
+  ControllerOutcome,
+} from '../../state/controller/index.ts';
+import type { ClusterClient } from './cluster-client.ts';
+
+/**
+ * How late a second copy of a command may arrive, in milliseconds. No connection is kept in silence
+ * for longer.
+ */
+const LATE_MS = 5_000;
+
+/**
+ * These commands can take rights away (A7). A log learns that an entry is committed only with the next one, so that a node would start
+ * with the old rights after a crash, and keep them until the controller has a leader. The command is therefore sent a second time, which
+ * changes nothing else.
+ */
+const OF_RIGHTS: readonly ControllerCommand['kind'][] = [
+  'put-key',
+  'delete-key',
+  'set-table-policy',
+  'tag-table',
+];
+
+/** Asks the controller's leader, on whatever node it is. */
+export class ControllerClient {
+  readonly #client: ClusterClient;
+
+  constructor(client: ClusterClient) {
+    this.#client = client;
+  }
+
+  /**
+   * Resolves with undefined if there was no response in time. Then the command may have been carried
+   * out or not.
+   */
+  async command(command: ControllerCommand): Promise<ControllerOutcome | undefined> {
+    const { clock, random, buggify } = this.#client;
+    const reply = await this.#client.askController({ kind: 'command', command });
+    if (buggify('router: tell the controller again')) {
+      const lateMs = random.uint32() % LATE_MS;
+      const again = () => void this.#client.askController({ kind: 'command', command });
+      clock.after(lateMs, again);
+    }
+    if (reply?.kind !== 'outcome') return undefined;
+    if (reply.outcome.kind === 'done' && OF_RIGHTS.includes(command.kind)) {
+      await this.#client.askController({ kind: 'command', command });
+    }
+    return reply.outcome;
+  }
+
+  /**
+   * Reads a configuration by its number. -1 is the newest one, as of a moment not before the call.
+   * Resolves with the reason, in one line, if there is no such configuration, and with undefined if
+   * there was no response in time.
+   */
+  async query(number: ConfigNumber): Promise<Configuration | string | undefined> {
+    const reply = await this.#client.askController({ kind: 'query', number });
+    if (reply?.kind === 'no-configuration') return reply.reason;
+    return reply?.kind === 'configuration' ? reply.configuration : undefined;
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * The router presents all groups as one database. Every node runs one, and each takes any request.
+ *
+ * In: reads, writes, pages and transactions on tables (`Database`).
+ * Out: their outcome, or a `Failure`.
+ * Assumed: a `Cluster` that reaches the nodes and whose promises never reject.
+ * Promised: a write takes effect at most once, however often it is sent (S1). Its outcome is never
+ * guessed: with `unavailable`, it may have taken effect or not. A consistent read is linearizable
+ * (D1, R6). A table that the controller has is found even if the map of this node is old.
+ *
+ * `ClusterClient` has the loop that repeats every request, and knows which node leads which group.
+ * A new kind of request is a `RetriedRequest`: it sends one attempt and judges the reply.
+ */
+export {
+  type ClientAttempt,
+  FINGERPRINT_BYTES,
+  type RequestToken,
+  type RetryToken,
+  TRANSACTION_BYTES_MAX,
+} from '../../state/store/index.ts';
+export type { Cluster } from './cluster.ts';
+export { ClusterClient } from './cluster-client.ts';
+export { ControllerClient } from './controller-client.ts';
+export { whenDelivered } from './delivery-request.ts';
+export { nodesWithout } from './map-spread.ts';
+export { oldNodesOf } from './old-nodes.ts';
+export { REQUEST_TIMEOUT_MS } from './retry-state.ts';
+export { Router } from './router.ts';
+export { RoutingTable } from './routing-table.ts';
+export { isUnchanged, readRound, type SeenItem } from './transactions/read-round.ts';
+export { TransactionResolver } from './transactions/transaction-resolver.ts';
+export type {
+  AlterTableOutcome,
+  CancellationReason,
+  Cancelled,
+  CreateTableOutcome,
+  Database,
+  DeleteTableOutcome,
+  Failure,
+  Found,
+  ItemAction,
+  ItemAddress,
+  OldNodes,
+  OnBackoff,
+  Page,
+  ReadTogetherOutcome,
+  RecordPage,
+  SegmentBounds,
+  Streams,
+  TableStatistics,
+  TagTableOutcome,
+  TransactionIdentity,
+  TransactionOutcome,
+  Written,
+} from './types.ts';
+export { newUuid } from './uuid.ts';

@@ -1,0 +1,77 @@
+import { InvariantError } from '../../base/invariant/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import type { ClusterMap, Table } from '../../state/controller/index.ts';
+import type { PageOperation } from '../../state/item/index.ts';
+import type { GroupReply } from '../../state/store/index.ts';
+import type { IndexWait } from './index-waits.ts';
+import { firstPiece, onlyHash, type PagePart, type Piece } from './page-parts.ts';
+import { ReplicaRead } from './replica-read.ts';
+import { type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import type { RetryState } from './retry-state.ts';
+import { judgeMap, judgeRefusal, type RouterMemory } from './shard-request.ts';
+import type { Failure } from './types.ts';
+
+/** A read of the part of a page that one shard has: the first one in the direction of the page. */
+export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failure> {
+  readonly #memory: RouterMemory;
+  readonly #table: Table;
+  readonly #operation: PageOperation;
+  readonly #read: ReplicaRead;
+  /** The range that was asked for last. */
+  #piece: Piece | undefined;
+
+  constructor(
+    memory: RouterMemory,
+    table: Table,
+    operation: PageOperation,
+    consistent: boolean,
+    wait?: IndexWait,
+  ) {
+    this.#memory = memory;
+    this.#table = table;
+    this.#operation = operation;
+    this.#read = new ReplicaRead(memory, consistent, wait);
+  }
+
+  send(attempts: RetryState): Promise<GroupReply> | Verdict<never> {
+    const piece = this.#firstPiece(attempts);
+    this.#piece = piece;
+    if (!piece) return STALE;
+    const { route, from, to } = piece;
+    const { id, epoch } = route.shard;
+    const read = this.#read;
+    read.turnTo(route.shard, onlyHash(from, to), attempts);
+    const { group, consistent } = read;
+    const hasBudget = supports(this.#memory.client.routing.map.level, 'work-budget');
+    const budget = hasBudget ? this.#operation.budget : undefined;
+    const query = { shard: id, epoch, operation: { ...this.#operation, from, to, budget } };
+    const request = { kind: 'page', group, query, consistent } as const;
+    return this.#memory.client.sendTo(read.replica, request, attempts);
+  }
+
+  judge(reply: GroupReply, attempts: RetryState): Verdict<PagePart | Failure> {
+    this.#read.hear(reply, attempts);
+    if (reply.kind !== 'page') return judgeRefusal(this.#memory.client, reply);
+    if (!this.#piece) throw new InvariantError('a page that was not asked for was answered');
+    const { from, to } = this.#piece;
+    return { kind: 'answer', answer: { kind: 'part', page: reply.page, from, to } };
+  }
+
+  shed(): Failure {
+    return this.#memory.client.refusals.because('no-leader');
+  }
+
+  judgeMap(map: ClusterMap): Verdict<Failure> {
+    return judgeMap(map, this.#table);
+  }
+
+  /** Like `shardOf` for a range of keys. */
+  #firstPiece(attempts: RetryState): Piece | undefined {
+    const { routing } = this.#memory.client;
+    const { id } = this.#table;
+    const piece = firstPiece(routing.routes(id), id, this.#operation);
+    attempts.changes(piece?.route.changes ?? false);
+    if (!attempts.asksSuccessor) return piece;
+    return firstPiece(routing.upcoming(id), id, this.#operation);
+  }
+}

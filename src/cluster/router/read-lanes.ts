@@ -1,0 +1,126 @@
+import type { Clock } from '../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  CONTROLLER_GROUP,
+  type GroupId,
+  type NodeName,
+} from '../../state/controller/index.ts';
+import type { Cluster } from './cluster.ts';
+
+/** One lane for each replica of a group. */
+const LANES = [0, 1, 2];
+/** How often each node chooses its lane. More passes hardly improve the result. */
+const PASSES = 4;
+/** A router is busy if it sends so many reads to other nodes within the window. A single client cannot do that. */
+const BUSY_READS = 32;
+const WINDOW_MS = 10;
+/** After a replica has failed to answer, the reads of its group go to the leader for so many milliseconds. */
+const AVOID_MS = 5_000;
+
+/**
+ * Chooses the replica for a busy router's reads of a group that has none on this node.
+ *
+ * If each read went to its group's leader, every node would exchange a few messages with every other one, and frames would cost more than
+ * the reads in them. So the nodes are divided into three lanes, such that nearly every group has a replica in each, and a node reads within
+ * its lane. It then has a third of the peers, its requests share frames with its responses, and each replica gets a third of the reads.
+ */
+export class ReadLanes {
+  readonly #cluster: Cluster;
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  readonly #avoidedUntil = new Map<GroupId, number>();
+  #layout: Pick<ClusterMap, 'nodes' | 'groups'> | undefined;
+  #replicas: ReadonlyMap<GroupId, NodeName> = new Map();
+  #windowAt = Number.NEGATIVE_INFINITY;
+  #reads = 0;
+  #wasBusy = false;
+
+  constructor(cluster: Cluster, clock: Pick<Clock, 'monotonic'>) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+  }
+
+  /** Must be called once for each such read. Undefined if the read should go to the leader. */
+  choose(group: GroupId): NodeName | undefined {
+    const now = this.#clock.monotonic();
+    if (!this.#isBusy(now) || now < (this.#avoidedUntil.get(group) ?? now)) return undefined;
+    const { map, self } = this.#cluster;
+    const { nodes, groups } = map;
+    if (this.#layout?.groups !== groups || this.#layout.nodes !== nodes) {
+      this.#layout = { nodes, groups };
+      this.#replicas = replicasInLane(map, self);
+    }
+    const node = this.#replicas.get(group);
+    return node !== undefined && this.#cluster.isFit?.(node) ? node : undefined;
+  }
+
+  /** The replica that was chosen has not answered a read. */
+  avoid(group: GroupId): void {
+    this.#avoidedUntil.set(group, this.#clock.monotonic() + AVOID_MS);
+  }
+
+  #isBusy(now: number): boolean {
+    const passedMs = now - this.#windowAt;
+    if (passedMs >= WINDOW_MS) {
+      this.#wasBusy = this.#reads >= BUSY_READS && passedMs < 2 * WINDOW_MS;
+      this.#windowAt = now;
+      this.#reads = 0;
+    }
+    return ++this.#reads >= BUSY_READS || this.#wasBusy;
+  }
+}
+
+/**
+ * The replica of each group that serves the lane of this node. Of two replicas in one lane, the second serves the lane that has none, so
+ * that their loads stay equal. Groups that change their members are left out, since a new replica may be empty.
+ */
+export function replicasInLane(map: ClusterMap, self: NodeName): Map<GroupId, NodeName> {
+  const lanes = lanesOf(map);
+  const own = lanes.get(self) ?? 0;
+  const chosen = new Map<GroupId, NodeName>();
+  for (const { id, replicas, changing } of map.groups) {
+    if (changing) continue;
+    const nodes = replicas.map(({ node }) => node);
+    const seats = LANES.map((lane) => nodes.find((node) => lanes.get(node) === lane));
+    const spare = nodes.filter((node) => !seats.includes(node));
+    const node = seats.map((seat) => seat ?? spare.shift())[own];
+    if (node !== undefined) chosen.set(id, node);
+  }
+  return chosen;
+}
+
+/**
+ * Three zones are the lanes, so that reads stay in their zone. Otherwise, each node in turn takes the lane that the fewest nodes have with
+ * which it shares groups, and of several such lanes the smallest. All nodes compute the same from the same map.
+ */
+function lanesOf({ nodes, groups }: ClusterMap): Map<NodeName, number> {
+  const zones = [...new Set(nodes.map(({ zone }) => zone))];
+  if (zones.length === LANES.length) {
+    return new Map(nodes.map(({ name, zone }) => [name, zones.indexOf(zone)]));
+  }
+  const partners = new Map<NodeName, NodeName[]>();
+  for (const { id, replicas } of groups) {
+    if (id === CONTROLLER_GROUP) continue;
+    const names = replicas.map(({ node }) => node);
+    for (const name of names) {
+      const known = partners.get(name) ?? [];
+      known.push(...names.filter((other) => other !== name));
+      partners.set(name, known);
+    }
+  }
+  const lanes = new Map<NodeName, number>();
+  const sizes = LANES.map(() => 0);
+  for (let pass = 0; pass < PASSES; pass++) {
+    for (const [name, others] of partners) {
+      const before = lanes.get(name);
+      if (before !== undefined) sizes[before] = (sizes[before] ?? 0) - 1;
+      const ranks = sizes.map(
+        (size, lane) =>
+          nodes.length * others.filter((other) => lanes.get(other) === lane).length + size,
+      );
+      const lane = ranks.indexOf(Math.min(...ranks));
+      lanes.set(name, lane);
+      sizes[lane] = (sizes[lane] ?? 0) + 1;
+    }
+  }
+  return lanes;
+}

@@ -1,0 +1,61 @@
+import type { GroupReply, OverloadReason } from '../../state/store/index.ts';
+import type { Failure } from './types.ts';
+
+/** A reply that says that nothing was done for lack of a resource (S4). */
+export type Refusal = Extract<GroupReply, { kind: 'overloaded' | 'index-behind' | 'disk-full' }>;
+
+/** The label of a refusal in the metrics. Leaders of older builds give no reason. */
+export type RefusalReason =
+  | OverloadReason
+  | 'index-behind'
+  | 'disk-full'
+  | 'no-leader'
+  | 'unspecified';
+
+const MESSAGES = {
+  'table-writes': 'The table has more writes waiting than its group can apply in time.',
+  'journal-flush': "The disks of a group have not stored the table's recent changes for seconds.",
+  'stored-responses':
+    "The responses to the table's recent writes, which are kept for retries, have reached their limit. Writes that return no attributes are not affected.",
+  transactions: 'Too many large transactions are open in the group of an item.',
+  'lock-queue': 'Too many requests wait for items that transactions have locked.',
+  resharding: 'The shard of an item is written to faster than it can be moved or split.',
+  replication: 'The replicas of the group do not keep up with its writes.',
+  'disk-reads': 'Too many requests wait for reads from the disk of a node.',
+  network: 'The connection between two nodes is congested.',
+  'unknown-command': 'The leader of the group does not know the command yet.',
+  'no-leader': 'Too many requests wait for a group that does not respond.',
+  unspecified: 'The cluster is busy.',
+} satisfies Record<Exclude<RefusalReason, 'index-behind' | 'disk-full'>, string>;
+
+/** Turns refusals into the failures that clients get, and counts them by their reasons. */
+export class Refusals {
+  readonly #counts: Map<string, number>;
+
+  constructor(counts: Map<string, number>) {
+    this.#counts = counts;
+  }
+
+  of(reply: Refusal): Failure {
+    switch (reply.kind) {
+      case 'overloaded':
+        return this.because(reply.reason ?? 'unspecified');
+      case 'disk-full':
+        return this.#count(reply.kind, `The disk of node ${reply.node} is full.`);
+      case 'index-behind':
+        return this.#count(
+          reply.kind,
+          `The global secondary index ${reply.index} has not taken in earlier changes yet.`,
+        );
+    }
+  }
+
+  because(reason: keyof typeof MESSAGES): Failure {
+    return this.#count(reason, MESSAGES[reason]);
+  }
+
+  #count(reason: RefusalReason, message: string): Failure {
+    this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
+    return { kind: 'overloaded', message };
+  }
+}

@@ -1,0 +1,48 @@
+import type { ClusterMap } from '../../state/controller/index.ts';
+import type { RetryState } from './retry-state.ts';
+
+/** The consequence of the reply to one attempt of a request. */
+export type Verdict<Answer> =
+  /** The request is done. */
+  | { readonly kind: 'answer'; readonly answer: Answer }
+  /** Nothing was done, and the next attempt has a better chance: it follows without a pause. */
+  | { readonly kind: 'at-once' }
+  /** The next attempt follows after a pause. */
+  | { readonly kind: 'again' }
+  /**
+   * The group does not serve the shard. The map of this node is old, or the shard has just moved,
+   * split or merged.
+   */
+  | { readonly kind: 'stale' };
+
+export const AT_ONCE: Verdict<never> = { kind: 'at-once' };
+export const AGAIN: Verdict<never> = { kind: 'again' };
+export const STALE: Verdict<never> = { kind: 'stale' };
+
+/** No reply came, so that the attempt may have taken effect or not. */
+export interface Unknown {
+  readonly kind: 'unknown';
+}
+
+/** A request that {@link ClusterClient.run} repeats until it has a response. */
+export interface RetriedRequest<Reply, Answer> {
+  /**
+   * Sends the next attempt. Returns a verdict instead if there is nothing to send or no node to
+   * ask.
+   */
+  send(attempts: RetryState): Promise<Reply> | Verdict<Answer>;
+  /** Interprets the reply to the last attempt. */
+  judge(reply: Reply | Unknown, attempts: RetryState): Verdict<Answer>;
+  /**
+   * Interprets a new map after the verdict `stale`. Only requests for shards need it: such a
+   * request ends if its table is gone, and is sent again otherwise.
+   */
+  judgeMap?(map: ClusterMap): Verdict<Answer>;
+  /**
+   * The response if too many requests are in backoff already. Without this method the request always waits, which is for those that their
+   * senders bound.
+   */
+  shed?(): Answer;
+  /** The size of the request, if it may be large. */
+  readonly bytes?: number;
+}

@@ -1,0 +1,143 @@
+import type { Random } from '../../base/ports/index.ts';
+import type { NodeName } from '../../state/controller/index.ts';
+import type { RequestTime } from './request-time.ts';
+
+/**
+ * A request without a response is given up after this time, in milliseconds. The client gets a
+ * retryable error.
+ */
+export const REQUEST_TIMEOUT_MS = 8_000;
+
+/** A write waits this long for items that transactions have locked, in milliseconds. Then the client learns of the conflict (T6). */
+export const LOCK_PATIENCE_MS = 5_000;
+
+/**
+ * The time limit of one attempt, in milliseconds. The transport notices within about a second that
+ * a node has died or stalled. So this limit matters only for a node that is connected but does not
+ * answer.
+ */
+const TRY_TIMEOUT_MS = 3_000;
+
+/** So many attempts may follow each other without a pause. */
+const HURRIES_MAX = 3;
+
+const PAUSE_MIN_MS = 10;
+const PAUSE_MAX_MS = 200;
+
+/**
+ * The attempts of one request: which node is asked next, how long the pauses are, and when the
+ * request is given up.
+ */
+export class RetryState {
+  readonly #time: RequestTime;
+  readonly #random: Random;
+  readonly #deadline: number;
+  readonly #begunAt: number;
+  #pauses = 0;
+  #turn = 0;
+  #redirected: NodeName | undefined;
+  #asked: NodeName | undefined;
+  #hurries = 0;
+  #changes = false;
+  #asksSuccessor = false;
+
+  /** `deadline` is a time of `RequestTime.now`. */
+  constructor(time: RequestTime, random: Random, deadline = time.now() + REQUEST_TIMEOUT_MS) {
+    this.#time = time;
+    this.#random = random;
+    this.#deadline = deadline;
+    this.#begunAt = time.monotonic();
+  }
+
+  /** Milliseconds until the request is given up; zero or less afterwards. */
+  get remainingMs(): number {
+    return this.#deadline - this.#time.now();
+  }
+
+  /** Milliseconds since the request began, by the clock of this process. */
+  get ageMs(): number {
+    return this.#time.monotonic() - this.#begunAt;
+  }
+
+  get tryTimeoutMs(): number {
+    return Math.min(TRY_TIMEOUT_MS, Math.max(1, this.remainingMs));
+  }
+
+  /** Chooses the node for the next attempt, because a reply has named it as the leader. */
+  redirect(to: NodeName): void {
+    this.#redirected = to;
+  }
+
+  /** Whether a reply has named the node for the next attempt. */
+  get isRedirected(): boolean {
+    return this.#redirected !== undefined;
+  }
+
+  /**
+   * Whether the next attempt may follow at once. The limit is for two nodes that each name the
+   * other one as the leader.
+   */
+  mayHurry(): boolean {
+    return this.#hurries++ < HURRIES_MAX;
+  }
+
+  /**
+   * Records whether the shard of the request moves, splits or merges according to the map. The
+   * change may already be done.
+   */
+  changes(itDoes: boolean): void {
+    this.#changes = itDoes;
+  }
+
+  /**
+   * Whether the next attempt goes to the shard's successor, because the group that served the shard
+   * before has refused.
+   */
+  get asksSuccessor(): boolean {
+    return this.#changes && this.#asksSuccessor;
+  }
+
+  /**
+   * Records that a group does not serve the shard. Returns true if the successor is asked next,
+   * which then happens at once. The shard and its successor are asked in turn.
+   */
+  refused(): boolean {
+    this.#asksSuccessor = this.#changes && !this.#asksSuccessor;
+    return this.#asksSuccessor;
+  }
+
+  /** The node that the last call of `next` returned. */
+  get asked(): NodeName | undefined {
+    return this.#asked;
+  }
+
+  /** Chooses the node to ask: first the preferred one, then it and the other candidates in turn. */
+  next(preferred: NodeName | undefined, candidates: readonly NodeName[]): NodeName | undefined {
+    this.#asked = this.#choose(preferred, candidates);
+    return this.#asked;
+  }
+
+  #choose(preferred: NodeName | undefined, candidates: readonly NodeName[]): NodeName | undefined {
+    const redirected = this.#redirected;
+    this.#redirected = undefined;
+    if (redirected !== undefined) return redirected;
+    const turn = this.#turn++;
+    if (preferred !== undefined && turn % 2 === 0) return preferred;
+    if (candidates.length === 0) return preferred;
+    const start = preferred === undefined ? 0 : candidates.indexOf(preferred) + 1;
+    return candidates[(start + (turn >>> 1)) % candidates.length];
+  }
+
+  /**
+   * Waits before the next attempt. The pauses grow exponentially and have jitter, so that many
+   * routers do not send at the same moment.
+   */
+  pause(): Promise<void> {
+    this.#hurries = 0;
+    const ceiling = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#pauses++);
+    const delay = ceiling / 2 + (ceiling / 2) * (this.#random.uint32() / 0x1_0000_0000);
+    return new Promise((resolve) => {
+      this.#time.after(Math.min(delay, Math.max(0, this.remainingMs)), resolve);
+    });
+  }
+}

@@ -1,0 +1,136 @@
+import type { Hash64 } from '../../base/bytes/index.ts';
+import {
+  type ClusterMap,
+  type GroupId,
+  type GroupRecord,
+  lookupOf,
+  type NodeName,
+  recordWith,
+  type ShardRecord,
+  successors,
+  type Table,
+  type TableId,
+} from '../../state/controller/index.ts';
+import { compareHash, hashFromHex } from '../../state/item/index.ts';
+
+export interface Route {
+  readonly shard: ShardRecord;
+  readonly start: Hash64;
+  /** Exclusive; undefined for the last shard of the table. */
+  readonly end: Hash64 | undefined;
+  /** Whether the shard moves, splits or merges. Then its successors may already be served. */
+  readonly changes: boolean;
+}
+
+interface Routes {
+  readonly now: readonly Route[];
+  /** After all changes in progress. */
+  readonly upcoming: readonly Route[];
+}
+
+const NO_ROUTES: Routes = { now: [], upcoming: [] };
+
+/**
+ * An index of one map. Records that have not changed are the same objects in the next map, so that what follows from them is kept with
+ * them: a cluster may have thousands of tables, of which one has changed.
+ */
+export class RoutingTable {
+  readonly map: ClusterMap;
+  /** The tables that were asked for. */
+  readonly #byName = new Map<string, Table>();
+
+  constructor(map: ClusterMap) {
+    this.map = map;
+  }
+
+  table(name: string): Table | undefined {
+    const known = this.#byName.get(name);
+    if (known) return known;
+    const table = lookupOf(this.map.tables).named(name);
+    if (table) this.#byName.set(table.spec.name, table);
+    return table;
+  }
+
+  /**
+   * The shards of a table in the order of their hashes; empty if the map does not have the table.
+   */
+  routes(table: TableId): readonly Route[] {
+    return this.#routesOf(table).now;
+  }
+
+  /** The shards that the table will have after all changes in progress. */
+  upcoming(table: TableId): readonly Route[] {
+    return this.#routesOf(table).upcoming;
+  }
+
+  #routesOf(id: TableId): Routes {
+    const table = recordWith(this.map.tables, id);
+    return table ? routesOf(table) : NO_ROUTES;
+  }
+
+  route(table: TableId, hash: Hash64): Route | undefined {
+    return routeIn(this.routes(table), hash);
+  }
+
+  upcomingRoute(table: TableId, hash: Hash64): Route | undefined {
+    return routeIn(this.upcoming(table), hash);
+  }
+
+  /** The nodes with a replica of the group. The preferred leader comes first. */
+  replicas(group: GroupId): readonly NodeName[] {
+    const record = recordWith(this.map.groups, group);
+    return record ? nodesOf(record) : [];
+  }
+}
+
+const ROUTES = new WeakMap<Table, Routes>();
+
+function routesOf(table: Table): Routes {
+  let routes = ROUTES.get(table);
+  if (!routes) {
+    const now = table.shards.map(routeOf);
+    const isChanging = now.some(({ changes }) => changes);
+    routes = { now, upcoming: isChanging ? successors(table.shards).map(routeOf) : now };
+    ROUTES.set(table, routes);
+  }
+  return routes;
+}
+
+const NODES = new WeakMap<GroupRecord, readonly NodeName[]>();
+
+function nodesOf(group: GroupRecord): readonly NodeName[] {
+  let nodes = NODES.get(group);
+  if (!nodes) {
+    nodes = group.replicas.map(({ node }) => node);
+    NODES.set(group, nodes);
+  }
+  return nodes;
+}
+
+function routeIn(routes: readonly Route[], hash: Hash64): Route | undefined {
+  return routes[positionIn(routes, (start) => compareHash(start, hash) <= 0)];
+}
+
+/** The position of the last route whose start is reached; 0 if there is none. */
+export function positionIn(
+  routes: readonly Route[],
+  isReached: (start: Hash64) => boolean,
+): number {
+  let low = 0;
+  let high = routes.length - 1;
+  while (low < high) {
+    const middle = (low + high + 1) >>> 1;
+    if (isReached((routes[middle] as Route).start)) low = middle;
+    else high = middle - 1;
+  }
+  return low;
+}
+
+function routeOf(shard: ShardRecord): Route {
+  return {
+    shard,
+    start: hashFromHex(shard.hashStart),
+    end: shard.hashEnd === '' ? undefined : hashFromHex(shard.hashEnd),
+    changes: shard.movingTo !== 0 || shard.becomes !== undefined,
+  };
+}

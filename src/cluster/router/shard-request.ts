@@ -1,0 +1,93 @@
+import { InvariantError } from '../../base/invariant/index.ts';
+import {
+  type ClusterMap,
+  recordWith,
+  type ShardRecord,
+  type Table,
+} from '../../state/controller/index.ts';
+import type { ItemKey } from '../../state/item/index.ts';
+import type { GroupReply } from '../../state/store/index.ts';
+import type { ClusterClient } from './cluster-client.ts';
+import type { GroupSessions } from './group-session.ts';
+import type { OwnWrites } from './own-writes.ts';
+import type { ResponseRelease } from './response-release.ts';
+import { AGAIN, AT_ONCE, STALE, type Unknown, type Verdict } from './retried-request.ts';
+import type { RetryState } from './retry-state.ts';
+import type { Failure } from './types.ts';
+
+// The parts that all requests for the shards of a table have in common.
+
+export const UNAVAILABLE: Failure = {
+  kind: 'unavailable',
+  message: 'The request was not answered in time. It may have been carried out or not; try again.',
+};
+
+export const CONFLICT: Failure = {
+  kind: 'conflict',
+  message: 'Transaction is ongoing for the item',
+};
+
+/**
+ * DynamoDB allows 2 MB of expression values. This has room for them and an item, and an entry of
+ * this size fits into a segment of the log.
+ */
+export const COMMAND_BYTES_MAX = 3 * 1024 * 1024;
+export const COMMAND_TOO_LARGE = {
+  kind: 'invalid',
+  message: 'The item and the values of the expressions together exceed 3 MB.',
+} as const;
+
+export const NO_TABLE: Failure = { kind: 'no-table', message: 'The table does not exist.' };
+
+/** Everything that a router remembers from one request to the next. */
+export interface RouterMemory {
+  /** Knows the map and the leaders. */
+  readonly client: ClusterClient;
+  readonly sessions: GroupSessions;
+  readonly ownWrites: OwnWrites;
+  readonly release: ResponseRelease;
+}
+
+/**
+ * The shard that has the key. While the shard moves, splits or merges, the attempts go to the
+ * present shard and to its successor in turn. Undefined if the map does not have the table.
+ */
+export function shardOf(
+  { routing }: ClusterClient,
+  table: Table,
+  { hash }: ItemKey,
+  attempts: RetryState,
+): ShardRecord | undefined {
+  const route = routing.route(table.id, hash);
+  attempts.changes(route?.changes ?? false);
+  return (attempts.asksSuccessor ? routing.upcomingRoute(table.id, hash) : route)?.shard;
+}
+
+/** Interprets a reply that is not the expected answer. */
+export function judgeRefusal(
+  { refusals }: ClusterClient,
+  reply: GroupReply | Unknown,
+): Verdict<Failure> {
+  switch (reply.kind) {
+    case 'not-leader':
+      return reply.leader === '' ? AGAIN : AT_ONCE;
+    case 'wrong-shard':
+      return STALE;
+    case 'overloaded':
+    case 'index-behind':
+    case 'disk-full':
+      return { kind: 'answer', answer: refusals.of(reply) };
+    case 'locked':
+      return AT_ONCE;
+    case 'unknown':
+      return AGAIN;
+    default:
+      throw new InvariantError(`a replica answered another question, with ${reply.kind}`);
+  }
+}
+
+/** See `RetriedRequest.judgeMap`. */
+export function judgeMap(map: ClusterMap, table: Table): Verdict<Failure> {
+  const status = recordWith(map.tables, table.id)?.status;
+  return status === 'ACTIVE' ? AGAIN : { kind: 'answer', answer: NO_TABLE };
+}

@@ -1,0 +1,30 @@
+import { wait } from '../../base/ports/index.ts';
+import {
+  changesIndexes,
+  recordWith,
+  type Stream,
+  type Table,
+} from '../../state/controller/index.ts';
+import type { ClusterClient } from './cluster-client.ts';
+
+/** A change that takes longer goes on after the response, as in DynamoDB. Milliseconds. */
+const WAIT_MS_MAX = 3_000;
+const LOOK_MS = 2;
+/** The pauses grow with the time that has passed, and add at most this part to it. */
+const LOOK_SHARE = 1 / 8;
+
+/** See `Database.settled`. Every node is sent each new map, so that the controller need not be asked. */
+export async function tableSettled(changed: Table, client: ClusterClient): Promise<void> {
+  const { cluster, clock } = client;
+  const isDeleted = changed.status === 'DELETING';
+  const began = clock.monotonic();
+  for (let ms = 0; ms < WAIT_MS_MAX && !cluster.isStopped; ms = clock.monotonic() - began) {
+    const table = recordWith(cluster.map.tables, changed.id);
+    const isActive = table?.status === 'ACTIVE' && !changesIndexes(table.spec);
+    const isChanging = ({ table: id, status }: Stream) =>
+      id === changed.id && (status === 'ENABLING' || status === 'DISABLING');
+    const waits = table?.latestStream && cluster.map.streams?.some(isChanging);
+    if (isDeleted ? !table : isActive && !waits) return;
+    await wait(clock, Math.max(LOOK_MS, LOOK_SHARE * ms));
+  }
+}

@@ -1,0 +1,158 @@
+import {
+  type ClusterMap,
+  type GroupId,
+  recordWith,
+  type TableId,
+} from '../../../state/controller/index.ts';
+import { compareHash, type StoragePlace } from '../../../state/item/index.ts';
+import type { GroupReply } from '../../../state/store/index.ts';
+import type { ClusterClient } from '../cluster-client.ts';
+import { AGAIN, type RetriedRequest, STALE, type Verdict } from '../retried-request.ts';
+import type { RetryState } from '../retry-state.ts';
+import type { RoutingTable } from '../routing-table.ts';
+import type { OnBackoff } from '../types.ts';
+
+/** Something that is sent to the group that has a place. */
+export interface Placed {
+  readonly place: StoragePlace;
+  /** The work that it causes there, in bytes. */
+  readonly bytes: number;
+}
+
+/** The same question about many items. Its methods get the items that go to one group in one message. */
+export interface Question<Item> {
+  /** The time of `RequestTime.now` at which the question is given up. */
+  readonly until: number;
+  send(
+    group: GroupId,
+    items: readonly Item[],
+    attempts: RetryState,
+  ): Promise<GroupReply> | Verdict<'done' | 'singly'>;
+  /** Keeps the response. The verdict is `stale` only if the group itself has said that it lacks some of the items. */
+  judge(
+    reply: GroupReply,
+    group: GroupId,
+    items: readonly Item[],
+    attempts: RetryState,
+  ): Verdict<'done' | 'singly'>;
+  /** The items were deleted with their table, after all transactions on them were complete (T9). */
+  gone(items: readonly Item[]): void;
+}
+
+type End = 'done' | 'divided' | 'singly';
+
+export const DONE: Verdict<'done'> = { kind: 'answer', answer: 'done' };
+/** Each item of the message is asked for by itself. */
+export const SINGLY: Verdict<'singly'> = { kind: 'answer', answer: 'singly' };
+const DIVIDED: Verdict<'divided'> = { kind: 'answer', answer: 'divided' };
+
+/** A message has more than one item only up to this size. */
+const MESSAGE_BYTES = 512 * 1024;
+
+/** Asks all groups at once, and follows each item wherever its shard goes. Resolves when all have answered or the time is over. */
+export async function askPlaces<Item extends Placed>(
+  client: ClusterClient,
+  items: readonly Item[],
+  question: Question<Item>,
+  onBackoff?: OnBackoff,
+): Promise<void> {
+  await Promise.all(
+    messagesOf(client.routing, items).map(async (some) => {
+      const request = new PlacesRequest(client, some, question);
+      const attempts = client.begin(question.until);
+      const end = await client.run<GroupReply, End>(request, 'done', attempts, onBackoff);
+      if (end === 'divided') await askPlaces(client, some, question, onBackoff);
+      if (end === 'singly')
+        await Promise.all(some.map((one) => askPlaces(client, [one], question, onBackoff)));
+    }),
+  );
+}
+
+/** Where a place is by one map. Places with the same `name` can be asked for together. */
+type Destination = { readonly name: string | number } & (
+  | { readonly kind: 'gone' }
+  /** The map does not have the table, and may be too old for it. */
+  | { readonly kind: 'unknown'; readonly table: TableId }
+  /** `last`: the table is being deleted, and no other group will get the shard. */
+  | { readonly kind: 'group' | 'last'; readonly group: GroupId; readonly movingTo: GroupId }
+);
+
+function destinationOf(routing: RoutingTable, { table, hash }: StoragePlace): Destination {
+  const status = recordWith(routing.map.tables, table)?.status;
+  const route = routing.route(table, hash);
+  if (!route) return { kind: 'unknown', name: `table ${table}`, table };
+  const { id, group, movingTo } = route.shard;
+  if (status === 'DELETING') {
+    // Shards that are deleted leave gaps.
+    const isAfter = route.end !== undefined && compareHash(hash, route.end) >= 0;
+    if (isAfter || compareHash(hash, route.start) < 0) return { kind: 'gone', name: 'gone' };
+    // A split that the map has given up may have been made, and the two shards are deleted at different times.
+    const name = `${id} ${hash.high} ${hash.low}`;
+    if (movingTo === 0) return { kind: 'last', name, group, movingTo };
+  }
+  return { kind: 'group', name: movingTo === 0 ? group : `shard ${id}`, group, movingTo };
+}
+
+function messagesOf<Item extends Placed>(routing: RoutingTable, items: readonly Item[]): Item[][] {
+  const messages: Item[][] = [];
+  const open = new Map<Destination['name'], { readonly items: Item[]; bytes: number }>();
+  for (const item of items) {
+    const { name } = destinationOf(routing, item.place);
+    let message = open.get(name);
+    if (!message || message.bytes + item.bytes > MESSAGE_BYTES) {
+      message = { items: [], bytes: 0 };
+      open.set(name, message);
+      messages.push(message.items);
+    }
+    message.items.push(item);
+    message.bytes += item.bytes;
+  }
+  return messages;
+}
+
+/** One message of a question. It ends as `divided` if a new map gives its items different destinations. */
+class PlacesRequest<Item extends Placed> implements RetriedRequest<GroupReply, End> {
+  readonly #client: ClusterClient;
+  readonly #items: readonly Item[];
+  readonly #question: Question<Item>;
+  #routing: RoutingTable;
+  /** The destination and the group of the last attempt. */
+  #destination: Destination | undefined;
+  #group: GroupId = 0;
+
+  constructor(client: ClusterClient, items: readonly Item[], question: Question<Item>) {
+    this.#client = client;
+    this.#items = items;
+    this.#question = question;
+    this.#routing = client.routing;
+  }
+
+  send(attempts: RetryState): Promise<GroupReply> | Verdict<End> {
+    const { routing } = this.#client;
+    if (routing !== this.#routing && messagesOf(routing, this.#items).length > 1) return DIVIDED;
+    this.#routing = routing;
+    const destination = destinationOf(routing, (this.#items[0] as Item).place);
+    this.#destination = destination;
+    if (destination.kind === 'gone') return this.#gone();
+    attempts.changes(destination.kind === 'group' && destination.movingTo !== 0);
+    if (destination.kind === 'unknown') return STALE;
+    this.#group = attempts.asksSuccessor ? destination.movingTo : destination.group;
+    return this.#question.send(this.#group, this.#items, attempts);
+  }
+
+  judge(reply: GroupReply, attempts: RetryState): Verdict<End> {
+    const verdict = this.#question.judge(reply, this.#group, this.#items, attempts);
+    return verdict.kind === 'stale' && this.#destination?.kind === 'last' ? this.#gone() : verdict;
+  }
+
+  judgeMap({ tables }: ClusterMap): Verdict<'done'> {
+    const destination = this.#destination;
+    const isGone = destination?.kind === 'unknown' && !recordWith(tables, destination.table);
+    return isGone ? this.#gone() : AGAIN;
+  }
+
+  #gone(): Verdict<'done'> {
+    this.#question.gone(this.#items);
+    return DONE;
+  }
+}

@@ -1,0 +1,147 @@
+import { InvariantError } from '../../../base/invariant/index.ts';
+import type { GroupId, NodeName } from '../../../state/controller/index.ts';
+import { recordWith } from '../../../state/controller/index.ts';
+import {
+  type Attempt,
+  decodeResult,
+  encodeCommand,
+  FORGOTTEN,
+  type GroupReply,
+  type PreparedItem,
+  type Vote,
+  voteOf,
+} from '../../../state/store/index.ts';
+import type { ClusterClient } from '../cluster-client.ts';
+import { AGAIN, AT_ONCE, STALE, type Verdict } from '../retried-request.ts';
+import { LOCK_PATIENCE_MS, REQUEST_TIMEOUT_MS, type RetryState } from '../retry-state.ts';
+import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
+import type { Failure, TransactionIdentity } from '../types.ts';
+import type { AttemptBook } from './attempt-book.ts';
+import { DONE, type Placed, type Question, SINGLY } from './places.ts';
+
+export interface TransactionItem extends PreparedItem, Placed {}
+
+/** Collects the votes for one attempt (T1). After silence, a lock or a moved shard it asks again under the same id (T6). */
+export class Preparation implements Question<TransactionItem> {
+  readonly until: number;
+  /** By position; undefined while it is not known. */
+  readonly votes: (Vote | undefined)[];
+  /** Set if a group has turned its items down for lack of room. */
+  failure: Failure | undefined;
+  /** Whether a message got no reply, so that it may have taken effect. */
+  isUncertain = false;
+  readonly #memory: RouterMemory;
+  readonly #book: AttemptBook;
+  readonly #attempt: Attempt;
+  readonly #identity: TransactionIdentity;
+  readonly #begunAt: number;
+  /** Whether a message has waited for a lock in vain. Time that was lost in an outage is no reason to give up at the first lock. */
+  #wasLocked = false;
+
+  constructor(
+    memory: RouterMemory,
+    book: AttemptBook,
+    attempt: Attempt,
+    identity: TransactionIdentity,
+    until: number,
+  ) {
+    this.until = until;
+    this.votes = attempt.places.map(() => undefined);
+    this.#memory = memory;
+    this.#book = book;
+    this.#attempt = attempt;
+    this.#identity = identity;
+    this.#begunAt = memory.client.time.monotonic();
+  }
+
+  send(
+    group: GroupId,
+    items: readonly TransactionItem[],
+    attempts: RetryState,
+  ): Promise<GroupReply> | Verdict<'done' | 'singly'> {
+    if (this.failure) return DONE;
+    const { client, sessions } = this.#memory;
+    if (client.buggify('router: a prepare comes late')) return AGAIN;
+    const bytes = items.reduce((sum, { action }) => sum + action.length, 0);
+    if (!client.leaders.isWorthRepeating(group, bytes, attempts)) return AGAIN;
+    if (items.length > 1 && client.buggify('router: items are prepared singly')) return SINGLY;
+    const { remainingMs } = attempts;
+    const hasWaited = this.#wasLocked && REQUEST_TIMEOUT_MS - remainingMs >= LOCK_PATIENCE_MS;
+    const command = encodeCommand({
+      kind: 'prepare',
+      attempt: this.#attempt,
+      floor: this.#book.floor().sequence,
+      deadline: sessions.of(group).deadline(remainingMs),
+      givesUp: hasWaited || client.buggify('router: a transaction does not wait'),
+      token: this.#identity.token,
+      call: this.#identity.call,
+      items,
+      after: stampBefore(client, items),
+    });
+    return client.sendToLeader({ kind: 'propose', group, command }, attempts);
+  }
+
+  judge(
+    reply: GroupReply,
+    group: GroupId,
+    items: readonly TransactionItem[],
+    attempts: RetryState,
+  ): Verdict<'done' | 'singly'> {
+    const { client, sessions, ownWrites } = this.#memory;
+    client.leaders.learn(group, reply, attempts);
+    this.#book.hear(group, reply, attempts);
+    if (reply.kind !== 'votes') {
+      if (reply.kind === 'unknown') this.isUncertain = true;
+      if (reply.kind === 'locked') this.#wasLocked = true;
+      const verdict = judgeRefusal(client, reply);
+      return verdict.kind === 'answer' ? this.#fail(verdict.answer) : verdict;
+    }
+    const result = decodeResult(reply.result);
+    sessions.of(group).learn(result.sessionTime, this.#begunAt);
+    switch (result.kind) {
+      case 'voted':
+        for (const [i, { position, place }] of items.entries()) {
+          const vote = result.votes[i] as Vote;
+          this.votes[position] = vote;
+          if (vote.mark?.stamp) client.stamps.note(place.table, vote.mark.stamp);
+          if (vote.kind !== 'committed' && vote.kind !== 'replayed') continue;
+          ownWrites.acknowledged(group, place.hash, attempts.asked as NodeName, result.sessionTime);
+        }
+        return DONE;
+      case 'too-heavy':
+        return SINGLY;
+      case 'wrong-shard':
+        return STALE;
+      // The time of the group is known now. If it shows that this process stood still, the request has no time left.
+      case 'expired':
+        return AT_ONCE;
+      case 'sessions-full':
+        return this.#fail(client.refusals.because('transactions'));
+      default:
+        throw new InvariantError(`prepare was answered with ${result.kind}`);
+    }
+  }
+
+  gone(items: readonly TransactionItem[]): void {
+    const vote = this.isUncertain ? FORGOTTEN : voteOf('no-table');
+    for (const { position } of items) this.votes[position] = vote;
+  }
+
+  #fail(failure: Failure): Verdict<'done'> {
+    this.failure ??= failure;
+    return DONE;
+  }
+}
+
+function stampBefore(
+  { stamps, cluster }: ClusterClient,
+  items: readonly TransactionItem[],
+): number | undefined {
+  if (stamps.isEmpty) return undefined;
+  for (const { place } of items) {
+    const table = recordWith(cluster.map.tables, place.table);
+    const stamp = table && stamps.before(table);
+    if (stamp) return stamp;
+  }
+  return undefined;
+}

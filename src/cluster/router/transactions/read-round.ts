@@ -1,0 +1,77 @@
+import type { GroupId } from '../../../state/controller/index.ts';
+import type { GroupReply, ItemVersion, ItemVersions } from '../../../state/store/index.ts';
+import type { ClusterClient } from '../cluster-client.ts';
+import { AGAIN, type Verdict } from '../retried-request.ts';
+import type { RetryState } from '../retry-state.ts';
+import { judgeRefusal, NO_TABLE, UNAVAILABLE } from '../shard-request.ts';
+import type { Failure } from '../types.ts';
+import { askPlaces, DONE } from './places.ts';
+import type { TransactionItem } from './preparation.ts';
+
+/** An item as one group had it. `answer` has all items that were read with it. */
+export interface SeenItem extends ItemVersion {
+  readonly group: GroupId;
+  readonly answer: ItemVersions;
+}
+
+/** Reads each item consistently, in the order given. The reads wait for the transactions that were in flight when they began (T4). */
+export async function readRound(
+  client: ClusterClient,
+  items: readonly TransactionItem[],
+  withItems: boolean,
+  until: number,
+): Promise<readonly SeenItem[] | Failure> {
+  const seen = new Map<TransactionItem, SeenItem>();
+  let failure = UNAVAILABLE;
+  const judgeOther = (reply: GroupReply, group: GroupId, attempts: RetryState): Verdict<'done'> => {
+    if (reply.kind === 'not-leader' && reply.leader !== '') {
+      client.leaders.learn(group, reply, attempts);
+    }
+    const verdict = judgeRefusal(client, reply);
+    if (verdict.kind !== 'answer') return verdict;
+    failure = verdict.answer;
+    return DONE;
+  };
+  await askPlaces(client, items, {
+    until,
+    send(group, some, attempts) {
+      if (client.buggify('router: a read of a transaction comes late')) return AGAIN;
+      const request = {
+        kind: 'items',
+        group,
+        keys: some.map(({ key }) => key),
+        withItems,
+      } as const;
+      return client.sendTo(client.nextReplica(group, attempts), request, attempts);
+    },
+    judge(reply, group, some, attempts) {
+      if (reply.kind !== 'items') return judgeOther(reply, group, attempts);
+      const answer = reply.versions;
+      for (const [i, one] of some.entries()) {
+        const { version, deletedAt, item } = answer.items[i] as ItemVersion;
+        seen.set(one, { version, deletedAt, item, group, answer });
+      }
+      return DONE;
+    },
+    gone() {
+      failure = NO_TABLE;
+    },
+  });
+  return seen.size < items.length ? failure : items.map((item) => seen.get(item) as SeenItem);
+}
+
+/** Whether one group has read all items at one entry of its log, while no transaction was changing them. */
+export function isOneMoment(round: readonly SeenItem[]): boolean {
+  return round.every(({ answer }) => answer === round[0]?.answer && !answer.isLocked);
+}
+
+/** Whether no item has changed from one round to the next, so that all had these values at a moment between the two (T5). */
+export function isUnchanged(first: readonly SeenItem[], second: readonly SeenItem[]): boolean {
+  return first.every((before, i) => {
+    const after = second[i] as SeenItem;
+    if (before.version !== after.version) return false;
+    // An item that is absent both times may have been there in between.
+    const wasNeverThere = before.group === after.group && after.deletedAt <= before.answer.index;
+    return before.version > 0 || wasNeverThere;
+  });
+}

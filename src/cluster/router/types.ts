@@ -1,0 +1,327 @@
+import type { Feature } from '../../base/levels/index.ts';
+import type {
+  GlobalIndexSpec,
+  IndexThroughput,
+  NamedKey,
+  NodeName,
+  SegmentRecord,
+  Stream,
+  Table,
+  TableId,
+  TableSettings,
+  TableSpec,
+  Tag,
+} from '../../state/controller/index.ts';
+import type {
+  Action,
+  ItemKey,
+  PageOperation,
+  PageOutcome,
+  StoredItem,
+  WriteOperation,
+  WriteOutcome,
+} from '../../state/item/index.ts';
+import type {
+  ClientAttempt,
+  JournalRecord,
+  RequestToken,
+  TransactionCall,
+} from '../../state/store/index.ts';
+
+/**
+ * The reason why a request has no response. The client may send it again, except for `no-table`.
+ * - `unavailable`: there was no response before the deadline. A write may have taken effect or not.
+ * - `overloaded`: the request was refused early, and nothing was done (S4).
+ * - `over-provisioned`, `over-maximum`: the table has used up its provisioned throughput, or the
+ *   maximum that it has on demand, and nothing was done. Only with `--enforce-throughput`.
+ * - `conflict`: a transaction has kept the item locked for too long, and nothing was done.
+ * - `no-table`: the table does not exist, or was deleted.
+ */
+export interface Failure {
+  readonly kind:
+    | 'unavailable'
+    | 'overloaded'
+    | 'over-provisioned'
+    | 'over-maximum'
+    | 'conflict'
+    | 'no-table';
+  readonly message: string;
+}
+
+export interface Found {
+  readonly kind: 'found';
+  /** Undefined if there is no such item. */
+  readonly item: StoredItem | undefined;
+}
+
+export interface Page extends PageOutcome {
+  readonly kind: 'page';
+}
+
+/**
+ * The request needs a level that these nodes do not support (V5). If there are none, the level is
+ * about to rise.
+ */
+export interface OldNodes {
+  readonly kind: 'old-nodes';
+  readonly nodes: readonly NodeName[];
+}
+
+export type CreateTableOutcome =
+  | { readonly kind: 'created'; readonly table: Table }
+  | { readonly kind: 'exists' }
+  | OldNodes
+  | Failure;
+
+export type AlterTableOutcome =
+  | { readonly kind: 'altered'; readonly table: Table }
+  /** The table or one of its indexes is being created or deleted. */
+  | { readonly kind: 'busy'; readonly table: Table }
+  | OldNodes
+  | Failure;
+
+export type TagTableOutcome =
+  | { readonly kind: 'done' }
+  | { readonly kind: 'refused'; readonly reason: string }
+  | OldNodes
+  | Failure;
+
+export type DeleteTableOutcome =
+  | { readonly kind: 'deleting'; readonly table: Table }
+  /** The table is still being created, or is already being deleted. */
+  | { readonly kind: 'busy'; readonly table: Table }
+  | { readonly kind: 'protected'; readonly table: Table }
+  | Failure;
+
+export interface TableStatistics {
+  readonly kind: 'statistics';
+  readonly items: number;
+  readonly bytes: number;
+}
+
+export interface ItemAddress {
+  readonly table: Table;
+  readonly key: ItemKey;
+}
+
+export interface ItemAction extends ItemAddress {
+  readonly action: Action;
+}
+
+/** How a transaction is recognised when it comes again (T7). */
+export interface TransactionIdentity {
+  /** At most one request with this token is committed. Must be set if `call` is. */
+  readonly token: RequestToken | undefined;
+  /** Once a request of this call was cancelled, all others of the call are, too. */
+  readonly call: TransactionCall | undefined;
+  /** The name of the caller's key. Its token does not hinder other callers on other items (Z3). */
+  readonly caller?: string | undefined;
+}
+
+export type Written = Extract<WriteOutcome, { kind: 'written' }>;
+
+export type CancellationReason = Exclude<WriteOutcome, Written> | { readonly kind: 'conflict' };
+
+/** Nothing was done. The reasons stand at the positions of their items. */
+export interface Cancelled {
+  readonly kind: 'cancelled';
+  readonly reasons: readonly (CancellationReason | undefined)[];
+}
+
+export type TransactionOutcome =
+  | { readonly kind: 'committed'; readonly outcomes: readonly Written[] }
+  /** An earlier request with the token was committed. `sizes` are those of the items now. */
+  | { readonly kind: 'replayed'; readonly sizes: readonly number[] }
+  /** The same, but it had other parameters. */
+  | { readonly kind: 'mismatch' }
+  /** Another request with the token is in progress. */
+  | { readonly kind: 'in-progress' }
+  | Cancelled
+  | OldNodes
+  | Failure;
+
+export type ReadTogetherOutcome =
+  | { readonly kind: 'found'; readonly items: readonly (StoredItem | undefined)[] }
+  /** The items are too large together. */
+  | { readonly kind: 'invalid'; readonly message: string }
+  | Cancelled
+  | OldNodes
+  | Failure;
+
+export type SetPolicyOutcome =
+  | { readonly kind: 'done'; readonly revision: string }
+  | { readonly kind: 'refused' }
+  | OldNodes
+  | Failure;
+
+/**
+ * Called, perhaps repeatedly, when a request has to wait for a group that does not respond. It causes no work meanwhile, and should not count
+ * against the requests for other groups (Q1).
+ */
+export type OnBackoff = (() => void) | undefined;
+
+/** Positions count the records of a segment from 1 on. */
+interface Positions {
+  /** Whether the segment was closed before it was read, so that `last` is its end. */
+  readonly isClosed: boolean;
+  /** The records up to this position are deleted. */
+  readonly trimmed: number;
+  /** That of the newest record, even if it is deleted. */
+  readonly last: number;
+}
+
+export interface SegmentBounds extends Positions {
+  readonly kind: 'position';
+  /** The position of the newest record that is deleted, or older than the time that was asked for. */
+  readonly before: number;
+}
+
+export interface RecordPage extends Positions {
+  readonly kind: 'records';
+  readonly records: readonly JournalRecord[];
+}
+
+/** The streams of all tables. Times are in whole milliseconds since the Unix epoch. */
+export interface Streams {
+  /** The cluster's time of day. */
+  now(): number;
+  /** Those of the newest map that this node has seen, in the order of their ids. */
+  known(): readonly Stream[];
+  /** The same, but the read is linearizable. */
+  newest(): Promise<readonly Stream[] | Failure>;
+  /** Undefined if the table is gone. */
+  tableOf(stream: Stream): Table | undefined;
+  /** The read is linearizable. See `records` for `isComplete`, which only matters if `last` is taken for the present. */
+  bounds(
+    stream: Stream,
+    segment: SegmentRecord,
+    place: { readonly time: number; readonly isComplete: boolean },
+  ): Promise<SegmentBounds | Failure>;
+  /**
+   * Reads up to `limit` records or 1 MB after a position, or from the oldest one on. Records of an open segment may come from any replica
+   * that has all writes which this node has acknowledged. An empty page is complete: every change of the segment's items that was acknowledged
+   * before the call is before the position, or the segment is closed (Y6).
+   */
+  records(
+    stream: Stream,
+    segment: SegmentRecord,
+    page: { readonly after: number | undefined; readonly limit: number },
+    onBackoff?: OnBackoff,
+  ): Promise<RecordPage | Failure>;
+}
+
+/** The database as the API sees it. It is the same on every node. */
+export interface Database {
+  readonly streams: Streams;
+  /** Resolves after other requests have had their turn. Long work calls it between its steps (E9). */
+  nextTurn(): Promise<void>;
+  /**
+   * Finds an ACTIVE table. Returns it at once if the newest map that this node has seen has it.
+   * Otherwise it asks the controller before it answers that there is none. `gone` is a table of
+   * this name that is deleted or may have changed, so that a map which has it is not trusted.
+   */
+  findTable(name: string, gone?: TableId): Table | Promise<Table | Failure>;
+  /**
+   * Carries out a write exactly once, or resolves with `unavailable`, which means that it may have
+   * taken effect or not (S1).
+   *
+   * With a retry token, the write is carried out once for all calls with this token, on any node,
+   * and each call gets the first outcome. That holds as long as each call follows within
+   * RETRY_WINDOW_MS of the one before. A call with `isFirst` is a new write, even if its token is
+   * known.
+   */
+  write(
+    table: Table,
+    key: ItemKey,
+    operation: WriteOperation,
+    retry?: ClientAttempt,
+    onBackoff?: OnBackoff,
+  ): Promise<WriteOutcome | Failure>;
+  /**
+   * With `consistent`, the read is linearizable (D1). Otherwise it returns the state of any replica
+   * that has all writes which this node has acknowledged (D2).
+   */
+  read(
+    table: Table,
+    key: ItemKey,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Found | Failure>;
+  /** Reads one page of a range of storage keys, which may span many shards. A read of a global index may wait first (D3). */
+  page(
+    table: Table,
+    operation: PageOperation,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Page | Failure>;
+  /** Carries out all actions at one moment, or none (T2). There are 1 to 100 of them, each for another item. */
+  transact(
+    actions: readonly ItemAction[],
+    identity: TransactionIdentity,
+    onBackoff?: OnBackoff,
+  ): Promise<TransactionOutcome>;
+  /** Reads 1 to 100 different items at one moment (T5). */
+  readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome>;
+
+  createTable(spec: TableSpec): Promise<CreateTableOutcome>;
+  /** Deletes only this table, even if another one has its name by now. */
+  deleteTable(table: Table): Promise<DeleteTableOutcome>;
+  /**
+   * Changes settings of a table, and the throughput of global indexes by their names. `clear` names
+   * the settings that the table no longer has.
+   */
+  alterTable(
+    table: Table,
+    set: Partial<TableSettings>,
+    clear: readonly (keyof TableSettings)[],
+    indexes?: Readonly<Record<string, IndexThroughput>>,
+  ): Promise<AlterTableOutcome>;
+  /** Adds a global index, which gets the items of the table step by step. */
+  createIndex(table: Table, index: GlobalIndexSpec): Promise<AlterTableOutcome>;
+  deleteIndex(table: Table, name: string): Promise<AlterTableOutcome>;
+  /** Sets tags of a table and removes others by their keys. */
+  tagTable(table: Table, set: readonly Tag[], remove: readonly string[]): Promise<TagTableOutcome>;
+  /** Sets or removes the policy of a table. It is refused if another revision than the present one is `expected`. */
+  setPolicy(
+    table: Table,
+    text: string | undefined,
+    expected: string | undefined,
+    keys?: readonly NamedKey[],
+  ): Promise<SetPolicyOutcome>;
+  /** The access keys of the cluster. The read is linearizable. */
+  listKeys(): Promise<readonly NamedKey[] | Failure>;
+  /** Whether the level of the cluster has the feature, as far as this node knows. */
+  supports(feature: Feature): boolean;
+  /** Waits for a level that has the feature. Resolves with the nodes that hold it back if that takes too long. */
+  oldNodes(feature: Feature): Promise<OldNodes | undefined>;
+  /**
+   * Resolves when the map of this node shows that a change of the table is complete, or after a few seconds. `changed` is the table as the
+   * change has left it. The next request through this node then sees the final state.
+   */
+  settled(changed: Table): Promise<void>;
+  /** Finds a table in any status. The read is linearizable. */
+  describeTable(name: string): Promise<Table | Failure>;
+  /**
+   * Returns at most `limit` names after `after`, in ascending order of their bytes. The read is
+   * linearizable.
+   */
+  listTables(after: string | undefined, limit: number): Promise<readonly string[] | Failure>;
+  /**
+   * Counts the items of a table, or the entries of a global index by the id of its table. With `localIndex`, it counts the entries of the
+   * local index at this position. A shard that has not counted these yet gives its items instead (I8).
+   */
+  tableStatistics(
+    table: Pick<Table, 'id'>,
+    localIndex?: number,
+  ): Promise<TableStatistics | Failure>;
+  /**
+   * Takes capacity units of a table or global index, which gets `rate` of them a second in the whole
+   * cluster. Resolves with how many there were, and with all if the cluster does not count them now.
+   */
+  takeUnits(
+    table: Pick<Table, 'id'>,
+    use: 'read' | 'write',
+    rate: number,
+    wanted: number,
+  ): Promise<number>;
+}

@@ -1,0 +1,192 @@
+import { InvariantError } from '../../base/invariant/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import type {
+  ClusterMap,
+  GroupId,
+  NodeName,
+  ShardRecord,
+  Table,
+} from '../../state/controller/index.ts';
+import {
+  type ItemKey,
+  storageKey,
+  type WriteOperation,
+  type WriteOutcome,
+} from '../../state/item/index.ts';
+import { type ClientAttempt, encodeCommand, type GroupReply } from '../../state/store/index.ts';
+import { PendingWrite } from './pending-write.ts';
+import { AGAIN, AT_ONCE, type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
+import { LOCK_PATIENCE_MS, type RetryState } from './retry-state.ts';
+import {
+  COMMAND_BYTES_MAX,
+  COMMAND_TOO_LARGE,
+  CONFLICT,
+  judgeMap,
+  judgeRefusal,
+  type RouterMemory,
+  shardOf,
+  UNAVAILABLE,
+} from './shard-request.ts';
+import type { Failure } from './types.ts';
+
+/** A write is sent again for this long while the records of streams and archives wait for a flush (Y5), in milliseconds. */
+const FLUSH_PATIENCE_MS = 5_500;
+
+/** A write of one item, which takes effect once however often it is sent (S1). */
+export class WriteRequest implements RetriedRequest<GroupReply, WriteOutcome | Failure> {
+  readonly #memory: RouterMemory;
+  readonly #table: Table;
+  readonly #key: ItemKey;
+  readonly #keyBytes: Uint8Array;
+  readonly #operation: WriteOperation;
+  readonly #retry: ClientAttempt | undefined;
+  /** The group that was asked last. */
+  #group: GroupId = 0;
+  /**
+   * Undefined until the shard was found, since the number of the write belongs to a session with a
+   * group.
+   */
+  #pending: PendingWrite | undefined;
+  #commandBytes = 0;
+  /** Undefined until the write has taken effect. */
+  #responseBytes: number | undefined;
+
+  constructor(
+    memory: RouterMemory,
+    table: Table,
+    key: ItemKey,
+    operation: WriteOperation,
+    retry: ClientAttempt | undefined,
+  ) {
+    this.#memory = memory;
+    this.#table = table;
+    this.#key = key;
+    this.#keyBytes = storageKey(table.id, key);
+    this.#operation = operation;
+    this.#retry = retry;
+  }
+
+  send(attempts: RetryState): Promise<GroupReply> | Verdict<WriteOutcome> {
+    const { client, sessions } = this.#memory;
+    const shard = shardOf(client, this.#table, this.#key, attempts);
+    if (!shard) return STALE;
+    const { group } = shard;
+    this.#group = group;
+    if (!client.leaders.isWorthRepeating(group, this.#commandBytes, attempts)) return AGAIN;
+    this.#pending ??= new PendingWrite(sessions, group, client.time.monotonic());
+    this.#pending.turnTo(group, attempts.remainingMs);
+    const command = this.#encode(this.#pending, shard);
+    this.#commandBytes = command.length;
+    if (command.length > COMMAND_BYTES_MAX) return { kind: 'answer', answer: COMMAND_TOO_LARGE };
+    return client.sendToLeader({ kind: 'propose', group, command }, attempts);
+  }
+
+  judge(reply: GroupReply, attempts: RetryState): Verdict<WriteOutcome | Failure> {
+    const pending = this.#pending;
+    if (!pending)
+      throw new InvariantError(`a write that was not sent was answered with ${reply.kind}`);
+    this.#memory.client.leaders.learn(this.#group, reply, attempts);
+    switch (reply.kind) {
+      case 'result':
+        return this.#judgeResult(pending, reply.result, attempts);
+      case 'unknown':
+        pending.isLost();
+        return AGAIN;
+      case 'overloaded':
+      case 'index-behind':
+      case 'disk-full':
+        if (awaitsFlush(reply) && attempts.ageMs < FLUSH_PATIENCE_MS) return AGAIN;
+        return overloaded(pending, this.#memory.client.refusals.of(reply));
+      case 'locked': {
+        // The error says that nothing was done, which is not known of an earlier attempt of the client.
+        const { isFirst = true, isFirstOrReplay } = this.#retry ?? {};
+        const givesUp = attempts.ageMs >= LOCK_PATIENCE_MS && (isFirst || isFirstOrReplay);
+        return givesUp ? overloaded(pending, CONFLICT) : AT_ONCE;
+      }
+      default:
+        return judgeRefusal(this.#memory.client, reply);
+    }
+  }
+
+  judgeMap(map: ClusterMap): Verdict<Failure> {
+    return judgeMap(map, this.#table);
+  }
+
+  /** Must be called when the write is never sent again. */
+  end(): void {
+    const pending = this.#pending;
+    if (!pending) return;
+    pending.end();
+    const bytes = this.#responseBytes ?? (pending.isUncertain ? undefined : 0);
+    this.#memory.release.ended(pending.session, pending.sequence, bytes);
+  }
+
+  get bytes(): number {
+    return this.#commandBytes;
+  }
+
+  shed(): Failure {
+    const { refusals } = this.#memory.client;
+    return this.#pending?.isUncertain ? UNAVAILABLE : refusals.because('no-leader');
+  }
+
+  #encode(pending: PendingWrite, shard: ShardRecord): Uint8Array {
+    const retry = this.#retry;
+    return encodeCommand({
+      kind: 'write',
+      router: pending.router,
+      sequence: pending.sequence,
+      lowestUnanswered: pending.lowestUnanswered,
+      deadline: pending.deadline,
+      shard: shard.id,
+      epoch: shard.epoch,
+      retry: retry?.token,
+      isFirst: retry?.isFirst && this.#knowsFirstAttempts ? true : undefined,
+      refersBack: supports(this.#memory.client.routing.map.level, 'work-budget'),
+      key: this.#keyBytes,
+      operation: this.#operation,
+      after: this.#memory.client.stamps.before(this.#table),
+    });
+  }
+
+  /** Whether every node that may receive the command can read that it is a first attempt. */
+  get #knowsFirstAttempts(): boolean {
+    return supports(this.#memory.client.routing.map.level, 'first-attempts');
+  }
+
+  #judgeResult(
+    pending: PendingWrite,
+    result: Uint8Array,
+    attempts: RetryState,
+  ): Verdict<WriteOutcome | Failure> {
+    const judged = pending.judge(result);
+    switch (judged.kind) {
+      case 'done': {
+        this.#responseBytes = result.length;
+        // Only the leader answers with a result.
+        const leader = attempts.asked as NodeName;
+        const { ownWrites } = this.#memory;
+        ownWrites.acknowledged(this.#group, this.#key.hash, leader, judged.sessionTime);
+        if (judged.stamp) this.#memory.client.stamps.note(this.#table.id, judged.stamp);
+        return { kind: 'answer', answer: judged.outcome };
+      }
+      case 'wrong-shard':
+        return STALE;
+      case 'time-unknown':
+        return AT_ONCE;
+      case 'expired':
+        return { kind: 'answer', answer: UNAVAILABLE };
+      case 'sessions-full':
+        return overloaded(pending, this.#memory.client.refusals.because('stored-responses'));
+    }
+  }
+}
+
+/** The client is told that nothing was done only if no earlier attempt may have taken effect. */
+function overloaded({ isUncertain }: PendingWrite, answer: Failure): Verdict<Failure> {
+  return isUncertain ? AGAIN : { kind: 'answer', answer };
+}
+
+function awaitsFlush(reply: GroupReply): boolean {
+  return reply.kind === 'overloaded' && reply.reason === 'journal-flush';
+}

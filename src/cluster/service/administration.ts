@@ -1,0 +1,73 @@
+import { toHex } from '../../base/bytes/index.ts';
+import { type Feature, supports } from '../../base/levels/index.ts';
+import type { Random } from '../../base/ports/index.ts';
+import type { ControllerOutcome, NodeName, OperatorRequest } from '../../state/controller/index.ts';
+import {
+  type ClusterStatus,
+  type Consent,
+  forgetNodes,
+  type Node,
+  type StatusPage,
+} from '../node/index.ts';
+import type { ControllerClient } from '../router/index.ts';
+
+const NEEDED: Partial<Record<OperatorRequest['kind'], Feature>> = {
+  'undrain-node': 'undrain',
+  'limit-background': 'background-limit',
+};
+
+/**
+ * The commands of operators, which any node takes. Each gets a token, so that the controller
+ * carries it out once however often it is sent. They resolve with undefined if the controller did
+ * not answer in time. Then the command may have been carried out or not.
+ */
+export class Administration {
+  readonly #node: Node;
+  readonly #controller: ControllerClient;
+  readonly #random: Random;
+
+  constructor(node: Node, controller: ControllerClient, random: Random) {
+    this.#node = node;
+    this.#controller = controller;
+    this.#random = random;
+  }
+
+  status(page?: StatusPage): Promise<ClusterStatus> {
+    return this.#node.status(page);
+  }
+
+  async request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {
+    const feature = NEEDED[request.kind];
+    if (feature && !supports(this.#node.map.level, feature)) {
+      return { kind: 'refused', reason: 'some nodes of the cluster have a build without it' };
+    }
+    if (request.kind === 'reopen-shard' && !supports(this.#node.map.level, 'recovery')) {
+      return { kind: 'refused', reason: `shard ${request.shard} is not lost` };
+    }
+    return this.#controller.command({ ...this.#completed(request), request: this.#newToken() });
+  }
+
+  /** Adds what the controller's state does not have. */
+  #completed(request: OperatorRequest): OperatorRequest {
+    const { level, nodes } = this.#node.map;
+    if (request.kind !== 'undrain-node' || !supports(level, 'bounded-groups')) return request;
+    const down = nodes.filter(({ name }) => this.#node.levelOf(name) === undefined);
+    return { ...request, down: down.map(({ name }) => name) };
+  }
+
+  /** Lets the cluster go on without nodes that are lost for good. See `forgetNodes` in node/. */
+  forgetNodes(lost: readonly NodeName[], consent: Consent): Promise<ControllerOutcome | undefined> {
+    const request = this.#newToken();
+    const host = this.#node.rescueHost({
+      attempt: request,
+      forget: (nodes) => this.#controller.command({ kind: 'forget-nodes', nodes, request }),
+    });
+    return forgetNodes(host, lost, consent);
+  }
+
+  #newToken(): string {
+    const bytes = new Uint8Array(16);
+    this.#random.fill(bytes);
+    return toHex(bytes);
+  }
+}

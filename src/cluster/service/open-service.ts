@@ -1,0 +1,69 @@
+import { BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
+import { type HostVitals, Monitor } from '../../base/monitor/index.ts';
+import type { BackupStore } from '../../base/ports/index.ts';
+import type { Engine } from '../../storage/engine/index.ts';
+import { Backups, type TransferPorts } from '../backup/index.ts';
+import { type JobOptions, startJobs } from '../jobs/index.ts';
+import { Node, type NodeStartOptions, openIdentity } from '../node/index.ts';
+import { ClusterClient, ControllerClient, Router } from '../router/index.ts';
+import { Administration } from './administration.ts';
+
+export interface ServicePorts
+  extends Pick<NodeStartOptions, 'clock' | 'random' | 'network' | 'disk' | 'buggify'> {
+  /** Called after the data directory was checked, because opening an engine changes files. */
+  readonly openEngine: () => Promise<Engine>;
+  readonly host?: () => HostVitals;
+  /** Undefined if the node has none. */
+  readonly store?: BackupStore | undefined;
+  readonly transfers?: TransferPorts | undefined;
+}
+
+export interface ServiceOptions
+  extends Omit<
+      NodeStartOptions,
+      'identity' | 'engine' | 'monitor' | 'background' | keyof ServicePorts
+    >,
+    JobOptions {
+  /** The name of the node. */
+  readonly name: string;
+  /** Whether reads of global indexes wait for the writes that this node has acknowledged (D3). */
+  readonly waitForIndexes?: boolean | undefined;
+}
+
+export interface Service {
+  readonly node: Node;
+  readonly client: ClusterClient;
+  readonly router: Router;
+  readonly backups: Backups;
+  readonly administration: Administration;
+}
+
+/**
+ * Puts a node together and starts it. Rejects with `StartError` if the options or the data
+ * directory do not fit. In that case the engine may already be open.
+ */
+export async function openService(
+  { openEngine, host, store, transfers, ...ports }: ServicePorts,
+  { name, waitForIndexes, ...options }: ServiceOptions,
+): Promise<Service> {
+  const { clock, random, disk, buggify } = ports;
+  const identity = await openIdentity(disk, random, name, options.maxLevel);
+  const background = new BackgroundBudget(clock);
+  const engine = await openEngine();
+  const monitor = new Monitor(clock, () => ({ ...host?.(), scrub: engine.scrub }));
+  const node = await Node.start({ ...options, ...ports, identity, engine, monitor, background });
+  const client = new ClusterClient(node, clock, random, buggify, {
+    backoffBytes: budgetsOf(options.memoryLimit).backoff,
+    refusals: monitor.refusals,
+  });
+  const controller = new ControllerClient(client);
+  const backups = new Backups(client, store, options.resharding?.splitBytes, transfers);
+  startJobs(node, client, backups, options);
+  return {
+    node,
+    client,
+    backups,
+    router: new Router(client, monitor.hotKeys, waitForIndexes ? monitor.indexReads : undefined),
+    administration: new Administration(node, controller, random),
+  };
+}

@@ -1,0 +1,127 @@
+import { MalformedError, utf8Text } from '../../base/bytes/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../../base/levels/index.ts';
+import type { ReplicaId } from '../../raft/index.ts';
+
+/** The purpose of a connection: `main` for everything, or `bulk` for large data that the dialing node requests. */
+export type Stream = 'main' | 'bulk';
+
+/**
+ * The progress of a directory's log. It is the number of writes since the directory was created or last found to be an older copy
+ * of itself. If a directory reports a lower pair than before, it has forgotten something.
+ */
+export interface Progress {
+  /** How often the directory was found to be an older copy. */
+  readonly lineage: number;
+  /** The number of the next write of its log. */
+  readonly position: number;
+  /** The highest id of all replicas that it has ever had. */
+  readonly replica: ReplicaId;
+}
+
+/** A node's knowledge of another node's progress (F28). */
+export interface Witnessed extends Progress {
+  readonly incarnation: string;
+  /** See `Hello`. */
+  readonly run: string;
+}
+
+/** The first message of each side. */
+export interface Hello {
+  readonly stream: Stream;
+  readonly name: string;
+  readonly incarnation: string;
+  /**
+   * The hash of the list of nodes with which the node was started, while it waits for the cluster to be formed. Empty afterwards,
+   * and for a node that wants to join.
+   */
+  readonly listHash: string;
+  /** The id of the cluster, or NO_CLUSTER if the node has not joined one. */
+  readonly clusterId: string;
+  readonly http: string;
+  readonly peer: string;
+  readonly zone: string;
+  /** The lowest and the highest level that the node knows (V2). The first released build does not send this, and knows only level 1. */
+  readonly levels?: readonly [FeatureLevel, FeatureLevel];
+  /** A random id of the process. It distinguishes two processes that run at the same time on copies of one directory (F28). */
+  readonly run?: string;
+  /** The progress of the node's log (F28). */
+  readonly progress?: Progress;
+  /**
+   * The progress of all nodes as far as this node knows, including that of the receiver, which may have lost a part of its own
+   * (F28).
+   */
+  readonly witnessed?: readonly Witnessed[];
+}
+
+/** The highest level of a node. The first released build does not send its levels. */
+export function newestLevelOf({ levels }: Hello): FeatureLevel {
+  return levels?.[1] ?? FIRST_LEVEL;
+}
+
+/** The reason why a node refuses a connection. */
+export interface Refusal {
+  readonly reason: string;
+  /** Whether the other node was removed from the cluster, so that it must not try again. */
+  readonly isFinal: boolean;
+  /** Defined if the other node's directory is an older copy of itself. It is the progress that the node had reached before (F28). */
+  readonly forgot?: Progress;
+}
+
+function parseJson(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(utf8Text(bytes));
+  } catch {
+    throw new MalformedError('not JSON');
+  }
+}
+
+/** Decodes a refusal. Throws {@link MalformedError}. */
+export function readRefusal(bytes: Uint8Array): Refusal {
+  const content = parseJson(bytes);
+  const { reason, isFinal, forgot } = (content ?? {}) as Partial<Record<keyof Refusal, unknown>>;
+  return {
+    reason: typeof reason === 'string' ? reason : 'no reason given',
+    isFinal: isFinal === true,
+    ...(isProgress(forgot) && { forgot }),
+  };
+}
+
+function isWitnessed(value: unknown): value is Witnessed {
+  const { incarnation, run } = (value ?? {}) as Partial<Witnessed>;
+  return typeof incarnation === 'string' && typeof run === 'string' && isProgress(value);
+}
+
+function isProgress(value: unknown): value is Progress {
+  const { lineage, position, replica } = (value ?? {}) as Partial<Progress>;
+  return [lineage, position, replica].every(Number.isSafeInteger);
+}
+
+/** Decodes a hello. Throws {@link MalformedError}. */
+export function readHello(bytes: Uint8Array): Hello {
+  const content = parseJson(bytes);
+  const fields = [
+    'stream',
+    'name',
+    'incarnation',
+    'listHash',
+    'clusterId',
+    'http',
+    'peer',
+    'zone',
+  ] as const;
+  if (typeof content !== 'object' || content === null) throw new MalformedError('no hello');
+  const record = content as Record<string, unknown>;
+  for (const field of fields) {
+    if (typeof record[field] !== 'string') throw new MalformedError(`hello without ${field}`);
+  }
+  const { levels } = record;
+  const areLevels = Array.isArray(levels) && levels.length === 2 && levels.every(Number.isInteger);
+  if (levels !== undefined && !areLevels) throw new MalformedError('hello with other levels');
+  if (record['progress'] !== undefined && !isProgress(record['progress']))
+    throw new MalformedError('hello without progress');
+  const { witnessed = [] } = record;
+  if (!Array.isArray(witnessed) || !witnessed.every(isWitnessed)) {
+    throw new MalformedError('hello with other memories');
+  }
+  return content as Hello;
+}

@@ -1,0 +1,475 @@
+import { type ByteReader, type ByteWriter, MalformedError, utf8 } from '../../base/bytes/index.ts';
+import { SequenceMap } from '../../base/collections/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import { type Buggify, type Clock, type Connection, NEVER } from '../../base/ports/index.ts';
+import type {
+  Heartbeat,
+  HeartbeatResponse,
+  Message,
+  Quiesce,
+  ReplicaId,
+} from '../../raft/index.ts';
+import { FrameReader, FrameWriter, NO_CLUSTER, OtherProtocolError } from './frame.ts';
+import { type Hello, newestLevelOf, type Refusal, readHello, readRefusal } from './hello.ts';
+import { readRaftMessage, writeRaftMessage } from './raft-codec.ts';
+
+/** The interval at which links check the time, in milliseconds. */
+export const LINK_TICK_MS = 250;
+/** A peer that has sent nothing for this long counts as silent, and requests to it fail. This is four keep-alives. */
+const SILENCE_MS = 1_000;
+/** After this long without data, in milliseconds, the connection is closed, since it may be half open. */
+const GIVE_UP_MS = 5_000;
+/** A bulk stream is closed if nothing arrived on it for this long, in milliseconds. The next request opens another one. */
+const BULK_IDLE_MS = 10_000;
+/**
+ * The maximum number of unsent bytes for one peer. Beyond it, Raft messages are dropped, which Raft tolerates, and requests are
+ * refused.
+ */
+const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
+
+/** A frame of this size gains nothing by waiting for more messages. */
+const URGENT_BYTES = 16 * 1024;
+/** The messages of Raft that reads cause. All others are urgent, since they are batches already or decide elections. */
+const PATIENT: ReadonlySet<Message['type']> = new Set([
+  'heartbeat',
+  'heartbeat-response',
+  'read-index-request',
+  'read-index-response',
+]);
+
+/** The delay of a message that the simulator makes late, in milliseconds. */
+const LATE_MS = 30;
+
+const HELLO = 1;
+const REFUSAL = 2;
+const RAFT = 3;
+const HEARTBEATS = 4;
+const HEARTBEAT_RESPONSES = 5;
+const REQUEST = 6;
+const REPLY = 7;
+const HEALTH = 8;
+/** The progress of the sender's log. It is sent only to peers whose hello has `progress`. Older builds would take it for damage. */
+const POSITION = 9;
+/** The state of the sender's disk. It is sent only to peers whose hello has `levels`, for the same reason. */
+const DISK_STATE = 10;
+/** The size that the journal of a group may have on the sender's disk. It is sent only to peers that know the feature `journal-room`. */
+const JOURNAL_ROOM = 11;
+
+/** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
+const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
+export type DiskState = (typeof DISK_STATES)[number];
+
+/** Writes the response to a request. Must be called once, within the request handler or later. */
+export type Responder = (write: (writer: ByteWriter) => void) => void;
+
+export interface LinkHandler {
+  /** Called with the hello of the other side. If this returns a refusal, the other side is told the reason. */
+  onHello(hello: Hello): Refusal | undefined;
+  /** The other side has refused this node's hello. */
+  onRefusal(refusal: Refusal): void;
+  /** The other side uses another version of the protocol, so that its messages cannot be read. */
+  onOtherProtocol(version: number): void;
+  onRaft(group: number, message: Message): void;
+  /** `payload` is a view. Data that is needed after the call must be copied. */
+  onRequest(service: number, payload: ByteReader, respond: Responder): void;
+  /** Returns the number of writes of this node's log that are durable. */
+  position(): number;
+  /** Returns the highest id of all replicas that this node has ever had. */
+  newestReplica(): ReplicaId;
+  /** Called with the same two values of the peer. */
+  onPosition(position: number, newestReplica: ReplicaId): void;
+  /** The connection is closed or could not be opened. `refused` is true if no process listens there. */
+  onDown(refused: boolean): void;
+  /** The peer has sent nothing for {@link SILENCE_MS}. */
+  onSilent(): void;
+  /** There is something to send. `flush` must be called at the end of the turn. */
+  onQueued(): void;
+}
+
+interface PendingRequest {
+  readonly expiresAt: number;
+  /** Called with undefined if it is not known whether the request was executed. */
+  readonly settle: (reply: ByteReader | undefined) => void;
+}
+
+/**
+ * One connection to one peer. It collects everything for the peer into one frame per turn, and decodes the peer's frames.
+ *
+ * It also matches answers to requests. Each request settles exactly once: with the response, or with `undefined` if the connection
+ * breaks, the peer becomes silent, or the request times out.
+ */
+export class Link {
+  readonly #clock: Clock;
+  readonly #connection: Connection;
+  readonly #handler: LinkHandler;
+  readonly #buggify: Buggify;
+  readonly #reader = new FrameReader();
+  readonly #writer = new FrameWriter();
+  readonly #requests = new SequenceMap<PendingRequest>();
+  readonly #heartbeats: { group: number; message: Heartbeat | Quiesce }[] = [];
+  readonly #heartbeatResponses: { group: number; message: HeartbeatResponse }[] = [];
+  #queued = 0;
+  #queuedAt = 0;
+  #hasUrgent = false;
+  #nextRequest = 1;
+  #clusterId: string;
+  #peer: Hello | undefined;
+  #heardAt: number;
+  #tickedAt: number;
+  #sentSinceTick = false;
+  #silent = false;
+  #closed = false;
+  #canLead = true;
+  #diskState: DiskState = 'roomy';
+  #journalRoom: number | undefined;
+  #toldPosition = -1;
+  /** Undefined until the disk of this node has lacked room. */
+  #toldDiskState: DiskState | undefined;
+  /** The idle time after which a bulk stream is closed, in milliseconds. Undefined for a main stream. */
+  #idleMs: number | undefined;
+
+  constructor(
+    clock: Clock,
+    connection: Connection,
+    clusterId: string,
+    handler: LinkHandler,
+    buggify: Buggify = NEVER,
+  ) {
+    this.#clock = clock;
+    this.#connection = connection;
+    this.#clusterId = clusterId;
+    this.#handler = handler;
+    this.#buggify = buggify;
+    this.#heardAt = clock.monotonic();
+    this.#tickedAt = this.#heardAt;
+  }
+
+  /** The hello of the peer, once it has arrived. */
+  get peer(): Hello | undefined {
+    return this.#peer;
+  }
+
+  /** Whether answers can be expected. */
+  get isUp(): boolean {
+    return this.#peer !== undefined && !this.#silent && !this.#closed;
+  }
+
+  /** The number of messages since the last {@link flush}. */
+  get queued(): number {
+    return this.#queued;
+  }
+
+  /** The time of the first of them, by the monotonic clock. */
+  get queuedAt(): number {
+    return this.#queuedAt;
+  }
+
+  /** Whether they must leave with this turn (send-queue.ts). */
+  get isUrgent(): boolean {
+    return this.#hasUrgent || this.#writer.length >= URGENT_BYTES;
+  }
+
+  /** Whether the peer can lead groups. This is true until it reports otherwise (R8). */
+  get canLead(): boolean {
+    return this.#canLead;
+  }
+
+  /** Tells the peer whether this node can lead groups. */
+  sendHealth(canLead: boolean): void {
+    if (this.#peer) this.#add(HEALTH, (writer) => writer.boolean(canLead));
+  }
+
+  /** The peer's last report about its disk (L4). */
+  get diskState(): DiskState {
+    return this.#diskState;
+  }
+
+  sendDiskState(state: DiskState): void {
+    if (!this.#peer?.levels) return;
+    this.#toldDiskState = state;
+    const isKnown = state !== 'crowded' || supports(newestLevelOf(this.#peer), 'crowded-disks');
+    this.#add(DISK_STATE, (writer) => writer.u8(DISK_STATES.indexOf(isKnown ? state : 'roomy')));
+  }
+
+  /** The size in bytes that the journal of a group may have on the peer's disk (Y5). Undefined if the peer has not said. */
+  get journalRoom(): number | undefined {
+    return this.#journalRoom;
+  }
+
+  sendJournalRoom(bytes: number): void {
+    if (this.#peer && supports(newestLevelOf(this.#peer), 'journal-room'))
+      this.#add(JOURNAL_ROOM, (writer) => writer.varint(bytes));
+  }
+
+  /** The node has joined a cluster. From now on, frames have the cluster's id. */
+  joinCluster(clusterId: string): void {
+    this.#clusterId = clusterId;
+  }
+
+  sendHello(hello: Hello): void {
+    if (hello.stream === 'bulk') this.#idleMs = BULK_IDLE_MS;
+    this.#reader.keepsMemory = hello.stream === 'bulk';
+    this.#add(HELLO, (writer) => writer.raw(utf8(JSON.stringify(hello))));
+    this.flush();
+  }
+
+  sendRaft(group: number, message: Message): void {
+    if (this.#buggify('link: a message of Raft comes late')) {
+      this.#clock.after(LATE_MS, () => this.#sendRaft(group, message));
+      return;
+    }
+    this.#sendRaft(group, message);
+    if (this.#buggify('link: a message of Raft comes twice')) this.#sendRaft(group, message);
+  }
+
+  #sendRaft(group: number, message: Message): void {
+    if (!this.#peer || this.#isCongested || this.#closed) return;
+    this.#handler.onQueued();
+    this.#count();
+    this.#hasUrgent ||= !PATIENT.has(message.type);
+    // A message to go to sleep is sent with the heartbeats, since a message after it would wake the group again.
+    if (message.type === 'heartbeat' || message.type === 'quiesce')
+      this.#heartbeats.push({ group, message });
+    else if (message.type === 'heartbeat-response')
+      this.#heartbeatResponses.push({ group, message });
+    else {
+      writeRaftMessage(this.#begin(RAFT).varint(group), message);
+      this.#end();
+    }
+  }
+
+  /** Sends a request. Returns false if too much is unsent already. Then nothing was sent. */
+  request(
+    service: number,
+    write: (writer: ByteWriter) => void,
+    timeoutMs: number,
+    settle: (reply: ByteReader | undefined) => void,
+  ): boolean {
+    if (this.#isCongested) return false;
+    const id = this.#nextRequest++;
+    this.#requests.set(id, { expiresAt: this.#clock.monotonic() + timeoutMs, settle });
+    this.#add(REQUEST, (writer) => write(writer.varint(id).u8(service)));
+    return true;
+  }
+
+  /** Sends everything that was collected as one frame. */
+  flush(): void {
+    this.#queued = 0;
+    this.#hasUrgent = false;
+    this.#addHeartbeats(HEARTBEATS, this.#heartbeats);
+    this.#addHeartbeats(HEARTBEAT_RESPONSES, this.#heartbeatResponses);
+    if (!this.#writer.isEmpty) this.#send();
+  }
+
+  onData(chunk: Uint8Array): void {
+    this.#heardAt = this.#clock.monotonic();
+    this.#silent = false;
+    try {
+      this.#reader.read(chunk, ({ clusterId, messages }) => {
+        for (const message of messages) {
+          if (this.#closed) return;
+          this.#receive(message, clusterId);
+        }
+      });
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      if (error instanceof OtherProtocolError) this.#handler.onOtherProtocol(error.version);
+      this.close();
+    }
+  }
+
+  /** Must be called every {@link LINK_TICK_MS}. Sends keep-alives, and checks how long the peer has been silent. */
+  tick(): void {
+    const now = this.#clock.monotonic();
+    // A late tick shows that this process was stalled, and data of the peer may wait in the socket (R10). Therefore, the stall
+    // counts as a single tick, and this tick does not count yet. A node that stalls repeatedly still notices lost peers after the
+    // same number of ticks.
+    const stallMs = now - this.#tickedAt - LINK_TICK_MS;
+    const late = stallMs > LINK_TICK_MS;
+    this.#tickedAt = now;
+    if (late) this.#heardAt = Math.min(now, this.#heardAt + stallMs);
+    const silentMs = now - this.#heardAt - (late ? LINK_TICK_MS : 0);
+    // The main stream decides whether the peer is reachable.
+    if (this.#idleMs !== undefined) {
+      if (silentMs > this.#idleMs) this.close();
+      else this.#failRequests(({ expiresAt }) => expiresAt <= now);
+      return;
+    }
+    // The peer would refuse writes for ever if it missed that there is room again.
+    if (this.#toldDiskState !== undefined) this.sendDiskState(this.#toldDiskState);
+    if (!this.#sentSinceTick && this.#peer) this.#send();
+    this.#sentSinceTick = false;
+    if (silentMs > GIVE_UP_MS) {
+      this.close();
+    } else if (silentMs > SILENCE_MS && !this.#silent) {
+      this.#silent = true;
+      this.#failRequests(() => true);
+      this.#handler.onSilent();
+    } else {
+      this.#failRequests(({ expiresAt }) => expiresAt <= now);
+    }
+  }
+
+  /** May be called more than once. */
+  close(): void {
+    this.#connection.close();
+    this.#onGone(false);
+  }
+
+  /** Either side has closed the connection. */
+  onClose(refused: boolean): void {
+    this.#onGone(refused);
+  }
+
+  get #isCongested(): boolean {
+    return this.#connection.bufferedBytes + this.#writer.length > UNSENT_BYTES_MAX;
+  }
+
+  #onGone(refused: boolean): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#failRequests(() => true);
+    this.#handler.onDown(refused);
+  }
+
+  #failRequests(which: (request: PendingRequest) => boolean): void {
+    for (const [id, request] of this.#requests.entries()) {
+      if (which(request)) this.#requests.take(id)?.settle(undefined);
+    }
+  }
+
+  #add(kind: number, write: (writer: ByteWriter) => void): void {
+    this.#count();
+    write(this.#begin(kind));
+    this.#end();
+  }
+
+  #count(): void {
+    if (this.#queued++ === 0) this.#queuedAt = this.#clock.monotonic();
+  }
+
+  #begin(kind: number): ByteWriter {
+    if (this.#writer.isEmpty) this.#handler.onQueued();
+    return this.#writer.begin().u8(kind);
+  }
+
+  #end(): void {
+    this.#writer.end();
+    if (this.#writer.isFull) this.#send();
+  }
+
+  /** Sends the heartbeats of all groups as one message, which costs less than one for each. */
+  #addHeartbeats(
+    kind: number,
+    queue: { group: number; message: Heartbeat | Quiesce | HeartbeatResponse }[],
+  ): void {
+    if (queue.length === 0) return;
+    const writer = this.#begin(kind);
+    for (const { group, message } of queue) writeRaftMessage(writer.varint(group), message);
+    this.#end();
+    queue.length = 0;
+  }
+
+  /** Adds the progress of this node's log to a frame. If the node later forgets what it promised in this frame, the peer can tell. */
+  #addPosition(): void {
+    if (!this.#peer?.progress) return;
+    const position = this.#handler.position();
+    if (position === this.#toldPosition) return;
+    this.#toldPosition = position;
+    this.#writer.begin().u8(POSITION).varint(position).varint(this.#handler.newestReplica());
+    this.#writer.end();
+  }
+
+  #send(): void {
+    this.#sentSinceTick = true;
+    if (this.#idleMs === undefined) this.#addPosition();
+    const frame = this.#writer.take(this.#clusterId);
+    // Data that is on its way when a connection breaks can be lost without notice.
+    if (this.#peer && this.#buggify('link: lose a frame')) return;
+    this.#connection.send([frame]);
+    if (this.#peer && this.#buggify('link: break the connection')) this.close();
+  }
+
+  #receive(reader: ByteReader, clusterId: string): void {
+    const kind = reader.u8();
+    if (kind === HELLO || kind === REFUSAL) {
+      this.#greet(kind, reader.raw(reader.remaining));
+      return;
+    }
+    const peer = this.#peer;
+    if (!peer) throw new MalformedError('a message before the hello');
+    switch (kind) {
+      case RAFT:
+      case HEARTBEATS:
+      case HEARTBEAT_RESPONSES:
+        // The peer has joined the cluster already, and this node is still writing its own record. Nothing that matters can be lost
+        // yet.
+        if (this.#clusterId === NO_CLUSTER) return;
+        if (clusterId !== this.#clusterId) throw new MalformedError('another cluster');
+        while (reader.remaining > 0) {
+          const group = reader.varint();
+          this.#handler.onRaft(group, readRaftMessage(reader, peer.incarnation));
+        }
+        break;
+      case REQUEST: {
+        const id = reader.varint();
+        const service = reader.u8();
+        this.#handler.onRequest(service, reader, (write) => {
+          if (!this.#closed) this.#add(REPLY, (writer) => write(writer.varint(id)));
+        });
+        break;
+      }
+      case REPLY: {
+        const request = this.#requests.take(reader.varint());
+        if (request) settleWith(request, reader);
+        break;
+      }
+      case HEALTH:
+        this.#canLead = reader.boolean();
+        break;
+      case DISK_STATE: {
+        const state = DISK_STATES[reader.u8()];
+        if (state === undefined) throw new MalformedError('unknown state of a disk');
+        this.#diskState = state;
+        break;
+      }
+      case JOURNAL_ROOM:
+        this.#journalRoom = reader.varint();
+        break;
+      case POSITION:
+        this.#handler.onPosition(reader.varint(), reader.varint());
+        break;
+      default:
+        throw new MalformedError(`message kind ${kind}`);
+    }
+  }
+
+  #greet(kind: number, content: Uint8Array): void {
+    if (kind === REFUSAL) {
+      this.#handler.onRefusal(readRefusal(content));
+      this.close();
+      return;
+    }
+    const hello = readHello(content);
+    const refusal = this.#handler.onHello(hello);
+    if (refusal === undefined) {
+      this.#peer = hello;
+      // The side that has dialed closes the stream first, so that no request is sent on a closed stream.
+      if (hello.stream === 'bulk') this.#idleMs = 2 * BULK_IDLE_MS;
+    } else {
+      this.#add(REFUSAL, (writer) => writer.raw(utf8(JSON.stringify(refusal))));
+      this.flush();
+      // The other side closes the connection when it has read the reason. Until then, its other messages are ignored.
+    }
+  }
+}
+
+/** Settles a request. A response that cannot be read counts as none. */
+function settleWith(request: PendingRequest, reply: ByteReader): void {
+  try {
+    request.settle(reply);
+  } catch (error) {
+    request.settle(undefined);
+    throw error;
+  }
+}

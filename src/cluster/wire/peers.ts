@@ -1,0 +1,476 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes/index.ts';
+import type {
+  Buggify,
+  Clock,
+  Connection,
+  ConnectionHandler,
+  Listener,
+  Network,
+  Random,
+  Timer,
+} from '../../base/ports/index.ts';
+import type { Message, ReplicaId } from '../../raft/index.ts';
+import { AddressBook, type PeerAddress } from './address-book.ts';
+import { dialBulk } from './bulk.ts';
+import { NO_CLUSTER } from './frame.ts';
+import type { Hello, Refusal, Stream } from './hello.ts';
+import { type DiskState, LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
+import { SendQueue } from './send-queue.ts';
+
+const MISSED = {
+  refused: 'no process listens there',
+  failed: 'it cannot be reached',
+  closed: 'it does not answer',
+} as const;
+const NO_HELLO = 'what listens there is not the --peer address of a node';
+const REDIAL_MIN_MS = 100;
+const REDIAL_MAX_MS = 1_000;
+/**
+ * A connection that is not open after this long is abandoned, in milliseconds. The kernel would try for two minutes with longer and
+ * longer pauses, and would notice late that the network works again.
+ */
+const DIAL_TIMEOUT_MS = 2_000;
+
+/**
+ * The maximum number of accepted connections whose hello has not arrived. Each uses a file descriptor, which the node may need
+ * itself.
+ */
+const STRANGERS_MAX = 64;
+
+/** The interval of `callOnAll`, in ticks of the links. It is longer than a dial takes. */
+const CALL_TICKS = 12;
+
+/**
+ * The response to a request, as a view that is valid within the call. It is undefined if it is not known whether the request was
+ * executed. With `down` and `congested`, the request was not sent.
+ */
+export type PeerReply = ByteReader | 'down' | 'congested' | undefined;
+
+export interface PeersHandler {
+  /** Called for each hello. Returns a refusal if the peer must not connect. */
+  onHello(hello: Hello): Refusal | undefined;
+  /** A peer has refused this node. */
+  onRefusal(name: string, refusal: Refusal): void;
+  /** A peer uses another version of the protocol. This is reported once, until the peer connects or uses yet another version. */
+  onOtherProtocol(name: string, version: number): void;
+  /** A connection is established, and both hellos were exchanged. */
+  onUp(hello: Hello): void;
+  onRaft(group: number, message: Message): void;
+  onRequest(from: string, service: number, payload: ByteReader, respond: Responder): void;
+  /** Returns the number of writes of this node's log that are durable. */
+  position(): number;
+  /** See `LinkHandler`. */
+  newestReplica(): ReplicaId;
+  /** Called with the same two values of a peer. */
+  onPosition(hello: Hello, position: number, newestReplica: ReplicaId): void;
+  /** A peer has sent nothing for a second, not even a keep-alive. */
+  onSilent(name: string): void;
+  /** The connection to a peer is lost. `refused` is true if no process listens at its address, so that it has ended (R10). */
+  onDown(name: string, refused: boolean): void;
+}
+
+export interface PeersOptions {
+  readonly self: string;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: Network;
+  readonly handler: PeersHandler;
+  /** The addresses of other nodes that were given at the start. If the node forms a cluster, `follow` sets them as well. */
+  readonly given?: readonly PeerAddress[];
+  /** Addresses that were given at the start without the names of their nodes. */
+  readonly calls?: readonly string[];
+  /** Returns the hello of this node. It is called for each connection. */
+  readonly hello: () => Hello;
+  /** There is something to send. `flush` must be called at the end of the turn. */
+  readonly onQueued: () => void;
+  readonly buggify: Buggify;
+}
+
+/**
+ * The connections to all other nodes, one for each. Of two nodes, the one whose name sorts first dials. If the other one loses the
+ * connection, it only tests whether the process still exists. As long as the main connection stands, there may also be one bulk
+ * stream in each direction for large data (bulk.ts).
+ */
+export class Peers {
+  readonly #options: PeersOptions;
+  readonly #self: string;
+  readonly #addresses: AddressBook;
+  readonly #sendQueue: SendQueue;
+  readonly #links = new Map<string, Link>();
+  readonly #bulk = new Map<string, Link>();
+  readonly #open = new Set<Link>();
+  /** Accepted connections whose hello has not arrived yet, oldest first. */
+  readonly #strangers = new Set<Link>();
+  readonly #redials = new Map<string, number>();
+  /** The number of attempts since a peer was last connected. Each attempt uses the next known address. */
+  readonly #tries = new Map<string, number>();
+  /** The protocol versions of peers that use another one than this node. */
+  readonly #otherProtocols = new Map<string, number>();
+  readonly #missed = new Map<string, string>();
+  #listener: Listener | undefined;
+  #ticker: Timer | undefined;
+  #ticks = 0;
+  #closed = false;
+  #fit = true;
+  #diskState: DiskState = 'roomy';
+  #journalRoom: number | undefined;
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+    this.#self = options.self;
+    this.#addresses = new AddressBook(options.given ?? []);
+    this.#sendQueue = new SendQueue(options.clock, options.onQueued);
+  }
+
+  /** Starts to listen. Rejects if the address is not available. */
+  async start(address: string): Promise<void> {
+    this.#listener = await this.#options.network.listen(address, (connection) =>
+      this.#accept(connection),
+    );
+    this.#tick();
+  }
+
+  /** Sets the peers and their addresses. It connects to new peers, and closes the connections to those that are missing (F16). */
+  follow(peers: readonly PeerAddress[]): void {
+    for (const name of this.#addresses.names) {
+      if (peers.some((peer) => peer.name === name)) continue;
+      this.#addresses.remove(name);
+      this.#links.get(name)?.close();
+    }
+    for (const peer of peers) {
+      const { name } = peer;
+      if (name === this.#self || !this.#addresses.map(peer)) continue;
+      if (this.#dials(name) && !this.#links.has(name)) this.#dial(name);
+    }
+  }
+
+  /** Tries once to connect to a node whose name is not known yet. */
+  call(address: string): void {
+    if (!this.#closed) this.#connect(address, undefined);
+  }
+
+  /** Why the last call of the address has found no node, for the operator; undefined if it has, or is in progress. */
+  missed(address: string): string | undefined {
+    return this.#missed.get(address);
+  }
+
+  /**
+   * Also dials peers that should dial this node themselves. They never would if they do not know this node or its address, or have
+   * removed it from the cluster (F26).
+   */
+  callOnAll(): void {
+    let isMissing = false;
+    for (const name of this.#addresses.names) {
+      if (this.#links.has(name)) continue;
+      isMissing = true;
+      if (!this.#dials(name)) this.#dial(name);
+    }
+    if (!isMissing) return;
+    // A second connection to a peer would replace the one that works.
+    const reached = new Set(this.up().map((name) => this.hello(name)?.peer));
+    for (const address of this.#options.calls ?? []) if (!reached.has(address)) this.call(address);
+  }
+
+  /** Returns the names of all connected peers, including those that are not in the map. */
+  up(): readonly string[] {
+    return [...this.#links].filter(([, link]) => link.isUp).map(([name]) => name);
+  }
+
+  joinCluster(clusterId: string): void {
+    for (const link of this.#open) link.joinCluster(clusterId);
+  }
+
+  isUp(name: string): boolean {
+    return this.#links.get(name)?.isUp ?? false;
+  }
+
+  /** Closes the connections to all peers whose hello would be refused now. */
+  dropRefused(judge: (hello: Hello) => Refusal | undefined): void {
+    for (const link of [...this.#open]) if (link.peer && judge(link.peer)) link.close();
+  }
+
+  /** The hello of a connected peer. */
+  hello(name: string): Hello | undefined {
+    const link = this.#links.get(name);
+    return link?.isUp ? link.peer : undefined;
+  }
+
+  /** Whether the peer is connected and has not reported that it cannot lead groups. */
+  canLead(name: string): boolean {
+    const link = this.#links.get(name);
+    return link?.isUp === true && link.canLead;
+  }
+
+  /** Tells all peers whether this node can lead groups, including those that connect later. */
+  sendHealth(canLead: boolean): void {
+    this.#fit = canLead;
+    for (const link of this.#links.values()) link.sendHealth(canLead);
+  }
+
+  /** The peer's last report about its disk. Undefined if it is not connected. */
+  diskState(name: string): DiskState | undefined {
+    const link = this.#links.get(name);
+    return link?.isUp ? link.diskState : undefined;
+  }
+
+  /** Tells all peers the state of this node's disk, including those that connect later. */
+  sendDiskState(state: DiskState): void {
+    this.#diskState = state;
+    for (const link of this.#links.values()) link.sendDiskState(state);
+  }
+
+  /** See `Link.journalRoom`. Undefined also if the peer is not connected. */
+  journalRoom(name: string): number | undefined {
+    const link = this.#links.get(name);
+    return link?.isUp ? link.journalRoom : undefined;
+  }
+
+  /** Tells all peers, including those that connect later. */
+  sendJournalRoom(bytes: number): void {
+    this.#journalRoom = bytes;
+    for (const link of this.#links.values()) link.sendJournalRoom(bytes);
+  }
+
+  sendRaft(name: string, group: number, message: Message): void {
+    this.#links.get(name)?.sendRaft(group, message);
+  }
+
+  /** Sends a request to a peer. `settle` is called once, within this call or later. */
+  request(
+    name: string,
+    service: number,
+    write: (writer: ByteWriter) => void,
+    timeoutMs: number,
+    settle: (reply: PeerReply) => void,
+    stream: Stream = 'main',
+  ): void {
+    const main = this.#links.get(name);
+    const link = main?.isUp && stream === 'bulk' ? this.#bulkTo(name) : main;
+    if (!main?.isUp || !link) settle('down');
+    else if (!link.request(service, write, timeoutMs, settle)) settle('congested');
+  }
+
+  /** Sends what was collected in this turn. If that is for many peers, it leaves some of it to the next turn, and asks for one. */
+  flush(): void {
+    this.#sendQueue.flush(this.#open);
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#ticker?.cancel();
+    for (const link of this.#open) link.flush();
+    for (const link of [...this.#open]) link.close();
+    await this.#listener?.close();
+  }
+
+  #dials(name: string): boolean {
+    return this.#self < name;
+  }
+
+  #tick(): void {
+    this.#ticker = this.#options.clock.after(LINK_TICK_MS, () => {
+      for (const link of [...this.#open]) link.tick();
+      const isTime = this.#ticks++ % CALL_TICKS === CALL_TICKS / 3;
+      if (isTime) this.callOnAll();
+      this.#tick();
+    });
+  }
+
+  #dial(name: string): void {
+    const tries = this.#tries.get(name) ?? 0;
+    const address = this.#addresses.placeOf(name, tries);
+    if (this.#closed || address === undefined) return;
+    this.#tries.set(name, tries + 1);
+    this.#connect(address, name);
+  }
+
+  #redial(name: string): void {
+    if (this.#closed) return;
+    const failures = this.#redials.get(name) ?? 0;
+    this.#redials.set(name, failures + 1);
+    const ceiling = Math.min(REDIAL_MAX_MS, REDIAL_MIN_MS * 2 ** failures);
+    const delay = ceiling * (0.5 + this.#options.random.uint32() / 0x2_0000_0000);
+    this.#options.clock.after(delay, () => {
+      if (!this.#links.has(name)) this.#dial(name);
+    });
+  }
+
+  /** Returns the bulk stream to a peer, which is opened if necessary. Returns undefined if the peer's address is not known. */
+  #bulkTo(name: string): Link | undefined {
+    const known = this.#bulk.get(name);
+    // The hello on the main connection has the peer's present address.
+    const address = this.#links.get(name)?.peer?.peer ?? this.#addresses.placeOf(name);
+    if (known || address === undefined) return known;
+    const { clock, network, hello, handler, onQueued, buggify } = this.#options;
+    const link = dialBulk({
+      clock,
+      network,
+      address,
+      hello: hello(),
+      onHello: (greeting) => notExpected(name, greeting) ?? handler.onHello(greeting),
+      onQueued,
+      onDown: () => {
+        this.#open.delete(link);
+        if (this.#bulk.get(name) === link) this.#bulk.delete(name);
+      },
+      buggify,
+    });
+    this.#bulk.set(name, link);
+    this.#open.add(link);
+    return link;
+  }
+
+  #connect(address: string, name: string | undefined): void {
+    const { clock, network } = this.#options;
+    let link: Link | undefined;
+    this.#missed.delete(address);
+    const connection = network.connect(address, {
+      onOpen: () => {
+        timeout.cancel();
+        link = this.#makeLink(connection, name);
+        link.sendHello(this.#options.hello());
+      },
+      onData: (chunk) => link?.onData(chunk),
+      onClose: (reason) => {
+        timeout.cancel();
+        if (!link?.peer) this.#missed.set(address, link ? NO_HELLO : MISSED[reason]);
+        if (link) link.onClose(reason === 'refused');
+        else if (name !== undefined) this.#onDown(name, reason === 'refused');
+      },
+    });
+    const timeout = clock.after(DIAL_TIMEOUT_MS, () => connection.close());
+  }
+
+  #accept(connection: Connection): ConnectionHandler {
+    const link = this.#makeLink(connection, undefined);
+    // A node sends its hello at once. The connection that has waited longest is the least likely to be one.
+    const [oldest] = this.#strangers;
+    if (this.#strangers.size === STRANGERS_MAX) oldest?.close();
+    this.#strangers.add(link);
+    return {
+      onOpen: () => link.sendHello(this.#options.hello()),
+      onData: (chunk) => link.onData(chunk),
+      onClose: () => link.onClose(false),
+    };
+  }
+
+  #makeLink(connection: Connection, dialed: string | undefined): Link {
+    const { clock, handler, hello, onQueued, buggify } = this.#options;
+    let name = dialed;
+    const linkHandler: LinkHandler = {
+      onHello: (greeting) => {
+        const unexpected = dialed === undefined ? undefined : notExpected(dialed, greeting);
+        const refusal = unexpected ?? this.#twinOf(greeting) ?? handler.onHello(greeting);
+        // The address is also remembered if another node was expected there, since this node is looking for the one that answered.
+        const isFound = unexpected !== undefined && this.#isSought(greeting);
+        if (refusal === undefined || isFound) this.#addresses.say(greeting.name, greeting.peer);
+        if (refusal !== undefined) return refusal;
+        this.#strangers.delete(link);
+        name = greeting.name;
+        if (greeting.stream === 'bulk') return undefined;
+        const older = this.#links.get(name);
+        this.#links.set(name, link);
+        if (older && older !== link) older.close();
+        this.#bulk.get(name)?.close();
+        this.#redials.delete(name);
+        this.#tries.delete(name);
+        this.#otherProtocols.delete(name);
+        // This runs after the link has stored the hello, so that the handler can send messages on it.
+        clock.endOfTurn(() => {
+          if (this.#links.get(greeting.name) !== link) return;
+          if (!this.#fit) link.sendHealth(false);
+          if (this.#diskState !== 'roomy') link.sendDiskState(this.#diskState);
+          if (this.#journalRoom !== undefined) link.sendJournalRoom(this.#journalRoom);
+          handler.onUp(greeting);
+        });
+        return undefined;
+      },
+      onQueued,
+      position: () => handler.position(),
+      newestReplica: () => handler.newestReplica(),
+      onPosition: (position, newestReplica) => {
+        if (link.peer) handler.onPosition(link.peer, position, newestReplica);
+      },
+      onSilent: () => {
+        if (name !== undefined && this.#links.get(name) === link) handler.onSilent(name);
+      },
+      onRefusal: (refusal) => handler.onRefusal(name ?? 'a peer', refusal),
+      onOtherProtocol: (version) => this.#onOtherProtocol(name ?? 'a peer', version),
+      onRaft: (group, message) => handler.onRaft(group, message),
+      onRequest: (service, payload, respond) => {
+        if (name !== undefined) handler.onRequest(name, service, payload, respond);
+      },
+      onDown: (refused) => {
+        this.#open.delete(link);
+        this.#strangers.delete(link);
+        if (name === undefined) return;
+        const current = this.#links.get(name);
+        if (current === link) this.#links.delete(name);
+        // Another connection has replaced this one. Dialing again would replace that one, and so on.
+        else if (current || dialed === undefined) return;
+        this.#onDown(name, refused);
+      },
+    };
+    const link: Link = new Link(clock, connection, hello().clusterId, linkHandler, buggify);
+    this.#open.add(link);
+    return link;
+  }
+
+  /**
+   * Whether this node is looking for the sender of the hello. If the same name is connected already, the sender is a copy of that
+   * node, or a node of another cluster.
+   */
+  #isSought({ name, clusterId }: Hello): boolean {
+    return clusterId === this.#options.hello().clusterId && !this.isUp(name);
+  }
+
+  /**
+   * Refuses a second process with the same directory or a copy of it. Each of them would not know what the other one has promised
+   * (F28). The process that is connected stays.
+   */
+  #twinOf({ name, run, clusterId }: Hello): Refusal | undefined {
+    const other = this.hello(name);
+    if (run === undefined || other?.run === undefined || other.run === run) return undefined;
+    // While a cluster is being formed, nothing has been promised yet, and a refusal would terminate the process.
+    if (clusterId === NO_CLUSTER) return undefined;
+    const reason = `another process runs as node ${name}, with this data directory or with a copy of it`;
+    return { reason, isFinal: false };
+  }
+
+  #onOtherProtocol(name: string, version: number): void {
+    if (this.#otherProtocols.get(name) === version) return;
+    this.#otherProtocols.set(name, version);
+    this.#options.handler.onOtherProtocol(name, version);
+  }
+
+  #onDown(name: string, refused: boolean): void {
+    if (this.#closed) return;
+    this.#bulk.get(name)?.close();
+    this.#options.handler.onDown(name, refused);
+    if (this.#dials(name)) this.#redial(name);
+    else if (!refused) this.#knock(name);
+  }
+
+  /** Connects to a peer only to find out whether its process exists. */
+  #knock(name: string): void {
+    const address = this.#addresses.placeOf(name);
+    if (address === undefined) return;
+    const { clock, network } = this.#options;
+    const connection = network.connect(address, {
+      onOpen: () => connection.close(),
+      onData: () => {},
+      onClose: (reason) => {
+        timeout.cancel();
+        if (reason === 'refused' && !this.isUp(name) && !this.#closed) {
+          this.#options.handler.onDown(name, true);
+        }
+      },
+    });
+    const timeout = clock.after(DIAL_TIMEOUT_MS, () => connection.close());
+  }
+}
+
+function notExpected(dialed: string, { name }: Hello): Refusal | undefined {
+  if (name === dialed) return undefined;
+  return { reason: `${dialed} was expected here, not ${name}`, isFinal: false };
+}

@@ -1,8 +1,0 @@
-/**
- * A whole cluster in this process, for `startCluster` and `flotilla dev --memory`.
- *
- * In: the options of public-types.ts, not yet checked. Out: a `Cluster`.
- * Promised: a start that fails leaves nothing running, and after `stop` nothing keeps the process alive. Calls that change the cluster
- * take effect one after the other.
- */
-export { startLocalCluster } from './cluster.ts';

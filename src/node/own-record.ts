@@ -1,8 +1,0 @@
-import type { NodeRecord } from '../controller/index.ts';
-import type { NodeOptions } from './options.ts';
-
-/** The record that the map is to have for the node. */
-export function recordOf({ identity, http, peer, zone, processOf: host }: NodeOptions): NodeRecord {
-  const { name, incarnation } = identity;
-  return { name, incarnation, http, peer, zone, ...(host !== undefined && { host }) };
-}

@@ -1,0 +1,549 @@
+import { dirname } from 'node:path';
+import type { Transaction } from 'lmdb';
+import { InvariantError } from '../../base/invariant/index.ts';
+import { AT_ONCE, DiskError, type Pace } from '../../base/ports/index.ts';
+import {
+  type Commit,
+  type Cursor,
+  damageText,
+  type Engine,
+  type EngineDamage,
+  EngineDamagedError,
+  type EngineSnapshot,
+  MAX_KEY_BYTES,
+  type Pair,
+  type Range,
+  type Reader,
+  type ScrubStatus,
+  type Wanted,
+  type Write,
+} from '../../storage/engine/index.ts';
+import { endCleanly } from './check-directory.ts';
+import { checksum } from './checksum.ts';
+import { writeDamageNote } from './damage-note.ts';
+import { openDigests } from './digests.ts';
+import { FreePages, type PageStats } from './free-pages.ts';
+import { freeBytes, isFull } from './free-space.ts';
+import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
+import { packWrites, SMALL_COMMIT_BYTES, WriteBuffers } from './packed-writes.ts';
+import { RangeCheck } from './range-check.ts';
+import type { ReaderPool } from './reader-pool.ts';
+import type { RecordCopies } from './record-copies.ts';
+import type { ScrubRecord } from './scrub-record.ts';
+import { ScrubSchedule } from './scrub-schedule.ts';
+import type { ScrubStep } from './scrubber.ts';
+import type { Answer, Failed, WriterThread } from './writer-thread.ts';
+
+interface LmdbRange {
+  readonly start: Uint8Array;
+  readonly end?: Uint8Array;
+  readonly limit?: number;
+  readonly reverse?: boolean;
+  readonly exclusiveStart?: boolean;
+  readonly inclusiveEnd?: boolean;
+  readonly transaction?: Transaction;
+}
+
+/** The options of a read from a snapshot. Without them, a read uses the transaction of the present turn. */
+interface ReadOptions {
+  readonly transaction: Transaction;
+}
+
+const NO_VALUE = new Uint8Array(0);
+/** The key that is reported if a commit finds damage in the tree itself. */
+const NO_KEY = new Uint8Array(0);
+/** How reads and the scrub describe damage that concerns only one record. */
+const BAD_RECORD = /^a record of \d+ bytes fails its checksum$/;
+const ANY_KEY = Uint8Array.of(0);
+/** If the file system has this much free space, that within the file is not worth asking for. */
+const PLENTY_BYTES = 4 * 1024 ** 3;
+
+/** The part of lmdb-js that the engine uses, with the types that it really takes. Keys and values are plain byte arrays. */
+export interface Database {
+  /** The length of the last result of `getBinaryFast`. Its buffer is reused and may be longer. */
+  readonly lastSize: number;
+  getBinaryFast(key: Uint8Array, options?: ReadOptions): Uint8Array<ArrayBuffer> | undefined;
+  getRange(options: LmdbRange): Iterable<Pair>;
+  getKeys(options: LmdbRange): Iterable<Uint8Array>;
+  useReadTransaction(): Transaction;
+  resetReadTxn(): void;
+  getStats(): PageStats;
+}
+
+export interface LmdbParts {
+  readonly file: string;
+  readonly root: { close(): Promise<void> };
+  readonly records: Database;
+  readonly digests: Database;
+  readonly copies: RecordCopies;
+  readonly thread: WriterThread;
+  readonly readers: ReaderPool;
+  readonly scrub: ScrubRecord;
+  readonly freeBytesMin: number;
+  readonly diskShare: number;
+}
+
+interface Waiting {
+  readonly resolve: (answer: Answer) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/**
+ * Reads from the memory map on the calling thread. Another thread writes one commit after the other. It combines small commits that
+ * wait, and if one of these is refused, all of them are.
+ */
+export class LmdbEngine implements Engine {
+  readonly maxKeyBytes = MAX_KEY_BYTES;
+  onFailure: ((error: DiskError) => void) | undefined;
+  onScrubbed: ((records: number) => void) | undefined;
+  isGarbage: (key: Uint8Array) => boolean = () => false;
+  scrubPace: Pace = AT_ONCE;
+  readonly ready: Promise<void>;
+  readonly #file: string;
+  readonly #diskShare: number;
+  readonly #root: { close(): Promise<void> };
+  readonly #records: Database;
+  readonly #digests: Database;
+  readonly #copies: RecordCopies;
+  readonly #thread: WriterThread;
+  readonly #readers: ReaderPool;
+  readonly #scrub: ScrubSchedule;
+  readonly #freeBytesMin: number;
+  readonly #freePages = new FreePages();
+  readonly #buffers = new WriteBuffers();
+  /** The callers that wait for the thread's responses, in the order of their orders. */
+  readonly #waiting: Waiting[] = [];
+  /** Resolves when the newest commit has been packed and sent to the thread. */
+  #packed: Promise<void> = Promise.resolve();
+  #onDamage: ((damage: EngineDamage) => void) | undefined;
+  /** The error after which nothing can be written any more. */
+  #failure: DiskError | undefined;
+  /** Single keys are read in one transaction until the next commit. lmdb-js would renew its own every millisecond, with a timer. */
+  #present: ReadOptions | undefined;
+  #isDamaged = false;
+  #isThreadAlive = true;
+  #open = true;
+
+  constructor(parts: LmdbParts) {
+    const { file, root, records, digests, copies, thread, readers, scrub, freeBytesMin } = parts;
+    this.#file = file;
+    this.#diskShare = parts.diskShare;
+    this.#root = root;
+    this.#records = records;
+    this.#digests = digests;
+    this.#copies = copies;
+    this.#thread = thread;
+    this.#readers = readers;
+    this.#freeBytesMin = freeBytesMin;
+    this.#scrub = new ScrubSchedule(dirname(file), scrub, {
+      step: (from, bytesMax) => this.#scrubStep(from, bytesMax),
+      pace: (bytes) => this.scrubPace(bytes),
+      isDamaged: () => this.#isDamaged,
+      isCold: () => this.isCold,
+      onPass: (count) => this.onScrubbed?.(count),
+    });
+    this.ready = this.#answer();
+    const { worker } = thread;
+    worker.on('message', (answer: Answer) => this.#take(answer));
+    worker.on('error', (error) => this.#onThreadEnd(String(error)));
+    worker.on('exit', () => this.#onThreadEnd('the writer thread has ended'));
+  }
+
+  get onDamage(): ((damage: EngineDamage) => void) | undefined {
+    return this.#onDamage;
+  }
+
+  set onDamage(listener: ((damage: EngineDamage) => void) | undefined) {
+    this.#onDamage = listener;
+    if (listener) this.#scrub.start();
+  }
+
+  get isOpen(): boolean {
+    return this.#open;
+  }
+
+  get scrub(): ScrubStatus {
+    return this.#scrub.status;
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    this.#check();
+    this.#present ??= { transaction: this.#beginRead() };
+    return this.read(key, this.#present);
+  }
+
+  range(range: Range): Cursor {
+    this.#check();
+    return this.cursor(range, undefined, () => this.#check());
+  }
+
+  get isCold(): boolean {
+    return this.#readers.isCold;
+  }
+
+  fetch(wanted: Wanted, done: () => void): void {
+    this.#readers.fetch(wanted, done);
+  }
+
+  snapshot(): EngineSnapshot {
+    this.#check();
+    return new LmdbSnapshot(this, this.#beginRead());
+  }
+
+  #beginRead(): Transaction {
+    try {
+      return this.#records.useReadTransaction();
+    } catch (error) {
+      throw this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
+    }
+  }
+
+  #endPresent(): void {
+    this.#present?.transaction.done();
+    this.#present = undefined;
+  }
+
+  /** A commit becomes visible and durable at the same moment. */
+  commit(writes: Iterable<Write>): Commit {
+    return this.#inOrder(() => this.#pack(writes));
+  }
+
+  commitStored(keys: readonly Uint8Array[]): Commit {
+    return this.#inOrder(async () => {
+      await this.#checkRoom();
+      if (this.#failure) throw this.#failure;
+      const durable = this.#answer();
+      this.#thread.send({ kind: 'stored', keys }, []);
+      return { durable };
+    });
+  }
+
+  #scrubStep(from: Uint8Array, bytesMax: number): Promise<ScrubStep> {
+    return new Promise((resolve, reject) => {
+      const take = (answer: Answer) => {
+        if (answer.kind === 'scrubbed') resolve(answer.step);
+        else if (answer.kind === 'failed')
+          reject(this.#unreadable(NO_KEY, answer.code, answer.message));
+      };
+      this.#inOrder(async () => {
+        if (this.#failure) throw this.#failure;
+        this.#expect({ resolve: take, reject });
+        this.#thread.send({ kind: 'scrub', from, bytesMax }, []);
+        return { durable: Promise.resolve() };
+      }).durable.catch(reject);
+    });
+  }
+
+  /** Calls `handOver`, which sends an order to the thread, when all earlier commits have been sent. */
+  #inOrder(handOver: () => Promise<{ readonly durable: Promise<void> }>): Commit {
+    this.#check();
+    const handedOver = this.#packed.then(handOver);
+    this.#packed = handedOver.then(
+      () => {},
+      () => {},
+    );
+    const durable = handedOver.then((order) => order.durable);
+    durable.catch(() => {});
+    return { visible: durable, durable };
+  }
+
+  async freeSpace(): Promise<number> {
+    const free = Math.floor(this.#diskShare * (await freeBytes(dirname(this.#file))));
+    if (free >= PLENTY_BYTES || !this.#open || this.#failure) return free;
+    try {
+      return free + this.#freePages.freeSpace(this.#records.getStats());
+    } catch (error) {
+      this.#unreadable(NO_KEY, codeOf(error), reasonOf(error));
+      return free;
+    }
+  }
+
+  async close(): Promise<void> {
+    if (!this.#open) return;
+    this.#open = false;
+    this.#endPresent();
+    await Promise.all([this.#scrub.stop(), this.#readers.close()]);
+    await this.#packed;
+    if (this.#isThreadAlive) {
+      const closed = this.#answer();
+      this.#thread.send({ kind: 'close' }, []);
+      await closed;
+    }
+    await this.#root.close();
+    if (!this.#failure) await endCleanly(dirname(this.#file)).catch(() => {});
+  }
+
+  /** Reads a value. Snapshots use this as well. */
+  read(key: Uint8Array, options: ReadOptions): Uint8Array | undefined {
+    let found: Uint8Array<ArrayBuffer> | undefined;
+    try {
+      found = this.#records.getBinaryFast(key, options);
+    } catch (error) {
+      throw this.#unreadable(key, codeOf(error), reasonOf(error));
+    }
+    if (!found) return undefined;
+    const value = this.#copies.value(found, this.#records.lastSize);
+    this.#verify(key, value);
+    return value;
+  }
+
+  /** Reads a range. Snapshots use this as well. */
+  cursor(range: Range, options: ReadOptions | undefined, check: () => void): Cursor {
+    const { from, to, reverse, keysOnly } = range;
+    const bounds = reverse
+      ? { start: to, end: from, reverse, exclusiveStart: true, inclusiveEnd: true }
+      : { start: from, end: to };
+    const steps = keysOnly
+      ? this.#records.getKeys({ ...bounds, ...options })[Symbol.iterator]()
+      : this.#records.getRange({ ...bounds, ...options })[Symbol.iterator]();
+    return {
+      next: () => {
+        check();
+        let step: IteratorResult<Uint8Array | Pair>;
+        try {
+          step = steps.next();
+        } catch (error) {
+          throw this.#unreadable(from, codeOf(error), reasonOf(error));
+        }
+        if (step.done) return undefined;
+        const found = step.value;
+        if (ArrayBuffer.isView(found)) return { key: found, value: NO_VALUE };
+        this.#verify(found.key, found.value);
+        return found;
+      },
+      close: () => {
+        steps.return?.();
+      },
+    };
+  }
+
+  /** See `EngineSnapshot.verified`. */
+  verified(whole: Pick<Range, 'from' | 'to'>, options: ReadOptions, check: () => void): Reader {
+    const readOnly = () => {
+      throw new InvariantError('a read changes a digest');
+    };
+    const digests = openDigests(
+      {
+        getBinaryFast: (key) => this.#digests.getBinaryFast(key, options),
+        getKeys: (range) => this.#digests.getKeys({ start: whole.from, ...range, ...options }),
+        put: readOnly,
+        remove: readOnly,
+      },
+      checksum,
+      (key, reason) => {
+        throw this.#damaged(key, reason);
+      },
+    );
+    const found = new RangeCheck(digests, whole);
+    return {
+      get: (key) => {
+        check();
+        return this.read(key, options);
+      },
+      range: (range) => {
+        check();
+        return this.#counting(this.cursor(range, options, check), range, options, found);
+      },
+    };
+  }
+
+  #counting(cursor: Cursor, range: Range, options: ReadOptions, found: RangeCheck): Cursor {
+    const { keysOnly } = range;
+    let isFirst = true;
+    return {
+      next: () => {
+        const pair = cursor.next();
+        try {
+          if (!pair) found.end();
+          else if (!isFirst || !found.has(pair.key)) {
+            const { key } = pair;
+            found.add(key, keysOnly ? this.#checksumAt(key, options) : this.#copies.lastChecksum);
+          }
+        } catch (error) {
+          if (error instanceof EngineDamagedError) throw error;
+          throw this.#unreadable(range.from, codeOf(error), reasonOf(error));
+        }
+        isFirst = false;
+        return pair;
+      },
+      close: () => cursor.close(),
+    };
+  }
+
+  /** The stored checksum of a record that a cursor has passed. A large value is neither copied nor read. */
+  #checksumAt(key: Uint8Array, options: ReadOptions): number {
+    const found = this.#records.getBinaryFast(key, options);
+    if (!found) throw this.#damaged(key, 'the tree does not lead to this record');
+    return this.#copies.checksumIn(found, this.#records.lastSize);
+  }
+
+  /** Throws if the value that was read last does not belong to the key. */
+  #verify(key: Uint8Array, value: Uint8Array): void {
+    const keySum = checksum(0, key, 0, key.length);
+    if (checksum(keySum, value, 0, value.length) === this.#copies.lastChecksum) return;
+    throw this.#damaged(key, `a record of ${value.length} bytes fails its checksum`);
+  }
+
+  /** Handles a failed read. The caller throws the result. */
+  #unreadable(key: Uint8Array, code: number | undefined, reason: string): Error {
+    return isDamageCode(code) ? this.#damaged(key, reason) : this.#fail(reason);
+  }
+
+  /** Reports damage. The caller throws the result. */
+  #damaged(key: Uint8Array, reason: string): EngineDamagedError {
+    const damage = { file: this.#file, key: key.slice(), reason };
+    if (BAD_RECORD.test(reason) && this.isGarbage(key)) return new EngineDamagedError(damage);
+    this.#isDamaged = true;
+    writeDamageNote(dirname(this.#file), damageText(damage));
+    this.#onDamage?.(damage);
+    return new EngineDamagedError(damage);
+  }
+
+  async #pack(writes: Iterable<Write>): Promise<{ readonly durable: Promise<void> }> {
+    let durable: Promise<void> | undefined;
+    const send = (
+      chunk: Uint8Array<ArrayBuffer> | undefined,
+      isLast: boolean,
+      isAborted = false,
+    ) => {
+      if (this.#failure) throw this.#failure;
+      durable ??= this.#answer();
+      const transfer = chunk ? [chunk.buffer] : [];
+      this.#thread.send({ kind: 'part', chunk, isLast, isAborted }, transfer);
+    };
+    try {
+      await packWrites(writes, this.#buffers, async (chunk, isLast) => {
+        if (!durable && (!isLast || chunk.length > SMALL_COMMIT_BYTES)) {
+          await this.#checkRoom().catch((error) => {
+            this.#buffers.give(chunk.buffer);
+            throw error;
+          });
+        }
+        send(chunk, isLast);
+      });
+    } catch (error) {
+      if (durable && !this.#failure) {
+        send(undefined, true, true);
+        await durable.catch(() => {});
+      }
+      throw error;
+    }
+    // The promise is wrapped, since it would be awaited here otherwise.
+    return { durable: durable as Promise<void> };
+  }
+
+  /** Refuses a large commit if there is nearly no free space, since other files of the node need space as well. */
+  async #checkRoom(): Promise<void> {
+    const free = await this.freeSpace();
+    if (free >= this.#freeBytesMin) return;
+    const needed = `${this.#freeBytesMin} bytes free, and there are ${free}`;
+    throw new DiskError('full', `${this.#file}: a large commit needs ${needed}`);
+  }
+
+  /** Returns a promise for the next response, which rejects if that is a refusal. */
+  #answer(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const take = (answer: Answer) => {
+        if (answer.kind === 'failed') void this.#refusal(answer).then(reject);
+        else resolve();
+      };
+      this.#expect({ resolve: take, reject });
+    });
+  }
+
+  /** The process stays alive until the response has arrived. */
+  #expect(waiting: Waiting): void {
+    this.#thread.worker.ref();
+    this.#waiting.push(waiting);
+  }
+
+  #take(answer: Answer): void {
+    switch (answer.kind) {
+      case 'free':
+        this.#buffers.give(answer.buffer);
+        return;
+      case 'damaged':
+        this.#damaged(answer.key, answer.reason);
+        return;
+      case 'scrubbed':
+      case 'closed':
+        break;
+      default:
+        // An earlier read of this turn may have opened an older view.
+        this.#endPresent();
+        this.#records.resetReadTxn();
+        this.#readers.committed();
+    }
+    const { resolve } = this.#waiting.shift() as Waiting;
+    if (this.#waiting.length === 0) this.#thread.worker.unref();
+    resolve(answer);
+  }
+
+  /** Returns the reason why a commit failed. */
+  async #refusal({ code, message }: Failed): Promise<Error> {
+    if (isDamageCode(code)) return this.#damaged(NO_KEY, message);
+    // If LMDB could not write a meta page, it refuses everything from then on, and every read fails.
+    try {
+      this.#records.getBinaryFast(ANY_KEY);
+    } catch (error) {
+      return this.#unreadable(ANY_KEY, codeOf(error), `${reasonOf(error)}, after: ${message}`);
+    }
+    const full = await isFull(code, dirname(this.#file));
+    return new DiskError(full ? 'full' : 'failed', `${this.#file}: ${message}`);
+  }
+
+  /** Takes note that nothing can be read or written any more although the data on the disk is intact. The caller throws the result. */
+  #fail(message: string): DiskError {
+    const isFirst = this.#failure === undefined;
+    this.#failure ??= new DiskError('failed', `${this.#file}: ${message}`);
+    if (isFirst) this.onFailure?.(this.#failure);
+    return this.#failure;
+  }
+
+  #onThreadEnd(message: string): void {
+    this.#isThreadAlive = false;
+    if (!this.#open) return;
+    const failure = this.#fail(message);
+    for (const { reject } of this.#waiting.splice(0)) reject(failure);
+  }
+
+  #check(): void {
+    if (!this.#open) throw new InvariantError('the engine is closed');
+  }
+}
+
+class LmdbSnapshot implements EngineSnapshot {
+  readonly #engine: LmdbEngine;
+  readonly #options: ReadOptions;
+  #open = true;
+
+  constructor(engine: LmdbEngine, transaction: Transaction) {
+    this.#engine = engine;
+    this.#options = { transaction };
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    this.#check();
+    return this.#engine.read(key, this.#options);
+  }
+
+  range(range: Range): Cursor {
+    this.#check();
+    return this.#engine.cursor(range, this.#options, () => this.#check());
+  }
+
+  verified(whole: Pick<Range, 'from' | 'to'>): Reader {
+    this.#check();
+    return this.#engine.verified(whole, this.#options, () => this.#check());
+  }
+
+  close(): void {
+    if (!this.#open) return;
+    this.#open = false;
+    if (this.#engine.isOpen) this.#options.transaction.done();
+  }
+
+  #check(): void {
+    if (!this.#open) throw new InvariantError('the snapshot is closed');
+  }
+}

@@ -1,0 +1,83 @@
+import type { WantedRange } from '../../storage/engine/index.ts';
+import type { FetchJob, FetchResult } from './fetch-slots.ts';
+import type { LookupFile } from './key-lookups.ts';
+import type { PageFormat, PageRun, Tree } from './page-format.ts';
+import type { PageAt, TreeReader } from './tree-reader.ts';
+
+export interface RangeFile extends Pick<LookupFile, 'pages'> {
+  readonly pageAt: PageAt;
+  /** Whether the present job has waited so long that other threads should help. */
+  readonly isSlow: () => boolean;
+}
+
+type Leaves = Pick<FetchResult, 'leavesRead' | 'leavesLeft'>;
+
+/** Returns a function that reads the pages of a range, as a job says. It runs in threads, so that it must not refer to anything outside. */
+export function rangeFetches(format: PageFormat, reader: TreeReader, file: RangeFile) {
+  const { pageAt, isSlow } = file;
+
+  /** Values that were written together are mostly adjacent in the file, though not in the order of their keys. They share their reads. */
+  const fetchValues = (runs: PageRun[]): void => {
+    if (runs.length === 0) return;
+    const sorted = runs.sort((a, b) => a.from - b.from);
+    let first: number | undefined;
+    for (const [i, { from, to }] of sorted.entries()) {
+      first ??= from;
+      if (sorted[i + 1]?.from === to) continue;
+      while (first < to) first += file.pages(first, to, true);
+      first = undefined;
+    }
+  };
+
+  /** Like a cursor, it reads one record more than is asked for. */
+  const fetchRange = (tree: Tree, range: WantedRange, leavesMin: number): Leaves => {
+    const { from, to, reverse = false } = range;
+    let { keys, bytes } = range;
+    let leavesRead = 0;
+    let leavesLeft = 0;
+    const runs: PageRun[] = [];
+    reader.eachLeaf(tree, { start: reverse ? to : from, reverse }, (number) => {
+      const leaf = pageAt(number, tree.depth, tree);
+      const count = format.count(leaf);
+      const low = reader.indexOf(leaf, from);
+      const high = reader.indexOf(leaf, to);
+      for (let n = 0; n < high - low; n++) {
+        const i = reverse ? high - 1 - n : low + n;
+        const run = format.valueRun(leaf, i);
+        if (run) runs.push(run);
+        if (keys-- <= 0 || bytes <= 0) return false;
+        bytes -= format.valueBytes(leaf, i);
+      }
+      fetchValues(runs.splice(0));
+      if (reverse ? low > 0 : high < count) return false;
+      if (++leavesRead < leavesMin || !isSlow()) return true;
+      let leafBytes = 1;
+      for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
+      leavesLeft = Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
+      return false;
+    });
+    fetchValues(runs);
+    return { leavesRead, leavesLeft };
+  };
+
+  const fetchStripe = (
+    tree: Tree,
+    { from, to, reverse = false }: WantedRange,
+    job: FetchJob,
+  ): void => {
+    let index = 0;
+    const span = reverse ? { start: to, end: from, reverse } : { start: from, end: to, reverse };
+    reader.eachLeaf(tree, span, (number) => {
+      if (index >= job.first && (index - job.first) % job.stride === 0) {
+        pageAt(number, tree.depth, tree);
+      }
+      return ++index < job.leaves;
+    });
+  };
+
+  return (tree: Tree, range: WantedRange, job: FetchJob): Leaves => {
+    if (job.stride === 0) return fetchRange(tree, range, job.leaves);
+    fetchStripe(tree, range, job);
+    return { leavesRead: 0, leavesLeft: 0 };
+  };
+}

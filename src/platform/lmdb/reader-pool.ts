@@ -1,0 +1,244 @@
+import type { Worker } from 'node:worker_threads';
+import { InvariantError } from '../../base/invariant/index.ts';
+import { FETCHES_MAX, type Wanted, type WantedRange } from '../../storage/engine/index.ts';
+import { clearInterval, performance, setImmediate, setInterval } from '../timers/index.ts';
+import { ColdDetector } from './cold-detector.ts';
+import { type FetchJob, type FetchResult, type FetchSlots, fetchSlots } from './fetch-slots.ts';
+import { reasonOf } from './lmdb-error.ts';
+import { ReaderDemand } from './reader-demand.ts';
+import { startReaderThread } from './reader-thread.ts';
+
+/** For ranges, and without `nowaitRead`, each thread waits for one read at a time. */
+const THREADS_MAX = 16;
+const THREAD_BYTES = 8 * 1024 * 1024;
+/** So many threads help with one range, so that it leaves the others for single keys. */
+const STRIPES_MAX = 7;
+/**
+ * The threads end after one to two of these times without a job, in milliseconds. The time doubles whenever they have to start again: koffi
+ * leaks three memory mappings with each thread, and Linux allows a process only 65 530.
+ */
+const FIRST_IDLE_MS = 30_000;
+const TIMER_MS_MAX = 2 ** 31 - 1;
+/** An exit of the process waits at most so many milliseconds for a thread that starts. */
+const START_MS_MAX = 2_000;
+
+const NO_RESULT: FetchResult = { wasSlow: false, readUs: 0, leavesRead: 0, leavesLeft: 0 };
+
+interface Job {
+  readonly slot: number;
+  readonly done: (result: FetchResult) => void;
+  result: FetchResult | undefined;
+}
+
+/** Threads that share their slots. They end together, since a thread that is terminated may have taken a job. */
+interface Crew {
+  readonly slots: FetchSlots;
+  readonly threads: Worker[];
+  readonly free: number[];
+  /** In the order of their submission. A Map that changes so often would keep ended requests alive until a full garbage collection. */
+  jobs: Job[];
+  readonly idleTimer: NodeJS.Timeout;
+  readonly demand: ReaderDemand;
+  isStarting: boolean;
+  /** See `untilStarted`; this is for the newest thread. */
+  started: Promise<void>;
+  wasUsed: boolean;
+}
+
+/**
+ * Fetches pages of LMDB's file on threads of its own. The four threads of libuv would be too few, and the log needs them. A node whose
+ * data is in memory has none of these threads: they are started one by one while jobs wait for the disk.
+ */
+export class ReaderPool {
+  readonly #file: string;
+  readonly #notice: (message: string) => void;
+  readonly #detector = new ColdDetector();
+  #threadsMax: number;
+  #crew: Crew | undefined;
+  #idleMs = FIRST_IDLE_MS;
+  #stripes = 0;
+  #ended: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+  #wakes = false;
+  readonly #wake = () => {
+    this.#wakes = false;
+    this.#crew?.slots.wake();
+  };
+
+  constructor(
+    file: string,
+    notice: (message: string) => void,
+    memoryBytes = Number.POSITIVE_INFINITY,
+  ) {
+    this.#threadsMax = Math.min(THREADS_MAX, Math.floor(memoryBytes / THREAD_BYTES));
+    this.#file = file;
+    this.#notice = notice;
+  }
+
+  get isCold(): boolean {
+    return this.#threadsMax > 0 && this.#detector.isCold;
+  }
+
+  /** Must be called after each commit. */
+  committed(): void {
+    this.#crew?.slots.committed();
+  }
+
+  /** See `Engine.fetch`. */
+  fetch(wanted: Wanted, done: () => void): void {
+    this.#submit({ wanted, leaves: 1, first: 0, stride: 0 }, (result) => {
+      this.#detector.fetched(result.wasSlow);
+      if (result.leavesLeft === 0 || wanted instanceof Uint8Array) done();
+      else this.#fetchRest(wanted, result, done);
+    });
+  }
+
+  /** Fetches that are in flight never end. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#dismiss();
+    await this.#ended;
+  }
+
+  /** Most ranges are short or in memory, and one job is enough. The leaves of the others are anywhere in the file, so several threads read them. */
+  #fetchRest(wanted: WantedRange, { leavesRead, leavesLeft }: FetchResult, done: () => void): void {
+    const all = { wanted, leaves: Number.POSITIVE_INFINITY, first: 0, stride: 0 };
+    this.#submit(all, ({ wasSlow }) => {
+      this.#detector.fetched(wasSlow);
+      done();
+    });
+    const spare = (this.#crew?.slots.SLOTS ?? 0) - FETCHES_MAX - this.#stripes;
+    // Each stripe walks all branches. One more job than there are threads is enough to show that another thread would help.
+    const threads = this.#crew?.threads.length ?? 0;
+    const stride = Math.min(STRIPES_MAX, threads, leavesLeft - 1, spare);
+    for (let i = 0; i < stride; i++) {
+      this.#stripes++;
+      this.#submit(
+        { wanted, leaves: leavesRead + leavesLeft, first: leavesRead + 1 + i, stride },
+        () => this.#stripes--,
+      );
+    }
+  }
+
+  #submit(job: FetchJob, done: (result: FetchResult) => void): void {
+    if (this.#isClosed) return;
+    if (this.#threadsMax === 0) {
+      this.#skip([done]);
+      return;
+    }
+    this.#crew ??= this.#newCrew();
+    const crew = this.#crew;
+    const slot = crew.free.pop();
+    if (slot === undefined) throw new InvariantError(`more than ${FETCHES_MAX} fetches at a time`);
+    crew.wasUsed = true;
+    crew.jobs.push({ slot, done, result: undefined });
+    crew.slots.submit(slot, job);
+    // A thread that is woken may take the processor from this one. That should not happen for each job of a batch.
+    if (!this.#wakes) void Promise.resolve().then(this.#wake);
+    this.#wakes = true;
+    // The process stays alive while it waits for a job.
+    if (crew.jobs.length === 1) {
+      crew.threads[0]?.ref();
+      crew.demand.resume(performance.now());
+    }
+    if (crew.threads.length === 0) this.#addThread(crew);
+  }
+
+  #newCrew(): Crew {
+    const slots = fetchSlots();
+    const idleTimer = setInterval(() => {
+      if (!crew.wasUsed && crew.jobs.length === 0) this.#dismiss();
+      crew.wasUsed = false;
+    }, this.#idleMs).unref();
+    this.#idleMs = Math.min(2 * this.#idleMs, TIMER_MS_MAX);
+    const crew: Crew = {
+      slots,
+      threads: [],
+      free: Array.from({ length: slots.SLOTS }, (_, i) => slots.SLOTS - 1 - i),
+      jobs: [],
+      idleTimer,
+      demand: new ReaderDemand(),
+      isStarting: false,
+      started: Promise.resolve(),
+      wasUsed: true,
+    };
+    return crew;
+  }
+
+  #addThread(crew: Crew): void {
+    crew.isStarting = true;
+    let thread: Worker;
+    try {
+      thread = startReaderThread(this.#file, crew.slots.memory, crew.threads.length);
+    } catch (error) {
+      this.#onError(crew, error);
+      return;
+    }
+    crew.started = untilStarted(thread, crew.slots, crew.threads.length);
+    thread.on('error', (error) => this.#onError(crew, error));
+    thread.on('message', (message: 'ready' | 'done') => {
+      if (crew !== this.#crew) return;
+      if (message === 'done') this.#collect(crew);
+      else crew.isStarting = false;
+    });
+    if (crew.threads.push(thread) > 1) thread.unref();
+  }
+
+  #collect(crew: Crew): void {
+    const { slots, jobs, free, threads, demand } = crew;
+    slots.listen();
+    crew.jobs = [];
+    for (const job of jobs) {
+      job.result = slots.result(job.slot);
+      if (job.result) free.push(job.slot);
+      else crew.jobs.push(job);
+      if (job.result?.wasSlow && job.result.readUs > 0) demand.count(job.result.readUs / 1000);
+    }
+    if (crew.jobs.length === 0) threads[0]?.unref();
+    const needsMore = demand.exceeds(threads.length, jobs.length, performance.now());
+    if (needsMore && !crew.isStarting && threads.length < this.#threadsMax) this.#addThread(crew);
+    // The callbacks come last, since they submit further jobs.
+    for (const { done, result } of jobs) if (result) done(result);
+  }
+
+  /** The system may allow no more threads or files. The node goes on with fewer, and without any if need be. */
+  #onError(crew: Crew, error: unknown): void {
+    if (crew !== this.#crew) return;
+    this.#threadsMax = crew.threads.length >> 1;
+    this.#notice(`${this.#threadsMax} threads are left to read ${this.#file}: ${reasonOf(error)}`);
+    this.#dismiss();
+    this.#skip(crew.jobs.map(({ done }) => done));
+  }
+
+  #skip(jobs: readonly ((result: FetchResult) => void)[]): void {
+    setImmediate(() => {
+      for (const done of jobs) if (!this.#isClosed) done(NO_RESULT);
+    });
+  }
+
+  #dismiss(): void {
+    const crew = this.#crew;
+    if (!crew) return;
+    this.#crew = undefined;
+    clearInterval(crew.idleTimer);
+    crew.threads.at(-1)?.ref();
+    const ends = crew.threads.map((thread) => crew.started.then(() => thread.terminate()));
+    this.#ended = Promise.all([this.#ended, ...ends]).then(() => {});
+  }
+}
+
+/** The waits for the starting threads of all engines in the process. They share a listener, since Node.js warns of more than ten. */
+const starts = new Set<() => void>();
+
+function awaitStarts(): void {
+  for (const awaitStart of starts) awaitStart();
+}
+
+/** Resolves when the thread may be terminated. That would abort the process while it loads koffi, so an exit waits for this, too. */
+async function untilStarted(thread: Worker, slots: FetchSlots, number: number): Promise<void> {
+  const awaitStart = () => slots.awaitJoin(number, START_MS_MAX);
+  if (starts.add(awaitStart).size === 1) process.on('exit', awaitStarts);
+  await new Promise((resolve) => thread.once('message', resolve).once('exit', resolve));
+  starts.delete(awaitStart);
+  if (starts.size === 0) process.off('exit', awaitStarts);
+}

@@ -1,0 +1,46 @@
+import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { constants, gunzip, gzip } from 'node:zlib';
+import { Turns } from '../../base/budgets/index.ts';
+import type { FileCodec } from '../../base/ports/index.ts';
+
+/** The event loop hashes so many bytes in one turn. */
+const HASHED_BYTES = 256 * 1024;
+/** With large chunks, a file passes between the threads only a few times. */
+const CHUNK_BYTES = 512 * 1024;
+
+/** zlib runs in the threads that also write the log, so only one file is worked on at a time. */
+const turns = new Turns(1);
+
+function chunkSize(bytes: number): number {
+  return Math.max(constants.Z_MIN_CHUNK, Math.min(CHUNK_BYTES, bytes));
+}
+
+/** gzip at its fastest level, which saves nearly as much as the default at three times the rate. */
+export const NODE_CODEC: FileCodec = {
+  compress: (bytes) =>
+    turns.run(async () =>
+      plain(await promisify(gzip)(bytes, { level: 1, chunkSize: chunkSize(bytes.length) })),
+    ),
+  decompress: (bytes, bytesMax) =>
+    turns.run(() =>
+      promisify(gunzip)(bytes, {
+        maxOutputLength: bytesMax,
+        chunkSize: chunkSize(8 * bytes.length),
+      }).then(plain, () => undefined),
+    ),
+  async sha256(bytes) {
+    const hash = createHash('sha256');
+    for (let at = 0; at < bytes.length; at += HASHED_BYTES) {
+      if (at > 0) await setImmediate();
+      hash.update(bytes.subarray(at, at + HASHED_BYTES));
+    }
+    return hash.digest('hex');
+  },
+};
+
+/** The portable code expects `slice` to copy, which that of a Buffer does not. */
+export function plain(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}

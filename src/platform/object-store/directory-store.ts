@@ -1,0 +1,211 @@
+import { randomUUID } from 'node:crypto';
+import { constants, type Stats } from 'node:fs';
+import {
+  type FileHandle,
+  lstat,
+  mkdir,
+  open,
+  readdir,
+  rename,
+  rmdir,
+  unlink,
+} from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { Turns } from '../../base/budgets/index.ts';
+import type { BackupStore, BucketObject } from '../../base/ports/index.ts';
+import { StoreError } from '../../base/ports/index.ts';
+import { codeOf } from '../system/index.ts';
+import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
+import { NODE_CODEC } from './codec.ts';
+
+/** The ending of a file that is being written, or whose writer was killed. */
+const TEMPORARY = /\.[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\.tmp$/;
+
+/** A directory, usually on a network file system. It is created when the first file is written. Only its owner may read it. */
+export class DirectoryStore implements BackupStore {
+  readonly location: string;
+  readonly codec = NODE_CODEC;
+  readonly #limitMs: number;
+  /** A mount that hangs keeps its thread for ever. The next call therefore waits until the last one has really ended. */
+  readonly #turns: Turns;
+
+  constructor(location: string, limitMs = CALL_MS_MAX, turns = new Turns(1)) {
+    this.#turns = turns;
+    this.location = location;
+    this.#limitMs = limitMs;
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#call('writing', name, async (path) => {
+      await this.#enter(dirname(name), true);
+      // It has the same owner as the file, so that it is deleted with it if it is left behind.
+      const temporary = join(dirname(path), `${basename(path)}.${randomUUID()}.tmp`);
+      try {
+        const file = await open(temporary, 'wx', 0o600);
+        try {
+          await file.writeFile(bytes);
+          await file.sync();
+        } finally {
+          await file.close();
+        }
+        await rename(temporary, path);
+      } catch (error) {
+        await unlink(temporary).catch(() => {});
+        throw error;
+      }
+      await syncFolder(dirname(path));
+    });
+  }
+
+  get(name: string, bytesMax: number): Promise<Uint8Array | undefined> {
+    return this.#reading(name, async (file) =>
+      bytesOf(file, 0, Math.min((await file.stat()).size, bytesMax)),
+    );
+  }
+
+  async read({ key, version }: BucketObject, offset: number, length: number): Promise<Uint8Array> {
+    const found = await this.#reading(key, async (file) => {
+      const bytes = await bytesOf(file, offset, length);
+      return versionOf(await file.stat()) === version ? bytes : undefined;
+    });
+    if (found?.length === length) return found;
+    throw new StoreError(`${join(this.location, key)} has changed`, 'changed');
+  }
+
+  /** A symbolic link is listed like a file, so that it is not passed over in silence. Reading it is refused. */
+  async *objects(prefix: string): AsyncIterable<BucketObject> {
+    const start = prefix.slice(prefix.lastIndexOf('/') + 1);
+    const folder = prefix.slice(0, prefix.length - start.length);
+    const inFolder = <T>(call: (path: string) => Promise<T>) =>
+      folder === ''
+        ? this.#bounded('listing', this.location, call)
+        : this.#call('listing', folder.slice(0, -1), call);
+    const names = await inFolder(async (path) =>
+      folder === '' || (await this.#enter(folder.slice(0, -1), false))
+        ? readdir(path).catch(unlessMissing)
+        : undefined,
+    );
+    for (const name of names ?? []) {
+      if (!name.startsWith(start) || TEMPORARY.test(name)) continue;
+      const found = await inFolder((path) => lstat(join(path, name)).catch(unlessMissing));
+      // Node.js cannot name a file whose name is not UTF-8.
+      if (!found) throw new StoreError(`${join(this.location, folder, name)} is gone`, 'changed');
+      if (found.isDirectory()) yield* this.objects(`${folder}${name}/`);
+      else yield { key: folder + name, bytes: found.size, version: versionOf(found) };
+    }
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#call('deleting', name, async (path) => {
+      if (!(await this.#enter(dirname(name), false))) return;
+      await unlink(path).catch(unlessMissing);
+      // As in S3, a folder exists only through its files.
+      for (let folder = dirname(name); folder.includes('/'); folder = dirname(folder)) {
+        if (
+          !(await rmdir(join(this.location, folder)).then(
+            () => true,
+            () => false,
+          ))
+        )
+          break;
+      }
+    });
+  }
+
+  async *list(folder: string): AsyncIterable<string> {
+    const names = await this.#call('listing', folder, async (path) =>
+      (await this.#enter(folder, false)) ? readdir(path).catch(unlessMissing) : undefined,
+    );
+    // Temporary files are listed, too, or those of a writer that was killed would never be deleted.
+    yield* names ?? [];
+  }
+
+  async #call<T>(verb: string, name: string, call: (path: string) => Promise<T>): Promise<T> {
+    checkName(name);
+    return this.#bounded(verb, join(this.location, name), call);
+  }
+
+  /** Resolves with undefined if there is no such file. */
+  #reading<T>(name: string, read: (file: FileHandle) => Promise<T>): Promise<T | undefined> {
+    return this.#call('reading', name, async (path) => {
+      if (!(await this.#enter(dirname(name), false))) return undefined;
+      // Without O_NONBLOCK, a pipe in the place of the file would never open.
+      const file = await open(
+        path,
+        constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
+      ).catch(unlessMissing);
+      try {
+        return file && (await read(file));
+      } finally {
+        await file?.close();
+      }
+    });
+  }
+
+  #bounded<T>(verb: string, path: string, call: (path: string) => Promise<T>): Promise<T> {
+    return bounded(`${verb} ${path}`, this.#limitMs, async (signal) => {
+      const end = await turnOf(this.#turns, signal);
+      try {
+        return await call(path);
+      } finally {
+        end();
+      }
+    });
+  }
+
+  /** Checks that a folder of the store is reached without a symbolic link. Resolves with false if it does not exist. */
+  async #enter(folder: string, creates: boolean): Promise<boolean> {
+    let path = this.location;
+    for (const segment of folder === '.' ? [] : folder.split('/')) {
+      path = join(path, segment);
+      const found = await lstat(path).catch(unlessMissing);
+      if (found && !found.isDirectory())
+        throw new StoreError(`${path} is not a directory`, 'denied');
+      if (found) continue;
+      if (!creates) return false;
+      await mkdir(path, { recursive: true, mode: 0o700 });
+      await syncFolder(dirname(path));
+    }
+    return true;
+  }
+}
+
+/** Rejects at the signal, so that a call which has failed does not keep its bytes in memory for as long as a mount hangs (P8). */
+function turnOf(turns: Turns, signal: AbortSignal): Promise<() => void> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener('abort', () => reject(signal.reason));
+    void turns.take().then((end) => (signal.aborted ? end() : resolve(end)));
+  });
+}
+
+/** There are fewer bytes only at the end of the file. */
+async function bytesOf(file: FileHandle, offset: number, count: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(count);
+  let length = 0;
+  for (let more = count; more > 0 && length < count; length += more)
+    more = (await file.read(bytes, length, count - length, offset + length)).bytesRead;
+  return bytes.subarray(0, length);
+}
+
+function versionOf({ size, mtimeMs }: Stats): string {
+  return `${size} ${mtimeMs}`;
+}
+
+function unlessMissing(error: unknown): undefined {
+  if (codeOf(error) === 'ENOENT') return undefined;
+  throw error;
+}
+
+/** Some systems cannot sync a directory. */
+async function syncFolder(path: string): Promise<void> {
+  try {
+    const folder = await open(path, 'r');
+    try {
+      await folder.sync();
+    } finally {
+      await folder.close();
+    }
+  } catch (error) {
+    if (!['EINVAL', 'EISDIR', 'EPERM', 'ENOTSUP'].includes(codeOf(error))) throw error;
+  }
+}

@@ -1,0 +1,19 @@
+/**
+ * Finds out who has sent a request: AWS Signature Version 4, access keys and their secrets.
+ *
+ * In: requests, the keys in the controller's map, and the master keys from a file. Out: a `Caller` or a refusal.
+ * Assumed: all nodes have the same master keys, and clocks differ by less than 15 minutes.
+ * Promised: a caller is returned only if the holder of a valid secret has signed the operation and the body (A1 to A7). No secret
+ * reaches the map, and so the disk, without encryption (SEC-T2).
+ *
+ * Most requests come from a known signer in a plain form, and plain-check.ts proves them on their bytes. Only the general check in
+ * authenticator.ts refuses.
+ */
+export { Authenticator, type Verdict } from './authenticator.ts';
+export { type KeyAnswer, KeyCommands, type ListedKey } from './key-commands.ts';
+export { type KeyRequest, readKeyRequest } from './key-request.ts';
+export { KeyRing } from './key-ring.ts';
+export { MapCheck } from './map-check.ts';
+export { MasterKeys, newMasterKey } from './master-keys.ts';
+export { Refusal } from './refusal.ts';
+export { openSession, SESSION_POLICY_BYTES_MAX } from './session.ts';

@@ -1,0 +1,203 @@
+import { checkPolicy, storedPolicy } from '../../api/policy/index.ts';
+import { levelFor, supports } from '../../base/levels/index.ts';
+import { type ClusterClient, ControllerClient, nodesWithout } from '../../cluster/router/index.ts';
+import type { Credentials } from '../../platform/sigv4/index.ts';
+import type {
+  AccessKey,
+  Command,
+  KeySettings,
+  NodeName,
+  SealedSecret,
+} from '../../state/controller/index.ts';
+import type { KeyRequest } from './key-request.ts';
+import { type MasterKey, type MasterKeys, randomBytes, SECRET_BYTES } from './master-keys.ts';
+
+const SECRETS_MAX = 4;
+
+export interface KeyAnswer {
+  readonly outcome: 'done' | 'refused' | 'unavailable';
+  readonly reason: string;
+  /** The new secret, which is never shown again. */
+  readonly credentials?: Credentials;
+  /** The nodes that have not confirmed the change. They learn of it when they reach the controller again. */
+  readonly unreached?: readonly NodeName[];
+  readonly keys?: readonly ListedKey[];
+}
+
+/** A key without its secrets. Times are in the form of ISO 8601. */
+export interface ListedKey {
+  readonly name: string;
+  readonly policy: string;
+  readonly rate: number;
+  readonly rotatedAt: string;
+  readonly ids: readonly {
+    readonly accessKeyId: string;
+    readonly masterKey: string;
+    readonly expiresAt: string | null;
+  }[];
+}
+
+const DONE: KeyAnswer = { outcome: 'done', reason: '' };
+const UNAVAILABLE: KeyAnswer = {
+  outcome: 'unavailable',
+  reason: 'the controller gave no answer: it may be done or not',
+};
+const OTHER_MASTER = refused('the keys of the cluster need a master key that this node lacks');
+
+/** Carries out what operators ask about keys. Secrets are made and encrypted here, so that the controller never sees one. */
+export class KeyCommands {
+  readonly #client: ClusterClient;
+  readonly #masters: () => MasterKeys;
+
+  constructor(client: ClusterClient, masters: () => MasterKeys) {
+    this.#client = client;
+    this.#masters = masters;
+  }
+
+  async list(): Promise<KeyAnswer> {
+    const map = await this.#client.refreshMap();
+    if (!map) return { ...UNAVAILABLE, reason: 'the controller gave no answer' };
+    return { ...DONE, keys: map.keys?.map(listed) ?? [] };
+  }
+
+  /** Resolves when every node that can be reached has the change. */
+  async run(request: KeyRequest): Promise<KeyAnswer> {
+    const before = await this.#client.refreshMap();
+    if (!before) return UNAVAILABLE;
+    if (!supports(before.level, 'access-keys'))
+      return refused(
+        `keys need a cluster of level ${levelFor('access-keys')}: see flotilla status`,
+      );
+    const needs = 'policy' in request && request.policy && checkPolicy(request.policy, 'identity');
+    const wider = needs && typeof needs !== 'string' ? needs.wider : undefined;
+    if (wider !== undefined && !supports(before.level, 'wider-policies')) {
+      return refused(
+        `a policy with ${wider} needs a cluster of level ${levelFor('wider-policies')}: see flotilla status`,
+      );
+    }
+    const answer = await this.#change(request, before.keys ?? []);
+    if (answer.outcome !== 'done') return answer;
+    const after = await this.#client.refreshMap();
+    const unreached = after
+      ? await nodesWithout(after, this.#client)
+      : before.nodes.map(({ name }) => name);
+    return { ...answer, unreached };
+  }
+
+  async #change(request: KeyRequest, keys: readonly AccessKey[]): Promise<KeyAnswer> {
+    if (request.kind === 'reseal') return this.#reseal(keys);
+    const { name } = request;
+    if (request.kind === 'create') {
+      const [policy, { rate }] = [storedPolicy(request.policy), request];
+      return this.#putWithNewSecret({ name, policy, rate: rate || undefined, secrets: [] }, keys);
+    }
+    const old = keys.find((key) => key.name === name);
+    if (!old) return refused(`there is no key ${name}`);
+    switch (request.kind) {
+      case 'update': {
+        const { policy = old.policy, rate = old.rate } = request;
+        return this.#put(
+          { ...old, policy: storedPolicy(policy), rate: rate || undefined },
+          old.revision,
+        );
+      }
+      case 'rotate': {
+        const secrets = inGrace(old.secrets, this.#client.timeOfDay(), request.graceSeconds);
+        if (secrets.length >= SECRETS_MAX) {
+          return refused(
+            `the key ${name} has ${SECRETS_MAX} valid secrets: wait, or rotate it without grace`,
+          );
+        }
+        return this.#putWithNewSecret({ ...old, secrets }, keys, old.revision);
+      }
+      case 'revoke':
+        return this.#send({ kind: 'delete-key', id: old.id });
+    }
+  }
+
+  async #putWithNewSecret(
+    key: Omit<KeySettings, 'rotatedAt'>,
+    keys: readonly AccessKey[],
+    replaces?: number,
+  ): Promise<KeyAnswer> {
+    const master = masterInUse(this.#masters(), keys);
+    if (!master) return OTHER_MASTER;
+    const { random } = this.#client;
+    const credentials = {
+      accessKeyId: `FLOT${randomBytes(random, 8).toString('hex').toUpperCase()}`,
+      secretAccessKey: randomBytes(random, SECRET_BYTES).toString('base64'),
+    };
+    const secrets = [master.seal(credentials, random), ...key.secrets];
+    const answer = await this.#put(
+      { ...key, secrets, rotatedAt: this.#client.timeOfDay() },
+      replaces,
+    );
+    return answer.outcome === 'done' ? { ...answer, credentials } : answer;
+  }
+
+  /** If this ends early, it can be run again. */
+  async #reseal(keys: readonly AccessKey[]): Promise<KeyAnswer> {
+    const masters = this.#masters();
+    const { newest } = masters;
+    if (masters.all.length === 1)
+      return refused('this node has only one master key: add the new one to its file');
+    const isOld = ({ secrets }: AccessKey) => secrets.some(({ master }) => master !== newest.id);
+    for (const key of keys.filter(isOld)) {
+      const secrets: SealedSecret[] = [];
+      for (const old of key.secrets) {
+        const secretAccessKey = masters.open(old);
+        if (secretAccessKey === undefined) return OTHER_MASTER;
+        const credentials = { accessKeyId: old.keyId, secretAccessKey };
+        secrets.push({ ...old, ...newest.seal(credentials, this.#client.random) });
+      }
+      const answer = await this.#put({ ...key, secrets }, key.revision);
+      if (answer.outcome !== 'done') return answer;
+    }
+    // The operator removes the old master key next.
+    const map = await this.#client.refreshMap();
+    if (!map) return UNAVAILABLE;
+    const missed = map.keys?.find(isOld);
+    return missed ? refused(`the key ${missed.name} was changed meanwhile: reseal again`) : DONE;
+  }
+
+  #put(key: KeySettings, replaces: number | undefined): Promise<KeyAnswer> {
+    const request = randomBytes(this.#client.random, 16).toString('hex');
+    return this.#send({ kind: 'put-key', request, key, replaces });
+  }
+
+  async #send(command: Command<'put-key' | 'delete-key'>): Promise<KeyAnswer> {
+    const outcome = await new ControllerClient(this.#client).command(command);
+    if (!outcome) return UNAVAILABLE;
+    return outcome.kind === 'refused' ? refused(outcome.reason) : DONE;
+  }
+}
+
+/** The secrets that stay valid after a rotation. All of them do, since a rotation is repeated if its response was lost. */
+function inGrace(secrets: readonly SealedSecret[], now: number, seconds: number): SealedSecret[] {
+  const end = now + seconds * 1_000;
+  return secrets
+    .map((secret) => ({ ...secret, expiresAt: Math.min(end, secret.expiresAt ?? end) }))
+    .filter(({ expiresAt }) => expiresAt > now);
+}
+
+/** A master key that was added to this node's file is not used before `reseal`, since other nodes may not have it yet. */
+function masterInUse(
+  { all, oldest }: MasterKeys,
+  keys: readonly AccessKey[],
+): MasterKey | undefined {
+  const used = new Set(keys.flatMap(({ secrets }) => secrets.map(({ master }) => master)));
+  return used.size === 0 ? oldest : all.findLast(({ id }) => used.has(id));
+}
+
+function listed({ name, policy, rate = 0, rotatedAt, secrets }: AccessKey): ListedKey {
+  const ids = secrets.map(({ keyId, master, expiresAt }) => ({
+    accessKeyId: keyId,
+    masterKey: master,
+    expiresAt: expiresAt === undefined ? null : new Date(expiresAt).toISOString(),
+  }));
+  return { name, policy, rate, rotatedAt: new Date(rotatedAt).toISOString(), ids };
+}
+
+function refused(reason: string): KeyAnswer {
+  return { outcome: 'refused', reason };
+}

@@ -1,0 +1,95 @@
+import { type Caller, ROOT } from '../../api/policy/index.ts';
+import { type AccessKey, mastersInUse, type SealedSecret } from '../../state/controller/index.ts';
+import type { MasterKeys } from './master-keys.ts';
+import { lacksMaster, Refusal, UNKNOWN_KEY } from './refusal.ts';
+import { readSession } from './session.ts';
+
+const EVERYTHING =
+  '{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}';
+
+/** A secret, and the caller who signs with it. */
+export interface Identity {
+  readonly caller: Caller;
+  readonly secret: string;
+  /** Milliseconds since the epoch. */
+  readonly expiresAt: number;
+}
+
+interface KeySources {
+  keys(): readonly AccessKey[] | undefined;
+  masters(): MasterKeys;
+  warn(message: string): void;
+}
+
+/** The access keys that this node knows, by their ids. A secret is decrypted when it is first used. */
+export class KeyRing {
+  readonly #sources: KeySources;
+  readonly #sealed = new Map<string, readonly [AccessKey, SealedSecret]>();
+  readonly #opened = new Map<string, Identity | Refusal>();
+  #keys: readonly AccessKey[] | undefined;
+  #masters: MasterKeys | undefined;
+
+  constructor(sources: KeySources) {
+    this.#sources = sources;
+  }
+
+  /** Takes over the present keys. Returns true if they have changed, so that no identity that was found before may be used. */
+  update(): boolean {
+    const keys = this.#sources.keys();
+    const masters = this.#sources.masters();
+    if (keys === this.#keys && masters === this.#masters) return false;
+    this.#keys = keys;
+    this.#masters = masters;
+    this.#sealed.clear();
+    this.#opened.clear();
+    for (const key of keys ?? []) {
+      for (const secret of key.secrets) this.#sealed.set(secret.keyId, [key, secret]);
+    }
+    for (const { root } of masters.all) {
+      const { accessKeyId: keyId, secretAccessKey: secret } = root;
+      const caller = { name: ROOT, keyId, policies: [EVERYTHING], rate: undefined };
+      this.#opened.set(keyId, { caller, secret, expiresAt: Number.POSITIVE_INFINITY });
+    }
+    return true;
+  }
+
+  /** The identity of a key, or that of one of its sessions. It may have expired. */
+  find(keyId: string, token?: string): Identity | Refusal {
+    const identity = this.#opened.get(keyId) ?? this.#open(keyId);
+    if (token === undefined || identity instanceof Refusal) return identity;
+    const session = readSession(token, identity.secret);
+    if (!session) return UNKNOWN_KEY;
+    const { caller } = identity;
+    return {
+      caller: { ...caller, policies: caller.policies.concat(session.policy ?? []) },
+      secret: session.secret,
+      expiresAt: Math.min(session.expiresAt, identity.expiresAt),
+    };
+  }
+
+  /**
+   * The ids of the master keys that the valid secrets need, if this node has none of them, so that it can serve no client. Otherwise the
+   * list is empty.
+   */
+  lackedMasters(now: number): readonly string[] {
+    const needed = mastersInUse(this.#sources.keys() ?? [], now);
+    return this.#sources.masters().all.some(({ id }) => needed.includes(id)) ? [] : needed;
+  }
+
+  #open(keyId: string): Identity | Refusal {
+    const found = this.#sealed.get(keyId);
+    if (!found) return UNKNOWN_KEY;
+    const [{ id, name, policy, rate }, sealed] = found;
+    const { expiresAt = Number.POSITIVE_INFINITY, master } = sealed;
+    const secret = this.#masters?.open(sealed);
+    if (secret === undefined) {
+      this.#sources.warn(
+        `the key ${name} needs the master key ${master}, which the file of --master-key lacks`,
+      );
+    }
+    const caller = { name, identity: id, keyId, policies: [policy], rate };
+    const identity = secret === undefined ? lacksMaster(master) : { caller, secret, expiresAt };
+    this.#opened.set(keyId, identity);
+    return identity;
+  }
+}

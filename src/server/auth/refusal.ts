@@ -1,0 +1,42 @@
+import type { ErrorName } from '../../api/dynamodb/index.ts';
+
+/** The reason why a request has no caller. SDKs depend on the names, and on the words about the time, to correct their clocks. */
+export class Refusal {
+  readonly error: ErrorName;
+  readonly message: string;
+
+  constructor(error: ErrorName, message: string) {
+    this.error = error;
+    this.message = message;
+  }
+}
+
+export const incomplete = (message: string) => new Refusal('IncompleteSignatureException', message);
+export const invalid = (message: string) => new Refusal('InvalidSignatureException', message);
+
+export const UNSIGNED = new Refusal(
+  'MissingAuthenticationTokenException',
+  'Request is missing Authentication Token',
+);
+export const UNKNOWN_KEY = new Refusal(
+  'UnrecognizedClientException',
+  'The security token included in the request is invalid.',
+);
+export const EXPIRED = new Refusal(
+  'ExpiredTokenException',
+  'The security token included in the request is expired',
+);
+export const MISMATCH = invalid(
+  'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access Key and signing method.',
+);
+/** The key may be valid, and another node may know it. */
+export const UNDECIDED = new Refusal(
+  'InternalServerError',
+  'This node cannot check the access key now: try again',
+);
+/** It can be retried, since another node may have the master key. */
+export const lacksMaster = (id: string) =>
+  new Refusal(
+    'InternalServerError',
+    `This node cannot check the access key, because it lacks the master key ${id}: its operator should run flotilla doctor`,
+  );

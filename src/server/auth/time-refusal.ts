@@ -1,0 +1,18 @@
+import { timeText } from '../../platform/sigv4/index.ts';
+import { incomplete, invalid, type Refusal } from './refusal.ts';
+
+/** The difference between the clocks of client and node that is accepted, in milliseconds (A4). */
+export const SKEW_MS = 15 * 60_000;
+
+/** Why a signature that was made at `at` and lasts for `lifeMs` is not valid now. Undefined if it is. */
+export function timeRefusal(at: number, lifeMs: number, now: number): Refusal | undefined {
+  if (at >= now - lifeMs && at <= now + SKEW_MS) return undefined;
+  if (Number.isNaN(at)) return incomplete("X-Amz-Date must be in ISO-8601 'basic format'.");
+  const [signed, present] = [timeText(at), timeText(now)];
+  const minutes = Math.ceil(lifeMs / 60_000);
+  return invalid(
+    at > now
+      ? `Signature not yet current: ${signed} is still later than ${timeText(now + SKEW_MS)} (${present} + 15 min.)`
+      : `Signature expired: ${signed} is now earlier than ${timeText(now - lifeMs)} (${present} - ${minutes} min.)`,
+  );
+}

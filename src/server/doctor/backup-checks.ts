@@ -1,0 +1,88 @@
+import type { ClusterStatus } from '../../cluster/node/index.ts';
+import type { Trouble } from './backup-troubles.ts';
+import { backupTroubles, failureText, isoTime, isRecent } from './backup-troubles.ts';
+import type { Finding } from './finding.ts';
+import { orOk, problem, skipped, warning } from './finding.ts';
+
+/** A file may take so long to show on another machine of a network file system, in milliseconds. */
+const VISIBLE_MS = 3_000;
+
+const PASSES = 'This passes by itself, and takes as long as a backup of the table.';
+const ADVICE: Readonly<Record<Trouble['kind'], string>> = {
+  behind: 'Changes are kept in the journals until these are full. Remove the cause before that.',
+  ahead:
+    'One of the clocks is wrong. Until it is set, a restore to a time may bring another state than you expect.',
+  first: PASSES,
+  lost: PASSES,
+  damaged:
+    'Put the file back, or take another backup and remove this one with flotilla backup delete.',
+};
+
+export function checkBackups(status: ClusterStatus, now = Date.now()): readonly Finding[] {
+  const nodes = status.nodes.flatMap(({ name, vitals }) =>
+    vitals ? { name, store: vitals.backupStore } : [],
+  );
+  const stores = nodes.flatMap(({ name, store }) => (store ? { name, ...store } : []));
+  const [first] = stores;
+  if (!first && !status.backups) return [skipped('no node has a backup store (--backup-store)')];
+  const without = nodes.filter(({ store }) => !store).map(({ name }) => name);
+  const working = stores.filter(({ error }) => error === null);
+  const unshared = working.flatMap(({ name, sees, checkedAt }) => {
+    const unseen = working.filter(
+      (other) =>
+        !sees.includes(other.name) && (other.writtenAt ?? checkedAt) + VISIBLE_MS < checkedAt,
+    );
+    return unseen.length > 0
+      ? problem(
+          `${name} does not find the files of ${unseen.map((other) => other.name).join(', ')} in its backup store`,
+          'All nodes need the same store: a bucket, or a directory on a shared file system.',
+        )
+      : [];
+  });
+  const { schedule, failures = [] } = status.backups ?? {};
+  const isLate = schedule && now - schedule.newestAt > 2 * schedule.everyMs + 60_000;
+  const findings = [
+    ...(without.length > 0
+      ? [
+          warning(
+            `${without.join(', ')}: no backup store, or it has not been looked at yet`,
+            'Start every node with the same --backup-store. Backups wait for the shards that the others lead.',
+          ),
+        ]
+      : []),
+    ...stores.flatMap(({ name, error }) =>
+      error === null
+        ? []
+        : problem(
+            `${name} cannot use its backup store: ${error}`,
+            'Check its address, its credentials and its free space. Backups go on when it is back.',
+          ),
+    ),
+    ...unshared,
+    ...backupTroubles(status, now).map(({ kind, text }) =>
+      (kind === 'first' ? warning : problem)(text, ADVICE[kind]),
+    ),
+    ...(isLate
+      ? [
+          problem(
+            `no scheduled backup has been completed since ${isoTime(schedule.newestAt)}`,
+            'flotilla status shows why.',
+          ),
+        ]
+      : []),
+    ...failures
+      .filter((failure) => isRecent(failure, now))
+      .map((failure) =>
+        warning(
+          failureText(failure),
+          failure.kind === 'archive' || failure.kind === 'store'
+            ? 'flotilla backup list shows what can be restored. Remove the cause, and take a backup.'
+            : 'Check the store with flotilla backup verify, and repeat it.',
+        ),
+      ),
+  ];
+  return orOk(
+    findings,
+    `the nodes can use the backup store ${first?.location}, and no backup or archive is behind or damaged`,
+  );
+}

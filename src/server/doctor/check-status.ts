@@ -1,0 +1,48 @@
+import type { ClusterStatus } from '../../cluster/node/index.ts';
+import { checkBackups } from './backup-checks.ts';
+import { checkGroups, checkLevels, checkNodes, checkShards } from './cluster-checks.ts';
+import { checkEncryption } from './encryption-checks.ts';
+import { checkExpiry } from './expiry-checks.ts';
+import { type CheckName, type Finding, problem } from './finding.ts';
+import {
+  checkAccess,
+  checkCertificates,
+  checkClocks,
+  checkDisks,
+  checkFiles,
+} from './machine-checks.ts';
+
+export type CheckFinding = Finding & { readonly check: CheckName };
+
+const OF_STATUS = {
+  nodes: checkNodes,
+  groups: checkGroups,
+  shards: checkShards,
+  levels: checkLevels,
+  clocks: checkClocks,
+  disks: checkDisks,
+  files: checkFiles,
+  certificates: checkCertificates,
+  access: (status: ClusterStatus) => [...checkAccess(status), ...checkEncryption(status)],
+  ttl: checkExpiry,
+  backups: checkBackups,
+};
+
+/** The only finding for a status whose `configNumber` is 0. */
+export const NO_MAP: CheckFinding = {
+  check: 'nodes',
+  ...problem(
+    'the node that was asked has no map of a cluster yet',
+    'Start the other nodes. Its log says which ones it waits for.',
+  ),
+};
+
+/** Runs those of the checks that need nothing but the status. The check of shards needs one with `holes`. */
+export function checkStatus(
+  status: ClusterStatus,
+  checks: readonly CheckName[],
+): readonly CheckFinding[] {
+  return checks.flatMap((check) =>
+    check === 'indexes' ? [] : OF_STATUS[check](status).map((finding) => ({ check, ...finding })),
+  );
+}

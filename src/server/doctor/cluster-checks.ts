@@ -1,0 +1,151 @@
+import type { ClusterStatus, Hole } from '../../cluster/node/index.ts';
+import { hostOf, nameAlone, rangeText } from '../../state/controller/index.ts';
+import { type Finding, ok, orOk, problem, skipped, warning } from './finding.ts';
+import { hasMajority, missingVoters } from './voters.ts';
+
+type Group = ClusterStatus['groups'][number];
+
+/** Nodes report at different moments, so that a replica under load always seems to lack some entries. */
+const LAG_MAX = 5_000;
+const VOTERS_WANTED = 3;
+const WAIT = 'Stop no node until this has passed.';
+
+export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
+  const findings = nodes.flatMap((node) => {
+    const { state, peer } = node;
+    if (state === 'up') return [];
+    // A host whose nodes are all in the same state is named once.
+    const ofHost = nodes.filter((other) => hostOf(other) === hostOf(node));
+    const isWhole = ofHost.length > 1 && ofHost.every((other) => other.state === state);
+    if (isWhole && node !== ofHost[0]) return [];
+    const name = isWhole ? hostOf(node) : nameAlone(nodes, node.name);
+    const subject = isWhole ? `the host ${name}, with ${ofHost.length} nodes,` : name;
+    return state === 'down'
+      ? problem(
+          `${subject} does not answer`,
+          `Start it, or check the network to ${peer}. If it is lost, replace it (docs/operating.md).`,
+        )
+      : warning(
+          `${subject} is being drained`,
+          `When \`flotilla nodes list\` shows no replicas on it, run \`flotilla nodes remove ${name}\`.`,
+        );
+  });
+  return orOk(findings, `${nodes.length} of ${nodes.length} are up`);
+}
+
+/** Groups with the same trouble are named together, since one node takes part in many. */
+export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[] {
+  const alike = new Map<string, { readonly finding: Finding; readonly ids: readonly number[] }>();
+  for (const group of groups) {
+    const finding = troubleOf(group, nodes);
+    if (!finding) continue;
+    const ids = [...(alike.get(finding.message)?.ids ?? []), group.id];
+    alike.set(finding.message, { finding, ids });
+  }
+  const findings = Array.from(alike.values(), ({ finding, ids }) => ({
+    ...finding,
+    message: `group${ids.length > 1 ? 's' : ''} ${ids.join(', ')}: ${finding.message}`,
+  }));
+  return orOk(findings, `all ${groups.length} have a leader and can lose any one ${unitOf(nodes)}`);
+}
+
+/** The most that one failure takes away. */
+function unitOf(nodes: ClusterStatus['nodes']): string {
+  return nodes.some(({ host }) => host !== undefined) ? 'host' : 'node';
+}
+
+/** The worst trouble of a group. The first released build reports neither `changing` nor `behindSeconds`. */
+function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undefined {
+  const { voters, learners, lag, stopped, behindSeconds = {} } = group;
+  const [broken] = Object.entries(stopped);
+  if (broken) {
+    return problem(
+      `the replica on ${broken.join(' has stopped: ')}`,
+      'See "A replica has stopped" in docs/operating.md.',
+    );
+  }
+  const missing = missingVoters(group);
+  if (!hasMajority(group)) {
+    return problem(
+      `no majority without ${missing.join(', ')}`,
+      'Bring these nodes back. If their data is lost for good, see `flotilla nodes forget`.',
+    );
+  }
+  if (group.leader === '') {
+    return problem(
+      'no leader',
+      'An election takes seconds. If it lasts, check the disks and the network between the nodes.',
+    );
+  }
+  if (missing.length > 0) return problem(`no working replica on ${missing.join(', ')}`, WAIT);
+  for (const { name, unreached } of nodes) {
+    const other = unreached?.find((node) => voters.includes(node));
+    if (other === undefined || !voters.includes(name)) continue;
+    return problem(
+      `no connection between ${name} and ${other}`,
+      `Check their network and certificates. ${WAIT}`,
+    );
+  }
+  const isChanging =
+    group.changing || learners.length > 0 || Object.keys(lag).length !== voters.length;
+  if (isChanging) return problem('the members are changing', WAIT);
+  const behind = voters.filter(
+    (node) => Object.hasOwn(behindSeconds, node) || (lag[node] ?? 0) > LAG_MAX,
+  );
+  if (behind.length > 0) return problem(`behind on ${behind.toSorted().join(', ')}`, WAIT);
+  if (voters.length >= VOTERS_WANTED) return undefined;
+  return warning(
+    `only ${voters.length} of ${VOTERS_WANTED} replicas`,
+    `Add ${unitOf(nodes)}s with --join. Until then, the loss of one ${unitOf(nodes)} stops the group.`,
+  );
+}
+
+export function checkShards({ holes, recovering, groups }: ClusterStatus): readonly Finding[] {
+  if (!holes) return [skipped('the node that was asked has an older build')];
+  const findings = holes.map(findingOf);
+  if (recovering) {
+    findings.unshift(
+      problem(
+        '`nodes forget` has not ended, and the map cannot change',
+        'If it is not running, repeat it.',
+      ),
+    );
+  }
+  if (findings.length === 0 && groups.some(({ id, leader }) => id > 0 && leader === '')) {
+    return [skipped('they cannot be checked while a group has no leader')];
+  }
+  return orOk(findings, 'every range of every table is served');
+}
+
+function findingOf(hole: Hole): Finding {
+  const { table, shard, group, state } = hole;
+  const range = `the hashes ${rangeText(hole)} (shard ${shard})`;
+  switch (state) {
+    case 'lost':
+      return problem(
+        `table ${table} has a hole: ${range} are lost`,
+        `Run \`flotilla shards reopen ${shard}\` to serve them without the lost items.`,
+      );
+    case 'recovering':
+      return problem(`table ${table}: ${range} are being recovered`, 'This ends by itself.');
+    case 'missing':
+      return problem(
+        `table ${table} has a hole: group ${group} does not have ${range}`,
+        'Repeat `flotilla nodes forget --lose-data` with the nodes that were lost.',
+      );
+  }
+}
+
+export function checkLevels({ level, nodes }: ClusterStatus): readonly Finding[] {
+  const highest = Math.max(...nodes.map((node) => node.level ?? level));
+  if (highest <= level)
+    return [ok(`the cluster is at level ${level}, and no node reports a higher one`)];
+  const names = nodes.filter((node) => (node.level ?? level) < highest).map(({ name }) => name);
+  const advice =
+    names.length > 0
+      ? `Run the new build without --max-level on ${names.join(', ')}.`
+      : 'It rises by itself when all nodes are connected.';
+  return [
+    warning(`the cluster is at level ${level}, and some nodes know level ${highest}`, advice),
+  ];
+}

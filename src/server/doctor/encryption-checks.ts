@@ -1,0 +1,26 @@
+import type { ClusterStatus } from '../../cluster/node/index.ts';
+import { type Finding, warning } from './finding.ts';
+
+/** Finds what looks encrypted and is not. */
+export function checkEncryption({ tablesWithSse = 0, nodes }: ClusterStatus): readonly Finding[] {
+  const reports = nodes.flatMap(({ name, vitals }) =>
+    vitals?.access ? { name, ...vitals.access } : [],
+  );
+  const plain = reports.filter(({ encryptsBackups }) => !encryptsBackups).map(({ name }) => name);
+  const findings: Finding[] = [];
+  if (tablesWithSse > 0)
+    findings.push(
+      warning(
+        `${tablesWithSse} ${tablesWithSse === 1 ? 'table has' : 'tables have'} an SSESpecification, which encrypts nothing`,
+        'Put the data directories on encrypted volumes, and start the nodes with --encrypt-backups (docs/security.md).',
+      ),
+    );
+  if (plain.length > 0 && plain.length < reports.length)
+    findings.push(
+      warning(
+        `the backups and archives that ${plain.join(', ')} write are not encrypted, unlike those of the other nodes`,
+        'Start all nodes with --encrypt-backups.',
+      ),
+    );
+  return findings;
+}

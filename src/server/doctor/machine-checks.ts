@@ -1,0 +1,210 @@
+import type { ClusterStatus, NodeVitals } from '../../cluster/node/index.ts';
+import { hostOf } from '../../state/controller/index.ts';
+import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
+import { missingMasterKeys } from './master-keys.ts';
+
+const DAY_MS = 86_400_000;
+const GIB = 1024 ** 3;
+
+/** The values above which something is a warning, and a problem. The second ones are those of the alert rules, where there are any. */
+type Limits = readonly [warning: number, problem: number];
+
+const CLOCK_MS: Limits = [1_000, 60_000];
+const USED_SHARE: Limits = [0.8, 0.9];
+const WRITE_MS: Limits = [25, 100];
+const PENDING_WRITE_MS: Limits = [1_000, 5_000];
+const EXPIRED_MS: Limits = [-30 * DAY_MS, -14 * DAY_MS];
+const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
+/** With fewer files, a node takes fewer connections than it could. */
+const FILES_WANTED = 10_256;
+
+type Measured = NodeVitals & { readonly name: string; readonly host: string | undefined };
+
+export function checkClocks(status: ClusterStatus): readonly Finding[] {
+  return withVitals(status, (measured) => {
+    // The nodes of a host have one clock.
+    const nodes = measured.filter(
+      (node) => node === measured.find((other) => hostOf(other) === hostOf(node)),
+    );
+    // The node that was asked may itself have the wrong time.
+    const sorted = nodes.toSorted((a, b) => a.clock.offsetMs - b.clock.offsetMs);
+    const median = sorted[nodes.length >> 1] as Measured;
+    const findings = nodes.flatMap(({ name, clock }) => {
+      const ms = clock.offsetMs - median.clock.offsetMs;
+      const distance = `${(Math.abs(ms) / 1000).toFixed(1)} s ${ms > 0 ? 'ahead of' : 'behind'}`;
+      return judged(
+        Math.abs(ms) - clock.errorMs - median.clock.errorMs,
+        CLOCK_MS,
+        `the clock of ${name} is ${distance} that of ${median.name}`,
+        'Synchronize them with NTP. The data is safe, but signatures and certificates depend on the time.',
+      );
+    });
+    return orOk(findings, `none is off by more than ${CLOCK_MS[0] / 1000} s`);
+  });
+}
+
+export function checkDisks(status: ClusterStatus): readonly Finding[] {
+  const marked = status.nodes.flatMap(({ name, diskFull, damage, receiving }) => [
+    ...(diskFull
+      ? [problem(`the disk of ${name} is full`, 'Enlarge it, or delete items or tables.')]
+      : []),
+    ...(receiving?.withoutRoom ?? []).map((group) =>
+      problem(
+        `${name} has no room for its replica of group ${group}`,
+        'Enlarge its disk, delete items or tables, or drain the node.',
+      ),
+    ),
+    ...damage.map((cause) =>
+      warning(
+        `${name} has found damage: ${cause}`,
+        'Consider replacing its disk (docs/operating.md).',
+      ),
+    ),
+  ]);
+  const measured = withVitals(status, (nodes) => {
+    const findings = nodes.flatMap((node) => [...roomOf(node), ...speedOf(node), ...scrubOf(node)]);
+    return marked.length > 0 ? findings : orOk(findings, diskSummary(nodes));
+  });
+  return [...marked, ...measured];
+}
+
+function roomOf({ name, disk }: Measured): readonly Finding[] {
+  if (!disk) return [];
+  const used = 1 - disk.freeBytes / disk.sizeBytes;
+  const message = `the disk of ${name} is ${Math.round(100 * used)} % full, with ${gib(disk.freeBytes)} free`;
+  return judged(used, USED_SHARE, message, 'Enlarge it, or add nodes.');
+}
+
+function speedOf({ name, logWrites: { meanMs, pendingMs } }: Measured): readonly Finding[] {
+  const advice =
+    'Look for other load on its disk and processors, or move the node to a faster disk.';
+  return [
+    ...judged(meanMs ?? 0, WRITE_MS, `a write on ${name} takes ${meanMs?.toFixed(0)} ms`, advice),
+    ...judged(
+      pendingMs,
+      PENDING_WRITE_MS,
+      `a write on ${name} has not ended for ${pendingMs.toFixed(0)} ms`,
+      advice,
+    ),
+  ];
+}
+
+function scrubOf({ name, scrub }: Measured): readonly Finding[] {
+  if (!scrub) return [];
+  const days = Math.floor(scrub.ageMs / DAY_MS);
+  return judged(
+    scrub.ageMs,
+    SCRUB_MS,
+    `${name} has not checked all its data for ${days} days`,
+    'Its disk or its processors have no capacity to spare. Add nodes, or use a faster disk.',
+  );
+}
+
+function diskSummary(nodes: readonly Measured[]): string {
+  const free = nodes.flatMap(({ disk }) => disk?.freeBytes ?? []);
+  const means = nodes.flatMap(({ logWrites }) => logWrites.meanMs ?? []);
+  const room =
+    free.length > 0 ? `at least ${gib(Math.min(...free))} free` : 'no file system is reported';
+  const speed =
+    means.length > 0
+      ? `a write takes ${Math.max(...means).toFixed(1)} ms on the slowest`
+      : 'no recent writes to measure';
+  return `${room}; ${speed}`;
+}
+
+export function checkFiles(status: ClusterStatus): readonly Finding[] {
+  return withVitals(status, (nodes) => {
+    const limited = nodes.flatMap(({ name, files }) => (files ? { name, ...files } : []));
+    if (limited.length === 0) return [skipped('no node reports a limit')];
+    const advice =
+      'Raise the limit to 65536 (LimitNOFILE of systemd, or ulimit -n), and restart the node.';
+    const findings = limited.flatMap(({ name, open, max }) => [
+      ...judged(open / max, USED_SHARE, `${name} has ${open} of ${max} files open`, advice),
+      ...(max < FILES_WANTED ? [warning(`${name} may open only ${max} files`, advice)] : []),
+    ]);
+    const left = Math.min(...limited.map(({ open, max }) => max - open));
+    return orOk(findings, `each node may open at least ${left} more`);
+  });
+}
+
+export function checkCertificates(status: ClusterStatus, now = Date.now()): readonly Finding[] {
+  return withVitals(status, (nodes) => {
+    const all = nodes.flatMap(({ name: node, certificates = [] }) =>
+      certificates.map((one) => ({ ...one, node })),
+    );
+    if (all.length === 0) return [skipped('no node uses TLS')];
+    const expiring = all.flatMap(({ node, name, notAfter }) =>
+      judged(
+        now - notAfter,
+        EXPIRED_MS,
+        `the certificate "${name}" of ${node} ${notAfter < now ? 'expired' : 'expires'} on ${day(notAfter)}`,
+        'Replace its file, which the node reads again by itself (docs/tls.md).',
+      ),
+    );
+    const plain = nodes
+      .filter(({ certificates }) => !certificates?.length)
+      .map(({ name }) =>
+        warning(`${name} does not use TLS`, 'Turn it on there, too (docs/tls.md).'),
+      );
+    const first = Math.min(...all.map(({ notAfter }) => notAfter));
+    return orOk([...expiring, ...plain], `the first one expires on ${day(first)}`);
+  });
+}
+
+export function checkAccess(status: ClusterStatus): readonly Finding[] {
+  return withVitals(status, (measured) => {
+    const nodes = measured.flatMap(({ name, access }) => (access ? { name, ...access } : []));
+    const guarded = nodes.find(({ requiresKeys }) => requiresKeys);
+    if (!guarded) return [skipped('no node runs with --auth')];
+    const findings = nodes.flatMap(({ name, requiresKeys, requiresTls, masterKeys }) => {
+      if (!requiresKeys) return problem(`${name} serves everybody`, 'Restart it with --auth.');
+      if (masterKeys.join() !== guarded.masterKeys.join()) {
+        const advice = 'Give all nodes the file with the key that `flotilla keys list` names.';
+        return problem(
+          `${name} has the master keys ${masterKeys}, and ${guarded.name} has ${guarded.masterKeys}`,
+          advice,
+        );
+      }
+      return requiresTls
+        ? []
+        : warning(`${name} takes anybody for a node`, 'Require TLS (docs/tls.md).');
+    });
+    return orOk(
+      [...missingMasterKeys(status), ...findings],
+      'all nodes require keys and TLS, and have the same master keys',
+    );
+  });
+}
+
+/** Checks the nodes that have reported measurements, and names the others. */
+function withVitals(
+  { nodes }: ClusterStatus,
+  check: (nodes: readonly Measured[]) => readonly Finding[],
+): readonly Finding[] {
+  const measured = nodes.flatMap(({ name, host, vitals }) =>
+    vitals ? { ...vitals, name, host } : [],
+  );
+  if (measured.length === 0) return [skipped('the node that was asked has an older build')];
+  const others = nodes
+    .filter(({ vitals }) => !vitals)
+    .map(({ name, state }) => `${name} ${state === 'down' ? 'is down' : 'has an older build'}`);
+  return [...check(measured), ...(others.length > 0 ? [skipped(others.join(', '))] : [])];
+}
+
+function judged(
+  value: number,
+  [low, high]: Limits,
+  message: string,
+  advice: string,
+): readonly Finding[] {
+  if (value > high) return [problem(message, advice)];
+  return value > low ? [warning(message, advice)] : [];
+}
+
+function gib(bytes: number): string {
+  return `${(bytes / GIB).toFixed(1)} GiB`;
+}
+
+function day(ms: number): string {
+  return new Date(ms).toISOString().slice(0, 10);
+}

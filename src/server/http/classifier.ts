@@ -1,0 +1,12 @@
+import type { Front } from '../../api/admission/index.ts';
+import { CONSOLE_API_PATH } from './console/paths.ts';
+import type { HttpRequest } from './request.ts';
+import { ADMIN_PREFIX } from './routes.ts';
+
+/** Tells admission what an HTTP request is. Health checks, metrics and administration are not of the API, and never wait. */
+export const HTTP_CLASSIFIER: Omit<Front<HttpRequest>, 'serve'> = {
+  isOfApi: ({ method, path }) =>
+    method === 'POST' &&
+    (path === '/' || !path.startsWith(ADMIN_PREFIX) || path === CONSOLE_API_PATH),
+  targetOf: (request) => request.header('x-amz-target'),
+};

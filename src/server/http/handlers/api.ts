@@ -1,0 +1,58 @@
+import type { ApiRequest } from '../../../api/dynamodb/index.ts';
+import { errorReply, JSON_TYPE } from '../replies.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
+import type { Service } from '../service.ts';
+import { targetOf } from '../target.ts';
+
+const JSON_TYPES = [JSON_TYPE, 'application/x-amz-json-1.1', 'application/json'];
+/**
+ * The type that curl gives a body by default. A page of another site cannot send it together with
+ * an X-Amz-Target (W1).
+ */
+const FORM_TYPE = 'application/x-www-form-urlencoded';
+
+/** Answers a request of the DynamoDB API. The response has the type of the request. */
+export function callApi(request: HttpRequest, api: Service): HttpReply | Promise<HttpReply> {
+  // A page of another site can send text/plain without asking the browser for permission (W1).
+  const sent = request.header('content-type');
+  const type = sent === JSON_TYPE ? sent : sent?.split(';', 1)[0]?.trim().toLowerCase();
+  const isJson = type !== undefined && JSON_TYPES.includes(type);
+  if (type !== undefined && type !== FORM_TYPE && !isJson) {
+    const message = `Content-Type must be ${JSON_TYPE}`;
+    return errorReply('UnknownOperationException', message, 404);
+  }
+  const { invocationId, attempt } = invocationOf(request);
+  const { body, caller, source, onBackoff } = request;
+  // Without a signature the query does not count, since any page could send it (W1).
+  const target = caller ? targetOf(request) : request.header('x-amz-target');
+  const host = target?.endsWith('.DescribeEndpoints') ? request.header('host') : undefined;
+  const answer = api.handle({
+    target,
+    invocationId,
+    attempt,
+    body,
+    caller,
+    source,
+    host,
+    onBackoff,
+  });
+  if (!isJson || type === JSON_TYPE) return answer;
+  return answer.then((response) => ({ ...response, contentType: type }));
+}
+
+/**
+ * Newer SDKs number their attempts in one header and older ones in another. Those for PHP and
+ * Android have other names for the id and the number.
+ */
+function invocationOf(request: HttpRequest): Pick<ApiRequest, 'invocationId' | 'attempt'> {
+  const invocationId = request.header('amz-sdk-invocation-id');
+  if (invocationId !== undefined) {
+    const attempt = request.header('amz-sdk-request') ?? request.header('amz-sdk-retry');
+    return { invocationId, attempt };
+  }
+  const other = request.header('aws-sdk-invocation-id');
+  if (other === undefined) return NO_INVOCATION;
+  return { invocationId: other, attempt: request.header('aws-sdk-retry') };
+}
+
+const NO_INVOCATION = { invocationId: undefined, attempt: undefined };

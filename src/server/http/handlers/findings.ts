@@ -1,0 +1,16 @@
+import type { ClusterStatus } from '../../../cluster/node/index.ts';
+import { CHECKS, checkStatus, NO_MAP } from '../../doctor/index.ts';
+import { jsonReply } from '../replies.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
+import type { AdminService } from '../service.ts';
+
+/** The findings of `flotilla doctor`, without the comparison of indexes, which takes long and needs another right. */
+export async function findings(
+  _: HttpRequest,
+  { administration }: AdminService,
+): Promise<HttpReply> {
+  const status = (await administration.status({ limit: 0, holes: true })) as ClusterStatus;
+  const found = status.configNumber > 0 ? checkStatus(status, CHECKS) : [NO_MAP];
+  const healthy = found.every(({ state }) => state !== 'problem');
+  return jsonReply(200, { healthy, findings: found });
+}

@@ -1,0 +1,17 @@
+import { HISTORY_MS } from '../../../base/monitor/index.ts';
+import { jsonReply, textReply } from '../replies.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
+import type { AdminService } from '../service.ts';
+
+/** The samples of all nodes for the last hour, or for the last `seconds` of the query. */
+export async function history(
+  { query }: HttpRequest,
+  { administration }: AdminService,
+): Promise<HttpReply> {
+  const seconds = new URLSearchParams(query).get('seconds');
+  if (seconds !== null && !/^\d+$/.test(seconds))
+    return textReply(400, 'seconds must be a whole number\n');
+  const ms = seconds === null ? HISTORY_MS : Math.min(HISTORY_MS, 1000 * Number(seconds));
+  if (!administration.history) throw new Error('this listener has no history');
+  return jsonReply(200, await administration.history(ms));
+}

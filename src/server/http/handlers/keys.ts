@@ -1,0 +1,31 @@
+import { InvariantError } from '../../../base/invariant/index.ts';
+import { type KeyAnswer, type KeyCommands, readKeyRequest } from '../../auth/index.ts';
+import { jsonReply } from '../replies.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
+import type { AdminService } from '../service.ts';
+import { malformed, unreadable } from './commands.ts';
+
+const STATUSES = { done: 200, refused: 409, unavailable: 503 };
+
+export async function listKeys(_: HttpRequest, service: AdminService): Promise<HttpReply> {
+  return replyOf(await keysOf(service).list());
+}
+
+export async function changeKeys(request: HttpRequest, service: AdminService): Promise<HttpReply> {
+  const refusal = unreadable(request);
+  if (refusal) return refusal;
+  const read = readKeyRequest(new TextDecoder().decode(request.body));
+  if (typeof read === 'string') return malformed(read);
+  // A policy can name keys of items.
+  return { ...replyOf(await keysOf(service).run(read)), command: { ...read, policy: undefined } };
+}
+
+function keysOf({ administration }: AdminService): KeyCommands {
+  if (!administration.keys)
+    throw new InvariantError('a node without a master key has let a request for keys pass');
+  return administration.keys;
+}
+
+function replyOf(answer: KeyAnswer): HttpReply {
+  return { ...jsonReply(STATUSES[answer.outcome], answer), headers: ['Cache-Control', 'no-store'] };
+}

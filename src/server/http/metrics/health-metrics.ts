@@ -1,0 +1,114 @@
+import type { Node } from '../../../cluster/node/index.ts';
+import {
+  countHosts,
+  type GroupRecord,
+  holdersOf,
+  hostsIn,
+  type NodeName,
+} from '../../../state/controller/index.ts';
+import { expiryMetrics } from './expiry-metrics.ts';
+import { jobMetrics } from './job-metrics.ts';
+import { gauge, histogram, type Metric } from './metric.ts';
+import { streamMetrics } from './stream-metrics.ts';
+
+/** The metrics that tell whether the members, the groups and the machine are well. */
+export function healthMetrics(node: Node): readonly Metric[] {
+  return [
+    ...clusterMetrics(node),
+    ...machineMetrics(node),
+    ...jobMetrics(node),
+    ...expiryMetrics(node),
+    ...streamMetrics(node),
+  ];
+}
+
+function clusterMetrics(node: Node): readonly Metric[] {
+  const { map, replicas, self } = node;
+  const hostOf = hostsIn(map.nodes);
+  const isOnlyHost = countHosts(map.nodes) === 1;
+  // The nodes of a host reach each other even if it is cut off, so that they would hide this from the alert.
+  const peers = map.nodes
+    .filter(({ name }) => (isOnlyHost ? name !== self : hostOf(name) !== hostOf(self)))
+    .map(({ name }) => ({ labels: { peer: name }, value: Number(reaches(node, name)) }));
+  const majorities = replicas.roster.groups.flatMap((group) => {
+    const has = reachesMajority(node, group);
+    return has === undefined ? [] : { labels: { group: `${group.id}` }, value: Number(has) };
+  });
+  const terms = Array.from(replicas.all(), ({ group, term }) => ({
+    labels: { group: `${group}` },
+    value: term,
+  }));
+  return [
+    gauge(
+      'flotilla_peer_up',
+      'For each other member, the `peer`: 1 if this node is connected to it, otherwise 0. The processes of a host report on each other only if there is no other host.',
+      peers,
+    ),
+    gauge(
+      'flotilla_group_majority_up',
+      'For each `group` with a replica here: 1 if this node reaches a majority of its voters. It is also there, as 0, for a group of which the node reaches no replica.',
+      majorities,
+    ),
+    gauge(
+      'flotilla_group_term',
+      'Raft term of each `group` with a replica here. It rises with every election and hand-over.',
+      terms,
+    ),
+  ];
+}
+
+function reaches(node: Node, name: NodeName | undefined): boolean {
+  return name !== undefined && node.levelOf(name) !== undefined;
+}
+
+/** Only a replica knows the voters. Other nodes answer for a group of which they reach no replica at all. */
+function reachesMajority(node: Node, group: GroupRecord): boolean | undefined {
+  const config = node.replicas.get(group.id)?.raft.config;
+  if (!config || config.incoming.length === 0) {
+    const others = holdersOf(group).filter((name) => name !== node.self);
+    return others.some((name) => reaches(node, name)) ? undefined : false;
+  }
+  return [config.incoming, config.outgoing].every((voters) => {
+    const reached = voters.filter(({ id }) => reaches(node, node.replicas.nodeOf(group.id, id)));
+    return voters.length === 0 || 2 * reached.length > voters.length;
+  });
+}
+
+function machineMetrics({ monitor, diskSpace }: Node): readonly Metric[] {
+  const { durations, pendingMs } = monitor.logWrites;
+  const { disk, files, scrub } = monitor.host();
+  return [
+    histogram(
+      'flotilla_log_write_duration_seconds',
+      'Time until a write to the log is durable and the event loop has noticed it.',
+      [{ labels: {}, durations }],
+    ),
+    gauge(
+      'flotilla_log_write_pending_seconds',
+      'Age of the write to the log that is in flight. It grows while a disk hangs.',
+      pendingMs / 1000,
+    ),
+    gauge(
+      'flotilla_disk_free_bytes',
+      'Free space in the file system of the data directory, measured at most 5 s ago.',
+      disk?.freeBytes ?? [],
+    ),
+    gauge(
+      'flotilla_disk_size_bytes',
+      'Size of the file system of the data directory.',
+      disk?.sizeBytes ?? [],
+    ),
+    gauge(
+      'flotilla_disk_full',
+      '1 if only the reserve of the disk is left.',
+      Number(diskSpace.isFull),
+    ),
+    gauge(
+      'flotilla_scrub_age_seconds',
+      'Time since the scrub last completed a pass over all stored data, or since it began the first one.',
+      scrub ? scrub.ageMs / 1000 : [],
+    ),
+    gauge('process_open_fds', 'Open files and connections; only on Linux.', files?.open ?? []),
+    gauge('process_max_fds', 'Limit of open files and connections.', files?.max ?? []),
+  ];
+}

@@ -1,0 +1,44 @@
+import type { JobReport } from '../../../base/monitor/index.ts';
+import type { Node } from '../../../cluster/node/index.ts';
+import { counter, gauge, type Metric } from './metric.ts';
+
+/** The metrics of background work. */
+export function jobMetrics({ monitor, background, replicas }: Node): readonly Metric[] {
+  const byJob = (count: (job: JobReport) => number) =>
+    monitor.jobs.map((job) => ({ labels: { task: job.name }, value: count(job) }));
+  const spent = Object.entries(background.spent).map(([priority, value]) => ({
+    labels: { priority },
+    value,
+  }));
+  const rates = (['recovery', 'bulk'] as const).map((priority) => ({
+    labels: { priority },
+    value: background.rateOf(priority),
+  }));
+  return [
+    gauge(
+      'flotilla_tasks_running',
+      'Background tasks in progress, by `task`.',
+      byJob(({ running }) => running),
+    ),
+    counter(
+      'flotilla_task_failures_total',
+      'Background tasks that failed and are tried again, by `task`.',
+      byJob(({ failures }) => failures),
+    ),
+    counter(
+      'flotilla_background_bytes_total',
+      'Size of the background work that was done, by `priority`.',
+      spent,
+    ),
+    gauge(
+      'flotilla_background_budget_bytes',
+      'Size of the background work that is allowed in a second, by `priority`.',
+      rates,
+    ),
+    counter(
+      'flotilla_snapshot_received_bytes_total',
+      'Size of the snapshots that this node has received.',
+      replicas.snapshots.receivedBytes,
+    ),
+  ];
+}

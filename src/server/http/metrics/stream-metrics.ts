@@ -1,0 +1,27 @@
+import type { Node } from '../../../cluster/node/index.ts';
+import { THRESHOLDS } from '../../../state/controller/index.ts';
+import { gauge, type Metric } from './metric.ts';
+
+/** The metrics of the journals. Groups that have no segment of a stream are left out. */
+export function streamMetrics(node: Node): readonly Metric[] {
+  const now = node.clusterClock.now();
+  const journals = Array.from(node.replicas.allData(), ({ replica, machine: { journal } }) => ({
+    labels: { group: `${replica.group}` },
+    journal,
+  })).filter(({ journal }) => !journal.isEmpty);
+  return [
+    gauge(
+      'flotilla_stream_bytes',
+      'Size of the stream records in the replica of each `group` here.',
+      journals.map(({ labels, journal }) => ({ labels, value: journal.bytes })),
+    ),
+    gauge(
+      'flotilla_stream_retention_seconds',
+      'For how long back each `group` with a replica here has all its stream records: 86400, unless it has deleted younger ones for lack of space.',
+      journals.map(({ labels, journal }) => ({
+        labels,
+        value: Math.max(0, Math.min(THRESHOLDS.journalMs, now - journal.trimmedTime)) / 1000,
+      })),
+    ),
+  ];
+}

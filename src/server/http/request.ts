@@ -1,0 +1,83 @@
+import type { Trail } from '../../api/dynamodb/index.ts';
+import type { Caller, Source } from '../../api/policy/index.ts';
+import type { SignedRequest } from '../../platform/sigv4/index.ts';
+import type { Verdict } from '../auth/index.ts';
+
+/**
+ * The headers that can be read. If one is sent twice, its values are joined by `, ` or the first
+ * one counts, as in node:http.
+ */
+export const HEADER_NAMES = [
+  'x-amz-target',
+  'content-type',
+  'accept-encoding',
+  'origin',
+  'host',
+  'authorization',
+  'amz-sdk-invocation-id',
+  'amz-sdk-request',
+  'amz-sdk-retry',
+  'aws-sdk-invocation-id',
+  'aws-sdk-retry',
+  'access-control-request-headers',
+] as const;
+
+export type HeaderName = (typeof HEADER_NAMES)[number];
+
+/** One whole request, whichever way it came in. */
+export interface HttpRequest extends SignedRequest {
+  readonly method: string;
+  /** The path without the query, which follows the `?`. */
+  readonly path: string;
+  readonly query: string;
+  header(name: HeaderName): string | undefined;
+  /**
+   * The bytes lie in a chunk of the socket and are valid until the handler returns. Handlers decode
+   * or copy what they need later (E8).
+   */
+  readonly body: Uint8Array;
+  /** Keeps the body valid until the request is answered. Must be called before the handler returns. */
+  keepBody(): void;
+  /** The same object for all requests of a connection. */
+  readonly source: Source;
+  /** The result of a check of the signature that was made a moment ago, without a wait in between. */
+  readonly verdict?: Verdict | undefined;
+  /** Set when the signature was checked. */
+  caller: Caller | undefined;
+  /** Set by admission. */
+  onBackoff?: (() => void) | undefined;
+}
+
+/** The response to a request. Length, checksum, request id and date are added when it is written. */
+export interface HttpReply {
+  readonly status: number;
+  /** The default is `application/x-amz-json-1.0`. */
+  readonly contentType?: string;
+  readonly body: Uint8Array;
+  /** The body is sent as it is, and never compressed. */
+  readonly isEncoded?: boolean;
+  /** Further headers: name, value, name, value. */
+  readonly headers?: readonly string[];
+  /**
+   * The operation that the API answered, and the name of its error. They are counted and not sent.
+   */
+  readonly operation?: string | undefined;
+  readonly error?: string | undefined;
+  /** For the audit log: what a client or an administrator has asked for. Neither has a secret. */
+  readonly trail?: Trail | undefined;
+  readonly command?: object;
+  /** The id under which the audit log has the request. */
+  readonly requestId?: string;
+}
+
+/** Takes the response to one request. */
+export interface Responder {
+  /** Must be called exactly once, at once or later. It has no effect if the client is gone. */
+  respond(reply: HttpReply): void;
+}
+
+/**
+ * Answers requests. It never throws: errors are replies, too. It calls back instead of returning a
+ * promise, since each promise costs a turn of the microtask queue and every request passes here.
+ */
+export type RequestHandler = (request: HttpRequest, responder: Responder) => void;

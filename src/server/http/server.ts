@@ -1,0 +1,322 @@
+import { createServer, type Server } from 'node:http';
+import {
+  type AddressInfo,
+  createServer as createNetServer,
+  Server as NetServer,
+  type Socket,
+} from 'node:net';
+import { type Admission, type Api, requestPipeline } from '../../api/admission/index.ts';
+import { type Budgets, budgetsOf } from '../../base/budgets/index.ts';
+import type { Random } from '../../base/ports/index.ts';
+import { clearTimeout, nextTick, setImmediate, setTimeout } from '../../platform/timers/index.ts';
+import { type Audit, audited } from './audited.ts';
+import { HTTP_CLASSIFIER } from './classifier.ts';
+import { type DispatcherOptions, dispatcher, type HttpLog } from './dispatcher.ts';
+import { EVENT_LOOP } from './event-loop.ts';
+import type { Authentication } from './guard.ts';
+import { Health } from './health.ts';
+import { HttpCounters } from './metrics/counters.ts';
+import { Origins } from './origins.ts';
+import type { HttpRequest, RequestHandler } from './request.ts';
+import { requestIds } from './request-ids.ts';
+import { SharedConnections, type SharedPort } from './shared-port.ts';
+import { busy } from './transport/body.ts';
+import { ByteBudget } from './transport/byte-budget.ts';
+import { ConnectionAcceptor, type ListenerTls } from './transport/connection-acceptor.ts';
+import { FastPath } from './transport/fast-path.ts';
+import { DEFAULT_LIMITS, type HttpLimits } from './transport/limits.ts';
+import { StandardPath } from './transport/standard-path.ts';
+
+export interface HttpServerOptions
+  extends Omit<DispatcherOptions, 'address' | 'origins' | 'counters' | 'health'> {
+  /** `host:port`; port 0 takes a free one. */
+  readonly address: string;
+  /** Set if another process listens on the address. */
+  readonly shared?: SharedPort | undefined;
+  /**
+   * Sites whose pages may call the API, as browsers write them: `http://localhost:5173`. There are
+   * none by default (W2).
+   */
+  readonly corsOrigins?: readonly string[] | undefined;
+  /** Further host names under which browsers reach the listener (W1). */
+  readonly consoleHosts?: readonly string[] | undefined;
+  readonly limits?: Partial<HttpLimits>;
+  /** Undefined serves plain HTTP. */
+  readonly tls?: ListenerTls | undefined;
+  /** False leaves every connection to node:http. */
+  readonly fastPath?: boolean;
+  /**
+   * To be shared by all listeners of a node, so that each of them can show what all have counted.
+   */
+  readonly counters?: HttpCounters;
+  /** Likewise. The default is a node that is always ready. */
+  readonly health?: Health;
+  readonly audit?: Audit | undefined;
+  /** The default is for a memory limit of 1 GiB. */
+  readonly budgets?: Budgets;
+}
+
+export interface HttpServer {
+  /** `host:port`, with the port that was taken. */
+  readonly address: string;
+  /** The API within the rates of the keys, so that another listener can share them. */
+  readonly api: Api;
+  /**
+   * Takes connections on a further `host:port`, within the same bounds. Rejects with the reason if
+   * it cannot listen there.
+   */
+  listenAlso(address: string): Promise<void>;
+  /** Goes on as before, but every connection ends with its next response, so that clients go elsewhere. */
+  leave(): void;
+  /**
+   * Accepts no more connections. Idle ones have a moment for one more request, requests in flight
+   * have a bounded time to finish, and the rest is dropped.
+   */
+  close(): Promise<void>;
+}
+
+/** Rejects with the reason if it cannot listen on the address. */
+export function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
+  const { counters = new HttpCounters(), health = new Health(() => true) } = options;
+  const listener = new HttpListener({
+    ...options,
+    counters,
+    handler: (address, handle) => {
+      const origins = new Origins(options.corsOrigins ?? [], address, options.consoleHosts);
+      const handler = dispatcher({ ...options, handle, counters, health, origins, address });
+      return options.audit ? audited(handler, options.audit, options.random, counters) : handler;
+    },
+  });
+  return listener.start();
+}
+
+export interface HttpListenerOptions {
+  readonly address: string;
+  readonly shared?: SharedPort | undefined;
+  readonly limits?: Partial<HttpLimits>;
+  readonly random: Random;
+  readonly fastPath?: boolean;
+  readonly tls?: ListenerTls | undefined;
+  readonly counters: HttpCounters;
+  readonly log: HttpLog;
+  readonly budgets?: Budgets;
+  readonly handle: Api;
+  readonly authentication?: Authentication | undefined;
+  /** Makes the stages between admission and the API, for the address that was taken. */
+  readonly handler: (address: string, api: Api) => RequestHandler;
+}
+
+/**
+ * The number of connections that may wait to be accepted. After a failure all clients come back at
+ * once (F44). The kernel has a limit of its own.
+ */
+export const BACKLOG = 4096;
+/** The event loop reads from all sockets in each turn. The present turn may have passed that already. */
+const READING_TURNS = 2;
+
+/** The options with which node:http accepts its own connections. */
+const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true };
+
+/** One port with two ways in: the fast path and node:http. */
+export class HttpListener {
+  readonly #options: HttpListenerOptions;
+  readonly #limits: HttpLimits;
+  readonly #server: Server;
+  /** Listeners on further addresses. They give the connections that they accept to the server. */
+  readonly #others: NetServer[] = [];
+  readonly #shared: SharedConnections | undefined;
+  #admission: Admission<HttpRequest> | undefined;
+  #fastPath: FastPath | undefined;
+  #standardPath: StandardPath | undefined;
+
+  constructor(options: HttpListenerOptions) {
+    this.#options = options;
+    const limits = { ...DEFAULT_LIMITS, ...options.limits };
+    this.#limits = limits;
+    this.#shared = options.shared && new SharedConnections(options.shared);
+    this.#server = createServer({
+      maxHeaderSize: limits.headerBytes,
+      headersTimeout: limits.headersTimeoutMs,
+      requestTimeout: limits.requestTimeoutMs,
+      keepAliveTimeout: limits.keepAliveTimeoutMs,
+      connectionsCheckingInterval: Math.max(
+        50,
+        Math.min(limits.headersTimeoutMs, limits.requestTimeoutMs) / 4,
+      ),
+      noDelay: true,
+      // The response of node:http to this has no body. Ours has the form that SDKs can read.
+      requireHostHeader: false,
+    });
+    this.#server.maxConnections = limits.connections;
+    // A client that has closed its side of the connection still gets its responses.
+    Object.assign(this.#server, { httpAllowHalfOpen: true });
+    this.#server.setTimeout(limits.stallTimeoutMs);
+  }
+
+  async start(): Promise<HttpServer> {
+    const { random, log, handler, tls, authentication, shared, address: given } = this.#options;
+    const address = shared ? given : await listen(this.#server, given);
+    this.#server.on('error', (error) => log('listener failed', { error }));
+    const budget = new ByteBudget(this.#limits.inFlightBytes);
+    let api = this.#options.handle;
+    const serveApi = (withinRates: Api) => {
+      api = withinRates;
+      return within(budget, handler(address, api));
+    };
+    const admission = requestPipeline<HttpRequest>({
+      front: { ...HTTP_CLASSIFIER, serve: serveApi },
+      api: this.#options.handle,
+      loop: this.#shared?.loop ?? EVENT_LOOP,
+      counters: this.#options.counters,
+      budgets: this.#options.budgets ?? budgetsOf(),
+      freeBytes: () => budget.free,
+    });
+    this.#admission = admission;
+    const parts = {
+      limits: this.#limits,
+      budget,
+      admission,
+      handler: admission.handle,
+      throttleDelay: admission.throttleDelay,
+      authenticator: authentication?.isRequired ? authentication.authenticator : undefined,
+      nextId: requestIds(random),
+      failed: (event: string, error: unknown) => log(event, { error }),
+    };
+    this.#standardPath = new StandardPath(this.#server, parts);
+    const handOver = takeConnections(this.#server, (socket) => acceptor.accept(socket));
+    if (this.#options.fastPath ?? true) this.#fastPath = new FastPath({ ...parts, handOver });
+    const serve = this.#fastPath?.accept.bind(this.#fastPath) ?? handOver;
+    const acceptor = new ConnectionAcceptor({ ...parts, tls, serve });
+    this.#server.on('connection', () => admission.accepted());
+    this.#countConnections();
+    this.#shared?.open(this.#server);
+    return {
+      address,
+      api,
+      listenAlso: (other) => this.#listenAlso(other),
+      leave: () => this.#leave(),
+      close: () => this.#close(),
+    };
+  }
+
+  #countConnections(): void {
+    const { counters } = this.#options;
+    const onClosed = () => {
+      counters.connections--;
+    };
+    this.#server.on('connection', (socket) => {
+      counters.connections++;
+      socket.on('close', onClosed);
+    });
+  }
+
+  async #listenAlso(address: string): Promise<void> {
+    const { connections } = this.#limits;
+    const server = this.#server;
+    const other = createNetServer(SOCKET_OPTIONS, (socket) => {
+      // Each server counts only the connections that it has accepted itself. The limit holds for
+      // all of them together.
+      server.maxConnections--;
+      socket.once('close', () => server.maxConnections++);
+      server.getConnections((_, count) => {
+        if (count > server.maxConnections) socket.destroy();
+        else server.emit('connection', socket);
+      });
+    });
+    other.maxConnections = connections;
+    await listen(other, address);
+    other.on('error', (error) => this.#options.log('listener failed', { error }));
+    this.#others.push(other);
+  }
+
+  #leave(): void {
+    this.#standardPath?.leave();
+    this.#fastPath?.leave();
+  }
+
+  async #close(): Promise<void> {
+    const { closeIdleMs, closeTimeoutMs } = this.#limits;
+    this.#admission?.close();
+    // Connections that wait to be accepted would be reset.
+    await this.#shared?.withdraw();
+    await readSockets();
+    // The `close` of node:http would also drop idle connections, on which a request may be on its way.
+    const closed =
+      this.#shared?.closed() ??
+      Promise.all(
+        [this.#server, ...this.#others].map(
+          (server) => new Promise((done) => NetServer.prototype.close.call(server, done)),
+        ),
+      );
+    // Not earlier, or clients would connect again just before the listener closes.
+    this.#leave();
+    const timers = [
+      setTimeout(() => void readSockets().then(() => this.#dropIdle()), closeIdleMs),
+      setTimeout(() => this.#dropAll(), closeTimeoutMs),
+    ];
+    await closed;
+    for (const timer of timers) clearTimeout(timer);
+    // This stops the timer with which node:http checks its connections.
+    this.#server.close();
+    this.#fastPath?.end();
+  }
+
+  #dropIdle(): void {
+    this.#options.tls?.acceptor.dropAll();
+    this.#fastPath?.dropIdle();
+    this.#standardPath?.dropIdle();
+  }
+
+  #dropAll(): void {
+    this.#options.tls?.acceptor.dropAll();
+    this.#fastPath?.dropAll();
+    this.#server.closeAllConnections();
+  }
+}
+
+/** Resolves when the event loop has read what is in the sockets now. */
+async function readSockets(): Promise<void> {
+  for (let turns = 0; turns < READING_TURNS; turns++) {
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
+/** Refuses a request if answers that nobody reads have used up the budget while it waited (H2). */
+function within(budget: ByteBudget, handler: RequestHandler): RequestHandler {
+  return (request, responder) =>
+    budget.take(0) ? handler(request, responder) : responder.respond(busy());
+}
+
+/**
+ * Gives the connections of the server to `accept` instead of node:http. Returns a function that
+ * gives one of them to node:http after all, with everything that is still in the socket. Reading
+ * continues when node:http's listeners are in place.
+ */
+function takeConnections(
+  server: Server,
+  accept: (socket: Socket) => void,
+): (socket: Socket) => void {
+  const listeners = server.listeners('connection');
+  server.removeAllListeners('connection').on('connection', accept);
+  return (socket) => {
+    if (socket.destroyed) return;
+    for (const listener of listeners) listener.call(server, socket);
+    // TLS delivers decrypted bytes even while it is paused, and they could overtake those that were
+    // put back. With a listener for data, node:http reads from the stream, which keeps the order.
+    if ('encrypted' in socket) socket.on('data', () => {});
+    nextTick(() => socket.resume());
+  };
+}
+
+function listen(server: NetServer, address: string): Promise<string> {
+  const colon = address.lastIndexOf(':');
+  const host = address.slice(0, colon).replace(/^\[|\]$/g, '');
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
+    server.listen({ host, port: Number(address.slice(colon + 1)), backlog: BACKLOG }, () => {
+      server.off('error', reject);
+      const { port } = server.address() as AddressInfo;
+      resolve(`${address.slice(0, colon)}:${port}`);
+    });
+  });
+}

@@ -1,0 +1,76 @@
+import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
+import type { BackupAdministration } from '../../cluster/backup/index.ts';
+import type { StatusPage } from '../../cluster/node/index.ts';
+import type { IndexCheck } from '../../cluster/service/index.ts';
+import type { ControllerOutcome } from '../../state/controller/index.ts';
+import type { KeyCommands } from '../auth/index.ts';
+import type { DevControls } from './console/dev-controls.ts';
+import type { Authentication } from './guard.ts';
+import type { OperatorCommand } from './handlers/operator-command.ts';
+import type { Health } from './health.ts';
+import type { HttpCounters } from './metrics/counters.ts';
+import type { Metric } from './metrics/metric.ts';
+import type { ProcessReport } from './metrics/process-reports.ts';
+import type { HttpReply, HttpRequest } from './request.ts';
+
+/** Everything that the handlers of a listener can use. */
+export interface Service {
+  /** Answers a request of the DynamoDB API. Rejects only when something is broken here. */
+  readonly handle: (request: ApiRequest) => Promise<ApiResponse>;
+  /** `host:port` of the listener. */
+  readonly address: string;
+  /** The counts of all listeners of the node. */
+  readonly counters: HttpCounters;
+  readonly health: Health;
+}
+
+/** The same for administrators. */
+export interface AdminService extends Service {
+  readonly administration: Administration;
+}
+
+/** The same for the console. */
+export interface ConsoleService extends Service {
+  readonly site: ConsoleSite;
+  readonly dev?: DevControls | undefined;
+  readonly authentication?: Authentication | undefined;
+}
+
+export interface ConsoleSite {
+  /** The name of the node. */
+  readonly node: string;
+  /** The URL of the DynamoDB API. */
+  readonly endpoint: string;
+  /** Answers the console's requests of the DynamoDB API, on a listener that does not have that API itself. */
+  readonly api?: Service['handle'];
+  /** The directory with the files. The default is the one in the package. */
+  readonly directory?: string;
+}
+
+/** The part of the node that administration uses. */
+export interface Administration {
+  /** Undefined if the node has no master key. */
+  readonly keys?: KeyCommands | undefined;
+  readonly backups?: Pick<BackupAdministration, 'list' | 'progress' | 'run'>;
+  readonly indexes?: Pick<IndexCheck, 'list' | 'compare'>;
+  /** A document to be sent as JSON. */
+  status(page: StatusPage): Promise<unknown>;
+  /** The samples of the last `ms`, as a document to be sent as JSON. */
+  history?(ms: number): Promise<unknown>;
+  /** The metrics of the node itself, without those of HTTP and of the process. */
+  metrics(): readonly Metric[];
+  /** The metrics of all processes of the host. Undefined if the node runs alone. */
+  readonly reports?: (() => Promise<readonly ProcessReport[]>) | undefined;
+  /**
+   * The controller's response. Undefined when there was none in time: the command may take effect or
+   * not.
+   */
+  command(command: OperatorCommand): Promise<ControllerOutcome | undefined>;
+}
+
+/**
+ * Answers the requests of one route. Throws or rejects when the node fails to answer, never for
+ * what is in the request: the client then gets an InternalServerError. The request's body is gone
+ * when the handler has returned.
+ */
+export type Handler<S> = (request: HttpRequest, service: S) => HttpReply | Promise<HttpReply>;

@@ -1,0 +1,146 @@
+import type { Socket } from 'node:net';
+import type { Admission } from '../../../api/admission/index.ts';
+import {
+  clearInterval,
+  RealDate,
+  setImmediate,
+  setInterval,
+} from '../../../platform/timers/index.ts';
+import type { Authenticator } from '../../auth/index.ts';
+import type { HttpReply, HttpRequest } from '../request.ts';
+import { Arrivals } from './arrivals.ts';
+import type { ByteBudget } from './byte-budget.ts';
+import { FastConnection, type FastPathContext } from './fast-connection.ts';
+import { HeadParser } from './head-parser.ts';
+import type { HttpLimits } from './limits.ts';
+import { refusalText } from './refusal.ts';
+import { ReplyRenderer } from './reply-writer.ts';
+
+export interface FastPathOptions {
+  readonly limits: HttpLimits;
+  readonly budget: ByteBudget;
+  readonly authenticator: Authenticator | undefined;
+  readonly admission: Admission<HttpRequest>;
+  readonly nextId: () => string;
+  readonly failed: (event: string, error: unknown) => void;
+  /**
+   * Gives a connection to node:http. Everything that was not answered is back in the socket, which
+   * is paused.
+   */
+  readonly handOver: (socket: Socket) => void;
+}
+
+const SWEEP_MS_MIN = 50;
+const SWEEP_MS_MAX = 1000;
+
+/**
+ * All connections of the fast path. One timer looks after all of them, rather than one or two for
+ * each request.
+ */
+export class FastPath implements FastPathContext {
+  readonly limits: HttpLimits;
+  readonly budget: ByteBudget;
+  readonly arrivals: Arrivals;
+  readonly admission: Admission<HttpRequest>;
+  readonly parser: HeadParser;
+  readonly renderer: ReplyRenderer;
+  readonly #options: FastPathOptions;
+  readonly #connections = new Set<FastConnection>();
+  readonly #timer: NodeJS.Timeout;
+  readonly #sweepMs: number;
+  /** Connections whose responses leave at the end of this turn of the event loop. */
+  #answered: FastConnection[] = [];
+  #isReading = false;
+  #now = 0;
+  #isClosing = false;
+
+  constructor(options: FastPathOptions) {
+    const { limits, budget, admission, authenticator, nextId } = options;
+    this.#options = options;
+    this.limits = limits;
+    this.budget = budget;
+    this.arrivals = new Arrivals(admission, authenticator);
+    this.admission = admission;
+    this.parser = new HeadParser(limits.headerBytes, limits.bodyBytes);
+    this.renderer = new ReplyRenderer(nextId, limits.keepAliveTimeoutMs, new RealDate());
+    const shortest = Math.min(
+      limits.headersTimeoutMs,
+      limits.requestTimeoutMs,
+      limits.keepAliveTimeoutMs,
+      limits.stallTimeoutMs,
+      limits.drainTimeoutMs,
+    );
+    this.#sweepMs = Math.max(SWEEP_MS_MIN, Math.min(SWEEP_MS_MAX, shortest / 4));
+    this.#timer = setInterval(() => this.#sweep(), this.#sweepMs).unref();
+  }
+
+  /** Takes a connection from which nothing has been read yet. */
+  accept(socket: Socket): void {
+    this.#connections.add(new FastConnection(this, socket));
+  }
+
+  /** From now on, a connection ends when its requests are answered. */
+  leave(): void {
+    this.#isClosing = true;
+  }
+
+  dropIdle(): void {
+    for (const connection of this.#connections) connection.dropIfIdle();
+  }
+
+  dropAll(): void {
+    for (const connection of this.#connections) connection.drop();
+  }
+
+  /** Stops the timer. Must be called when no connection is left. */
+  end(): void {
+    clearInterval(this.#timer);
+  }
+
+  #sweep(): void {
+    this.#now += this.#sweepMs;
+    this.renderer.setDate(new RealDate());
+    for (const connection of this.#connections) connection.sweep(this.#now);
+  }
+
+  now(): number {
+    return this.#now + this.#sweepMs;
+  }
+
+  reads(): void {
+    if (this.#isReading) return;
+    this.#isReading = true;
+    setImmediate(() => {
+      this.arrivals.begin();
+      this.#isReading = false;
+      const answered = this.#answered;
+      this.#answered = [];
+      for (const connection of answered) connection.flush();
+    });
+  }
+
+  waitsForOthers(connection: FastConnection): boolean {
+    if (this.#isReading) this.#answered.push(connection);
+    return this.#isReading;
+  }
+
+  isClosing(): boolean {
+    return this.#isClosing;
+  }
+
+  refusal(reply: HttpReply): string {
+    return refusalText(reply, this.#options.nextId());
+  }
+
+  failed(event: string, error: unknown): void {
+    this.#options.failed(event, error);
+  }
+
+  forget(connection: FastConnection): void {
+    this.#connections.delete(connection);
+  }
+
+  handOver(socket: Socket): void {
+    this.#options.handOver(socket);
+  }
+}

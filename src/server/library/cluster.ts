@@ -1,0 +1,188 @@
+import type { ClientConfig, Cluster, ClusterNode, ClusterOptions } from '../../public-types.ts';
+import type { ApiClient } from '../../tools/client/index.ts';
+import {
+  createTables,
+  type DeclaredTable,
+  declareTables,
+  deleteAllTables,
+  localClient,
+  TABLES_PENDING,
+} from '../../tools/tables/index.ts';
+import { StartError, storeInMemory } from '../startup/index.ts';
+import { LOCAL_ARCHIVE_MS, type LocalNode, layOut, localStoreIn } from './local-layout.ts';
+import { Member } from './member.ts';
+
+/** A port that was free a moment ago may have been taken by the cluster of another worker of the test runner. */
+const STARTS_MAX = 5;
+
+/** TypeScript and Babel use the second symbol for `await using` where the first is missing. */
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
+  Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+
+/** `flotilla dev --memory` has more options than the library. */
+type LocalOptions = ClusterOptions & { readonly consoleHosts?: readonly string[] };
+
+/** See `startCluster`. The API listens on `host`, which is the loopback address by default. */
+export async function startLocalCluster(options: LocalOptions, host?: string): Promise<Cluster> {
+  const { nodes: count = 3, port, directory, notice = () => {} } = options;
+  if (!Number.isInteger(count) || count < 1 || count > 9) {
+    throw new RangeError(`nodes must be 1 to 9, not ${count}`);
+  }
+  const tables = await declareTables(options, notice);
+  for (let starts = 1; ; starts++) {
+    const cluster = new LocalCluster(await layOut(count, port, directory, host), tables, options);
+    try {
+      await cluster.start();
+      return cluster.handle();
+    } catch (error) {
+      await cluster.stop().catch(() => {});
+      const isTaken = error instanceof StartError && error.message.endsWith('the port is in use');
+      if (!isTaken || port !== undefined || starts === STARTS_MAX) throw error;
+    }
+  }
+}
+
+class LocalCluster {
+  readonly #members: readonly Member[];
+  readonly #tables: readonly DeclaredTable[];
+  readonly #notice: (message: string) => void;
+  #hasTables = false;
+  /** Settles when all calls so far have taken effect. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #stopping: Promise<void> | undefined;
+
+  constructor(
+    layout: readonly LocalNode[],
+    tables: readonly DeclaredTable[],
+    {
+      corsOrigins,
+      consoleHosts,
+      enforceThroughput,
+      waitForIndexes = true,
+      directory,
+      buckets,
+      notice = () => {},
+    }: LocalOptions,
+  ) {
+    const shared = {
+      initialCluster: layout.map(({ name, peer }) => ({ name, address: peer })),
+      corsOrigins,
+      consoleHosts,
+      enforceThroughput,
+      waitForIndexes,
+      notice,
+      backupStore:
+        directory === undefined ? storeInMemory() : { location: localStoreIn(directory) },
+      buckets:
+        buckets && new Map(Object.entries(buckets).map(([name, location]) => [name, { location }])),
+      resharding: { archiveMs: LOCAL_ARCHIVE_MS },
+      notReady: () => (this.#hasTables ? undefined : TABLES_PENDING),
+    };
+    this.#members = layout.map((node) => new Member(node, shared));
+    this.#tables = tables;
+    this.#notice = notice;
+  }
+
+  async start(): Promise<void> {
+    await this.#startAll();
+    await createTables(this.#apis(), this.#tables, this.#notice);
+    this.#hasTables = true;
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#inTurn(() => all(this.#members.map((member) => member.stop(false))));
+    return this.#stopping;
+  }
+
+  /** The members of the result need no `this`, so that they can be passed on, as in `afterAll(cluster.stop)`. */
+  handle(): Cluster {
+    const nodes = this.#members.map((member) => this.#handleOf(member));
+    const endpoints = nodes.map(({ endpoint }) => endpoint);
+    return {
+      endpoints,
+      clientConfig: clientConfigOf(endpoints[0] as string),
+      nodes,
+      reset: () => this.#inTurn(() => this.#reset()),
+      stop: () => this.stop(),
+      [ASYNC_DISPOSE]: () => this.stop(),
+    };
+  }
+
+  #handleOf(member: Member): ClusterNode {
+    const { name, endpoint } = member.layout;
+    return {
+      name,
+      endpoint,
+      clientConfig: clientConfigOf(endpoint),
+      stop: () => this.#stopping ?? this.#inTurn(() => this.#stopOne(member)),
+      restart: () =>
+        this.#inTurn(async () => {
+          await this.#stopOne(member);
+          await member.start();
+          await this.#whenServing(member);
+        }),
+      isolate: () => this.#inTurn(async () => member.isolation.begin()),
+      reconnect: () =>
+        this.#inTurn(async () => {
+          member.isolation.end();
+          await this.#whenServing(member);
+        }),
+    };
+  }
+
+  async #reset(): Promise<void> {
+    for (const { isolation } of this.#members) isolation.end();
+    await this.#startAll();
+    const apis = this.#apis();
+    await this.#members[0]?.forgetPast(() => deleteAllTables(apis));
+    const [made] = await createTables(apis, this.#tables, this.#notice);
+    if (made) throw new Error(`a client has created the table ${made} during the reset`);
+  }
+
+  async #startAll(): Promise<void> {
+    await all(this.#members.map((member) => member.start()));
+    await Promise.all(this.#members.map((member) => member.whenReady()));
+  }
+
+  #stopOne(member: Member): Promise<void> {
+    return member.stop(member.isConnected && this.#connected() > 2);
+  }
+
+  #connected(): number {
+    return this.#members.filter(({ isConnected }) => isConnected).length;
+  }
+
+  async #whenServing(member: Member): Promise<void> {
+    if (!member.isConnected || !this.#hasMajorities(this.#connected())) return;
+    await member.whenReady();
+    // This read is linearizable. The node may still have believed in the leaders from before its isolation.
+    await localClient(member.send).call('ListTables', { Limit: 1 });
+  }
+
+  /** A group has at most three replicas, on any of the nodes. If two nodes are away, it may therefore have lost its majority. */
+  #hasMajorities(connected: number): boolean {
+    const { length } = this.#members;
+    return connected >= (length < 3 ? length : length - 1);
+  }
+
+  #apis(): ApiClient[] {
+    return this.#members.map(({ send }) => localClient(send));
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    if (this.#stopping) return Promise.reject(new Error('the cluster has been stopped'));
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+}
+
+function clientConfigOf(endpoint: string): ClientConfig {
+  return { endpoint, region: 'local', credentials: { accessKeyId: 'any', secretAccessKey: 'any' } };
+}
+
+/** Like `Promise.all`, but it rejects only when nothing is in flight any more. */
+async function all(promises: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(promises);
+  await Promise.all(promises);
+}

@@ -1,0 +1,128 @@
+import { isError, nodeClock } from '../../platform/system/index.ts';
+import type { Send } from '../../tools/client/index.ts';
+import { MemoryStorage, type Server, type ServerOptions, startServer } from '../startup/index.ts';
+import { Isolation } from './isolation.ts';
+import type { LocalNode } from './local-layout.ts';
+import { StoppableClock } from './stoppable-clock.ts';
+
+const READY_MS_MAX = 60_000;
+
+/** The options that all nodes of a cluster have in common. */
+export type SharedOptions = Pick<
+  ServerOptions,
+  | 'initialCluster'
+  | 'corsOrigins'
+  | 'consoleHosts'
+  | 'enforceThroughput'
+  | 'waitForIndexes'
+  | 'notice'
+  | 'notReady'
+  | 'backupStore'
+  | 'buckets'
+  | 'resharding'
+>;
+
+/** One run of a node, from its start to its stop. */
+interface Run {
+  readonly server: Server;
+  readonly clock: StoppableClock;
+  /** Rejects when the node cannot go on. */
+  readonly failed: Promise<never>;
+}
+
+/** One node of a cluster in this process, which keeps its addresses and its data from one run to the next. */
+export class Member {
+  readonly layout: LocalNode;
+  readonly isolation = new Isolation();
+  readonly #shared: SharedOptions;
+  readonly #memory = new MemoryStorage();
+  #run: Run | undefined;
+  #handsOver = true;
+
+  constructor(layout: LocalNode, shared: SharedOptions) {
+    this.layout = layout;
+    this.#shared = shared;
+  }
+
+  /** Whether the node runs and is not isolated. */
+  get isConnected(): boolean {
+    return this.#run !== undefined && !this.isolation.isOn;
+  }
+
+  /** Resolves when the node listens. Does nothing if it runs. */
+  async start(): Promise<void> {
+    if (this.#run) return;
+    const { name, http, httpAlso, peer, directory } = this.layout;
+    const notice = (message: string) => this.#shared.notice(`${name}: ${message}`);
+    const clock = new StoppableClock();
+    let fail: (reason: unknown) => void = () => {};
+    const failed = new Promise<never>((_, reject) => {
+      fail = reject;
+    });
+    failed.catch(() => {});
+    const server = await startServer({
+      ...this.#shared,
+      name,
+      directory,
+      memory: this.#memory,
+      http,
+      httpAlso,
+      peer,
+      zone: 'default',
+      admin: undefined,
+      // A test would wait for the idle connections of its own clients.
+      closeIdleMs: 0,
+      handsOver: () => this.#handsOver,
+      wrapClock: (real) => clock.wrap(real),
+      wrapNetwork: (network) => this.isolation.wrap(network),
+      notice,
+      warn: () => {},
+      refuse: (reason) => fail(new Error(reason)),
+      fatal: fail,
+    }).catch((error: unknown) => {
+      clock.stop();
+      throw error;
+    });
+    this.#run = { server, clock, failed };
+    // A failure must not terminate the process, which belongs to the owner of the cluster.
+    failed.catch((error: unknown) => {
+      notice(`the node has failed: ${isError(error) ? error.message : String(error)}`);
+    });
+  }
+
+  /** Does nothing if the node does not run. `handsOver` says whether other nodes can take over its groups. */
+  async stop(handsOver: boolean): Promise<void> {
+    this.#handsOver = handsOver;
+    const run = this.#run;
+    this.#run = undefined;
+    await run?.server.stop().finally(() => run.clock.stop());
+  }
+
+  /** Resolves when the node has a map and its groups have leaders. */
+  async whenReady(): Promise<void> {
+    const { server, failed } = this.#running();
+    let timer = { cancel() {} };
+    const late = new Promise<never>((_, reject) => {
+      const text = `${this.layout.name} was not ready within ${READY_MS_MAX / 1000} seconds`;
+      timer = nodeClock.after(READY_MS_MAX, () => reject(new Error(text)));
+    });
+    await Promise.race([failed, server.node.whenReady(), late]).finally(() => timer.cancel());
+  }
+
+  /** Calls the node's API without a connection. */
+  readonly send: Send = async (target, text) => {
+    const request = { target, body: Buffer.from(text) };
+    const { status, body } = await this.#running().server.handle(request);
+    return { status, text: Buffer.from(body).toString() };
+  };
+
+  /** See `Server.forgetPast`. */
+  forgetPast(deleteTables: () => Promise<void>): Promise<void> {
+    return this.#running().server.forgetPast(deleteTables);
+  }
+
+  #running(): Run {
+    if (!this.#run) throw new Error(`${this.layout.name} does not run`);
+    return this.#run;
+  }
+}

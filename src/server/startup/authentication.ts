@@ -1,0 +1,39 @@
+import type { ClusterClient } from '../../cluster/router/index.ts';
+import { Authenticator, KeyCommands, KeyRing, MapCheck } from '../auth/index.ts';
+import type { Authentication } from '../http/index.ts';
+import type { MasterKeyFile } from './master-key-file.ts';
+import type { ServerOptions } from './options.ts';
+
+/** Puts together what a node with a master key needs to check signatures and to administer keys. */
+export function authenticationOf(
+  file: Pick<MasterKeyFile, 'keys'>,
+  client: ClusterClient,
+  { auth = false, authRegion, warn }: Pick<ServerOptions, 'auth' | 'authRegion' | 'warn'>,
+): Authentication & {
+  readonly keys: KeyCommands;
+  /** Why the node can check no client's key; undefined if it can. */
+  readonly trouble: () => string | undefined;
+} {
+  const { clock, cluster } = client;
+  const masters = () => file.keys;
+  // A map that the controller has called the newest counts even if the node once confirmed a later one, which a restore has undone.
+  let vouchedFrom = Number.POSITIVE_INFINITY;
+  const refresh = async () => {
+    const newest = await client.refreshMap();
+    if (newest) vouchedFrom = Math.min(vouchedFrom, newest.number);
+    return newest;
+  };
+  const keys = () =>
+    cluster.map.number < vouchedFrom && cluster.hasOldKeys ? undefined : cluster.map.keys;
+  const ring = new KeyRing({ keys, masters, warn });
+  const map = new MapCheck(clock, refresh);
+  return {
+    authenticator: new Authenticator(ring, map, clock, authRegion),
+    isRequired: auth,
+    keys: new KeyCommands(client, masters),
+    trouble() {
+      const lacked = auth ? ring.lackedMasters(clock.wall()) : [];
+      return lacked.length > 0 ? `it lacks the master key ${lacked.join(' and ')}` : undefined;
+    },
+  };
+}

@@ -1,0 +1,129 @@
+import type { Listener } from '../../base/ports/index.ts';
+import { readCluster, StartError } from '../../cluster/node/index.ts';
+import {
+  isThere,
+  makeDirectories,
+  nodeDisk,
+  nodeNetwork,
+  openFilesMax,
+} from '../../platform/system/index.ts';
+import { DEFAULT_LIMITS } from '../http/index.ts';
+import { ADMINISTRATORS_MAX } from './listeners.ts';
+import type { ServerOptions } from './options.ts';
+import { notUsable } from './storage.ts';
+import { reasonOf } from './system-errors.ts';
+
+// Everything that is checked before the data directory is opened.
+
+/**
+ * Files that are kept for the log, the engine, snapshots, other nodes, and a listener for
+ * administration.
+ */
+const FILES_RESERVED = 256;
+const FILES_LEAST = 512;
+
+/**
+ * Checks that the options say how the node gets into a cluster, and that a list of the first nodes
+ * has this node at its address. `isOfMember` says that another process of the host is in a cluster.
+ */
+export async function checkClusterOptions(
+  options: Pick<ServerOptions, 'name' | 'peer' | 'directory' | 'initialCluster' | 'join'>,
+  isOfMember = false,
+): Promise<void> {
+  const { name, peer, directory, initialCluster, join = [] } = options;
+  const isNew = !isOfMember && (directory === undefined || !(await isOfCluster(directory)));
+  if (isNew && initialCluster.length === 0 && join.length === 0) {
+    throw new StartError(
+      'a node that belongs to no cluster yet needs --initial-cluster, to form one, or --join',
+    );
+  }
+  if (isNew && initialCluster.length > 0 && join.length > 0) {
+    throw new StartError(
+      '--initial-cluster forms a cluster and --join enters one: give one of them',
+    );
+  }
+  if (isNew && join.length > 0 && join.every((address) => address === peer)) {
+    throw new StartError(`--join has only the address of this node, ${peer}: name other nodes`);
+  }
+  if (initialCluster.length === 0) return;
+  const self = initialCluster.find((entry) => entry.name === name);
+  if (!self) throw new StartError(`--initial-cluster does not name this node, ${name}`);
+  if (self.address !== peer) {
+    throw new StartError(`--initial-cluster has ${name} at ${self.address}, and --peer is ${peer}`);
+  }
+}
+
+/**
+ * Whether the directory is that of a member of a cluster. Changes nothing, and the directory need
+ * not exist.
+ */
+export async function isOfCluster(directory: string): Promise<boolean> {
+  try {
+    if (!isThere(directory)) return false;
+    // Throws if the path is not a directory.
+    makeDirectories(directory);
+    return (await readCluster(nodeDisk(directory))) !== undefined;
+  } catch (error) {
+    throw notUsable(directory, error);
+  }
+}
+
+/**
+ * The number of connections that clients may have at a time. It leaves enough files for everything
+ * that keeps the node alive. The operator is told if it is lower than the default.
+ */
+export function connectionsMax({ notice }: ServerOptions): number {
+  const files = openFilesMax();
+  if (files < FILES_LEAST) {
+    throw new StartError(
+      `this process may open ${files} files, and at least ${FILES_LEAST} are needed (ulimit -n)`,
+    );
+  }
+  const { connections } = DEFAULT_LIMITS;
+  const left = files - FILES_RESERVED;
+  if (left >= connections) return connections;
+  notice(
+    `clients may have ${left} connections at a time, and not ${connections}: this process may open ${files} files (ulimit -n)`,
+  );
+  return left;
+}
+
+/**
+ * The connections that may wait in a supervisor for its processes, at each port. It accepts them faster than those take them, so that it
+ * needs room for as many as they may have. It keeps the files with which it starts a process again.
+ */
+export function waitingConnectionsMax(processes: number): Record<'api' | 'admin', number> {
+  const files = Math.max(FILES_LEAST, openFilesMax()) - FILES_RESERVED;
+  const admin = Math.min(processes * ADMINISTRATORS_MAX, files >> 2);
+  return { api: Math.min(processes * DEFAULT_LIMITS.connections, files - admin), admin };
+}
+
+/**
+ * Listens on all addresses for a moment, because an address that is in use, or that two options
+ * have, is the most common mistake.
+ */
+export async function checkAddresses(addresses: readonly (string | undefined)[]): Promise<void> {
+  const listeners: Listener[] = [];
+  try {
+    for (const address of addresses) {
+      if (address !== undefined) listeners.push(await tryToListen(address));
+    }
+  } finally {
+    await Promise.all(listeners.map((listener) => listener.close()));
+  }
+}
+
+async function tryToListen(address: string): Promise<Listener> {
+  try {
+    return await nodeNetwork.listen(address, (connection) => {
+      connection.close();
+      return { onOpen: () => {}, onData: () => {}, onClose: () => {} };
+    });
+  } catch (error) {
+    throw cannotListen(address, error);
+  }
+}
+
+export function cannotListen(address: string, error: unknown): StartError {
+  return new StartError(`can not listen on ${address}: ${reasonOf(error)}`);
+}

@@ -1,0 +1,129 @@
+import {
+  type ApiContext,
+  ApiError,
+  BatchReads,
+  errorResponse,
+  handle,
+  throttled,
+} from '../../api/dynamodb/index.ts';
+import { budgetsOf } from '../../base/budgets/index.ts';
+import type { Service } from '../../cluster/service/index.ts';
+import { codeOf, nodeRandom } from '../../platform/system/index.ts';
+import {
+  type Administration,
+  type Audit,
+  type Authentication,
+  apiForAdministrators,
+  DEFAULT_LIMITS,
+  type Health,
+  type HttpCounters,
+  type HttpServer,
+  startHttpServer,
+} from '../http/index.ts';
+import type { ServerOptions } from './options.ts';
+import { reasonOf } from './system-errors.ts';
+import type { ServerTls } from './tls.ts';
+
+export const ADMINISTRATORS_MAX = 64;
+
+interface ListenerParts {
+  readonly administration: Administration;
+  readonly health: Health;
+  readonly counters: HttpCounters;
+  /** The number of connections that clients may have. */
+  readonly connections: number;
+  readonly tls: ServerTls | undefined;
+  readonly authentication: Authentication | undefined;
+  readonly audit: Audit | undefined;
+}
+
+/**
+ * The API, and administration on it or on a listener of its own. If one of them cannot listen, none
+ * is left open.
+ */
+export async function startListeners(
+  options: ServerOptions,
+  { router, backups }: Service,
+  { administration, health, counters, connections, tls, authentication, audit }: ListenerParts,
+): Promise<readonly HttpServer[]> {
+  const database = options.enforceThroughput ? throttled(router) : router;
+  const budgets = budgetsOf(options.memoryLimit);
+  const context: ApiContext = {
+    database,
+    backups,
+    address: options.http,
+    batchReads: new BatchReads(budgets.batchReads),
+    isAudited: audit !== undefined,
+  };
+  const common = {
+    random: nodeRandom,
+    log: (event: string, fields: Readonly<Record<string, unknown>>) =>
+      options.warn(event, fields['error']),
+    onFatal: options.fatal,
+    limits: {
+      connections,
+      connectionsPerAddress: options.connectionsPerAddress,
+      inFlightBytes: budgets.requests,
+      closeIdleMs: options.closeIdleMs ?? DEFAULT_LIMITS.closeIdleMs,
+    },
+    budgets,
+    counters,
+    health,
+    authentication,
+    audit,
+    consoleHosts: options.consoleHosts,
+  };
+  const site = { node: options.name, endpoint: `${tls ? 'https' : 'http'}://${options.http}` };
+  const api = await startHttpServer({
+    ...common,
+    address: options.http,
+    shared: options.shared?.api,
+    tls: tls?.api,
+    corsOrigins: options.corsOrigins,
+    handle: (request) => handle(request, context),
+    ...(options.admin === undefined && { administration, site }),
+  });
+  if (options.httpAlso !== undefined) await listenAlso(api, options.httpAlso, options.notice);
+  if (options.admin === undefined) return [api];
+  const notHere = new ApiError(
+    'UnknownOperationException',
+    `This listener is for administration; the API is on ${options.http}`,
+  );
+  const forConsole = apiForAdministrators(api.api, {
+    address: options.admin,
+    requiresKeys: authentication?.isRequired ?? false,
+    consoleHosts: options.consoleHosts,
+  });
+  try {
+    const alone = await startHttpServer({
+      ...common,
+      address: options.admin,
+      shared: options.shared?.admin,
+      tls: tls?.admin,
+      handle: () => Promise.resolve(errorResponse(notHere)),
+      administration,
+      site: { ...site, api: forConsole },
+      limits: { connections: ADMINISTRATORS_MAX },
+    });
+    return [api, alone];
+  } catch (error) {
+    await api.close();
+    throw error;
+  }
+}
+
+/** The errors of a machine without IPv6 for such an address. */
+const NOT_HERE = ['EADDRNOTAVAIL', 'EAFNOSUPPORT'];
+
+async function listenAlso(
+  api: HttpServer,
+  address: string,
+  notice: ServerOptions['notice'],
+): Promise<void> {
+  try {
+    await api.listenAlso(address);
+  } catch (error) {
+    if (NOT_HERE.includes(codeOf(error))) return;
+    notice(`the API is not on ${address}, too: ${reasonOf(error)}`);
+  }
+}

@@ -1,0 +1,81 @@
+import { stat } from 'node:fs/promises';
+import { StartError } from '../../cluster/node/index.ts';
+import { readTextFile } from '../../platform/system/index.ts';
+import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
+import { MasterKeys } from '../auth/index.ts';
+import type { ServerOptions } from './options.ts';
+import { isWithin } from './paths.ts';
+import { reasonOf } from './system-errors.ts';
+
+const READ_EVERY_MS = 1_000;
+const OTHERS_MAY_READ = 0o004;
+
+type Log = Pick<ServerOptions, 'warn' | 'notice'>;
+
+/** The file of `--master-key`. It is read again and again, so that the key is rotated without a restart. */
+export class MasterKeyFile {
+  readonly #path: string;
+  readonly #log: Log;
+  #keys: MasterKeys;
+  #mistake: string | undefined;
+
+  private constructor(path: string, keys: MasterKeys, log: Log) {
+    this.#path = path;
+    this.#keys = keys;
+    this.#log = log;
+  }
+
+  /** Resolves with undefined if the options name no such file. Rejects with `StartError` if it cannot be used. */
+  static async open(options: ServerOptions): Promise<MasterKeyFile | undefined> {
+    const { masterKey: path, auth, directory, warn } = options;
+    if (path === undefined) {
+      if (auth)
+        throw new StartError('--auth needs --master-key: flotilla keys master FILE makes one');
+      return undefined;
+    }
+    const keys = await read(path);
+    if (typeof keys === 'string') throw new StartError(keys);
+    if (directory !== undefined && (await isWithin(path, directory))) {
+      throw new StartError(
+        `the master key ${path} is in the data directory, so that every backup would have it`,
+      );
+    }
+    const { mode } = await stat(path);
+    if (mode & OTHERS_MAY_READ) warn(`every user of this machine may read the master key ${path}`);
+    return new MasterKeyFile(path, keys, options);
+  }
+
+  /** The same object until the keys change. */
+  get keys(): MasterKeys {
+    return this.#keys;
+  }
+
+  /** Returns the function that ends the watching. */
+  watch(): () => void {
+    // Only one read is in flight, since a stalled volume would otherwise take all threads from the log.
+    const timer = setTimeout(() => void this.#reload().then(() => timer.refresh()), READ_EVERY_MS);
+    return () => clearTimeout(timer);
+  }
+
+  async #reload(): Promise<void> {
+    const found = await read(this.#path);
+    if (typeof found === 'string') {
+      if (found !== this.#mistake) this.#log.warn(`${found}; the node keeps the keys that it has`);
+      this.#mistake = found;
+      return;
+    }
+    this.#mistake = undefined;
+    if (idsOf(found) === idsOf(this.#keys)) return;
+    this.#keys = found;
+    this.#log.notice(`the master keys are now ${idsOf(found)}`);
+  }
+}
+
+async function read(path: string): Promise<MasterKeys | string> {
+  const found = await readTextFile(path).then((text) => MasterKeys.parse(text), reasonOf);
+  return typeof found === 'string' ? `the master key ${path} cannot be used: ${found}` : found;
+}
+
+function idsOf({ all, retired }: MasterKeys): string {
+  return [...all.map(({ id }) => id), ...retired.map(({ id }) => `${id} (retired)`)].join(', ');
+}

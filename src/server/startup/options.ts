@@ -1,0 +1,82 @@
+import type { BackupStore, Clock, Disk, Network } from '../../base/ports/index.ts';
+import type { ServiceOptions } from '../../cluster/service/index.ts';
+import type { StoreOptions } from '../../platform/object-store/index.ts';
+import type { Engine } from '../../storage/engine/index.ts';
+import type { Audit, ProcessReport, SharedPort } from '../http/index.ts';
+import type { MemoryStorage } from './memory-storage.ts';
+import type { TlsOptions } from './tls.ts';
+
+export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBroken'> {
+  /**
+   * The data directory, which is created if it does not exist. Undefined keeps everything in
+   * memory.
+   */
+  readonly directory: string | undefined;
+  /** Where a node without a directory keeps its data. The default is an empty one. */
+  readonly memory?: MemoryStorage | undefined;
+  /**
+   * Another `host:port` for the API, which is used if this machine has the address and no other
+   * process listens on it.
+   */
+  readonly httpAlso?: string | undefined;
+  /** See `HttpServerOptions`. */
+  readonly corsOrigins?: readonly string[] | undefined;
+  readonly consoleHosts?: readonly string[] | undefined;
+  /**
+   * How long a stopping node serves on if load balancers ask for its health, in milliseconds. The
+   * default is 0.
+   */
+  readonly stopDelayMs?: number | undefined;
+  /** The file with the keys that encrypt the secrets of access keys. */
+  readonly masterKey?: string | undefined;
+  /** Refuse requests without a valid signature. It needs `masterKey`. */
+  readonly auth?: boolean | undefined;
+  /** The region that signatures must name. By default they may name any. */
+  readonly authRegion?: string | undefined;
+  /** Refuse requests above the throughput of their table, as DynamoDB does. */
+  readonly enforceThroughput?: boolean | undefined;
+  /**
+   * `host:port` of a listener for administration alone. Undefined serves administration together
+   * with the API.
+   */
+  readonly admin: string | undefined;
+  /** Set if the host runs several nodes, whose supervisor listens on `http` and `admin`. */
+  readonly shared?: SharedHost | undefined;
+  /** Undefined leaves all connections plain. */
+  readonly tls?: TlsOptions | undefined;
+  readonly audit?: AuditOptions | undefined;
+  /** Where the store is, or the store itself. Without one, the node refuses backups. */
+  readonly backupStore?: StoreOptions | BackupStore | undefined;
+  /** Encrypt what the node writes to backups and archives. It needs `masterKey`, which is enough for reading them. */
+  readonly encryptBackups?: boolean | undefined;
+  /** The places that `S3Bucket` in a request stands for. By default, each bucket is a folder of the backup store. */
+  readonly buckets?: ReadonlyMap<string, StoreOptions> | undefined;
+  /** See `HttpLimits`. */
+  readonly connectionsPerAddress?: number | undefined;
+  readonly closeIdleMs?: number | undefined;
+  /** Says why the node is to report that it is not ready, although it serves. It returns undefined if there is no such reason. */
+  readonly notReady?: (() => string | undefined) | undefined;
+  /** Logs trouble that the server survives. */
+  readonly warn: (message: string, error?: unknown) => void;
+  /** Put something between the node and one of its ports or its engine, for tests that inject faults. */
+  readonly wrapDisk?: (disk: Disk) => Disk;
+  readonly wrapClock?: (clock: Clock) => Clock;
+  readonly wrapNetwork?: (network: Network) => Network;
+  readonly wrapEngine?: (engine: Engine) => Engine;
+}
+
+export interface SharedHost {
+  /** The number of nodes on the host. Each counts on an equal part of the disk's free space. */
+  readonly processes: number;
+  readonly api: SharedPort;
+  readonly admin: SharedPort;
+  /** The metrics of all of them. */
+  reports(): Promise<readonly ProcessReport[]>;
+  /** Says that this node has answered its last request. Resolves when the others do not need it for theirs. */
+  drained(): Promise<void>;
+}
+
+export interface AuditOptions extends Omit<Audit, 'log'> {
+  readonly directory: string;
+  readonly budgetBytes: number;
+}

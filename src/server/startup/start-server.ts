@@ -1,0 +1,198 @@
+import { type ApiRequest, type ApiResponse, handle } from '../../api/dynamodb/index.ts';
+import { FIRST_LEVEL } from '../../base/levels/index.ts';
+import { wait } from '../../base/ports/index.ts';
+import { BackupAdministration, type Backups } from '../../cluster/backup/index.ts';
+import type { Node } from '../../cluster/node/index.ts';
+import { forgetPast, IndexCheck, openService, type Service } from '../../cluster/service/index.ts';
+import { nodeClock, nodeNetwork, nodeRandom } from '../../platform/system/index.ts';
+import {
+  type Administration,
+  type Audit,
+  auditMetrics,
+  certificateMetrics,
+  Health,
+  HttpCounters,
+  type Metric,
+  nodeMetrics,
+  ownMetrics,
+} from '../http/index.ts';
+import { type Stores, storesOf } from './backup-store.ts';
+import { checkAddresses, checkClusterOptions, connectionsMax } from './checks.ts';
+import { sampleHistory } from './history-sampler.ts';
+import { HostWatch } from './host-watch.ts';
+import { startListeners } from './listeners.ts';
+import type { ServerOptions } from './options.ts';
+import { loadProtection, type Protection } from './protection.ts';
+import { openStorage, type Storage } from './storage.ts';
+import type { ServerTls } from './tls.ts';
+
+/** The state of a node as far as it decides which process of a host gets connections, and how the host stops. */
+export interface ServerState {
+  /** Whether the node belongs to a cluster and knows its map. */
+  readonly hasMap: boolean;
+  readonly isReady: boolean;
+  /** Whether a load balancer has lately asked for its health. */
+  readonly isWatched: boolean;
+}
+
+export interface Server {
+  /** The address of the DynamoDB API. */
+  readonly http: string;
+  readonly node: Node;
+  readonly backups: Backups;
+  /** Answers a request of the API from this process, which is neither authenticated nor throttled. */
+  handle(request: ApiRequest): Promise<ApiResponse>;
+  /** See `forgetPast` in service/. */
+  forgetPast(deleteTables: () => Promise<void>): Promise<void>;
+  /**
+   * Hands leadership to other nodes and serves on until load balancers know that the node goes. Then
+   * it answers the requests in flight, and makes everything durable. `isWatched` says that
+   * load balancers have asked another process of the host.
+   */
+  stop(isWatched?: boolean): Promise<void>;
+  state(): ServerState;
+  metrics(): readonly Metric[];
+  /** Reads the files of TLS at once. Those that are not usable cause a warning and change nothing. */
+  reloadTls(): Promise<void>;
+}
+
+/** Closes one thing that was opened. */
+type Close = () => Promise<void> | void;
+
+/**
+ * Rejects with `StartError` if the options or the data directory do not fit. Then nothing on the
+ * disk was changed.
+ */
+export async function startServer(options: ServerOptions): Promise<Server> {
+  await checkClusterOptions(options);
+  const connections = connectionsMax(options);
+  const { http, peer, admin, shared } = options;
+  await checkAddresses(shared ? [peer] : [http, peer, admin]);
+  const protection = await loadProtection(options);
+  const { masterKey, tls } = protection;
+  let started: Node | undefined;
+  const stores = await storesOf(options, masterKey, () => started?.map.level ?? FIRST_LEVEL);
+  const storage = await openStorage(options);
+  // In the order in which they were opened. They are closed in the opposite order, also if the rest
+  // of the start fails.
+  const opened: Close[] = [async () => storage.lock?.release()];
+  let isHostWatched = false;
+  const stop = async (isWatched = false) => {
+    isHostWatched = isWatched;
+    for (const close of opened.reverse()) await close();
+  };
+  try {
+    const audit =
+      options.audit && (await (await import('./audit.ts')).openAudit(options.audit, options));
+    if (audit) opened.push(audit.close);
+    if (tls) opened.push(tls.watch());
+    const service = await openOn(storage, options, opened, protection, stores);
+    opened.push(() => service.node.stop());
+    const { node } = service;
+    started = node;
+    if (masterKey) opened.push(masterKey.watch());
+    const authentication =
+      masterKey &&
+      (await import('./authentication.ts')).authenticationOf(masterKey, service.client, options);
+    const trouble = () => options.notReady?.() ?? authentication?.trouble();
+    const health = new Health(() => node.isReady, trouble);
+    const administration = {
+      ...administrationOf(service, tls, audit),
+      keys: authentication?.keys,
+      reports: shared?.reports,
+    };
+    const counters = new HttpCounters(node.monitor.slowRequests);
+    opened.push(sampleHistory(node.monitor, counters));
+    const parts = { administration, health, counters, connections, tls, authentication, audit };
+    const listeners = await startListeners(options, service, parts);
+    opened.push(async () => {
+      await Promise.all(listeners.map((listener) => listener.close()));
+      await shared?.drained();
+    });
+    opened.push(async () => {
+      health.leave();
+      const delayMs = health.isWatched || isHostWatched ? (options.stopDelayMs ?? 0) : 0;
+      // Without a load balancer, clients would only connect to this node again, and a connection
+      // that is being made when the listener closes is reset.
+      if (delayMs > 0) for (const listener of listeners) listener.leave();
+      await Promise.all([node.handOver(), wait(nodeClock, delayMs)]);
+    });
+    return {
+      http: options.http,
+      node,
+      backups: service.backups,
+      handle: (request) =>
+        handle(request, {
+          database: service.router,
+          backups: service.backups,
+          address: options.http,
+        }),
+      forgetPast: (deleteTables) => forgetPast(service.backups, deleteTables),
+      stop,
+      state: () => ({
+        hasMap: node.map.number > 0,
+        isReady: health.obstacle() === undefined,
+        isWatched: health.isWatched,
+      }),
+      metrics: () => ownMetrics({ administration, counters }),
+      reloadTls: async () => tls?.reload(),
+    };
+  } catch (error) {
+    await stop().catch(() => {});
+    throw error;
+  }
+}
+
+async function openOn(
+  storage: Storage,
+  options: ServerOptions,
+  opened: Close[],
+  { tls, vitals }: Protection,
+  stores: Stores,
+): Promise<Service> {
+  const host = new HostWatch(options.directory);
+  opened.push(async () => host.stop());
+  await host.start();
+  const network = tls?.network ?? nodeNetwork;
+  const ports = {
+    clock: options.wrapClock?.(nodeClock) ?? nodeClock,
+    random: nodeRandom,
+    network: options.wrapNetwork?.(network) ?? network,
+    disk: storage.disk,
+    ...stores,
+    host: () => ({ ...host.vitals, ...vitals() }),
+    openEngine: async () => {
+      const engine = await storage.openEngine();
+      opened.push(() => engine.close());
+      return options.wrapEngine?.(engine) ?? engine;
+    },
+  };
+  return openService(ports, {
+    ...options,
+    directoryMarks: storage.directoryMarks,
+    limits: { ...storage.limits, ...options.limits },
+  });
+}
+
+/** The node's administration as http/ calls it. */
+function administrationOf(
+  { node, client, backups, administration }: Service,
+  tls: ServerTls | undefined,
+  audit: Audit | undefined,
+): Administration {
+  return {
+    status: (page) => administration.status(page),
+    history: (ms) => node.history(ms),
+    metrics: () => [
+      ...nodeMetrics(node),
+      ...(audit ? auditMetrics(audit.log) : []),
+      ...certificateMetrics(tls?.certificates() ?? []),
+    ],
+    indexes: new IndexCheck(node, client),
+    backups: new BackupAdministration(backups, () => node.monitor.host().access?.masterKeys ?? []),
+    command: (command) =>
+      command.kind === 'forget-nodes'
+        ? administration.forgetNodes(command.nodes, command)
+        : administration.request(command),
+  };
+}

@@ -1,0 +1,80 @@
+import type { X509Certificate } from 'node:crypto';
+import type { Network } from '../../base/ports/index.ts';
+import { StartError } from '../../cluster/node/index.ts';
+import {
+  Credentials,
+  subjectOf,
+  TlsAcceptor,
+  type TlsLog,
+  type TlsMode,
+  TlsNetwork,
+} from '../../platform/system/index.ts';
+import { clearInterval, setInterval } from '../../platform/timers/index.ts';
+import { type CertificateInfo, DEFAULT_LIMITS, type ListenerTls } from '../http/index.ts';
+import { reasonOf } from './system-errors.ts';
+
+/** The paths of PEM files, and the mode (docs/tls.md). */
+export interface TlsOptions {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string;
+  /** Another certificate for the listener of the API. */
+  readonly api?: { readonly cert: string; readonly key: string } | undefined;
+  /** The default is `require`. */
+  readonly mode?: TlsMode | undefined;
+}
+
+export interface ServerTls {
+  readonly network: Network;
+  readonly api: ListenerTls;
+  readonly admin: ListenerTls;
+  certificates(): readonly CertificateInfo[];
+  reload(): Promise<void>;
+  /** Reloads files that change, until the returned function is called. */
+  watch(): () => Promise<void>;
+}
+
+/** The files are read and compared, since events of the file system miss a swap of symbolic links. */
+const WATCH_MS = 2_000;
+
+/** Rejects with `StartError` if the files are not usable. */
+export async function loadTls(options: TlsOptions, log: TlsLog): Promise<ServerTls> {
+  const { mode = 'require' } = options;
+  const refuse = (error: unknown): never => {
+    throw new StartError(`cannot use TLS: ${reasonOf(error)}`);
+  };
+  const node = await Credentials.load(options, log).catch(refuse);
+  const api = options.api && (await Credentials.load(options.api, log).catch(refuse));
+  const timeoutMs = DEFAULT_LIMITS.headersTimeoutMs;
+  const listenerWith = (credentials: Credentials): ListenerTls => ({
+    acceptor: new TlsAcceptor({ credentials, isMutual: false, timeoutMs }),
+    isRequired: mode === 'require',
+  });
+  const reload = async () => {
+    await node.reload();
+    await api?.reload();
+  };
+  return {
+    network: new TlsNetwork(node, mode, log.warn),
+    api: listenerWith(api ?? node),
+    admin: listenerWith(node),
+    certificates: () => [
+      ...described('node', node.identity.chain),
+      ...described('api', api?.identity.chain ?? []),
+      ...described('ca', node.identity.authorities),
+    ],
+    reload,
+    watch() {
+      const timer = setInterval(() => void reload(), WATCH_MS).unref();
+      return async () => clearInterval(timer);
+    },
+  };
+}
+
+function described(name: string, file: readonly X509Certificate[]): CertificateInfo[] {
+  return file.map((certificate, at) => ({
+    name: at === 0 ? name : `${name}-${at + 1}`,
+    subject: subjectOf(certificate),
+    notAfter: Date.parse(certificate.validTo),
+  }));
+}

@@ -1,0 +1,66 @@
+import { supports } from '../../base/levels/index.ts';
+import { type Change, type ControllerState, DONE, refused } from './change.ts';
+import type { Command } from './command.ts';
+import { withRecordChanges } from './records.ts';
+import type { AccessKey, Table, TableId } from './types.ts';
+
+/** Every node has all keys in memory, and a node that starts gets them in one message. */
+const ACCESS_KEYS_MAX = 1_000;
+
+/** Creates or replaces a key. Of two changes that were made from the same revision, the second one is refused. */
+export function putKey({ map }: ControllerState, { key, replaces }: Command<'put-key'>): Change {
+  const { keys = [] } = map;
+  const old = keys.find(({ name }) => name === key.name);
+  if (old?.revision !== replaces) {
+    const reason = replaces === undefined ? 'exists already' : 'was changed meanwhile';
+    return refused(`the key ${key.name} ${reason}`);
+  }
+  if (!old && keys.length >= ACCESS_KEYS_MAX) {
+    return refused(`a cluster has at most ${ACCESS_KEYS_MAX} keys`);
+  }
+  const revision = map.number + 1;
+  const changed = [{ ...key, id: old?.id ?? revision, revision }];
+  return {
+    ...DONE,
+    head: { map: { ...map, keys: withRecordChanges(keys, { changed, gone: [] }) } },
+  };
+}
+
+export function deleteKey({ map }: ControllerState, { id }: Command<'delete-key'>): Change {
+  const key = map.keys?.find((one) => one.id === id);
+  if (!map.keys || !key) return DONE;
+  const keys = withRecordChanges(map.keys, { changed: [], gone: [id] });
+  const head = { map: { ...map, keys: keys.length > 0 ? keys : undefined } };
+  if (!supports(map.level, 'bound-policies')) return { ...DONE, head };
+  return { ...DONE, head, tables: map.tables.flatMap((table) => boundTo(key, table)) };
+}
+
+/**
+ * Policies that were stored without authentication or below level 4 name their keys only by name. They are bound to a key when it is revoked,
+ * so that a later key of that name inherits nothing (Z6).
+ */
+function boundTo({ name, id }: AccessKey, table: Table): { id: TableId; next: Table }[] {
+  const { policy } = table.spec;
+  if (!policy || !mayName(policy.text, name)) return [];
+  const { keys = [] } = policy;
+  if (keys.some((key) => key.name === name)) return [];
+  const spec = { ...table.spec, policy: { ...policy, keys: [...keys, { name, id }] } };
+  return [{ id: table.id, next: { ...table, spec } }];
+}
+
+/** JSON can write any character of a principal as an escape. Binding a name that is no principal has no effect. */
+function mayName(text: string, name: string): boolean {
+  const plain = text
+    .replace(/\\u([0-9a-f]{4})/gi, (_, hex: string) =>
+      String.fromCharCode(Number.parseInt(hex, 16)),
+    )
+    .replaceAll('\\/', '/');
+  return plain.includes(`:user/${name}"`);
+}
+
+/** The ids of the master keys with which the secrets are encrypted that have not expired. */
+export function mastersInUse(keys: readonly AccessKey[], now: number): string[] {
+  const secrets = keys.flatMap((key) => key.secrets);
+  const valid = secrets.filter(({ expiresAt }) => expiresAt === undefined || now < expiresAt);
+  return [...new Set(valid.map(({ master }) => master))];
+}

@@ -1,0 +1,217 @@
+import { supports } from '../../base/levels/index.ts';
+import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
+import type { BackupFailure, BackupState, HashRange, TableCopy } from './backup-types.ts';
+import type { Change, ControllerState } from './change.ts';
+import { DONE, refused } from './change.ts';
+import type { Command } from './command.ts';
+import { changed, FIRST_HASH, missingIn, united } from './indexes.ts';
+import { recordWith } from './records.ts';
+import { lookupOf } from './table-lookup.ts';
+import type { ClusterMap, Table } from './types.ts';
+
+// A backup is a job in the map and a copy in each of its tables, from the first attempt to cut until its manifest is in the store.
+
+/** Each backup in progress makes a table's writes save one more image. */
+export const BACKUPS_OF_A_TABLE_MAX = 4;
+const FAILURES_KEPT = 10;
+/** A scheduled backup that has failed is repeated after this time at the latest, in milliseconds. */
+const REPEAT_MS = 10 * 60_000;
+
+const NO_BACKUPS: BackupState = { jobs: [], failures: [], deleted: [] };
+
+export function backupsOf({ backups = NO_BACKUPS }: Pick<ClusterMap, 'backups'>): BackupState {
+  return backups;
+}
+
+/** The head of a change that sets some members of the state of backups. */
+export function headWith(
+  map: Omit<ClusterMap, 'number' | 'digest' | 'tables'>,
+  set: Partial<BackupState>,
+): NonNullable<Change['head']> {
+  return { map: { ...map, backups: { ...backupsOf(map), ...set } } };
+}
+
+export function withFailure(
+  { failures }: Pick<BackupState, 'failures'>,
+  failure: BackupFailure,
+): readonly BackupFailure[] {
+  return [...failures.slice(1 - FAILURES_KEPT), failure];
+}
+
+export function withCopies(table: Table, copies: readonly TableCopy[]): Table {
+  const { copies: _, ...bare } = table;
+  return copies.length > 0 ? { ...bare, copies } : bare;
+}
+
+export function withoutCopies(table: Table, isGone: (copy: TableCopy) => boolean): Table {
+  return withCopies(table, table.copies?.filter((copy) => !isGone(copy)) ?? []);
+}
+
+/** The tables that are being copied for this cut, with their copies. */
+export function copiesOfCut(
+  { tables }: Pick<ClusterMap, 'tables'>,
+  cut: number,
+): { readonly table: Table; readonly copy: TableCopy & { readonly kind: 'backup' } }[] {
+  return lookupOf(tables)
+    .changing()
+    .flatMap((table) =>
+      (table.copies ?? []).flatMap((copy) =>
+        copy.kind === 'backup' && copy.id === cut ? { table, copy } : [],
+      ),
+    );
+}
+
+/** Whether the parts have all hashes. */
+export function isCopied(parts: readonly HashRange[]): boolean {
+  return missingIn({ hashStart: FIRST_HASH, hashEnd: '' }, united(parts)) === undefined;
+}
+
+/** Why the table cannot be backed up now. Undefined: it can. */
+export function obstacleToBackup(
+  { status, spec, shards, copies = [] }: Table,
+  ownCut?: number,
+): string | undefined {
+  if (status !== 'ACTIVE')
+    return `Table is being ${status === 'CREATING' ? 'created' : 'deleted'}: ${spec.name}`;
+  if (shards.some(({ state }) => state === 'lost'))
+    return `Table has a hole that was not reopened: ${spec.name}`;
+  const others = copies.filter(({ kind, id }) => kind === 'backup' && id !== ownCut);
+  return others.length < BACKUPS_OF_A_TABLE_MAX
+    ? undefined
+    : `Table has ${others.length} backups in progress: ${spec.name}`;
+}
+
+/** Whether the schedule asks for a backup. It does not wait for a time that a wrong clock has left. */
+export function isBackupDue(map: Pick<ClusterMap, 'backups' | 'level'>, time: number): boolean {
+  const { dueAt = Number.POSITIVE_INFINITY } = backupsOf(map).schedule ?? {};
+  return dueAt <= time || isMisdated(map, time);
+}
+
+/** Whether the schedule has times that can only come from a clock that was ahead. */
+function isMisdated(map: Pick<ClusterMap, 'backups' | 'level'>, time: number): boolean {
+  const { schedule } = backupsOf(map);
+  if (!schedule || !supports(map.level, 'wrong-clocks')) return false;
+  return Math.max(schedule.dueAt - schedule.everyMs, schedule.newestAt) > time + CLOCK_ERROR_MS;
+}
+
+export function beginBackup(
+  { map, nextTable }: ControllerState,
+  { request, job, folder, tables: ids, time }: Command<'begin-backup'>,
+): Change {
+  const { jobs } = backupsOf(map);
+  const earlier = jobs.find(({ id }) => id === job.id);
+  if (earlier?.cutAt !== undefined) return refused(`Backup ${job.id} has its cut already`);
+  const isDue = isBackupDue(map, time) && !jobs.some((one) => one.isScheduled && one !== earlier);
+  if (job.isScheduled && !isDue) return refused('No scheduled backup is due');
+  const cut = nextTable;
+  const tables: Table[] = [];
+  for (const id of ids) {
+    const table = recordWith(map.tables, id);
+    if (!table) return { outcome: { kind: 'no-table' } };
+    const obstacle = obstacleToBackup(table, earlier?.cut);
+    if (obstacle) return refused(obstacle);
+    const { copies = [] } = withoutCopies(
+      table,
+      (copy) => copy.kind === 'backup' && copy.id === earlier?.cut,
+    );
+    const copy = {
+      kind: 'backup',
+      id: cut,
+      space: cut + tables.length,
+      folder,
+      isCut: false,
+      parts: [],
+    } as const;
+    tables.push(withCopies(table, [...copies, copy]));
+  }
+  const next = { ...job, attempt: request, cut, beganAt: time };
+  const head = headWith(map, { jobs: [...jobs.filter((one) => one !== earlier), next] });
+  return {
+    ...DONE,
+    head: { ...head, nextTable: cut + Math.max(1, ids.length) },
+    tables: changed(tables),
+  };
+}
+
+export function backupCut({ map }: ControllerState, { cut, time }: Command<'backup-cut'>): Change {
+  const { jobs, schedule } = backupsOf(map);
+  const job = jobs.find((one) => one.cut === cut);
+  if (!job) return refused('The attempt was given up');
+  if (job.cutAt !== undefined) return DONE;
+  const tables = copiesOfCut(map, cut).map(({ table, copy }) =>
+    withCopy(table, copy, { ...copy, isCut: true }),
+  );
+  const dated =
+    schedule && isMisdated(map, time) ? { ...schedule, dueAt: time, newestAt: time } : schedule;
+  const head = headWith(map, {
+    jobs: jobs.map((one) => (one === job ? { ...job, cutAt: time } : one)),
+    schedule: dated && job.isScheduled ? { ...dated, dueAt: nextDue(dated, time) } : schedule,
+  });
+  return { ...DONE, head, tables: changed(tables) };
+}
+
+/** Backups keep their rhythm, so that a daily one stays at its time of day. Those that were missed are left out. */
+function nextDue({ dueAt, everyMs }: NonNullable<BackupState['schedule']>, time: number): number {
+  return dueAt + everyMs * Math.max(1, Math.floor((time - dueAt) / everyMs) + 1);
+}
+
+/**
+ * Two leaders may copy the same range. A part is taken if it overlaps no other, except a shorter one with the same beginning. That is how
+ * a leader extends its own part.
+ */
+export function partCopied(
+  { map }: ControllerState,
+  { table: id, copy: copyId, part }: Command<'part-copied'>,
+): Change {
+  const table = recordWith(map.tables, id);
+  const copy = table?.copies?.find((one) => one.id === copyId);
+  if (!table || !copy) return refused('The copy has ended');
+  const endsAfter = ({ hashEnd }: HashRange, hash: string) => hashEnd === '' || hashEnd > hash;
+  const isReplaced = (one: HashRange) =>
+    one.hashStart === part.hashStart && one.hashEnd !== '' && endsAfter(part, one.hashEnd);
+  const others = copy.parts.filter((one) => !isReplaced(one));
+  if (others.some((one) => endsAfter(one, part.hashStart) && endsAfter(part, one.hashStart)))
+    return refused('The range is copied already');
+  const parts = [...others, part].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1));
+  return { ...DONE, tables: changed([withCopy(table, copy, { ...copy, parts })]) };
+}
+
+export function endBackup(
+  { map }: ControllerState,
+  { cut, end, time }: Command<'end-backup'>,
+): Change {
+  const state = backupsOf(map);
+  const job = state.jobs.find((one) => one.cut === cut);
+  if (!job || (end === 'uncut' && job.cutAt !== undefined)) return DONE;
+  let { schedule, failures } = state;
+  if (typeof end === 'object')
+    failures = withFailure(state, { kind: 'backup', name: job.id, time, reason: end.reason });
+  if (schedule && job.isScheduled && end === 'completed')
+    schedule = { ...schedule, newestAt: job.cutAt ?? time };
+  if (schedule && job.isScheduled && typeof end === 'object')
+    schedule = { ...schedule, dueAt: Math.min(schedule.dueAt, time + REPEAT_MS) };
+  const tables = copiesOfCut(map, cut).map(({ table, copy }) =>
+    withoutCopies(table, (one) => one === copy),
+  );
+  const jobs = state.jobs.filter((one) => one !== job);
+  return { ...DONE, head: headWith(map, { jobs, failures, schedule }), tables: changed(tables) };
+}
+
+/** The first backup of a new schedule is due at once. */
+export function scheduleBackups(
+  { map }: ControllerState,
+  { schedule, time }: Command<'schedule-backups'>,
+): Change {
+  const old = backupsOf(map).schedule;
+  const dueAt = old && old.everyMs === schedule?.everyMs ? old.dueAt : time;
+  return {
+    ...DONE,
+    head: headWith(map, {
+      schedule: schedule && { ...schedule, dueAt, newestAt: old?.newestAt ?? time },
+    }),
+  };
+}
+
+function withCopy(table: Table, old: TableCopy, next: TableCopy): Table {
+  return withCopies(table, table.copies?.map((one) => (one === old ? next : one)) ?? []);
+}

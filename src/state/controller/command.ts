@@ -1,0 +1,452 @@
+import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
+import type { FeatureLevel } from '../../base/levels/index.ts';
+import type {
+  ArchivePointer,
+  BackupFailure,
+  BackupJob,
+  BackupSchedule,
+  CopiedPart,
+  HashRange,
+  RestoreSource,
+  TableOrigin,
+  TransferEnd,
+  TransferJob,
+} from './backup-types.ts';
+import type {
+  ConfigNumber,
+  GlobalIndexSpec,
+  GroupId,
+  IndexThroughput,
+  KeySettings,
+  NodeName,
+  NodeRecord,
+  ShardEpoch,
+  ShardId,
+  Table,
+  TableId,
+  TablePolicy,
+  TableRestore,
+  TableSettings,
+  TableSpec,
+  Tag,
+} from './types.ts';
+
+/**
+ * A random token of a request. A repeated request with the same token has no effect, however late it arrives and whatever was done
+ * meanwhile (F35).
+ */
+type RequestToken = string;
+
+/** A command that may begin or close segments of a stream has the time of day, in milliseconds since the Unix epoch. Released builds send none. */
+interface Timed {
+  readonly time?: number | undefined;
+}
+
+/**
+ * The controller's commands. They are encoded as JSON, since there are few of them, and an operator can read them in a log.
+ *
+ * Each command is idempotent, since senders repeat it until it is answered. A repeated command finds that its work is done, and has
+ * the same outcome as the first time.
+ */
+export type ControllerCommand = Timed & UntimedCommand;
+
+type UntimedCommand =
+  /** Forms the cluster. This is its first entry, with the nodes in the order of the list with which they were started. */
+  | {
+      readonly kind: 'form';
+      readonly clusterId: string;
+      readonly nodes: readonly NodeRecord[];
+      /** The number of data groups. The default is one for each node. */
+      readonly groups?: number;
+    }
+  | {
+      readonly kind: 'create-table';
+      readonly spec: TableSpec;
+      readonly uuid: string;
+      readonly createdAt: number;
+      /** The number of shards at the beginning. By default, the controller chooses it. */
+      readonly shards?: number;
+      /** The table is filled from the backup store before it becomes ACTIVE. Only in clusters of level 4 or higher. */
+      readonly restore?: Pick<TableRestore, 'source' | 'finally'> & {
+        readonly origin?: TableOrigin;
+      };
+    }
+  /**
+   * Deletes a table. `deletion` is a random token of the request. The table is named by its id, so that a repeated command does not
+   * delete a new table with the same name.
+   */
+  | { readonly kind: 'delete-table'; readonly table: TableId; readonly deletion: string }
+  /** Sets tags of a table and removes others by their keys. Only in clusters of level 2 or higher. */
+  | {
+      readonly kind: 'tag-table';
+      readonly request: RequestToken;
+      readonly table: TableId;
+      readonly set: readonly Tag[];
+      readonly remove: readonly string[];
+    }
+  /** Sets or removes the policy of a table, unless another revision than its own is expected. Only in clusters of level 3 or higher. */
+  | {
+      readonly kind: 'set-table-policy';
+      readonly request: RequestToken;
+      readonly table: TableId;
+      readonly policy: TablePolicy | undefined;
+      readonly expected: string | undefined;
+    }
+  /** Changes settings of a table, and removes those that `clear` names. Only in clusters of level 2 or higher. */
+  | {
+      readonly kind: 'alter-table';
+      readonly request: RequestToken;
+      readonly table: TableId;
+      readonly set: Partial<TableSettings>;
+      readonly clear: readonly (keyof TableSettings)[];
+      /** The new throughput of global indexes by their names. Undefined: none changes. */
+      readonly indexes?: Readonly<Record<string, IndexThroughput>> | undefined;
+    }
+  /** Adds a global index to a table. Its `table` is not used. This command and the next two: only in clusters of level 2 or higher. */
+  | {
+      readonly kind: 'create-index';
+      readonly request: RequestToken;
+      readonly table: TableId;
+      readonly index: GlobalIndexSpec;
+    }
+  | {
+      readonly kind: 'delete-index';
+      readonly request: RequestToken;
+      readonly table: TableId;
+      readonly name: string;
+    }
+  /** The global index with this table of entries has those of all items in a range of hashes. */
+  | ({ readonly kind: 'index-filled'; readonly index: TableId } & HashRange)
+  /** Replaces the key of this name and revision, or creates it. This command and the next: only in clusters of level 3 or higher. */
+  | {
+      readonly kind: 'put-key';
+      readonly request: RequestToken;
+      readonly key: KeySettings;
+      readonly replaces: number | undefined;
+    }
+  | { readonly kind: 'delete-key'; readonly id: number }
+  /** These shards write to the stream, or have stopped to do so. This command and the next: only in clusters of level 4 or higher. */
+  | {
+      readonly kind: 'segments-settled';
+      readonly stream: number;
+      readonly isOn: boolean;
+      readonly shards: readonly ShardEpoch[];
+      readonly time: number;
+    }
+  /** Forgets the segments of streams that were closed before a time. From level 5 on, also those that a wrong clock has closed at one of the `misdated` times. */
+  | {
+      readonly kind: 'expire-segments';
+      readonly before: number;
+      readonly misdated?: readonly number[] | undefined;
+    }
+  | BackupCommand
+  /** A group now serves the shard. */
+  | { readonly kind: 'shard-serving'; readonly shard: ShardId; readonly epoch: number }
+  /** A group has deleted its data of the shard, whose table is being deleted. */
+  | {
+      readonly kind: 'shard-gone';
+      readonly shard: ShardId;
+      /** Set if the shard was moving. It is not gone if it has arrived in another group meanwhile. */
+      readonly epoch?: number;
+    }
+  /**
+   * Lets groups join, so that shards are distributed over them as well. A group that had left joins as it is, and its nodes need
+   * not be named. A new group gets a replica on each of the nodes. The first node should lead it.
+   */
+  | {
+      readonly kind: 'join';
+      readonly request?: RequestToken;
+      readonly groups: readonly { readonly id: GroupId; readonly nodes: readonly NodeName[] }[];
+    }
+  /** Lets groups leave. Their shards move to the others. */
+  | {
+      readonly kind: 'leave';
+      readonly request?: RequestToken;
+      readonly groups: readonly GroupId[];
+    }
+  /** Moves a shard to a group, where it stays until groups join or leave. */
+  | {
+      readonly kind: 'move-shard';
+      readonly request?: RequestToken;
+      readonly shard: ShardId;
+      readonly to: GroupId;
+    }
+  /** The group that was fetching the shard now serves it under this epoch (C3). */
+  | { readonly kind: 'shard-moved'; readonly shard: ShardId; readonly epoch: number }
+  /** Splits a shard at this hash (16 hexadecimal digits), or in the middle of its range. */
+  | {
+      readonly kind: 'split-shard';
+      readonly request?: RequestToken;
+      readonly shard: ShardId;
+      readonly at?: string;
+    }
+  /** Merges two neighbouring shards of one group. `shard` has the lower hashes. */
+  | {
+      readonly kind: 'merge-shards';
+      readonly request?: RequestToken;
+      readonly shard: ShardId;
+      readonly next: ShardId;
+    }
+  /** The group of a shard has completed its split or merge. */
+  | { readonly kind: 'shard-reshaped'; readonly shard: ShardId; readonly epoch: number }
+  /** Replaces the replica of a group on the node `from` by a new one on `to`. */
+  | {
+      readonly kind: 'move-replica';
+      readonly group: GroupId;
+      readonly from: NodeName;
+      readonly to: NodeName;
+    }
+  /** Replaces replicas that lost data by new ones with other ids on the same nodes (L2). */
+  | {
+      readonly kind: 'renew-replicas';
+      readonly replicas: readonly { readonly group: GroupId; readonly replica: number }[];
+    }
+  /** Reports that these replicas are the voters of the group according to this plan, and that no change is in progress. */
+  | {
+      readonly kind: 'members-settled';
+      readonly group: GroupId;
+      readonly plan: number;
+      readonly replicas: readonly number[];
+    }
+  /**
+   * Adds a node to the cluster, or changes its addresses. A new node gets a data group if it would have none to lead. The
+   * incarnation of its data directory decides whether it may use the name (R7).
+   */
+  | { readonly kind: 'add-node'; readonly node: NodeRecord }
+  /**
+   * Drains a node: its replicas move to other nodes. Below level 4, the group that was created for it is dissolved as well. In this command
+   * and the next two, `node` may also name all nodes of a host (`nodesNamed`).
+   */
+  | {
+      readonly kind: 'drain-node';
+      readonly node: NodeName;
+      readonly request?: RequestToken;
+    }
+  /** Ends the draining of a node. It keeps what it still has, and gets its share again. Only in clusters of level 2 or higher. */
+  | {
+      readonly kind: 'undrain-node';
+      readonly node: NodeName;
+      /** The nodes that cannot be reached. Moves away from them go on. From level 4 on. */
+      readonly down?: readonly NodeName[];
+      readonly request?: RequestToken;
+    }
+  /** Removes a node for good. This is refused while it has a replica. */
+  | {
+      readonly kind: 'remove-node';
+      readonly node: NodeName;
+      readonly request?: RequestToken;
+    }
+  /**
+   * Removes nodes that are lost for good with all their data. Their groups continue without them. This is refused if a group has no
+   * other replica, since its data is lost. A group that has lost its majority must have been told before to continue without it.
+   * From level 4 on, a recovery takes the place of this command.
+   */
+  | {
+      readonly kind: 'forget-nodes';
+      readonly nodes: readonly NodeName[];
+      readonly request?: RequestToken;
+    }
+  /**
+   * Stops all changes of the map until `end-recovery`, and drops the parts of other attempts. It is refused unless the number of the map
+   * is below `before`, so that a late copy does no harm. This command and the next three: only if all nodes that are left know level 4.
+   */
+  | { readonly kind: 'begin-recovery'; readonly attempt: string; readonly before: ConfigNumber }
+  /** A part of the JSON of the controller's next state. The first one has the number 0. */
+  | {
+      readonly kind: 'recovery-part';
+      readonly attempt: string;
+      readonly number: number;
+      readonly text: string;
+    }
+  /** Replaces the state by the one in the parts, whose map has this number. */
+  | {
+      readonly kind: 'end-recovery';
+      readonly attempt: string;
+      readonly parts: number;
+      readonly map: ConfigNumber;
+    }
+  /** Lets a group serve a hole again, with whatever items are left of it. */
+  | { readonly kind: 'reopen-shard'; readonly request?: RequestToken; readonly shard: ShardId }
+  /**
+   * Takes the next steps for the placement of replicas (`nextSteps`), which are decided when the command is applied. `down` lists
+   * the nodes that the leader cannot reach, which get no new replicas. `dead` lists those of them whose replicas are to be
+   * replaced.
+   */
+  | {
+      readonly kind: 'place';
+      readonly down: readonly NodeName[];
+      readonly dead: readonly NodeName[];
+    }
+  /** Adds an empty data group, unless so many have joined. It gets no replica on a node that is `down`. Only at level 4 or higher. */
+  | { readonly kind: 'add-group'; readonly upTo: number; readonly down: readonly NodeName[] }
+  /** Limits the background work of each node; null: no limit. Only at level 4 or higher. */
+  | {
+      readonly kind: 'limit-background';
+      readonly request?: RequestToken;
+      readonly bytesPerSecond: number | null;
+    }
+  /**
+   * Raises the level of the cluster (V4). `incarnations` lists the nodes that know the level and have written this to their disks.
+   * This is refused if the map has other nodes by then.
+   */
+  | {
+      readonly kind: 'raise-level';
+      readonly level: FeatureLevel;
+      readonly incarnations: readonly string[];
+    };
+
+/** Only in clusters of level 4 or higher. Times are in milliseconds since the Unix epoch. */
+type BackupCommand =
+  /** Begins an attempt to cut these tables. It replaces an earlier attempt of the same backup. */
+  | {
+      readonly kind: 'begin-backup';
+      readonly request: RequestToken;
+      readonly job: Pick<BackupJob, 'id' | 'name' | 'header' | 'isScheduled'>;
+      readonly folder: string;
+      readonly tables: readonly TableId[];
+      readonly time: number;
+    }
+  /** All groups have taken the cut, so that the tables can be copied. */
+  | { readonly kind: 'backup-cut'; readonly cut: number; readonly time: number }
+  | {
+      readonly kind: 'part-copied';
+      readonly table: TableId;
+      readonly copy: number;
+      readonly part: CopiedPart;
+    }
+  /** `uncut` has no effect if the cut has been taken meanwhile. */
+  | {
+      readonly kind: 'end-backup';
+      readonly cut: number;
+      readonly end: 'completed' | 'uncut' | { readonly reason: string };
+      readonly time: number;
+    }
+  | {
+      readonly kind: 'schedule-backups';
+      readonly request: RequestToken;
+      readonly schedule: BackupSchedule | undefined;
+      readonly time: number;
+    }
+  /** Switches point-in-time recovery on, changes its period, or switches it off. */
+  | {
+      readonly kind: 'set-recovery';
+      readonly request: RequestToken;
+      readonly table: TableId;
+      readonly days: number | undefined;
+    }
+  /** Replaces the head of the archives, unless it is another one than `from` by now. Archives are named by their ids. */
+  | {
+      readonly kind: 'archive-advanced';
+      readonly request: RequestToken;
+      readonly from: ArchivePointer | undefined;
+      readonly to: ArchivePointer;
+      /** The bases that are to be copied now, and the ids of the copies that are no longer needed. */
+      readonly begun: readonly {
+        readonly archive: number;
+        readonly folder: string;
+        readonly after: number;
+      }[];
+      readonly ended: readonly number[];
+      readonly restorable: readonly number[];
+      /** Deleted tables whose last records are in the store. */
+      readonly drained: readonly number[];
+      /** From level 5 on: what the round has found to be lost. */
+      readonly failures?: readonly BackupFailure[] | undefined;
+    }
+  /** Adds a file to the cluster's claim in the backup store, unless `after` is not its last one. From level 5 on. */
+  | {
+      readonly kind: 'claim-store';
+      readonly request: RequestToken;
+      readonly after: string | undefined;
+      readonly file: string;
+      readonly found: string | undefined;
+      /** The claim begins anew for this reason: in another store, or under a new `id`, which leaves all files to the former one. */
+      readonly anew?: { readonly reason: string; readonly id?: string | undefined } | undefined;
+      readonly time: number;
+    }
+  /** Says where the data directory of a node lies. From level 5 on. */
+  | { readonly kind: 'place-directory'; readonly incarnation: string; readonly place: string }
+  | ({ readonly kind: 'range-loaded'; readonly table: TableId; readonly time: number } & HashRange)
+  /** Begins an export, or an import into a new table of this `spec`. `known` has the ids with the same ending that the sender has examined. */
+  | {
+      readonly kind: 'begin-transfer';
+      readonly request: RequestToken;
+      readonly job: Omit<TransferJob, 'table'>;
+      readonly known: readonly string[];
+      readonly spec?: TableSpec | undefined;
+      readonly time: number;
+    }
+  /** It is refused unless `from` names the job's checkpoint or is `any`. The `source` of an import goes to its table, and an `end` deletes that. */
+  | {
+      readonly kind: 'advance-transfer';
+      readonly id: string;
+      readonly from: string | undefined;
+      readonly set?: Pick<TransferJob, 'checkpoint' | 'counts' | 'done' | 'problems'>;
+      readonly source?: RestoreSource | undefined;
+      readonly end?: TransferEnd | undefined;
+      readonly time: number;
+    }
+  /** The store has the record of a job that has ended. */
+  | { readonly kind: 'transfer-recorded'; readonly id: string }
+  /** The table is deleted, since its source is damaged. */
+  | {
+      readonly kind: 'restore-failed';
+      readonly table: TableId;
+      readonly reason: string;
+      readonly time: number;
+    };
+
+/** The commands that operators send directly, each with the token of its request. */
+export const OPERATOR_KINDS = [
+  'join',
+  'leave',
+  'move-shard',
+  'split-shard',
+  'merge-shards',
+  'reopen-shard',
+  'drain-node',
+  'undrain-node',
+  'remove-node',
+  'limit-background',
+] as const satisfies readonly ControllerCommand['kind'][];
+
+export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;
+
+/** A command of one kind. */
+export type Command<Kind extends ControllerCommand['kind']> = ControllerCommand & { kind: Kind };
+
+export type ControllerOutcome =
+  /** Only a recovery has `findings`: what the operator has to know, in one line each. */
+  | { readonly kind: 'done'; readonly findings?: readonly string[] }
+  | { readonly kind: 'created'; readonly table: Table }
+  | { readonly kind: 'exists' }
+  | { readonly kind: 'deleting'; readonly table: Table }
+  | { readonly kind: 'busy'; readonly table: Table }
+  | { readonly kind: 'protected'; readonly table: Table }
+  | { readonly kind: 'no-table' }
+  /** Nothing was done, for this reason. */
+  | { readonly kind: 'refused'; readonly reason: string };
+
+const APPLY_VERSION = 1;
+
+export function encodeControllerCommand(command: ControllerCommand): Uint8Array {
+  return utf8(JSON.stringify({ version: APPLY_VERSION, ...command }));
+}
+
+/** Decodes a command that `encodeControllerCommand` encoded on some node. Throws if its apply-version is not known. */
+export function decodeControllerCommand(data: Uint8Array): ControllerCommand {
+  const { version, ...command } = JSON.parse(utf8Text(data)) as ControllerCommand & {
+    version: number;
+  };
+  if (version !== APPLY_VERSION) throw new InvariantError(`controller apply-version ${version}`);
+  return command;
+}
+
+export function encodeControllerOutcome(outcome: ControllerOutcome): Uint8Array {
+  return utf8(JSON.stringify(outcome));
+}
+
+export function decodeControllerOutcome(bytes: Uint8Array): ControllerOutcome {
+  return JSON.parse(utf8Text(bytes)) as ControllerOutcome;
+}

@@ -1,0 +1,352 @@
+import { ByteWriter, crc32c, utf8, utf8Text } from '../../base/bytes/index.ts';
+import { type FeatureLevel, FIRST_LEVEL, supports } from '../../base/levels/index.ts';
+import type { Reader, Write } from '../../storage/engine/index.ts';
+import { deleteKey, putKey } from './access-keys.ts';
+import { Answers } from './answers.ts';
+import { archiveAdvanced, setRecovery, withArchives } from './archives.ts';
+import { join, leave, moveShard, shardMoved } from './assignment.ts';
+import { backupCut, beginBackup, endBackup, partCopied, scheduleBackups } from './backups.ts';
+import {
+  alterTable,
+  createTable,
+  deleteTable,
+  reopenShard,
+  setTablePolicy,
+  shardGone,
+  shardServing,
+  tagTable,
+} from './catalogue.ts';
+import { type Change, type ControllerState, refused } from './change.ts';
+import {
+  type ControllerCommand,
+  type ControllerOutcome,
+  decodeControllerCommand,
+  encodeControllerCommand,
+  encodeControllerOutcome,
+} from './command.ts';
+import { History } from './history.ts';
+import { createIndex, deleteIndex, indexFilled } from './indexes.ts';
+import { changesBetween, EMPTY_MAP, optionalsOf } from './map-changes.ts';
+import { form, membersSettled, moveReplica, renewReplicas } from './members.ts';
+import {
+  addNode,
+  drainNode,
+  forgetNodes,
+  limitBackground,
+  raiseLevel,
+  removeNode,
+  undrainNode,
+} from './nodes.ts';
+import { RecentMaps } from './recent-maps.ts';
+import type { RecordChanges } from './records.ts';
+import { isRecoveryCommand, RECOVERING, Recovery } from './recovery/recovery.ts';
+import { mergeShards, shardReshaped, splitShard } from './resharding.ts';
+import { rangeLoaded, restoreFailed, withRestores } from './restores.ts';
+import { addGroup, place, stateAfter } from './steps.ts';
+import { claimStore, placeDirectory } from './store-claims.ts';
+import { expireSegments, segmentsSettled, withStreams } from './streams.ts';
+import { lookupOf } from './table-lookup.ts';
+import { advanceTransfer, beginTransfer, transferRecorded, withImports } from './transfers.ts';
+import type {
+  AccessKey,
+  ClusterMap,
+  ConfigNumber,
+  Configuration,
+  GroupRecord,
+  Stream,
+  Table,
+} from './types.ts';
+
+// The keys of the controller's state. The values are JSON. docs/internals/on-disk.md describes all of them.
+const HEAD_KEY = Uint8Array.of(0x01);
+const TABLE = 0x02;
+const GROUP = 0x05;
+const ACCESS_KEY = 0x06;
+const STREAM = 0x08;
+
+function recordKey(space: number, id: number): Uint8Array {
+  return new ByteWriter(5).u8(space).u32(id).take();
+}
+
+/** The state except the groups, tables, keys and streams, each of which has a record of its own. */
+interface Head extends Omit<ControllerState, 'map'> {
+  readonly map: Omit<ClusterMap, 'groups' | 'tables' | 'keys' | 'streams' | 'level'> & {
+    /** Undefined at level 1, so that the first released build finds the same record that it would write itself. */
+    readonly level?: FeatureLevel;
+    /** All groups, in states of builds in which they had no records of their own. */
+    readonly groups?: readonly GroupRecord[];
+  };
+}
+
+const EMPTY: ControllerState = {
+  map: EMPTY_MAP,
+  nextReplica: 1,
+  nextTable: 1,
+  nextShard: 1,
+  nextGroup: 1,
+};
+
+/** The state machine of the controller group. Each command and map determine the next map. */
+export class ControllerMachine {
+  /** Has each map, also those that were replaced within a turn. Another node may have seen them. */
+  readonly recent = new RecentMaps();
+  #state: ControllerState = EMPTY;
+  #hasGroupRecords = true;
+  readonly #history = new History();
+  readonly #answers = new Answers();
+  readonly #recovery = new Recovery();
+  #awaitsRecovery = false;
+
+  get state(): ControllerState {
+    return this.#state;
+  }
+
+  /** Whether the map is about to be replaced (C10). It may be outdated, so that no node must get it. */
+  get isRecovering(): boolean {
+    return this.#awaitsRecovery || this.#recovery.isInProgress;
+  }
+
+  /** The replica has been rescued, and `begin-recovery` follows the entries that it has not applied yet. */
+  awaitRecovery(): void {
+    this.#awaitsRecovery = true;
+  }
+
+  get map(): ClusterMap {
+    return this.#state.map;
+  }
+
+  restore(state: Reader): void {
+    const value = state.get(HEAD_KEY);
+    if (value) {
+      const { map: known, ...ids } = JSON.parse(utf8Text(value)) as Head;
+      // States of earlier builds have neither of them.
+      const map = { ...known, digest: known.digest ?? 0, level: known.level ?? FIRST_LEVEL };
+      this.#hasGroupRecords = !map.groups;
+      const groups = map.groups ?? records<GroupRecord>(state, GROUP);
+      const tables = records<Table>(state, TABLE);
+      const keys = records<AccessKey>(state, ACCESS_KEY);
+      const streams = records<Stream>(state, STREAM);
+      const optional = { ...(keys.length > 0 && { keys }), ...(streams.length > 0 && { streams }) };
+      this.#state = { ...ids, map: { ...map, groups, tables, ...optional } };
+    } else {
+      this.#hasGroupRecords = true;
+      this.#state = EMPTY;
+    }
+    if (value) this.recent.remember(this.map);
+    this.#history.restore(state);
+    this.#answers.restore(state);
+    this.#recovery.restore(state);
+  }
+
+  /** See `History.find`. `state` must be the state to which this machine has been applied. */
+  configuration(number: ConfigNumber, state: Reader): Configuration | string {
+    return this.#history.find(number, state);
+  }
+
+  /** This machine keeps nothing only in memory. */
+  cacheWrites(): readonly Write[] {
+    return [];
+  }
+
+  /**
+   * Returns the reason why a command cannot be applied, or undefined if it can (V6). The leader checks this before it proposes a
+   * command, whichever node sent it, since an entry that no replica can apply would stop the controller.
+   */
+  mistakeIn(command: ControllerCommand): string | undefined {
+    try {
+      this.#decide(decodeControllerCommand(encodeControllerCommand(command)));
+      return undefined;
+    } catch (error) {
+      return `this controller cannot apply ${command.kind}: ${error instanceof Error ? error.message : error}`;
+    }
+  }
+
+  apply(data: Uint8Array): { readonly writes: readonly Write[]; readonly result: Uint8Array } {
+    const command = decodeControllerCommand(data);
+    const answered = this.#answered(command);
+    if (answered) return { writes: [], result: encodeControllerOutcome(answered) };
+    const change = this.#decide(command);
+    const writes = [...this.#change(change, data), ...this.#remember(command, change.outcome)];
+    return { writes, result: encodeControllerOutcome(change.outcome) };
+  }
+
+  #decide(command: ControllerCommand): Change {
+    if (isRecoveryCommand(command)) return this.#recovery.decide(this.#state, command);
+    if (this.#recovery.isInProgress) return refused(RECOVERING);
+    const decided = withImports(this.#state, decide(this.#state, command), command.time);
+    const change = withArchives(this.#state, decided, command.time);
+    return withStreams(this.#state, change, command.time);
+  }
+
+  #remember(command: ControllerCommand, outcome: ControllerOutcome): Write[] {
+    if (isRecoveryCommand(command)) {
+      this.#awaitsRecovery = false;
+      return outcome.kind === 'done' ? this.#recovery.take(command) : [];
+    }
+    return this.#recovery.isInProgress ? [] : this.#answers.remember(command, outcome);
+  }
+
+  /** Returns the outcome of a command that was applied before. */
+  #answered(command: ControllerCommand): ControllerOutcome | undefined {
+    const isThere =
+      command.kind === 'create-table' && lookupOf(this.map.tables).hasUuid(command.uuid);
+    return isThere ? undefined : this.#answers.get(command);
+  }
+
+  #change(change: Change, command: Uint8Array): Write[] {
+    if (!change.head && !change.tables?.length) return [];
+    const before = this.map;
+    const { map, ...ids } = stateAfter(this.#state, change);
+    const number = before.number + 1 + (change.skips ?? 0);
+    const after = { ...map, number, digest: crc32c(command, before.digest) };
+    this.#state = { ...ids, map: after };
+    this.recent.remember(after);
+
+    const { groups, tables, keys, streams } = changesBetween(
+      this.#hasGroupRecords ? before : { ...before, groups: [] },
+      after,
+    );
+    this.#hasGroupRecords = true;
+    const { digest, clusterId, level, nodes, removed } = after;
+    const newer = supports(level, 'level-records') ? { level, ...optionalsOf(after) } : {};
+    const head: Head = { ...ids, map: { number, digest, clusterId, ...newer, nodes, removed } };
+    return [
+      { key: HEAD_KEY, value: json(head) },
+      ...recordWrites(TABLE, tables),
+      ...recordWrites(GROUP, groups),
+      ...(keys ? recordWrites(ACCESS_KEY, keys) : []),
+      ...(streams ? recordWrites(STREAM, streams) : []),
+      ...this.#history.record(before, after),
+    ];
+  }
+}
+
+function decide(state: ControllerState, command: ControllerCommand): Change {
+  switch (command.kind) {
+    case 'form':
+      return form(state, command);
+    case 'create-table':
+      return createTable(state, command);
+    case 'delete-table':
+      return deleteTable(state, command);
+    case 'alter-table':
+      return alterTable(state, command);
+    case 'set-table-policy':
+      return setTablePolicy(state, command);
+    case 'tag-table':
+      return tagTable(state, command);
+    case 'create-index':
+      return createIndex(state, command);
+    case 'delete-index':
+      return deleteIndex(state, command);
+    case 'index-filled':
+      return withRestores(state, indexFilled(state, command));
+    case 'put-key':
+      return putKey(state, command);
+    case 'delete-key':
+      return deleteKey(state, command);
+    case 'segments-settled':
+      return segmentsSettled(state, command);
+    case 'expire-segments':
+      return expireSegments(state, command);
+    case 'begin-backup':
+      return beginBackup(state, command);
+    case 'backup-cut':
+      return backupCut(state, command);
+    case 'part-copied':
+      return partCopied(state, command);
+    case 'end-backup':
+      return endBackup(state, command);
+    case 'schedule-backups':
+      return scheduleBackups(state, command);
+    case 'set-recovery':
+      return setRecovery(state, command);
+    case 'archive-advanced':
+      return archiveAdvanced(state, command);
+    case 'claim-store':
+      return claimStore(state, command);
+    case 'place-directory':
+      return placeDirectory(state, command);
+    case 'range-loaded':
+      return rangeLoaded(state, command);
+    case 'restore-failed':
+      return restoreFailed(state, command);
+    case 'begin-transfer':
+      return beginTransfer(state, command);
+    case 'advance-transfer':
+      return advanceTransfer(state, command);
+    case 'transfer-recorded':
+      return transferRecorded(state, command);
+    case 'shard-serving':
+      return withRestores(state, shardServing(state, command));
+    case 'reopen-shard':
+      return reopenShard(state, command);
+    case 'shard-gone':
+      return shardGone(state, command);
+    case 'join':
+      return join(state, command);
+    case 'leave':
+      return leave(state, command);
+    case 'move-shard':
+      return moveShard(state, command);
+    case 'shard-moved':
+      return shardMoved(state, command);
+    case 'split-shard':
+      return splitShard(state, command);
+    case 'merge-shards':
+      return mergeShards(state, command);
+    case 'shard-reshaped':
+      return shardReshaped(state, command);
+    case 'move-replica':
+      return moveReplica(state, command);
+    case 'renew-replicas':
+      return renewReplicas(state, command);
+    case 'members-settled':
+      return membersSettled(state, command);
+    case 'add-node':
+      return addNode(state, command);
+    case 'drain-node':
+      return drainNode(state, command);
+    case 'undrain-node':
+      return undrainNode(state, command);
+    case 'remove-node':
+      return removeNode(state, command);
+    case 'forget-nodes':
+      return forgetNodes(state, command);
+    case 'place':
+      return place(state, command);
+    case 'add-group':
+      return addGroup(state, command);
+    case 'limit-background':
+      return limitBackground(state, command);
+    case 'raise-level':
+      return raiseLevel(state, command);
+    default:
+      return refused(`${(command as { kind: string }).kind} is not known to this controller`);
+  }
+}
+
+/** Returns the records in the order of their ids. */
+function records<T>(state: Reader, space: number): T[] {
+  const found: T[] = [];
+  const cursor = state.range({ from: Uint8Array.of(space), to: Uint8Array.of(space + 1) });
+  for (let pair = cursor.next(); pair; pair = cursor.next()) {
+    found.push(JSON.parse(utf8Text(pair.value)) as T);
+  }
+  cursor.close();
+  return found;
+}
+
+function recordWrites<T extends { readonly id: number }>(
+  space: number,
+  { changed, gone }: RecordChanges<T>,
+): Write[] {
+  return [
+    ...changed.map((record) => ({ key: recordKey(space, record.id), value: json(record) })),
+    ...gone.map((id) => ({ key: recordKey(space, id), value: undefined })),
+  ];
+}
+
+function json(value: unknown): Uint8Array {
+  return utf8(JSON.stringify(value));
+}

@@ -1,0 +1,124 @@
+import { MalformedError } from '../../base/bytes/index.ts';
+import { type FeatureLevel, FIRST_LEVEL } from '../../base/levels/index.ts';
+import type { BackupState } from './backup-types.ts';
+import { type RecordChanges, recordChanges, withRecordChanges } from './records.ts';
+import { withTableChanges } from './table-lookup.ts';
+import type {
+  AccessKey,
+  ClusterMap,
+  ConfigNumber,
+  GroupRecord,
+  MemberRecord,
+  RemovedNode,
+  Stream,
+  Table,
+} from './types.ts';
+
+export const EMPTY_MAP: ClusterMap = {
+  number: 0,
+  digest: 0,
+  clusterId: '',
+  level: FIRST_LEVEL,
+  nodes: [],
+  removed: [],
+  groups: [],
+  tables: [],
+};
+
+/** Identifies a map. */
+export type MapVersion = Pick<ClusterMap, 'number' | 'digest'>;
+
+/**
+ * The changes that turn the map `from` into the map `number`. If `from` is 0, this is the complete map. Everything that is not
+ * included stays the same.
+ */
+export interface MapChanges extends MapVersion {
+  readonly from: ConfigNumber;
+  readonly clusterId: string;
+  /** Undefined if the sender is a node of the first released build. */
+  readonly level?: FeatureLevel;
+  /** That of the new map, whether or not it has changed. */
+  readonly backgroundLimit?: number | undefined;
+  /** Likewise. */
+  readonly backups?: BackupState | undefined;
+  /** Undefined if the nodes have not changed. */
+  readonly nodes: readonly MemberRecord[] | undefined;
+  readonly removed: readonly RemovedNode[] | undefined;
+  readonly groups: RecordChanges<GroupRecord>;
+  readonly tables: RecordChanges<Table>;
+  /** Undefined if no key has changed. */
+  readonly keys?: RecordChanges<AccessKey>;
+  /** Undefined if no stream has changed. */
+  readonly streams?: RecordChanges<Stream>;
+}
+
+/**
+ * Returns the changes between two maps. Unchanged records must be the same objects in both maps, since their content is not
+ * compared.
+ */
+export function changesBetween(before: ClusterMap, after: ClusterMap): MapChanges {
+  return {
+    from: before.number,
+    number: after.number,
+    digest: after.digest,
+    clusterId: after.clusterId,
+    level: after.level,
+    ...optionalsOf(after),
+    nodes: after.nodes === before.nodes ? undefined : after.nodes,
+    removed: after.removed === before.removed ? undefined : after.removed,
+    groups: recordChanges(before.groups, after.groups),
+    tables: recordChanges(before.tables, after.tables),
+    ...(after.keys !== before.keys && { keys: recordChanges(before.keys ?? [], after.keys ?? []) }),
+    ...(after.streams !== before.streams && {
+      streams: recordChanges(before.streams ?? [], after.streams ?? []),
+    }),
+  };
+}
+
+/**
+ * Returns the map `changes.number`, made from the map with which the changes were requested. Throws MalformedError if the changes
+ * do not fit to it.
+ */
+export function withChanges(known: ClusterMap, changes: MapChanges): ClusterMap {
+  const {
+    from,
+    number,
+    digest,
+    clusterId,
+    level = FIRST_LEVEL,
+    nodes,
+    removed,
+    groups,
+    tables,
+  } = changes;
+  const before = from === 0 ? EMPTY_MAP : known;
+  if (before.number !== from) {
+    throw new MalformedError(`changes of the map ${from} do not fit the map ${before.number}`);
+  }
+  const { keys: old = [] } = before;
+  const keys = changes.keys ? withRecordChanges(old, changes.keys) : old;
+  const streams = changes.streams
+    ? withRecordChanges(before.streams ?? [], changes.streams)
+    : before.streams;
+  return {
+    number,
+    digest,
+    clusterId,
+    level,
+    ...optionalsOf(changes),
+    nodes: nodes ?? before.nodes,
+    removed: removed ?? before.removed,
+    groups: withRecordChanges(before.groups, groups),
+    tables: withTableChanges(before.tables, tables),
+    ...(keys.length > 0 && { keys }),
+    ...(streams && streams.length > 0 && { streams }),
+  };
+}
+
+/** These members are left out unless they are set, so that older builds find what they would write themselves. */
+export function optionalsOf({
+  backgroundLimit,
+  backups,
+}: Pick<ClusterMap, 'backgroundLimit' | 'backups'>) {
+  return { ...(backgroundLimit !== undefined && { backgroundLimit }), ...(backups && { backups }) };
+}

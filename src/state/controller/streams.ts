@@ -1,0 +1,259 @@
+import { supports } from '../../base/levels/index.ts';
+import { type Change, type ControllerState, DONE } from './change.ts';
+import type { Command } from './command.ts';
+import { recordWith, withRecordChanges } from './records.ts';
+import type {
+  ClusterMap,
+  GroupId,
+  SegmentRecord,
+  ShardEpoch,
+  ShardRecord,
+  Stream,
+  Table,
+  TableId,
+} from './types.ts';
+
+// The streams of the map follow from its tables. Whichever command changes a table, the same change of the map closes the segments of
+// the shards that are gone and publishes their children (Y3).
+
+/**
+ * Completes the change that a command makes by its consequences for streams. `time` is the time of day at which the command was sent, if
+ * it has one.
+ */
+export function withStreams(
+  state: ControllerState,
+  change: Change,
+  time: number | undefined,
+): Change {
+  const { head, tables: changed = [], outcome } = change;
+  const { level, streams: known = [] } = head?.map ?? state.map;
+  if (!supports(level, 'streams')) return change;
+  const tables = new Map(changed.map(({ id, next }) => [id, next]));
+  // Tables of lower levels have stored the specification of a stream, and get the stream now.
+  if (!supports(state.map.level, 'streams')) {
+    for (const table of state.map.tables) {
+      if (table.spec.stream && !tables.has(table.id)) tables.set(table.id, table);
+    }
+  }
+  let streams = known;
+  let nextShard = head?.nextShard ?? state.nextShard;
+  for (const [id, table] of tables) {
+    const before = recordWith(state.map.tables, id);
+    if (!table?.spec.stream && !(table ?? before)?.latestStream) continue;
+    if (before && !isDeleted(before) && isDeleted(table)) {
+      const guard = { tags: before.spec.tags, policy: before.spec.policy };
+      const guarded = streams.flatMap((one) => (one.table === id ? { ...one, guard } : []));
+      streams = withRecordChanges(streams, { changed: guarded, gone: [] });
+    }
+    const followed = streamsOf(streams, id).map((one) => following(one, before, table, time));
+    if (table?.spec.stream && table.status !== 'DELETING' && !followed.some(isOn)) {
+      const made = newStream(nextShard++, table, table.spec.stream, streams, time);
+      const stream = following(made, undefined, table, made.createdAt, before === undefined);
+      followed.push(stream);
+      tables.set(id, { ...table, latestStream: { id: made.id, createdAt: made.createdAt } });
+    }
+    const isNew = (one: Stream) => one !== recordWith(streams, one.id);
+    streams = withRecordChanges(streams, { changed: followed.filter(isNew), gone: [] });
+  }
+  if (streams === known) return change;
+  const table = outcome.kind === 'created' ? tables.get(outcome.table.id) : undefined;
+  return {
+    ...change,
+    outcome: table ? { kind: 'created', table } : outcome,
+    head: { ...head, map: { ...(head?.map ?? state.map), streams }, nextShard },
+    tables: Array.from(tables, ([id, next]) => ({ id, next })),
+  };
+}
+
+/** The shards write their changes to the stream, or they have stopped to do so. */
+export function segmentsSettled(
+  { map }: ControllerState,
+  command: Command<'segments-settled'>,
+): Change {
+  const stream = recordWith(map.streams ?? [], command.stream);
+  const table = recordWith(map.tables, stream?.table);
+  if (!stream || !table || table.status === 'DELETING' || isOn(stream) !== command.isOn)
+    return DONE;
+  const named = new Set(command.shards.map(nameOf));
+  // The successors of a shard that moves or splits may have records already, and need segments of their own.
+  const changing = new Set(
+    table.shards.filter((one) => one.movingTo !== 0 || one.becomes).map(idOf),
+  );
+  const segments = stream.segments.map((segment): SegmentRecord => {
+    const name = nameOf(segment);
+    if (!named.has(name) || !isUnsettled(stream, segment)) return segment;
+    if (command.isOn) return { ...segment, state: 'open' };
+    return changing.has(name) ? segment : closed(segment, command.time);
+  });
+  if (segments.every((segment, i) => segment === stream.segments[i])) return DONE;
+  return changeOf(map, [withStatus({ ...stream, segments }, table)], []);
+}
+
+/** Forgets the segments that were closed before a time, and the disabled streams that have no others. */
+export function expireSegments(
+  { map }: ControllerState,
+  { before, misdated }: Command<'expire-segments'>,
+): Change {
+  const due = (map.streams ?? []).filter((stream) => hasExpiredSegments(stream, before, misdated));
+  if (due.length === 0) return DONE;
+  const rest = due.map((stream) => ({
+    ...stream,
+    segments: stream.segments.filter((segment) => !isExpired(segment, before, misdated)),
+  }));
+  const isGone = ({ segments }: Stream) => segments.length === 0;
+  const gone = rest.filter(isGone).map(({ id }) => id);
+  return changeOf(
+    map,
+    rest.filter((stream) => !isGone(stream)),
+    gone,
+  );
+}
+
+export function hasExpiredSegments(
+  { segments }: Stream,
+  before: number,
+  misdated?: readonly number[],
+): boolean {
+  return segments.length === 0 || segments.some((segment) => isExpired(segment, before, misdated));
+}
+
+/** Whether the table's shards are to write their changes to the stream. */
+export function isOn({ status }: Stream): boolean {
+  return status === 'ENABLING' || status === 'ENABLED';
+}
+
+/** Whether the status of the stream waits for the group of this segment. */
+export function isUnsettled(stream: Stream, { state }: SegmentRecord): boolean {
+  return isOn(stream) ? state === 'opening' : state !== 'closed';
+}
+
+/** The streams of a table that are not disabled. */
+function streamsOf(streams: readonly Stream[], table: TableId): Stream[] {
+  return streams.filter((stream) => stream.table === table && stream.status !== 'DISABLED');
+}
+
+/** Whether a shard of the table may be writing to a stream. Its shards are not merged then, since a segment has only one parent (Y3). */
+export function hasStream({ streams = [] }: Pick<ClusterMap, 'streams'>, table: Table): boolean {
+  return table.latestStream !== undefined && streamsOf(streams, table.id).length > 0;
+}
+
+export function hasSegmentsIn({ streams = [] }: ClusterMap, group: GroupId): boolean {
+  return streams.some(({ segments }) => segments.some((segment) => segment.group === group));
+}
+
+function newStream(
+  id: number,
+  { id: table, spec, createdAt }: Table,
+  view: Stream['view'],
+  others: readonly Stream[],
+  time = createdAt,
+): Stream {
+  const { name: tableName, partitionKey, sortKey } = spec;
+  // The name of the table and this time are all that the ARN has.
+  const earliest = others.reduce(
+    (least, other) =>
+      other.tableName === tableName ? Math.max(least, other.createdAt + 1) : least,
+    Math.floor(time),
+  );
+  const names = { id, table, tableName, partitionKey, sortKey };
+  return { ...names, view, createdAt: earliest, status: 'ENABLING', segments: [] };
+}
+
+/** The stream after its table has changed. The shards of a new table have their settings before they take a write. */
+function following(
+  stream: Stream,
+  before: Table | undefined,
+  table: Table | undefined,
+  time: number | undefined,
+  isNewTable = false,
+): Stream {
+  const isWanted = isOn(stream) && !isDeleted(table) && table?.spec.stream === stream.view;
+  const shards = new Map(table?.shards.map((shard) => [idOf(shard), shard]));
+  const open = stream.segments.filter(({ state }) => state !== 'closed');
+  const known = new Set(stream.segments.map(nameOf));
+  const born: SegmentRecord[] = [];
+  let bornAt = stream.segments.at(-1)?.bornAt ?? 0;
+  const now = Math.floor(time ?? Math.max(bornAt, stream.createdAt));
+  const add = (segment: Omit<SegmentRecord, 'bornAt'>) => {
+    // Ids sort by birth, so that a client which lists the shards after the last one that it knows misses none.
+    bornAt = Math.max(bornAt + 1, now);
+    born.push({ ...segment, bornAt });
+  };
+  for (const [name, { id: shard, epoch, group, parents }] of shards) {
+    if (known.has(name)) continue;
+    // The shards of a merge that was planned before the stream have had no records.
+    const parent =
+      open.find((one) => one.shard === shard && one.epoch === epoch - 1) ??
+      open.find(
+        (one) => parents.length === 1 && one.shard === parents[0] && !shards.has(nameOf(one)),
+      );
+    const state = parent?.state ?? (isNewTable ? 'open' : 'opening');
+    if (parent || isWanted) add({ shard, epoch, group, state, parent: parent && refOf(parent) });
+  }
+  const segments = stream.segments.map((segment): SegmentRecord => {
+    if (segment.state === 'closed') return segment;
+    const shard = shards.get(nameOf(segment));
+    if (!shard) {
+      const { group, epoch, splitsInto = [] } = segment;
+      const child = { group, epoch: epoch + 1, parent: refOf(segment), closedAt: now };
+      for (const id of splitsInto) add({ ...child, shard: id, state: 'closed' });
+      return closed(segment, now);
+    }
+    if (!isWanted && !takesWrites(shard)) return closed(segment, now);
+    // The deletion ends a split in the map, but the group may have made it.
+    const becomes = isDeleted(table)
+      ? before?.shards.find(({ id }) => id === shard.id)?.becomes
+      : undefined;
+    if (becomes?.kind === 'split') return { ...segment, splitsInto: becomes.into };
+    return shard.group === segment.group ? segment : { ...segment, group: shard.group };
+  });
+  const status = isWanted ? stream.status : 'DISABLING';
+  const next = withStatus({ ...stream, status, segments: [...segments, ...born] }, table);
+  const isSame = born.length === 0 && segments.every((one, i) => one === stream.segments[i]);
+  return isSame && next.status === stream.status ? stream : next;
+}
+
+function isDeleted(table: Table | undefined): boolean {
+  return !table || table.status === 'DELETING';
+}
+
+/** A hole, and a shard that no group has, get their settings before they are served. */
+function takesWrites({ state, group }: ShardRecord): boolean {
+  return state !== 'lost' && group !== 0;
+}
+
+function withStatus(stream: Stream, table: Table | undefined): Stream {
+  const writing = new Set(table?.shards.filter(takesWrites).map(idOf));
+  const waits = (one: SegmentRecord) => isUnsettled(stream, one) && writing.has(nameOf(one));
+  if (stream.segments.some(waits)) return stream;
+  return { ...stream, status: isOn(stream) ? 'ENABLED' : 'DISABLED' };
+}
+
+function closed(segment: SegmentRecord, time: number): SegmentRecord {
+  return { ...segment, state: 'closed', closedAt: Math.max(Math.floor(time), segment.bornAt) };
+}
+
+function isExpired(
+  { closedAt }: SegmentRecord,
+  before: number,
+  misdated: readonly number[] = [],
+): boolean {
+  return closedAt !== undefined && (closedAt < before || misdated.includes(closedAt));
+}
+
+function changeOf(map: ClusterMap, changed: readonly Stream[], gone: readonly number[]): Change {
+  const streams = withRecordChanges(map.streams ?? [], { changed, gone });
+  return { ...DONE, head: { map: { ...map, streams: streams.length > 0 ? streams : undefined } } };
+}
+
+function refOf({ shard, epoch, bornAt }: SegmentRecord): SegmentRecord['parent'] {
+  return { shard, epoch, bornAt };
+}
+
+function nameOf({ shard, epoch }: ShardEpoch): string {
+  return `${shard} ${epoch}`;
+}
+
+function idOf({ id, epoch }: ShardRecord): string {
+  return nameOf({ shard: id, epoch });
+}

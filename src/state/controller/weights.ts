@@ -1,0 +1,273 @@
+import { supports } from '../../base/levels/index.ts';
+import { stepsToBalance } from './balance.ts';
+import { findShard } from './catalogue.ts';
+import type { Command } from './command.ts';
+import { shardsOfNewTable } from './placement.ts';
+import { isShardAtRest } from './rest.ts';
+import { hasStream } from './streams.ts';
+import { lookupOf } from './table-lookup.ts';
+import type { ClusterMap, GroupId, ShardId, ShardRecord, Table } from './types.ts';
+
+/** The load that a shard puts on its group. */
+export interface ShardWeight {
+  /** The sum of the item sizes according to DynamoDB's rules. */
+  readonly bytes: number;
+  /** The number of reads and writes per second at the group's leader. */
+  readonly perSecond: number;
+}
+
+export type Weights = ReadonlyMap<ShardId, ShardWeight>;
+
+/** The reports of the groups' leaders, for the balance. */
+export interface Weighing {
+  /** The size of the items in each group whose leader answered. The journal does not count, since no new group could take any of it. */
+  readonly groupBytes: readonly number[];
+  /** Only as far as they may lead to a move or a merge. */
+  readonly shards: Weights;
+  /** The groups whose leaders are too new to know their rates. */
+  readonly unmeasured?: ReadonlySet<GroupId>;
+}
+
+/** The limits at which shards are split and merged, and groups are added. */
+export interface Thresholds {
+  /** The bound for the items of a group, which is the unit of repair. */
+  readonly groupBytes: number;
+  readonly splitBytes: number;
+  readonly splitPerSecond: number;
+  /** How long a shard must exceed `splitPerSecond` before it is split. */
+  readonly splitAfterMs: number;
+  /** How long two neighbours must be small and idle before they are merged. */
+  readonly mergeAfterMs: number;
+  /** The bound for the records of streams in a group, and how long they are kept within it. */
+  readonly journalBytes: number;
+  readonly journalMs: number;
+  /** On a full disk, each journal keeps so many bytes for the readers that keep up. */
+  readonly journalBytesMin: number;
+  /** The time between two rounds of the archives. */
+  readonly archiveMs: number;
+  /** The size of the records in a data file of the backup store. */
+  readonly backupFileBytes: number;
+  /** An archive takes a new base because of its changes only if these have at least this size, and the old base has this age. */
+  readonly rebaseBytes: number;
+  readonly rebaseMs: number;
+  /** For how long a file of the store must have been unused before it is deleted. */
+  readonly garbageMs: number;
+  /** After the cluster's time has leapt by more than a day, archives drop nothing by its age for so long. */
+  readonly leapHoldMs: number;
+}
+
+export const THRESHOLDS: Thresholds = {
+  groupBytes: 4 * 1024 ** 3,
+  splitBytes: 1024 ** 3,
+  splitPerSecond: 2_000,
+  splitAfterMs: 30_000,
+  mergeAfterMs: 60 * 60_000,
+  journalBytes: 1024 ** 3,
+  journalMs: 24 * 60 * 60_000,
+  journalBytesMin: 2 * 1024 ** 2,
+  archiveMs: 10_000,
+  backupFileBytes: 2 * 1024 ** 2,
+  rebaseBytes: 64 * 1024 ** 2,
+  rebaseMs: 60 * 60_000,
+  garbageMs: 60 * 60_000,
+  leapHoldMs: 24 * 60 * 60_000,
+};
+
+/**
+ * Two shards are merged only if together they have at most this part of the limits for a split. Otherwise, the result might soon be
+ * split again.
+ */
+const COLD = 1 / 4;
+/** The least weight of a shard. It makes sure that empty shards are distributed as well. */
+const LEAST = 1 / 64;
+/**
+ * A shard moves only if the weights of two groups differ by more than both of these: a part of the mean weight of a group, and a
+ * part of the weight at which a shard is split.
+ */
+const TOLERANCE = 0.2;
+const LEAST_GAP = 1 / 4;
+/** If a table has more shards than this for each group, further splits would not distribute its load any better. */
+const SHARDS_PER_GROUP = 4;
+/** The part of `splitAfterMs` for a table that has fewer shards than the cluster has nodes. */
+const NARROW_WAIT = 1 / 6;
+
+/** Groups are added when they are so full on average, since they may differ by `TOLERANCE`. */
+const FULL = 0.8;
+/** The moves that may be in progress for the balance: to one group, and in all. A large cluster may have one for every two nodes. */
+const MOVES_PER_GROUP = 2;
+const MOVES_MAX = 8;
+
+/** The thresholds for groups of another size. A group holds at least four shards when it is full. */
+export function withGroupBytes(groupBytes: number): Partial<Thresholds> {
+  return { groupBytes, splitBytes: Math.min(THRESHOLDS.splitBytes, groupBytes / 4) };
+}
+
+/** The number of groups that keep this much data within their bound (C13). More groups than shards would be of no use. */
+export function groupsNeeded(
+  { tables, level }: ClusterMap,
+  bytes: number,
+  { groupBytes }: Thresholds,
+): number {
+  if (!supports(level, 'bounded-groups')) return 0;
+  return Math.min(Math.ceil(bytes / (FULL * groupBytes)), lookupOf(tables).shards);
+}
+
+const NOTHING: ShardWeight = { bytes: 0, perSecond: 0 };
+
+/** Returns the reason why a shard should be split, or undefined if it should not. */
+export function heavinessOf(
+  { bytes, perSecond }: ShardWeight,
+  { splitBytes, splitPerSecond }: Thresholds,
+): 'large' | 'busy' | undefined {
+  if (bytes > splitBytes) return 'large';
+  return perSecond > splitPerSecond ? 'busy' : undefined;
+}
+
+/**
+ * Whether the shard can be split now. It must not be changing. If it is split because of its load, there must be groups that can
+ * take the load.
+ */
+export function canSplit(
+  { groups, tables }: ClusterMap,
+  id: ShardId,
+  heaviness: 'large' | 'busy',
+): boolean {
+  const { table, record } = findShard({ tables }, id) ?? {};
+  if (!table || !record || !isShardAtRest(record)) return false;
+  const joined = groups.filter((group) => group.joined).length;
+  return heaviness === 'large' || table.shards.length < SHARDS_PER_GROUP * joined;
+}
+
+/** How long a shard must be busy before it is split. A table that cannot use all nodes yet has several doublings ahead, and waits less. */
+export function splitWaitMs(map: ClusterMap, id: ShardId, { splitAfterMs }: Thresholds): number {
+  const shards = findShard(map, id)?.table.shards.length ?? 0;
+  return shards < map.nodes.length ? NARROW_WAIT * splitAfterMs : splitAfterMs;
+}
+
+/** Whether no shard and no group is changing. */
+export function isAtRest({ groups, tables }: ClusterMap): boolean {
+  return (
+    groups.every(({ changing, retiring }) => !changing && !retiring) &&
+    lookupOf(tables)
+      .changing()
+      .every(({ shards }) => shards.every(isShardAtRest))
+  );
+}
+
+/**
+ * The tables whose shards must be weighed for {@link eveningMoves} and {@link coldPairs}; undefined: all of them. `sums` has the weights of
+ * whole groups. While these are about the same, only tables matter whose shards might be merged.
+ */
+export function tablesToWeigh(
+  map: ClusterMap,
+  sums: ReadonlyMap<GroupId, ShardWeight>,
+  thresholds: Thresholds,
+): readonly Table[] | undefined {
+  const { groups, tables, level } = map;
+  const lookup = lookupOf(tables);
+  const joined = groups.filter((group) => group.joined);
+  const mergeable = lookup.largerThan(shardsOfNewTable(map));
+  // The first released build reports no sums. Otherwise a group has no leader, and nothing moves without its weights.
+  if (joined.some(({ id }) => !sums.has(id)))
+    return supports(level, 'partial-merges') ? mergeable : undefined;
+  const loads = joined.map(
+    ({ id }) => LEAST * lookup.shardsAt(id) + shareOf(sums.get(id) ?? NOTHING, thresholds),
+  );
+  const mean = loads.reduce((sum, load) => sum + load, 0) / loads.length;
+  const isUneven = Math.max(...loads) - Math.min(...loads) > Math.max(TOLERANCE * mean, LEAST_GAP);
+  return isUneven ? undefined : mergeable;
+}
+
+/**
+ * Returns the next moves that improve the balance of the load, in addition to those in progress. There are none if the loads are about the
+ * same or if a weight is not known. Groups that change their members or are `unmeasured` neither give nor take.
+ */
+export function eveningMoves(
+  { nodes, groups, tables }: ClusterMap,
+  weights: Weights,
+  thresholds: Thresholds,
+  unmeasured?: Weighing['unmeasured'],
+): Command<'move-shard'>[] {
+  const joined = groups.filter((group) => group.joined).map(({ id }) => id);
+  const lookup = lookupOf(tables);
+  if (weights.size < joined.reduce((sum, id) => sum + lookup.shardsAt(id), 0)) return [];
+  const living = livingShards(tables);
+  if (living.some(({ shard }) => !weights.has(shard.id) || !joined.includes(shard.home))) return [];
+  const steady = groups
+    .filter((group) => group.joined && !group.changing && !unmeasured?.has(group.id))
+    .map(({ id }) => id);
+  if (steady.length === 0) return [];
+  const movable = living.filter(({ shard }) => steady.includes(shard.home));
+  const shards = movable.map(({ table, shard }) => {
+    const { id, home: group } = shard;
+    const weight = LEAST + shareOf(weights.get(id) ?? NOTHING, thresholds);
+    return { id, table: table.id, group, weight, isPinned: !isShardAtRest(shard) };
+  });
+  const mean = shards.reduce((sum, { weight }) => sum + weight, 0) / steady.length;
+  const targets = living.flatMap(({ shard }) => (shard.home === shard.group ? [] : shard.home));
+  const movesMax = Math.max(MOVES_MAX, nodes.length >> 1);
+  const moves: Command<'move-shard'>[] = [];
+  for (const { shard, to } of stepsToBalance(
+    shards,
+    steady,
+    Math.max(TOLERANCE, LEAST_GAP / mean),
+  )) {
+    const isBusy =
+      targets.length >= movesMax || targets.filter((id) => id === to).length >= MOVES_PER_GROUP;
+    if (isBusy || moves.some((move) => move.shard === shard)) break;
+    targets.push(to);
+    moves.push({ kind: 'move-shard', shard, to });
+  }
+  return moves;
+}
+
+/**
+ * Returns neighbouring shards that can be merged. They must be small and idle, and their table must have more shards than a new one
+ * would get. Shards without a known weight are not included.
+ */
+export function coldPairs(
+  map: ClusterMap,
+  weights: Weights,
+  thresholds: Thresholds,
+): (readonly [lower: ShardRecord, upper: ShardRecord])[] {
+  const large = lookupOf(map.tables).largerThan(shardsOfNewTable(map));
+  return large.flatMap((table) => {
+    const { status, shards } = table;
+    if (status !== 'ACTIVE' || hasStream(map, table)) return [];
+    return shards.slice(1).flatMap((upper, i) => {
+      const lower = shards[i] as ShardRecord;
+      const pair = [weights.get(lower.id), weights.get(upper.id)];
+      const isCold = (of: (weight: ShardWeight) => number, most: number) =>
+        pair.reduce((sum, weight) => sum + (weight ? of(weight) : Number.POSITIVE_INFINITY), 0) <=
+        COLD * most;
+      const isPair =
+        isCold(({ bytes }) => bytes, thresholds.splitBytes) &&
+        isCold(({ perSecond }) => perSecond, thresholds.splitPerSecond);
+      return isPair ? [[lower, upper] as const] : [];
+    });
+  });
+}
+
+/**
+ * Returns the next command for a merge. If the two neighbours are on different groups, the upper one first moves to the group of
+ * the lower one.
+ */
+export function mergingOf(
+  lower: ShardRecord,
+  upper: ShardRecord,
+): Command<'merge-shards'> | Command<'move-shard'> {
+  if (lower.group === upper.group) {
+    return { kind: 'merge-shards', shard: lower.id, next: upper.id };
+  }
+  return { kind: 'move-shard', shard: upper.id, to: lower.group };
+}
+
+/** Returns the weight of a shard. 1 is the weight at which it is split. */
+function shareOf({ bytes, perSecond }: ShardWeight, thresholds: Thresholds): number {
+  return bytes / thresholds.splitBytes + perSecond / thresholds.splitPerSecond;
+}
+
+function livingShards(tables: readonly Table[]) {
+  const living = tables.filter(({ status }) => status !== 'DELETING');
+  return living.flatMap((table) => table.shards.map((shard) => ({ table, shard })));
+}

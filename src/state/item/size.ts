@@ -1,0 +1,122 @@
+import { byteLengthUtf8 } from '../../base/bytes/index.ts';
+import { lastExponent } from './decimal.ts';
+import { decimalOf } from './number.ts';
+import type { AttributeValue, Item } from './value.ts';
+
+/** The maximum size of an item in bytes, as {@link sizeOfItem} counts it. */
+export const MAX_ITEM_BYTES = 409_600;
+/**
+ * The maximum sizes of a partition key and a sort key in bytes. Strings count in UTF-8, numbers as in {@link sizeOfValue}, and
+ * binaries by their length.
+ */
+export const MAX_PARTITION_KEY_BYTES = 2048;
+export const MAX_SORT_KEY_BYTES = 1024;
+/** The maximum length of an attribute's name in UTF-8 bytes, and that of a key attribute's name. */
+export const MAX_ATTRIBUTE_NAME_BYTES = 65_535;
+export const MAX_KEY_NAME_BYTES = 255;
+
+// The size of a list or map without its elements, and the size that each element adds.
+const CONTAINER_BYTES = 3;
+const ELEMENT_BYTES = 1;
+
+/** More than any request can hold, and a small integer for the JavaScript engine. */
+const UNLIMITED = 2 ** 30 - 1;
+
+type Measure = (text: string) => number;
+
+/**
+ * Returns the size of an item in bytes as DynamoDB counts it, for the limit and the consumed capacity. It includes names and values
+ * ("Item sizes and formats", Amazon DynamoDB Developer Guide).
+ */
+export function sizeOfItem(item: Item): number {
+  return measureItem(item, byteLengthUtf8);
+}
+
+/** Returns the same size for an item whose strings are all ASCII, so that their length is their size. */
+export function sizeOfAsciiItem(item: Item): number {
+  return measureItem(item, unitLength);
+}
+
+/** Whether the item is within {@link MAX_ITEM_BYTES}. Stops at the value that exceeds the limit. */
+export function fitsItemLimit(item: Item): boolean {
+  // Nearly all items are far below the limit, and counting characters is enough to show this.
+  return (
+    measureItem(item, mostBytes, MAX_ITEM_BYTES) <= MAX_ITEM_BYTES ||
+    measureItem(item, byteLengthUtf8, MAX_ITEM_BYTES) <= MAX_ITEM_BYTES
+  );
+}
+
+/** Returns the size of a value without its name, in bytes. */
+export function sizeOfValue(value: AttributeValue): number {
+  return measureValue(value, byteLengthUtf8, UNLIMITED);
+}
+
+/** Like {@link sizeOfValue}, but counting stops somewhere above `limit`. An update can make a list of hundreds of copies of a large value. */
+export function sizeUpTo(value: AttributeValue, limit: number): number {
+  return measureValue(value, byteLengthUtf8, limit);
+}
+
+function unitLength(text: string): number {
+  return text.length;
+}
+
+/** Returns an upper bound: a UTF-16 unit takes at most three bytes in UTF-8. */
+function mostBytes(text: string): number {
+  return 3 * text.length;
+}
+
+function measureItem(item: Item, measure: Measure, limit = UNLIMITED): number {
+  let size = 0;
+  for (const [name, value] of item) {
+    size += measure(name) + measureValue(value, measure, limit - size);
+    if (size > limit) break;
+  }
+  return size;
+}
+
+function measureValue(value: AttributeValue, measure: Measure, limit: number): number {
+  switch (value.type) {
+    case 'S':
+      return measure(value.value);
+    case 'N':
+      return sizeOfNumber(value.value);
+    case 'B':
+      return value.value.length;
+    case 'BOOL':
+    case 'NULL':
+      return 1;
+    case 'SS':
+      return value.value.reduce((size, member) => size + measure(member), 0);
+    case 'NS':
+      return value.value.reduce((size, member) => size + sizeOfNumber(member), 0);
+    case 'BS':
+      return value.value.reduce((size, member) => size + member.length, 0);
+    case 'L': {
+      let size = CONTAINER_BYTES;
+      for (const element of value.value) {
+        size += ELEMENT_BYTES + measureValue(element, measure, limit - size);
+        if (size > limit) break;
+      }
+      return size;
+    }
+    case 'M': {
+      let size = CONTAINER_BYTES;
+      for (const [name, element] of value.value) {
+        size += ELEMENT_BYTES + measure(name) + measureValue(element, measure, limit - size);
+        if (size > limit) break;
+      }
+      return size;
+    }
+  }
+}
+
+/**
+ * Returns the size of a number in bytes. Each two digits take one byte, counted from the decimal point in both directions and
+ * without the zeros at both ends. The exponent takes one byte, and so does a minus sign.
+ */
+function sizeOfNumber(canonical: string): number {
+  const decimal = decimalOf(canonical);
+  if (decimal.digits === '') return 2;
+  const pairs = Math.floor(decimal.exponent / 2) - Math.floor(lastExponent(decimal) / 2) + 1;
+  return 1 + pairs + (decimal.negative ? 1 : 0);
+}

@@ -1,0 +1,111 @@
+import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
+import { copyBytes, MalformedError, readU32, writeU32 } from '../../../base/bytes/index.ts';
+import type { Reader, Write } from '../../../storage/engine/index.ts';
+import { readList } from '../../item/index.ts';
+import type { ChangeLog, ChangeReaders } from '../change-log.ts';
+import { itemKey } from '../keys.ts';
+import { encodeStoredValue } from '../stored-value.ts';
+import type { Mark } from './mark.ts';
+
+/**
+ * A backup's instant in one shard (P2). A cut is `open` between the two commands that make it, and `taken` after the second. It is `void`
+ * if the shard has changed in between, and can then never be taken.
+ */
+export interface Cut {
+  /** It is the same in all shards of all tables of the backup. */
+  readonly id: number;
+  /** Names the saved images of this table for this cut. */
+  readonly space: number;
+  readonly state: (typeof STATES)[number];
+}
+
+const STATES = ['open', 'taken', 'void'] as const;
+
+export const NO_CUTS: readonly Cut[] = [];
+
+/** The part of a shard that is needed here. */
+interface CutShard {
+  readonly id: number;
+  readonly items: number;
+  readonly readers: ChangeReaders;
+  sequence: number;
+  cuts: readonly Cut[];
+}
+
+/**
+ * A saved image is what an item was at a cut. It lies among the items, under a table id of its own from this number on. The change log and
+ * the parts of a move can therefore name it like an item. It never changes, so a copy that an earlier move has left behind does no harm.
+ */
+const FIRST_SPACE = 0x8000_0000;
+/** The image of an item that did not exist. */
+const ABSENT = encodeStoredValue({ json: new Uint8Array(0), size: 0 }, 0);
+
+/** The table id in the storage keys of a space. */
+export function imageTable(space: number): number {
+  return FIRST_SPACE + space;
+}
+
+/** The space of a saved image by its storage key. Undefined: the key is that of an item. */
+export function spaceOf(key: Uint8Array): number | undefined {
+  const table = readU32(key, 0);
+  return table < FIRST_SPACE ? undefined : table - FIRST_SPACE;
+}
+
+/** The same storage key in another table. */
+export function inTable(table: number, key: Uint8Array): Uint8Array {
+  const other = copyBytes(key);
+  writeU32(other, 0, table);
+  return other;
+}
+
+/** An item of the shard is about to change or to be locked. */
+export function voidOpenCuts(shard: Pick<CutShard, 'cuts'>): void {
+  if (!shard.cuts.some(({ state }) => state === 'open')) return;
+  shard.cuts = shard.cuts.map((cut) => (cut.state === 'open' ? { ...cut, state: 'void' } : cut));
+}
+
+/** Saves the value that an item has before its first change after each cut. `mark` is that of a transaction, which may be older than a cut. */
+export function saveImages(
+  shard: CutShard,
+  item: {
+    readonly key: Uint8Array;
+    readonly value: Uint8Array | undefined;
+    readonly mark: Mark | undefined;
+  },
+  changes: ChangeLog,
+  state: Reader,
+  writes: Write[],
+): void {
+  voidOpenCuts(shard);
+  for (const cut of shard.cuts) {
+    if (cut.state !== 'taken' || (item.mark && !item.mark.cuts.includes(cut.id))) continue;
+    const saved = inTable(imageTable(cut.space), item.key);
+    const key = itemKey(saved);
+    if (state.get(key)) continue;
+    writes.push({ key, value: item.value ? copyBytes(item.value) : ABSENT });
+    shard.sequence += 1;
+    changes.add(shard, saved, writes);
+  }
+}
+
+/** The cuts of a shard that was made of two. */
+export function commonCuts(a: readonly Cut[], b: readonly Cut[]): readonly Cut[] {
+  const isTakenIn = (cuts: readonly Cut[], id: number) =>
+    cuts.some((cut) => cut.id === id && cut.state === 'taken');
+  return a.filter(({ id }) => isTakenIn(a, id) && isTakenIn(b, id));
+}
+
+export function writeCuts(writer: ByteWriter, cuts: readonly Cut[]): ByteWriter {
+  writer.varint(cuts.length);
+  for (const { id, space, state } of cuts)
+    writer.varint(id).varint(space).u8(STATES.indexOf(state));
+  return writer;
+}
+
+export function readCuts(reader: ByteReader): readonly Cut[] {
+  return readList(reader, () => {
+    const [id, space, state] = [reader.varint(), reader.varint(), STATES[reader.u8()]];
+    if (!state) throw new MalformedError('a cut in an unknown state');
+    return { id, space, state };
+  });
+}

@@ -1,0 +1,59 @@
+import { levelFor, supports } from '../../../base/levels/index.ts';
+import { unlistedOf } from '../expiry/backfill.ts';
+import { noEntries } from '../index-sizes.ts';
+import { hasTaggedSettings, readSettings, type ShardSettings, writeSettings } from '../settings.ts';
+import { type CommandKind, done, refused } from './command-kind.ts';
+import { follows } from './planned.ts';
+import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
+
+/**
+ * The shard learns the settings of its table, so that it can apply them without asking the controller (K2). A new shard learns them before
+ * it has an item.
+ */
+export interface ConfigureShardCommand extends ShardEpoch {
+  readonly kind: 'configure-shard';
+  readonly settings: ShardSettings;
+}
+
+export const configureShard: CommandKind<ConfigureShardCommand> = {
+  kind: 'configure-shard',
+  code: 11,
+  level: levelFor('indexes'),
+  usesReserve: () => true,
+
+  write(writer, command) {
+    writeShardEpoch(writer, command);
+    writeSettings(writer, command.settings);
+  },
+
+  read: (reader) => ({
+    kind: 'configure-shard',
+    ...readShardEpoch(reader),
+    settings: readSettings(reader),
+  }),
+
+  isApplicable: ({ settings }, level) =>
+    !hasTaggedSettings(settings) || supports(level, 'tagged-settings'),
+
+  apply({ shard: id, epoch, settings }, group) {
+    const { shards } = group;
+    if (!follows({ config: settings.map }, shards)) return refused(group);
+    const shard = shards.get(id);
+    if (shard?.epoch !== epoch) return refused(group);
+    // A shard that has moved here may have settings from a newer map than any that this group has followed.
+    const isOutdated = settings.map < shard.settings.map;
+    if (isOutdated && supports(group.level, 'tagged-settings')) return refused(group);
+    // Items that are there already would be missing in a new local index.
+    const isEmpty = shard.items === 0 && shard.parts === 0;
+    const { localIndexes: old } = shard.settings;
+    const localIndexes = old.length === 0 && isEmpty ? settings.localIndexes : old;
+    // A reclaimed shard has items that it has not counted yet.
+    const isNew = isEmpty && (shard.state === 'serving' || shard.state === 'receiving');
+    shard.unlisted = unlistedOf(settings, isNew ? [] : [shard]);
+    shard.settings = { ...settings, localIndexes };
+    group.expiry.review(shard);
+    if (isNew && localIndexes.length > 0 && supports(group.level, 'local-index-sizes'))
+      shard.indexSizes ??= noEntries(localIndexes);
+    return done(group);
+  },
+};

@@ -1,0 +1,95 @@
+import { levelFor } from '../../../base/levels/index.ts';
+import { hashBound, hashFromHex } from '../../item/index.ts';
+import {
+  differenceOf,
+  isCounted,
+  noContents,
+  readContents,
+  sumOf,
+  writeContents,
+} from '../contents.ts';
+import {
+  combinedSizes,
+  isMiscounted,
+  noEntries,
+  readIndexSizes,
+  writeIndexSizes,
+} from '../index-sizes.ts';
+import type { Counts } from '../shards.ts';
+import { type CommandKind, done, refused } from './command-kind.ts';
+import { readHash } from './new-shard.ts';
+import { follows, type Planned } from './planned.ts';
+import { isDividing, split, splittable } from './split-shard.ts';
+
+/**
+ * Splits a shard at a hash in two entries, neither of which reads an item.
+ *
+ * With the first, `Shard.lower` begins as a copy of the shard's counts, and follows every change below the hash. It then exceeds the true
+ * counts of the lower part by a constant: what the upper part had at that entry. The leader finds this `excess` by counting the lower part
+ * at its own pace (queries/split-excess.ts), and proposes it with the second entry.
+ */
+export interface DivideShardCommand extends Planned {
+  readonly kind: 'divide-shard';
+  readonly shard: number;
+  readonly epoch: number;
+  /** 16 hex digits. */
+  readonly at: string;
+  readonly into: readonly [number, number];
+  readonly excess: Counts | undefined;
+}
+
+export const divideShard: CommandKind<DivideShardCommand> = {
+  kind: 'divide-shard',
+  code: 27,
+  level: levelFor('leader-counted-splits'),
+  usesReserve: () => true,
+
+  write(writer, { shard, epoch, at, into, config, excess }) {
+    writer.varint(shard).varint(epoch).text(at);
+    for (const id of into) writer.varint(id);
+    writer.varint(config).boolean(excess !== undefined);
+    if (!excess) return;
+    writeContents(writer, excess);
+    writeIndexSizes(writer, excess.indexSizes);
+  },
+
+  read: (reader) => ({
+    kind: 'divide-shard',
+    shard: reader.varint(),
+    epoch: reader.varint(),
+    at: readHash(reader),
+    into: [reader.varint(), reader.varint()],
+    config: reader.varint(),
+    excess: reader.boolean()
+      ? { ...readContents(reader), indexSizes: readIndexSizes(reader) }
+      : undefined,
+  }),
+
+  apply(command, group) {
+    const { shards } = group;
+    if (!follows(command, shards)) return refused(group);
+    const { at, excess } = command;
+    const shard = splittable(command, shards);
+    if (!shard) return refused(group);
+    if (!shard.lower || !isDividing(shard, at)) {
+      if (excess) return refused(group);
+      const next = hashBound(shard.table, hashFromHex(at));
+      const indexSizes = combinedSizes(shard.indexSizes, 1, noEntries(shard.settings.localIndexes));
+      shard.lower = { at, next, ...sumOf(shard, noContents()), indexSizes };
+      return done(group);
+    }
+    if (!excess) return done(group);
+    const below = countsWithout(shard.lower, excess);
+    const isPossible = [below, countsWithout(shard, below)].every(
+      (part) => isCounted(part) && !isMiscounted(part.indexSizes),
+    );
+    return isPossible ? split(shard, below, command, group) : refused(group);
+  },
+};
+
+export function countsWithout(all: Counts, part: Counts): Counts {
+  return {
+    ...differenceOf(all, part),
+    indexSizes: combinedSizes(all.indexSizes, -1, part.indexSizes),
+  };
+}

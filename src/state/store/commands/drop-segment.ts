@@ -1,0 +1,31 @@
+import { levelFor } from '../../../base/levels/index.ts';
+import type { Write } from '../../../storage/engine/index.ts';
+import { archiveOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { type CommandKind, done, refused } from './command-kind.ts';
+
+/** The group forgets a segment of its journal that has no records left, and that no shard writes to. */
+export interface DropSegmentCommand {
+  readonly kind: 'drop-segment';
+  readonly segment: SegmentId;
+}
+
+export const dropSegment: CommandKind<DropSegmentCommand> = {
+  kind: 'drop-segment',
+  code: 29,
+  level: levelFor('streams'),
+  usesReserve: () => true,
+  write: (writer, { segment }) => writeSegmentId(writer, segment),
+  read: (reader) => ({ kind: 'drop-segment', segment: readSegmentId(reader) }),
+
+  apply({ segment }, group) {
+    const shard = group.shards.get(segment.shard);
+    const archive = archiveOf(segment);
+    const isOpen =
+      shard?.epoch === segment.epoch &&
+      (archive === undefined
+        ? shard.settings.stream?.id === segment.stream
+        : shard.settings.archive === archive);
+    const writes: Write[] = [];
+    return !isOpen && group.journal.drop(segment, writes) ? done(group, writes) : refused(group);
+  },
+};

@@ -1,0 +1,72 @@
+import { compareBytes } from '../../../base/bytes/index.ts';
+import { levelFor } from '../../../base/levels/index.ts';
+import type { Write } from '../../../storage/engine/index.ts';
+import type { StoredItem } from '../../item/index.ts';
+import { readList, storagePlace } from '../../item/index.ts';
+import { ItemChange } from '../item-change.ts';
+import { isStorable } from '../keys.ts';
+import type { CommandKind } from './command-kind.ts';
+import { done, refused } from './command-kind.ts';
+import type { ShardEpoch } from './shard-epoch.ts';
+import { readShardEpoch, writeShardEpoch } from './shard-epoch.ts';
+
+/**
+ * Puts items into a shard of a table that is being restored (P7). It is refused if the shard has changed since the leader has last known the
+ * table to be CREATING, so that a late batch never overwrites what a client has written.
+ */
+export interface LoadItemsCommand extends ShardEpoch {
+  readonly kind: 'load-items';
+  /** The sequence that the shard must have. Each item adds one to it. */
+  readonly sequence: number;
+  /** In the order of their storage keys. */
+  readonly items: readonly (StoredItem & { readonly key: Uint8Array })[];
+}
+
+export const loadItems: CommandKind<LoadItemsCommand> = {
+  kind: 'load-items',
+  code: 43,
+  level: levelFor('backups'),
+
+  write(writer, command) {
+    writeShardEpoch(writer, command);
+    writer.varint(command.sequence).varint(command.items.length);
+    for (const { key, size, json } of command.items) writer.bytes(key).varint(size).bytes(json);
+  },
+
+  read: (reader) => ({
+    kind: 'load-items',
+    ...readShardEpoch(reader),
+    sequence: reader.varint(),
+    items: readList(reader, () => ({
+      key: reader.bytes(),
+      size: reader.varint(),
+      json: reader.bytes(),
+    })),
+  }),
+
+  items: ({ items }) => items.map(({ key }) => key),
+
+  // An item that came twice would be counted twice.
+  isApplicable: ({ items }) =>
+    items.every(({ key, json }, i) => {
+      const before = items[i - 1];
+      return isStorable(key) && json.length > 0 && (!before || compareBytes(before.key, key) < 0);
+    }),
+
+  apply({ shard: id, epoch, sequence, items }, group, state) {
+    const shard = group.shards.get(id);
+    if (shard?.epoch !== epoch || shard.state !== 'serving') return refused(group);
+    if (shard.sequence !== sequence || shard.cuts.length > 0) return refused(group);
+    const placed = items.map((item) => ({ item, place: storagePlace(item.key) }));
+    if (!placed.every(({ place }) => group.shards.covers(shard, place))) return refused(group);
+    const writes: Write[] = [];
+    for (const { item, place } of placed) {
+      const change = new ItemChange(item.key, place, shard, state);
+      change.effect = { kind: 'put', item };
+      change.install(group, writes, 'service');
+    }
+    // A restore is no load that will last. Moving or splitting shards because of it would only slow it down.
+    group.shards.summed.ignoreWrites(id);
+    return done(group, writes);
+  },
+};

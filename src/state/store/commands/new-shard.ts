@@ -1,0 +1,62 @@
+import { type ByteReader, type ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
+import type { GroupState } from '../group-state.ts';
+import type { ShardState } from '../shards.ts';
+import { type Applied, done, refused } from './command-kind.ts';
+import { follows } from './planned.ts';
+import { checksOverlaps } from './rules.ts';
+
+/** A shard that is to come to the group. */
+export interface NewShard {
+  readonly shard: number;
+  readonly table: number;
+  readonly epoch: number;
+  /** 16 hex digits. `hashEnd` is exclusive, and empty for the last shard. */
+  readonly hashStart: string;
+  readonly hashEnd: string;
+  /** See `planned.ts`. */
+  readonly config: number;
+}
+
+export function writeNewShard(writer: ByteWriter, command: NewShard): void {
+  writer
+    .varint(command.shard)
+    .varint(command.table)
+    .varint(command.epoch)
+    .text(command.hashStart)
+    .text(command.hashEnd)
+    .varint(command.config);
+}
+
+export function readNewShard(reader: ByteReader): NewShard {
+  return {
+    shard: reader.varint(),
+    table: reader.varint(),
+    epoch: reader.varint(),
+    hashStart: readHash(reader),
+    hashEnd: readHash(reader, ''),
+    config: reader.varint(),
+  };
+}
+
+/** Reads 16 hex digits, or the text that stands for no hash. */
+export function readHash(reader: ByteReader, none?: string): string {
+  const text = reader.text();
+  if (text !== none && !/^[0-9a-f]{16}$/.test(text)) throw new MalformedError(`hash ${text}`);
+  return text;
+}
+
+/** Adds the shard, without items, unless it is there already. */
+export function addShard(command: NewShard, as: ShardState, group: GroupState): Applied {
+  const { shards } = group;
+  if (!follows(command, shards)) return refused(group);
+  const { shard: id, table, epoch, hashStart, hashEnd } = command;
+  const held = shards.get(id);
+  // An earlier copy of the shard has to be purged first.
+  if (held && held.epoch !== epoch) return refused(group);
+  if (held) return done(group);
+  const range = { id, table, epoch, hashStart, hashEnd };
+  // So has every shard that this one was a part of, or that became a part of it.
+  if (checksOverlaps(group) && shards.overlapping(range).length > 0) return refused(group);
+  shards.add(range, as);
+  return done(group);
+}

@@ -1,0 +1,25 @@
+import { type FeatureLevel, FIRST_LEVEL } from '../../../base/levels/index.ts';
+import { type CommandKind, done } from './command-kind.ts';
+
+/**
+ * The group applies the following entries by the rules of this level (V3). The command is proposed once every node of the cluster knows the
+ * level. A group that has a higher level keeps it.
+ */
+export interface RaiseLevelCommand {
+  readonly kind: 'raise-level';
+  readonly level: FeatureLevel;
+}
+
+export const raiseLevel: CommandKind<RaiseLevelCommand> = {
+  kind: 'raise-level',
+  code: 10,
+  // It comes to groups of the first level. The released build does not know it and never meets it.
+  level: FIRST_LEVEL,
+  usesReserve: () => true,
+  write: (writer, { level }) => void writer.varint(level),
+  read: (reader) => ({ kind: 'raise-level', level: reader.varint() }),
+  apply({ level }, group) {
+    group.level = Math.max(group.level, level);
+    return done(group);
+  },
+};

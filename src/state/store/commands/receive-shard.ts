@@ -1,0 +1,20 @@
+import { FIRST_LEVEL } from '../../../base/levels/index.ts';
+import type { CommandKind } from './command-kind.ts';
+import { addShard, type NewShard, readNewShard, writeNewShard } from './new-shard.ts';
+
+/**
+ * The group gets ready to take a shard in from another group, under the epoch that the shard will have here. Refused while the group holds
+ * the rest of an earlier copy.
+ */
+export interface ReceiveShardCommand extends NewShard {
+  readonly kind: 'receive-shard';
+}
+
+export const receiveShard: CommandKind<ReceiveShardCommand> = {
+  kind: 'receive-shard',
+  code: 6,
+  level: FIRST_LEVEL,
+  write: writeNewShard,
+  read: (reader) => ({ kind: 'receive-shard', ...readNewShard(reader) }),
+  apply: (command, group) => addShard(command, 'receiving', group),
+};

@@ -1,0 +1,98 @@
+import { ByteReader, ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
+import {
+  readList,
+  readWriteOutcome,
+  type WriteOutcome,
+  writeWriteOutcome,
+} from '../../item/index.ts';
+import { readVote, type Vote, writeVote } from '../transactions/vote.ts';
+
+/**
+ * What applying a command answers. It always has the group's session time, from which routers reckon deadlines.
+ * - `done`: for a write, `outcome` is there.
+ * - `wrong-shard`: the group does not serve the shard under this epoch, and the sender needs a newer map (S2).
+ * - `expired`: the deadline is past, or so far ahead that the session could be forgotten before it. Nothing was done.
+ * - `answered`: the router said earlier that it has this response, so that this is a late duplicate. Nothing was done.
+ * - `sessions-full`: there is no room to remember the response. Nothing was done (S1).
+ * - `locked`: a transaction has locked the item. Nothing was done, and the leader proposes the command again later.
+ * - `too-heavy`: the stored items are too large to be prepared by one command. Nothing was done.
+ * - `voted`: the response to the commands of transactions.
+ */
+export type CommandResult =
+  | {
+      readonly kind: 'done';
+      readonly sessionTime: number;
+      readonly outcome: WriteOutcome | undefined;
+      /** That of the change, if its table is archived. */
+      readonly stamp?: number | undefined;
+    }
+  | { readonly kind: 'voted'; readonly sessionTime: number; readonly votes: readonly Vote[] }
+  | {
+      readonly kind:
+        | 'wrong-shard'
+        | 'expired'
+        | 'answered'
+        | 'sessions-full'
+        | 'locked'
+        | 'too-heavy';
+      readonly sessionTime: number;
+    };
+
+/** The length of status and session time. The outcome follows them. */
+const HEADER_BYTES = 9;
+/** A stamp follows this byte, with which no outcome begins. It is remembered as a part of the outcome. */
+const STAMPED = 0x7f;
+
+const STATUSES = [
+  'done',
+  'wrong-shard',
+  'expired',
+  'answered',
+  'sessions-full',
+  'locked',
+  'voted',
+  'too-heavy',
+] as const;
+
+const resultWriter = new ByteWriter(256);
+
+export function encodeResult(result: CommandResult): Uint8Array {
+  const writer = resultWriter.reset().u8(STATUSES.indexOf(result.kind)).u64(result.sessionTime);
+  if (result.kind === 'done' && result.stamp) writer.u8(STAMPED).varint(result.stamp);
+  if (result.kind === 'done' && result.outcome) writeWriteOutcome(writer, result.outcome);
+  if (result.kind === 'voted') {
+    writer.varint(result.votes.length);
+    for (const vote of result.votes) writeVote(writer, vote);
+  }
+  return writer.take();
+}
+
+export function isLockedResult(result: Uint8Array): boolean {
+  return STATUSES[result[0] as number] === 'locked';
+}
+
+/** The bytes of the outcome in an encoded `done`, as a view. {@link encodeAgain} makes a result of them. */
+export function outcomeOf(result: Uint8Array): Uint8Array {
+  return result.subarray(HEADER_BYTES);
+}
+
+/** The `done` of an outcome that {@link outcomeOf} gave, at another session time. */
+export function encodeAgain(sessionTime: number, outcome: Uint8Array): Uint8Array {
+  return resultWriter.reset().u8(STATUSES.indexOf('done')).u64(sessionTime).raw(outcome).take();
+}
+
+/** Throws {@link MalformedError}. */
+export function decodeResult(bytes: Uint8Array): CommandResult {
+  const reader = new ByteReader(bytes);
+  const status = reader.u8();
+  const kind = STATUSES[status];
+  const sessionTime = reader.u64();
+  if (kind === undefined) throw new MalformedError(`result status ${status}`);
+  if (kind === 'voted')
+    return { kind, sessionTime, votes: readList(reader, () => readVote(reader)) };
+  if (kind !== 'done') return { kind, sessionTime };
+  const stamp = reader.skip(STAMPED) ? reader.varint() : undefined;
+  const outcome = reader.remaining > 0 ? readWriteOutcome(reader) : undefined;
+  reader.end();
+  return { kind, sessionTime, outcome, stamp };
+}

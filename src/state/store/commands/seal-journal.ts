@@ -1,0 +1,62 @@
+import { levelFor, supports } from '../../../base/levels/index.ts';
+import { readList } from '../../item/index.ts';
+import type { SegmentId } from '../journal/segment.ts';
+import { archiveOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { CommandKind } from './command-kind.ts';
+import { done } from './command-kind.ts';
+
+/**
+ * Every later write and prepare of the group gets a stamp above this one, so that the archives can be complete up to it (P5). One entry
+ * serves all tables of the group. It also says which records are in the backup store by now.
+ */
+export interface SealJournalCommand {
+  readonly kind: 'seal-journal';
+  readonly stamp: number;
+  readonly archived: readonly ArchivedPosition[];
+  /** From level 5 on: a stamp that lies in the future goes back first. Only an archive that has sealed nothing may ask for it (P17). */
+  readonly rewinds?: true | undefined;
+}
+
+export interface ArchivedPosition {
+  readonly segment: SegmentId;
+  readonly position: number;
+}
+
+const REWINDS = 1;
+
+export const sealJournal: CommandKind<SealJournalCommand> = {
+  kind: 'seal-journal',
+  code: 42,
+  level: levelFor('backups'),
+  usesReserve: () => true,
+
+  write(writer, { stamp, archived, rewinds }) {
+    writer.varint(stamp).varint(archived.length);
+    for (const { segment, position } of archived) {
+      writeSegmentId(writer, segment);
+      writer.varint(position);
+    }
+    if (rewinds) writer.u8(REWINDS);
+  },
+
+  read: (reader) => ({
+    kind: 'seal-journal',
+    stamp: reader.varint(),
+    archived: readList(reader, () => ({
+      segment: readSegmentId(reader),
+      position: reader.varint(),
+    })),
+    ...(reader.skip(REWINDS) && { rewinds: true }),
+  }),
+
+  isApplicable: ({ archived, rewinds }, level) =>
+    (!rewinds || supports(level, 'wrong-clocks')) &&
+    archived.every(({ segment }) => archiveOf(segment) !== undefined),
+
+  apply({ stamp, archived, rewinds }, group) {
+    if (rewinds) group.journal.clock.rewind();
+    group.journal.clock.raise(stamp);
+    for (const { segment, position } of archived) group.journal.noteArchived(segment, position);
+    return done(group);
+  },
+};

@@ -1,0 +1,122 @@
+import { type ByteReader, type ByteWriter, nameOf } from '../../../base/bytes/index.ts';
+import { levelFor } from '../../../base/levels/index.ts';
+import type { Reader, Write } from '../../../storage/engine/index.ts';
+import { type StoredItem, storagePlace } from '../../item/index.ts';
+import { assertCounted, countIn, countOut, itemHashIn } from '../contents.ts';
+import type { GroupState } from '../group-state.ts';
+import { ENTRIES_MAX, type ENTRY_LIFE_MS } from '../index-tombstones.ts';
+import { isStorable, itemKey } from '../keys.ts';
+import { countersOf, type Shard } from '../shards.ts';
+import { encodeStoredValue, versionIn } from '../stored-value.ts';
+import { type CommandKind, done, refused } from './command-kind.ts';
+import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
+
+/** The newest state of an entry of a global index, as far as the sender knows. */
+export interface IndexEntry {
+  /** The storage key of the entry. */
+  readonly key: Uint8Array;
+  /** The version of the item by which the entry is there, or by which it is gone. */
+  readonly version: number;
+  /** Undefined: the entry is removed. */
+  readonly item: StoredItem | undefined;
+}
+
+/**
+ * Brings entries of a global index up to date. Each takes effect unless the index has a newer version of it (I2), so that a command may
+ * come twice, late, or after a newer one.
+ */
+export interface UpdateEntriesCommand extends ShardEpoch {
+  readonly kind: 'update-entries';
+  /**
+   * A session time that the group had reached before the sender read the items. The command is refused {@link ENTRY_LIFE_MS} later, because
+   * the group forgets then which entries were removed meanwhile.
+   */
+  readonly readAfter: number;
+  /** At most {@link ENTRIES_MAX}, each with another key. */
+  readonly entries: readonly IndexEntry[];
+}
+
+export const updateEntries: CommandKind<UpdateEntriesCommand> = {
+  kind: 'update-entries',
+  code: 12,
+  level: levelFor('indexes'),
+  // New entries could be many times the reserve. They wait in their outboxes until there is free space (L4).
+  usesReserve: ({ entries }) => entries.every(({ item }) => item === undefined),
+
+  write(writer, command) {
+    writeShardEpoch(writer, command);
+    writer.varint(command.readAfter).varint(command.entries.length);
+    for (const entry of command.entries) writeEntry(writer, entry);
+  },
+
+  read(reader) {
+    const shard = readShardEpoch(reader);
+    const readAfter = reader.varint();
+    const entries: IndexEntry[] = [];
+    for (let left = reader.varint(); left > 0; left--) entries.push(readEntry(reader));
+    return { kind: 'update-entries', ...shard, readAfter, entries };
+  },
+
+  items: ({ entries }) => entries.map(({ key }) => key),
+
+  isApplicable: ({ entries }) =>
+    entries.length <= ENTRIES_MAX &&
+    entries.every(({ key }) => isStorable(key)) &&
+    new Set(entries.map(({ key }) => nameOf(key))).size === entries.length,
+
+  apply({ shard: id, epoch, readAfter, entries }, group, state) {
+    const { removed, sessions, shards } = group;
+    if (removed.isExpired(readAfter, sessions.time)) return refused(group, 'expired');
+    const shard = shards.get(id);
+    const isServed = shard?.epoch === epoch && shard.state === 'serving';
+    if (!isServed || !entries.every(({ key }) => shards.covers(shard, storagePlace(key)))) {
+      return refused(group);
+    }
+    const writes: Write[] = [];
+    for (const entry of entries) update(shard, entry, group, state, writes);
+    return done(group, writes);
+  },
+};
+
+function update(
+  shard: Shard,
+  { key: storageKey, version, item }: IndexEntry,
+  group: GroupState,
+  state: Reader,
+  writes: Write[],
+): void {
+  const { removed, sessions, changes } = group;
+  const key = itemKey(storageKey);
+  const old = state.get(key);
+  // An entry that is there is newer than any removal of it.
+  const newest = old ? versionIn(old) : removed.version(storageKey, sessions.time, state);
+  if (newest >= version) return;
+  if (!item) removed.add(storageKey, version, sessions.time, writes);
+  if (!old && !item) return;
+  shard.sequence += 1;
+  const next = item && encodeStoredValue(item, version);
+  const hash = itemHashIn(storageKey);
+  for (const contents of countersOf(shard, storageKey)) {
+    if (old) countOut(contents, hash, old);
+    if (next) countIn(contents, hash, next);
+    assertCounted(contents);
+  }
+  writes.push({ key, value: next });
+  changes.add(shard, storageKey, writes);
+}
+
+function writeEntry(writer: ByteWriter, { key, version, item }: IndexEntry): void {
+  writer
+    .bytes(key)
+    .varint(version)
+    .boolean(item !== undefined);
+  if (item) writer.varint(item.size).bytes(item.json);
+}
+
+function readEntry(reader: ByteReader): IndexEntry {
+  const key = reader.bytes();
+  const version = reader.varint();
+  if (!reader.boolean()) return { key, version, item: undefined };
+  const size = reader.varint();
+  return { key, version, item: { size, json: reader.bytes() } };
+}

@@ -1,0 +1,38 @@
+import { MalformedError } from '../../../base/bytes/index.ts';
+import type { WantedRange } from '../../../storage/engine/index.ts';
+import type { GroupState } from '../group-state.ts';
+import { itemKey } from '../keys.ts';
+import { decodeCommand, readsRanges } from './envelope.ts';
+import { type DataCommand, kindOf } from './kinds.ts';
+
+// What commands will read, so that it can be fetched from the disk first (E12). It has no influence on what they do.
+
+/** The steps of splits and recounts end after fewer bytes. A purge reads only keys, but its flush reads the values. */
+const RANGE_BYTES = 4 * 1024 * 1024;
+
+export function keysOfCommand(command: DataCommand): readonly Uint8Array[] {
+  return kindOf(command).items?.(command).map(itemKey) ?? [];
+}
+
+export function keysOfEntry(data: Uint8Array): readonly Uint8Array[] {
+  return unlessMalformed(() => keysOfCommand(decodeCommand(data).command));
+}
+
+export function rangesOfEntry(data: Uint8Array, group: GroupState): readonly WantedRange[] {
+  if (!readsRanges(data)) return [];
+  return unlessMalformed(() => {
+    const { kind, command } = decodeCommand(data);
+    const { ranges = [], keys = 0 } = kind.reads?.(command, group) ?? {};
+    return ranges.map((range) => ({ ...range, keys, bytes: RANGE_BYTES }));
+  });
+}
+
+/** An entry that cannot be read stops the replica when its turn has come, and not before. */
+function unlessMalformed<T>(find: () => readonly T[]): readonly T[] {
+  try {
+    return find();
+  } catch (error) {
+    if (error instanceof MalformedError || error instanceof RangeError) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,111 @@
+import type { Reader, Write } from '../../../storage/engine/index.ts';
+import { storagePlace } from '../../item/index.ts';
+import type { ShardSettings } from '../settings.ts';
+import { changeEntry, entriesFromSetting, entryIn } from './entries.ts';
+
+/** The part of a shard that is looked at here. */
+export interface ExpiringShard {
+  readonly table: number;
+  readonly settings: ShardSettings;
+}
+
+/** What a replica knows of the entries of one setting. */
+export interface ExpirySchedule {
+  readonly id: number;
+  readonly table: number;
+  /** The leader has nothing to do before this second. It may be too early, but never too late. */
+  readonly next: number;
+  /** The number of changes of items that this replica has applied, and the number of items that have expired. */
+  readonly changes: number;
+  readonly expired: number;
+}
+
+export type ExpiryView = Pick<ExpiryIndex, 'schedules' | 'schedule' | 'take' | 'wake'>;
+
+/**
+ * Keeps the entries of the expiry index (entries.ts) as items change, and knows for each setting when the next item is due, so that an idle
+ * leader reads nothing. The schedules are not part of the replicated state, and no command depends on them.
+ */
+export class ExpiryIndex {
+  readonly #schedules = new Map<number, { -readonly [K in keyof ExpirySchedule]: number }>();
+
+  /** Those of the settings that shards have, and of earlier settings that still have entries. */
+  schedules(): Iterable<ExpirySchedule> {
+    return this.#schedules.values();
+  }
+
+  schedule(id: number): ExpirySchedule | undefined {
+    return this.#schedules.get(id);
+  }
+
+  restore(state: Reader, shards: Iterable<ExpiringShard>): void {
+    this.#schedules.clear();
+    for (const shard of shards) this.review(shard);
+    for (let id = 0; ; id++) {
+      const cursor = state.range({ ...entriesFromSetting(id), keysOnly: true });
+      const pair = cursor.next();
+      cursor.close();
+      if (!pair) return;
+      const entry = entryIn(pair.key);
+      id = entry.id;
+      this.wake({ id, table: storagePlace(entry.key).table }, 0);
+    }
+  }
+
+  /** Adds the writes for an item of the shard that changes from one stored value to another. */
+  change(
+    { table, settings: { expiry } }: ExpiringShard,
+    key: Uint8Array,
+    before: Uint8Array | undefined,
+    after: Uint8Array | undefined,
+    writes: Write[],
+  ): void {
+    if (!expiry) return;
+    const second = changeEntry(expiry, key, before, after, writes) ?? Number.POSITIVE_INFINITY;
+    this.#lowered(expiry.id, table, second).changes++;
+  }
+
+  /** The shard has new settings, or items without entries. */
+  review({ table, settings: { expiry } }: ExpiringShard): void {
+    if (expiry) this.#lowered(expiry.id, table, 0);
+  }
+
+  countExpired(id: number): void {
+    const schedule = this.#schedules.get(id);
+    if (schedule) schedule.expired++;
+  }
+
+  /** No shard has the setting any more, and its entries are gone. */
+  forget(id: number): void {
+    this.#schedules.delete(id);
+  }
+
+  /** The leader begins a pass. Returns the second at which it has to begin. At its end it must call {@link wake} for what is left. */
+  take(id: number): number {
+    const schedule = this.#schedules.get(id);
+    const next = schedule?.next ?? 0;
+    if (schedule) schedule.next = Number.POSITIVE_INFINITY;
+    return next;
+  }
+
+  /** The leader has to look at the setting's entries from this second on, as soon as it has come. */
+  wake({ id, table }: Pick<ExpirySchedule, 'id' | 'table'>, second: number): void {
+    this.#lowered(id, table, second);
+  }
+
+  #lowered(id: number, table: number, second: number) {
+    let schedule = this.#schedules.get(id);
+    if (!schedule) {
+      schedule = { id, table, next: second, changes: 0, expired: 0 };
+      this.#schedules.set(id, schedule);
+    }
+    schedule.next = Math.min(schedule.next, second);
+    return schedule;
+  }
+}
+
+/** Whether none of a table's shards has this setting. */
+export function isRetired(id: number, shards: Iterable<ExpiringShard>): boolean {
+  for (const { settings } of shards) if (settings.expiry?.id === id) return false;
+  return true;
+}

@@ -1,0 +1,108 @@
+import { ByteReader } from '../../base/bytes/index.ts';
+import { type FeatureLevel, FIRST_LEVEL, supports } from '../../base/levels/index.ts';
+import type { Reader, Write } from '../../storage/engine/index.ts';
+import { storagePlace } from '../item/index.ts';
+import { ChangeLog, type ChangeLogLimits } from './change-log.ts';
+import { ExpiryIndex } from './expiry/expiry-index.ts';
+import { IdempotencyStore } from './idempotency-store.ts';
+import { IndexOutbox } from './index-outbox.ts';
+import { IndexTombstones } from './index-tombstones.ts';
+import { Journal } from './journal/journal.ts';
+import { LEVEL_KEY } from './keys.ts';
+import { Sessions } from './sessions.ts';
+import { Shards } from './shards.ts';
+import { Deletions } from './transactions/deletions.ts';
+import { Ledger } from './transactions/ledger.ts';
+import { REQUEST_TOKENS } from './transactions/request-token.ts';
+
+/** Limits that must be the same on every replica, except for the first. */
+export interface MachineLimits {
+  /** The number of items that one slice of a query reads at most. */
+  readonly sliceItems?: number | undefined;
+  /** The size of all remembered responses in memory, in bytes. */
+  readonly answerBytesMax?: number | undefined;
+  /** The size of one block of the responses that are remembered for clients, in bytes. */
+  readonly retryBlockBytes?: number | undefined;
+  /** The size of one block of the journal, in bytes. */
+  readonly journalBlockBytes?: number | undefined;
+  readonly changes?: ChangeLogLimits | undefined;
+  /** For how long a group remembers which entries were removed from global indexes, in milliseconds. */
+  readonly entryLifeMs?: number | undefined;
+}
+
+/**
+ * The state of a data group that is kept in memory between entries. Commands read it and change it; everything else, the items first of
+ * all, is in the engine and is changed by the writes that a command returns.
+ */
+export class GroupState {
+  readonly sliceItems: number | undefined;
+  readonly shards = new Shards();
+  readonly sessions: Sessions;
+  readonly retries: IdempotencyStore;
+  readonly changes: ChangeLog;
+  readonly outbox = new IndexOutbox((item) => {
+    const shard = this.shards.at(storagePlace(item));
+    if (!shard) return 0;
+    return shard.settings.globalIndexes.length * Math.ceil(shard.bytes / Math.max(1, shard.items));
+  });
+  readonly removed: IndexTombstones;
+  readonly expiry = new ExpiryIndex();
+  readonly journal: Journal;
+  readonly ledger = new Ledger();
+  readonly tokens: IdempotencyStore;
+  readonly deletions = new Deletions();
+  /** The index of the entry that is being applied, or of the last one with a command. */
+  index = 0;
+  /** The rules by which the next entry is applied (V3). */
+  level: FeatureLevel = FIRST_LEVEL;
+  /** Writes of the current entry to what is remembered for clients. They follow the writes that the command returns. */
+  extra: Write[] = [];
+
+  constructor({
+    answerBytesMax,
+    retryBlockBytes,
+    journalBlockBytes,
+    changes,
+    entryLifeMs,
+    sliceItems,
+  }: MachineLimits) {
+    this.sliceItems = sliceItems;
+    this.sessions = new Sessions(answerBytesMax);
+    this.retries = new IdempotencyStore(retryBlockBytes);
+    this.tokens = new IdempotencyStore(retryBlockBytes, REQUEST_TOKENS);
+    this.changes = new ChangeLog(changes);
+    this.journal = new Journal(journalBlockBytes, () => supports(this.level, 'wrong-clocks'));
+    this.removed = new IndexTombstones(entryLifeMs);
+  }
+
+  restore(state: Reader, index: number): void {
+    this.index = index;
+    const level = state.get(LEVEL_KEY);
+    this.level = level ? new ByteReader(level).u8() : FIRST_LEVEL;
+    this.sessions.restore(state);
+    this.retries.restore(state);
+    this.shards.restore(state);
+    this.outbox.restore(state, this.sessions.time);
+    this.removed.restore(state);
+    this.expiry.restore(state, this.shards.all());
+    this.journal.restore(state);
+    this.ledger.restore(state);
+    this.tokens.restore(state);
+    this.deletions.noteAnywhere(index);
+  }
+
+  /** Returns the writes that bring the engine's copy up to date; `persisted` is what it has. */
+  cacheWrites(persisted: Reader): readonly Write[] {
+    return [
+      ...this.shards.cacheWrites(persisted),
+      ...this.sessions.cacheWrites(persisted),
+      ...this.retries.cacheWrites(persisted),
+      ...this.journal.cacheWrites(persisted),
+      ...this.ledger.cacheWrites(persisted, this.sessions.time),
+      ...this.tokens.cacheWrites(persisted),
+      ...(supports(this.level, 'level-records')
+        ? [{ key: LEVEL_KEY, value: Uint8Array.of(this.level) }]
+        : []),
+    ];
+  }
+}

@@ -1,0 +1,216 @@
+import type { Reader, Write } from '../../storage/engine/index.ts';
+import {
+  type Action,
+  decodeStoredItem,
+  type IndexUnits,
+  type Item,
+  indexProblem,
+  indexUnits,
+  isBlind,
+  type Meter,
+  runAction,
+  type SecondaryIndex,
+  type StoragePlace,
+  sortKeyIn,
+  WRITE_UNIT_BYTES,
+  type WriteEffect,
+  type WriteOutcome,
+} from '../item/index.ts';
+import { saveImages } from './backups/cuts.ts';
+import type { Mark } from './backups/mark.ts';
+import { checksCounts } from './commands/rules.ts';
+import { assertCounted, countIn, countOut, itemHash } from './contents.ts';
+import { changedIndex } from './global-indexes.ts';
+import type { GroupState } from './group-state.ts';
+import { assertEntriesCounted, countEntries } from './index-sizes.ts';
+import { changeFor } from './journal/change.ts';
+import { archiveStream } from './journal/segment.ts';
+import { itemKey } from './keys.ts';
+import { indexWrites, itemIn } from './local-indexes.ts';
+import type { StreamSettings } from './settings.ts';
+import { countersOf, type Shard } from './shards.ts';
+import { decodeStoredValue, encodeStoredValue, uncheckedItem } from './stored-value.ts';
+
+/** An item before and after a change, with the indexes of its table. */
+interface Indexed {
+  readonly indexes: readonly SecondaryIndex[];
+  readonly before: Item | undefined;
+  readonly after: Item | undefined;
+}
+
+/** Who makes a change: a client, or the database itself, as when an item expires. The record of a stream shows it. */
+export type Author = 'client' | 'service';
+
+/**
+ * The change of one item within one entry of the log. A single write evaluates and installs it at once. A transaction evaluates it when the
+ * item is prepared, and installs its effect with a later entry.
+ */
+export class ItemChange {
+  /** Undefined: the item stays as it is. */
+  effect: WriteEffect | undefined;
+  readonly #storageKey: Uint8Array;
+  readonly #key: Uint8Array;
+  readonly #place: StoragePlace;
+  readonly #shard: Shard;
+  readonly #value: Uint8Array | undefined;
+  readonly #state: Reader;
+  #indexed: Indexed | undefined;
+  #units: readonly IndexUnits[] | undefined;
+
+  constructor(storageKey: Uint8Array, place: StoragePlace, shard: Shard, state: Reader) {
+    this.#storageKey = storageKey;
+    this.#key = itemKey(storageKey);
+    this.#place = place;
+    this.#shard = shard;
+    this.#state = state;
+    this.#value = state.get(this.#key);
+  }
+
+  /** The item as it is stored now. */
+  get stored(): Uint8Array | undefined {
+    return this.#value;
+  }
+
+  /** The length of the item as it is stored now. */
+  get storedBytes(): number {
+    return this.#value?.length ?? 0;
+  }
+
+  /** Runs the action on the item as it is now, and keeps its effect. Changes nothing. */
+  evaluate(action: Action, { level }: GroupState, meter?: Meter): WriteOutcome {
+    const decode = isBlind(action) ? uncheckedItem : decodeStoredValue;
+    const current = this.#value && decode(this.#value);
+    const { outcome, effect } = runAction(action, current, level, meter);
+    const indexed = effect && this.#indexedWith(effect);
+    const message = indexed && newProblem(indexed);
+    if (message !== undefined) return { kind: 'invalid', message };
+    this.effect = effect;
+    if (!indexed || outcome.kind !== 'written') return outcome;
+    const { kind, attributes, sizeBefore, sizeAfter } = outcome;
+    return { kind, attributes, sizeBefore, sizeAfter, indexUnits: this.#unitsOf(indexed) };
+  }
+
+  /**
+   * Counts the effect in the shard, and adds the writes for the item, its indexes and the logs of changes. Only the change of a transaction
+   * has a mark. Returns the stamp of the change if the table is archived.
+   */
+  install(
+    group: GroupState,
+    writes: Write[],
+    author: Author = 'client',
+    mark?: Mark,
+  ): number | undefined {
+    const { effect } = this;
+    if (!effect) return undefined;
+    const storageKey = this.#storageKey;
+    const shard = this.#shard;
+    if (shard.cuts.length > 0)
+      saveImages(
+        shard,
+        { key: storageKey, value: this.#value, mark },
+        group.changes,
+        this.#state,
+        writes,
+      );
+    shard.sequence += 1;
+    const next = effect.kind === 'put' ? encodeStoredValue(effect.item, shard.sequence) : undefined;
+    const keyHash = itemHash(this.#place.hash, sortKeyIn(storageKey));
+    for (const contents of countersOf(shard, storageKey)) {
+      if (this.#value) countOut(contents, keyHash, this.#value);
+      if (next) countIn(contents, keyHash, next);
+      if (checksCounts(group)) assertCounted(contents);
+    }
+    if (!next) group.deletions.note(this.#place, group.index);
+    writes.push({ key: this.#key, value: next });
+    group.changes.add(shard, storageKey, writes);
+    group.expiry.change(shard, storageKey, this.#value, next, writes);
+    if (shard.settings.stream) this.#journal(shard.settings.stream, author, group, writes);
+    const indexed = this.#indexedWith(effect);
+    if (indexed) this.#index(indexed, group, writes);
+    const { archive } = shard.settings;
+    return archive === undefined ? undefined : this.#archive(archive, mark, group, writes);
+  }
+
+  #index(indexed: Indexed, group: GroupState, writes: Write[]): void {
+    const storageKey = this.#storageKey;
+    const shard = this.#shard;
+    const { before, after } = indexed;
+    const { localIndexes, globalIndexes } = shard.settings;
+    writes.push(...indexWrites(localIndexes, storageKey, before, after));
+    for (const { indexSizes } of countersOf(shard, storageKey)) {
+      countEntries(indexSizes, localIndexes, storageKey, before, after);
+      assertEntriesCounted(indexSizes);
+    }
+    const units = this.#unitsOf(indexed);
+    const changed = globalIndexes.filter(({ id }) => units.some(([index]) => index === id));
+    const left = changed.map((index) => changedIndex(index, storageKey, before, after));
+    const isOwed = ([index]: IndexUnits) => changed.some(({ id }) => id === index);
+    const owedBytes = WRITE_UNIT_BYTES * units.filter(isOwed).reduce((sum, [, n]) => sum + n, 0);
+    const change = { item: storageKey, version: shard.sequence, indexes: left };
+    group.outbox.add(change, owedBytes, group.sessions.time, writes);
+  }
+
+  #journal(stream: StreamSettings, author: Author, { journal }: GroupState, writes: Write[]): void {
+    const { id, epoch, sequence: version } = this.#shard;
+    const write = { key: this.#storageKey, version, isByService: author === 'service' };
+    const before = this.#value && decodeStoredValue(this.#value);
+    const after = this.effect?.kind === 'put' ? this.effect.item : undefined;
+    const change = changeFor(stream, write, before, after);
+    if (change) journal.append(stream.id, id, epoch, change, writes);
+  }
+
+  /** A transaction that was prepared before any of its tables was archived has no stamp. It precedes every time that can be restored. */
+  #archive(
+    archive: number,
+    mark: Mark | undefined,
+    { journal }: GroupState,
+    writes: Write[],
+  ): number {
+    const { clock } = journal;
+    const stamp = mark?.stamp ? clock.stampOfCommit(mark.stamp) : clock.nextStamp();
+    const item = this.effect?.kind === 'put' ? this.effect.item : undefined;
+    const change = {
+      key: this.#storageKey,
+      version: stamp,
+      existed: this.#value !== undefined,
+      exists: item !== undefined,
+      isByService: false,
+      size: item?.size ?? 0,
+      oldImage: undefined,
+      newImage: item?.json,
+    };
+    journal.append(archiveStream(archive), this.#shard.id, this.#shard.epoch, change, writes);
+    return stamp;
+  }
+
+  /** Undefined: the table has no indexes. */
+  #indexedWith(effect: WriteEffect): Indexed | undefined {
+    const { localIndexes, globalIndexes } = this.#shard.settings;
+    if (localIndexes.length + globalIndexes.length === 0) return undefined;
+    this.#indexed ??= {
+      indexes: [...localIndexes, ...globalIndexes],
+      before: this.#value && itemIn(this.#value),
+      after: effect.kind === 'put' ? decodeStoredItem(effect.item.json) : undefined,
+    };
+    return this.#indexed;
+  }
+
+  /** The costs in the indexes that change. */
+  #unitsOf({ indexes, before, after }: Indexed): readonly IndexUnits[] {
+    this.#units ??= indexUnits(indexes, before, after);
+    return this.#units;
+  }
+}
+
+/** Why an index refuses the change. An item that did not fit an index when the index was made can still change otherwise. */
+function newProblem({ indexes, before, after }: Indexed): string | undefined {
+  if (!after) return undefined;
+  const message = indexProblem(indexes, after);
+  if (message === undefined || !before) return message;
+  const isOld = (index: SecondaryIndex) =>
+    indexProblem([index], before) === indexProblem([index], after);
+  return indexProblem(
+    indexes.filter((index) => !isOld(index)),
+    after,
+  );
+}

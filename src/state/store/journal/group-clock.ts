@@ -1,0 +1,108 @@
+import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
+import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
+
+/**
+ * The time of day as the entries of a group have brought it, and the hybrid clock that orders the changes of archived tables (P5). Times are
+ * in milliseconds since the Unix epoch, and stamps in microseconds.
+ */
+export class GroupClock {
+  /** Whether the group has the level at which it recovers from wrong clocks. Below it, every time is believed. */
+  readonly #distrusts: () => boolean;
+  #time = 0;
+  #isCertain = true;
+  #stamp = 0;
+  #misdated = 0;
+
+  constructor(distrusts: () => boolean) {
+    this.#distrusts = distrusts;
+  }
+
+  /** The time in the newest entry that had one. 0: none had. */
+  get time(): number {
+    return this.#time;
+  }
+
+  /**
+   * No change of an archived table has a higher stamp, and every later write or prepare gets a higher one, unless the clock is rewound.
+   * 0: the group never had such a table.
+   */
+  get stamp(): number {
+    return this.#stamp;
+  }
+
+  /** The newest stamp that keeps the order of its change, but does not say when it was made (P17). 0: there was none. */
+  get misdated(): number {
+    return this.#misdated;
+  }
+
+  set(time: number, isCertain: boolean): void {
+    this.#time = time;
+    this.#isCertain = isCertain;
+  }
+
+  /** The time of a record that follows one of this time. It falls only if that one was dated by a wrong clock (Y1). */
+  timeAfter(last: number): number {
+    return last <= this.#time || this.isWrong(last) ? this.#time : last;
+  }
+
+  /** Whether a stored time can only come from a clock that was ahead. */
+  isWrong(time: number): boolean {
+    return time - this.#time > CLOCK_ERROR_MS && this.#isCertain && this.#distrusts();
+  }
+
+  nextStamp(): number {
+    this.#stamp = Math.max(this.#stamp + 1, this.#isCertain ? 1000 * this.#time : 0);
+    if (!this.#isCertain || (this.#isAhead(this.#stamp, CLOCK_SKEW_MS) && this.#distrusts()))
+      this.#misdated = this.#stamp;
+    return this.#stamp;
+  }
+
+  /**
+   * The stamp of a commit whose votes have agreed on this one. If some were given before a rewind, the commit gets a new stamp. Otherwise
+   * transactions would carry the wrong time from group to group for ever.
+   */
+  stampOfCommit(agreed: number): number {
+    const isFromBefore =
+      agreed > this.#stamp + 1000 * CLOCK_ERROR_MS && this.#isAhead(agreed, CLOCK_ERROR_MS);
+    if (isFromBefore && this.#distrusts()) {
+      this.#misdated = this.nextStamp();
+      return this.#misdated;
+    }
+    this.raise(agreed);
+    return agreed;
+  }
+
+  raise(least: number): void {
+    this.#stamp = Math.max(this.#stamp, least);
+  }
+
+  /** Brings a stamp that a wrong clock has left in the future back to the present. No archive may rely on the stamps before. */
+  rewind(): void {
+    if (!this.#isCertain || !this.#isAhead(this.#stamp, CLOCK_ERROR_MS)) return;
+    this.#stamp = 1000 * this.#time;
+    this.#misdated = 0;
+  }
+
+  /** The numbers that only level 5 has. There are none while they have their first values, so that lower levels store what they did. */
+  get doubts(): readonly number[] {
+    return this.#isCertain && this.#misdated === 0 ? [] : [Number(this.#isCertain), this.#misdated];
+  }
+
+  /** Writes everything but the time. */
+  write(writer: ByteWriter): ByteWriter {
+    writer.u64(this.#stamp);
+    for (const number of this.doubts) writer.u64(number);
+    return writer;
+  }
+
+  read(time: number, reader: ByteReader | undefined): void {
+    this.#time = time;
+    this.#stamp = reader?.remaining ? reader.u64() : 0;
+    this.#isCertain = !reader?.remaining || reader.u64() === 1;
+    this.#misdated = reader?.remaining ? reader.u64() : 0;
+  }
+
+  #isAhead(stamp: number, byMs: number): boolean {
+    return stamp > 1000 * (this.#time + byMs);
+  }
+}

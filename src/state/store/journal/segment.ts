@@ -1,0 +1,88 @@
+import { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
+
+/** A segment has the changes that one shard has made under one epoch, for one stream. Clients see it as a shard of the stream. */
+export interface SegmentId {
+  readonly stream: number;
+  readonly shard: number;
+  readonly epoch: number;
+}
+
+/** The segments of archives have stream ids from this one on. */
+const FIRST_ARCHIVE = 0x8000_0000;
+
+export function archiveStream(archive: number): number {
+  return FIRST_ARCHIVE + archive;
+}
+
+/** The id of the archive for which the segment has its records. Undefined: it belongs to a stream. */
+export function archiveOf({ stream }: Pick<SegmentId, 'stream'>): number | undefined {
+  return stream < FIRST_ARCHIVE ? undefined : stream - FIRST_ARCHIVE;
+}
+
+/** Times are in milliseconds since the Unix epoch. */
+export interface Segment extends SegmentId {
+  /** The position and the time of the newest record, even if it is trimmed. */
+  last: number;
+  lastTime: number;
+  /** The records up to this position are deleted. */
+  trimmed: number;
+  /** The records up to this position are in the backup store. Always 0 for a stream. */
+  archived: number;
+  /** No record that is kept is older. */
+  oldestTime: number;
+  /** The size of the records that are kept. */
+  bytes: number;
+  /** The newest records, which are in no block yet. Undefined if there are none. */
+  tail: ByteWriter | undefined;
+  /** The time of the first record in the tail. */
+  tailTime: number;
+}
+
+export function newSegment({ stream, shard, epoch }: SegmentId): Segment {
+  const times = { lastTime: 0, oldestTime: 0, tailTime: 0 };
+  return {
+    stream,
+    shard,
+    epoch,
+    last: 0,
+    trimmed: 0,
+    archived: 0,
+    bytes: 0,
+    tail: undefined,
+    ...times,
+  };
+}
+
+export function writeSegmentId(writer: ByteWriter, { stream, shard, epoch }: SegmentId): void {
+  writer.varint(stream).varint(shard).varint(epoch);
+}
+
+export function readSegmentId(reader: ByteReader): SegmentId {
+  return { stream: reader.varint(), shard: reader.varint(), epoch: reader.varint() };
+}
+
+export function encodeSegment(segment: Segment): Uint8Array {
+  const { last, lastTime, trimmed, oldestTime, bytes, tail, tailTime } = segment;
+  const writer = new ByteWriter(80 + (tail?.length ?? 0));
+  writeSegmentId(writer, segment);
+  for (const number of [last, lastTime, trimmed, oldestTime, bytes, tailTime])
+    writer.varint(number);
+  if (archiveOf(segment) !== undefined) writer.varint(segment.archived);
+  if (tail) writer.raw(tail.view());
+  return writer.view();
+}
+
+export function decodeSegment(value: Uint8Array): Segment {
+  const reader = new ByteReader(value);
+  const segment = newSegment(readSegmentId(reader));
+  segment.last = reader.varint();
+  segment.lastTime = reader.varint();
+  segment.trimmed = reader.varint();
+  segment.oldestTime = reader.varint();
+  segment.bytes = reader.varint();
+  segment.tailTime = reader.varint();
+  if (archiveOf(segment) !== undefined) segment.archived = reader.varint();
+  const { remaining } = reader;
+  if (remaining > 0) segment.tail = new ByteWriter(remaining).raw(reader.raw(remaining));
+  return segment;
+}

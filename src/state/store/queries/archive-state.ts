@@ -1,0 +1,113 @@
+import { levelFor } from '../../../base/levels/index.ts';
+import { readList } from '../../item/index.ts';
+import type { ShardEpoch } from '../commands/shard-epoch.ts';
+import { readShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
+import type { Segment, SegmentId } from '../journal/segment.ts';
+import { archiveOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
+import type { Shard } from '../shards.ts';
+import type { Query, QueryKind } from './query.ts';
+
+/** Asks how far the archived tables of a group are complete, and which records they have in its journal. */
+export interface ArchiveStateRequest {
+  readonly kind: 'archive-state';
+  readonly group: number;
+}
+
+export interface ArchiveState {
+  readonly kind: 'archive-state';
+  /** See `GroupClock`. Only groups of level 5 have misdated stamps, so that older builds are never sent one. */
+  readonly stamp: number;
+  readonly misdated: number;
+  /** The archived shards that the group serves. */
+  readonly shards: readonly ResolvedShard[];
+  readonly segments: readonly ArchiveSegment[];
+}
+
+export interface ResolvedShard extends ShardEpoch {
+  readonly archive: number;
+  /** No change of the shard that is still to come has this stamp or a lower one. */
+  readonly resolved: number;
+}
+
+export type ArchiveSegment = SegmentId & Readonly<Pick<Segment, 'trimmed' | 'archived' | 'last'>>;
+
+const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
+  const { stamp, misdated } = journal.clock;
+  // A transaction commits with a stamp that is at least that of each of its votes.
+  const belowLocks = new Map<Shard | undefined, number>();
+  for (const { place, vote, lock } of ledger.locks()) {
+    if (!lock.effect) continue;
+    const shard = shards.at(place);
+    const voted = vote.mark?.stamp ?? 0;
+    // A vote from before a rewind says nothing about the stamp of its commit.
+    const below = voted > stamp ? 0 : Math.max(0, voted - 1);
+    belowLocks.set(shard, Math.min(below, belowLocks.get(shard) ?? stamp));
+  }
+  const served: ResolvedShard[] = [];
+  for (const shard of shards.all()) {
+    const {
+      id,
+      epoch,
+      state,
+      settings: { archive },
+    } = shard;
+    if (archive === undefined || state !== 'serving') continue;
+    served.push({ shard: id, epoch, archive, resolved: belowLocks.get(shard) ?? stamp });
+  }
+  const segments = [...journal.segments()]
+    .filter((segment) => archiveOf(segment) !== undefined)
+    .map(({ stream, shard, epoch, trimmed, archived, last }) => ({
+      stream,
+      shard,
+      epoch,
+      trimmed,
+      archived,
+      last,
+    }));
+  return { kind: 'archive-state', stamp, misdated, shards: served, segments };
+};
+
+export const archiveState: QueryKind<ArchiveStateRequest, ArchiveState> = {
+  kind: 'archive-state',
+  code: 20,
+  level: levelFor('backups'),
+  queue: 'none',
+  consistency: () => 'linearizable',
+  begin: () => stateOfArchives,
+  write() {},
+  read: (_, group) => ({ kind: 'archive-state', group }),
+
+  reply: {
+    kind: 'archive-state',
+    code: 30,
+    write(writer, { stamp, misdated, shards, segments }) {
+      writer.varint(stamp).varint(shards.length);
+      for (const shard of shards) {
+        writeShardEpoch(writer, shard);
+        writer.varint(shard.archive).varint(shard.resolved);
+      }
+      writer.varint(segments.length);
+      for (const segment of segments) {
+        writeSegmentId(writer, segment);
+        writer.varint(segment.trimmed).varint(segment.archived).varint(segment.last);
+      }
+      if (misdated > 0) writer.varint(misdated);
+    },
+    read: (reader) => ({
+      kind: 'archive-state',
+      stamp: reader.varint(),
+      shards: readList(reader, () => ({
+        ...readShardEpoch(reader),
+        archive: reader.varint(),
+        resolved: reader.varint(),
+      })),
+      segments: readList(reader, () => ({
+        ...readSegmentId(reader),
+        trimmed: reader.varint(),
+        archived: reader.varint(),
+        last: reader.varint(),
+      })),
+      misdated: reader.remaining > 0 ? reader.varint() : 0,
+    }),
+  },
+};

@@ -1,0 +1,84 @@
+import { levelFor } from '../../../base/levels/index.ts';
+import { blocksAfter, wantedAfter } from '../journal/blocks.ts';
+import { readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { type Query, type QueryKind, withAhead } from './query.ts';
+
+/** Asks for the bounds of a segment of the journal, and for a place in it. */
+export interface PositionRequest {
+  readonly kind: 'position';
+  readonly group: number;
+  readonly segment: SegmentId;
+  /** Milliseconds since the Unix epoch. */
+  readonly time: number;
+  /** See `RecordsRequest`. */
+  readonly afterLocksOf: number;
+}
+
+export interface PositionReply {
+  readonly kind: 'position';
+  /** See `RecordsReply`. */
+  readonly trimmed: number;
+  readonly last: number;
+  /** The position of the newest record that is trimmed or older than the time. */
+  readonly before: number;
+}
+
+/** A binary search, which reads one block with each step. */
+export function positionBefore(id: SegmentId, time: number): Query<PositionReply | 'more'> {
+  let [low, high] = [0, Number.POSITIVE_INFINITY];
+  const middle = () => Math.floor((low + high) / 2);
+  const query: Query<PositionReply | 'more'> = ({ journal }, state) => {
+    const segment = journal.get(id);
+    if (!segment) return { kind: 'position', trimmed: 0, last: 0, before: 0 };
+    const { trimmed, last, lastTime, oldestTime } = segment;
+    const isFirstStep = high === Number.POSITIVE_INFINITY;
+    low = time > lastTime ? last : Math.max(low, trimmed);
+    high = time <= oldestTime ? low : Math.max(low, Math.min(high, last));
+    if (low === high) return { kind: 'position', trimmed, last, before: low };
+    if (isFirstStep) return 'more';
+    const [block] = blocksAfter(segment, middle(), state);
+    for (const place of block?.places ?? []) {
+      if (place.time < time) low = Math.max(low, place.position);
+      else high = Math.min(high, place.position - 1);
+    }
+    return 'more';
+  };
+  return withAhead(() => (Number.isFinite(high) ? [[wantedAfter(id, middle(), 1)]] : []), query);
+}
+
+export const findPosition: QueryKind<PositionRequest, PositionReply> = {
+  kind: 'position',
+  code: 11,
+  level: levelFor('streams'),
+  queue: 'slices',
+  consistency: () => 'linearizable',
+  items: ({ afterLocksOf: table, segment: { shard } }) =>
+    table > 0 ? { table, shard } : undefined,
+  begin: ({ segment, time }) => positionBefore(segment, time),
+
+  write(writer, { segment, time, afterLocksOf }) {
+    writeSegmentId(writer, segment);
+    writer.varint(time).varint(afterLocksOf);
+  },
+
+  read: (reader, group) => ({
+    kind: 'position',
+    group,
+    segment: readSegmentId(reader),
+    time: reader.varint(),
+    afterLocksOf: reader.varint(),
+  }),
+
+  reply: {
+    kind: 'position',
+    code: 19,
+    write: (writer, { trimmed, last, before }) =>
+      writer.varint(trimmed).varint(last).varint(before),
+    read: (reader) => ({
+      kind: 'position',
+      trimmed: reader.varint(),
+      last: reader.varint(),
+      before: reader.varint(),
+    }),
+  },
+};

@@ -1,0 +1,139 @@
+import { afterKey } from '../../../base/bytes/index.ts';
+import { InvariantError } from '../../../base/invariant/index.ts';
+import type { Reader, Wanted } from '../../../storage/engine/index.ts';
+import {
+  decodeStoredItem,
+  encodeAttributeMap,
+  encodeIndexPlace,
+  PageCollector,
+  type PageOperation,
+  type PageOutcome,
+  project,
+  type StoredItem,
+} from '../../item/index.ts';
+import { itemKey, storageKeyOf } from '../keys.ts';
+import { decodeStoredValue } from '../stored-value.ts';
+
+// One slice must stay under 5 ms (E7). Reading takes up to 4 µs a KB, parsing for a filter 10 µs a KB, and the last item of a
+// slice may have 400 KB.
+const SLICE_ITEMS = 200;
+const SLICE_BYTES = 128 * 1024;
+/** A slice also ends after this much work of a filter (item/work.ts). */
+const SLICE_STEPS = 1024 * 1024;
+const FIRST_FETCHED_ITEMS = 16;
+/** To pass a deleted key costs a tenth of an item, or less. */
+const DELETED_PER_ITEM = 10;
+/**
+ * A page ends early after so many slices full of deleted keys. This is more than memtables have, unless they cannot be flushed, since many
+ * clients take an empty page for the end.
+ */
+const EMPTY_SLICES_MAX = 50;
+
+/** Reads one page of a shard's items in slices, so that other work can run in between. Each slice resumes by key. */
+export class PageReader {
+  readonly #operation: PageOperation;
+  readonly #sliceItems: number;
+  readonly #collector: PageCollector;
+  #from: Uint8Array;
+  #to: Uint8Array;
+  #emptySlices = 0;
+  #items = 0;
+  /** The next slice reads no more items than were fetched for it. */
+  #fetchedItems: number | undefined;
+
+  constructor(operation: PageOperation, sliceItems = SLICE_ITEMS) {
+    this.#operation = operation;
+    this.#sliceItems = sliceItems;
+    this.#collector = new PageCollector(operation);
+    this.#from = itemKey(operation.from);
+    this.#to = itemKey(operation.to);
+  }
+
+  /** See `Ahead`. */
+  *ahead(state: Reader): Generator<readonly Wanted[]> {
+    const { reverse, index, limit } = this.#operation;
+    // The items of an index may be large, so that a page needs few of them. Its slices begin small, and double.
+    const most = index ? Math.max(FIRST_FETCHED_ITEMS, this.#items) : this.#sliceItems;
+    const keys = Math.max(1, Math.min(this.#sliceItems, most, limit - this.#items));
+    this.#fetchedItems = keys;
+    const range = { from: this.#from, to: this.#to, reverse };
+    yield [{ ...range, keys, bytes: SLICE_BYTES }];
+    if (!index) return;
+    const items: Uint8Array[] = [];
+    const cursor = state.range({ ...range, deletedMax: DELETED_PER_ITEM * this.#sliceItems });
+    try {
+      for (let bytes = 0; items.length < keys && bytes < SLICE_BYTES; ) {
+        const entry = cursor.next();
+        if (!entry) break;
+        items.push(itemKey(entry.value));
+        bytes += entry.value.length;
+      }
+    } finally {
+      cursor.close();
+    }
+    yield items;
+  }
+
+  step(state: Reader): PageOutcome | 'more' {
+    const { reverse, index } = this.#operation;
+    const range = {
+      from: this.#from,
+      to: this.#to,
+      reverse,
+      deletedMax: DELETED_PER_ITEM * this.#sliceItems,
+    };
+    const itemsMax = this.#fetchedItems ?? this.#sliceItems;
+    this.#fetchedItems = undefined;
+    const cursor = state.range(range);
+    try {
+      let bytes = 0;
+      const stepsMax = this.#collector.steps + SLICE_STEPS;
+      for (let items = 0; items < itemsMax && bytes < SLICE_BYTES; items++) {
+        const pair = cursor.next();
+        if (!pair) {
+          return cursor.pausedAt ? this.#pass(cursor.pausedAt) : this.#collector.finish(undefined);
+        }
+        const item = decodeStoredValue(index ? itemOf(pair, state) : pair.value);
+        const key = storageKeyOf(pair.key);
+        if (this.#collector.add(key, item) === 'full') {
+          return this.#collector.finish(this.#placeOf(key, pair.value, item));
+        }
+        this.#items++;
+        // The JSON of many small values is several times as long as their size.
+        bytes += item.json.length;
+        this.#continueAfter(pair.key);
+        if (this.#collector.steps >= stepsMax) break;
+      }
+      return 'more';
+    } finally {
+      cursor.close();
+    }
+  }
+
+  #continueAfter(key: Uint8Array): void {
+    if (this.#operation.reverse) this.#to = key;
+    else this.#from = afterKey(key);
+  }
+
+  /** Continues after deleted keys. Only the keys of a table say from which place another page can continue. */
+  #pass(last: Uint8Array): PageOutcome | 'more' {
+    this.#continueAfter(last);
+    const { index, lastKey } = this.#operation;
+    const mayEnd = ++this.#emptySlices >= EMPTY_SLICES_MAX && !index && !lastKey;
+    return mayEnd ? this.#collector.finish(storageKeyOf(last)) : 'more';
+  }
+
+  /** The place from which another page can continue. */
+  #placeOf(key: Uint8Array, value: Uint8Array, { json }: StoredItem): Uint8Array {
+    const { index, lastKey } = this.#operation;
+    if (index) return encodeIndexPlace(key, value);
+    return lastKey ? encodeAttributeMap(project(lastKey, decodeStoredItem(json))) : key;
+  }
+}
+
+/** The stored value of the item that an index entry is for. Both change in one entry of the log, so that the item is always there. */
+function itemOf({ key, value }: { key: Uint8Array; value: Uint8Array }, state: Reader): Uint8Array {
+  const item = state.get(itemKey(value));
+  if (item) return item;
+  throw new InvariantError(`an index entry of ${key.length} bytes has no item`);
+}

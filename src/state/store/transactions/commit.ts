@@ -1,0 +1,42 @@
+import type { Write } from '../../../storage/engine/index.ts';
+import type { StoragePlace } from '../../item/index.ts';
+import { voidOpenCuts } from '../backups/cuts.ts';
+import type { Mark } from '../backups/mark.ts';
+import { NO_MARK } from '../backups/mark.ts';
+import type { GroupState } from '../group-state.ts';
+import type { ItemChange } from '../item-change.ts';
+import type { Shard } from '../shards.ts';
+import type { RequestToken } from './request-token.ts';
+
+export interface CommittedItem {
+  readonly shard: Shard;
+  readonly place: StoragePlace;
+  readonly change: ItemChange;
+  /** The token of this item. */
+  readonly token: RequestToken | undefined;
+}
+
+/** Lets the action on one item take effect, and remembers its token (T7). */
+export function commitItem(
+  item: CommittedItem,
+  group: GroupState,
+  writes: Write[],
+  mark = NO_MARK,
+): void {
+  const { shard, place, change, token } = item;
+  change.install(group, writes, 'client', mark);
+  group.shards.touch(shard.id);
+  if (!token) return;
+  const { table, hash } = place;
+  const entry = { token: token.id, table, hash, outcome: token.fingerprint };
+  group.tokens.remember(entry, group.extra, false);
+}
+
+/** The mark of an item that is prepared now. Undefined: no backup concerns its shard. */
+export function newMark(shard: Shard, { journal, shards }: GroupState): Mark | undefined {
+  if (shard.cuts.length === 0 && !shard.settings.archive) return undefined;
+  voidOpenCuts(shard);
+  shards.touch(shard.id);
+  const cuts = shard.cuts.filter(({ state }) => state === 'taken').map(({ id }) => id);
+  return { stamp: shard.settings.archive ? journal.clock.nextStamp() : 0, cuts };
+}

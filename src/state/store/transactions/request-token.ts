@@ -1,0 +1,65 @@
+import {
+  type ByteReader,
+  type ByteWriter,
+  mix128,
+  state128,
+  writeU32,
+} from '../../../base/bytes/index.ts';
+import type { RetryKind } from '../idempotency-store.ts';
+import { TOKEN_KEYS } from '../keys.ts';
+import { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from '../retry-token.ts';
+
+/** A ClientRequestToken: the transaction takes effect once, however many requests have it (T7). */
+export interface RequestToken {
+  /** A hash of the token and the name of the operation. */
+  readonly id: RetryToken;
+  /** A hash of what the parameters mean, {@link FINGERPRINT_BYTES} long. */
+  readonly fingerprint: Uint8Array;
+}
+
+/** The client's call that a request belongs to. */
+export interface TransactionCall extends ClientAttempt {
+  /**
+   * The client sent no invocation id, so that the request may also be a new call. It does not prolong a cancellation, or an application that
+   * keeps trying would never get through.
+   */
+  readonly isUnnamed?: true;
+}
+
+export const FINGERPRINT_BYTES = 8;
+
+/** A token is remembered for at least this long after its last request, in milliseconds. */
+export const TOKEN_WINDOW_MS = 600_000;
+
+/** The tokens of committed transactions are remembered like the responses to single writes, with the fingerprint as the outcome. */
+export const REQUEST_TOKENS: RetryKind = {
+  keys: TOKEN_KEYS,
+  rules: {
+    windowMs: TOKEN_WINDOW_MS,
+    units: 6,
+    bytesMax: Number.POSITIVE_INFINITY,
+    windowMinMs: TOKEN_WINDOW_MS,
+  },
+};
+
+/** The token under which something is remembered with one item, so that it follows this item wherever its shard goes. */
+export function itemToken(token: RetryToken, key: Uint8Array): RetryToken {
+  const state = state128();
+  mix128(state, token);
+  mix128(state, key);
+  const mixed = new Uint8Array(RETRY_TOKEN_BYTES);
+  for (let i = 0; i < state.length; i++) writeU32(mixed, 4 * i, state[i] as number);
+  return mixed;
+}
+
+export function writeRequestToken(writer: ByteWriter, token: RequestToken | undefined): void {
+  writer.boolean(token !== undefined);
+  if (token) writer.raw(token.id).raw(token.fingerprint);
+}
+
+/** The bytes are copies. */
+export function readRequestToken(reader: ByteReader): RequestToken | undefined {
+  if (!reader.boolean()) return undefined;
+  const id = new Uint8Array(reader.raw(RETRY_TOKEN_BYTES));
+  return { id, fingerprint: new Uint8Array(reader.raw(FINGERPRINT_BYTES)) };
+}

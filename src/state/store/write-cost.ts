@@ -1,0 +1,101 @@
+import { hash32 } from '../../base/bytes/index.ts';
+import type { Reader } from '../../storage/engine/index.ts';
+import { type Action, decodeAction, isBlind, storagePlace } from '../item/index.ts';
+import type { DataCommand } from './commands/kinds.ts';
+import { READ_BYTES_MAX } from './commands/prepare.ts';
+import { itemKey } from './keys.ts';
+import type { Shards } from './shards.ts';
+
+/** One item that a command of a client writes or checks. */
+export interface WrittenItem {
+  readonly table: number;
+  readonly key: Uint8Array;
+  readonly action: Action;
+  readonly localIndexes: number;
+  readonly globalIndexes: number;
+  /** Whether a stream or an archive gets a record of the change. */
+  readonly isJournaled: boolean;
+}
+
+/** The work for any item, as a number of bytes that take as long. */
+const ITEM_WORK = 1024;
+/** Parsing an item and encoding it again takes this many times as long as copying it, before its indexes are looked at. */
+const EVALUATION_FACTOR = 2;
+/** A smaller put cannot make the item that it replaces much more expensive. */
+const GROWING_PUT_BYTES = 2048;
+
+/** The items of a write or of a transaction's `prepare`. Other commands have none. */
+export function writtenItems(command: DataCommand, shards: Pick<Shards, 'at'>): WrittenItem[] {
+  if (command.kind === 'write') return [writtenItem(command.key, command.operation, shards)];
+  if (command.kind !== 'prepare') return [];
+  return command.items.map(({ key, action }) => writtenItem(key, decodeAction(action), shards));
+}
+
+function writtenItem(key: Uint8Array, action: Action, shards: Pick<Shards, 'at'>): WrittenItem {
+  const place = storagePlace(key);
+  const settings = shards.at(place)?.settings;
+  const localIndexes = settings?.localIndexes.length ?? 0;
+  const globalIndexes = settings?.globalIndexes.length ?? 0;
+  return {
+    table: place.table,
+    key,
+    action,
+    localIndexes,
+    globalIndexes,
+    isJournaled: settings?.stream !== undefined || settings?.archive !== undefined,
+  };
+}
+
+/** Whether the response to the action, which the group has to store for retries, may include the item. */
+export function returnsItem(action: Action): boolean {
+  if (action.kind === 'get' || action.returnItemOnConditionFailure) return true;
+  return action.kind !== 'check' && action.returnValues !== 'NONE';
+}
+
+/**
+ * Predicts the work that commands will cause on every replica, in bytes that take as long to copy (Q1). A command of a hundred bytes may
+ * update an item of 400 KB in 20 indexes, so the prediction looks at the stored item, and at what the commands in flight may add to it.
+ * Only a leader uses this, and it has no influence on the state.
+ */
+export class WorkEstimator {
+  /** The bytes that commands in flight may add to items, by hashes of their keys. A collision only makes a prediction too high. */
+  readonly #growth = new Map<number, number>();
+
+  estimate(items: readonly WrittenItem[], commandBytes: number, state: Reader): number {
+    const ownBytes = commandBytes / Math.max(1, items.length);
+    let work = commandBytes + ITEM_WORK * items.length;
+    let readBytes = 0;
+    for (const item of items) {
+      const indexes = item.localIndexes + item.globalIndexes;
+      const isParsed = indexes > 0 || !isBlind(item.action);
+      if (!isParsed && !item.isJournaled) continue;
+      const stored = state.get(itemKey(item.key))?.length ?? 0;
+      const growth = this.#growth.size > 0 ? (this.#growth.get(slotOf(item)) ?? 0) : 0;
+      if (item.isJournaled) work += stored + growth + ownBytes;
+      if (isParsed)
+        work += (EVALUATION_FACTOR + indexes) * (stored + growth + (indexes > 0 ? ownBytes : 0));
+      readBytes += stored;
+      // The command ends here, too, and its items come again one by one.
+      if (readBytes > READ_BYTES_MAX) break;
+    }
+    return Math.ceil(work);
+  }
+
+  /** Must be called with 1 when a command is proposed, and with -1 when it has its result. */
+  count(items: readonly WrittenItem[], commandBytes: number, sign: 1 | -1): void {
+    const bytes = Math.ceil(commandBytes / items.length);
+    for (const item of items) {
+      const { kind } = item.action;
+      if (kind !== 'update' && (kind !== 'put' || bytes < GROWING_PUT_BYTES)) continue;
+      const slot = slotOf(item);
+      const growth = (this.#growth.get(slot) ?? 0) + sign * bytes;
+      if (growth === 0) this.#growth.delete(slot);
+      else this.#growth.set(slot, growth);
+    }
+  }
+}
+
+/** V8 keeps integers of 30 bits in a map without allocating them. */
+function slotOf({ key }: WrittenItem): number {
+  return hash32(key, 0) >>> 2;
+}

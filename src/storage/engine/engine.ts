@@ -1,0 +1,174 @@
+import { toHex } from '../../base/bytes/index.ts';
+import type { DiskError, Pace } from '../../base/ports/index.ts';
+
+/**
+ * The engine port: one ordered key-value store per node. Keys are compared as unsigned bytes.
+ *
+ * A commit is visible to readers that begin after `visible` has resolved, and it survives a crash after `durable` has resolved
+ * (E2). Both happen to the whole commit at once.
+ */
+export interface Engine extends Reader {
+  /** The maximum length of a key, in bytes. A longer one is a broken invariant and throws. */
+  readonly maxKeyBytes: number;
+  /**
+   * Called for all data that is not what was written, if a read or the scrub finds it. The scrub starts when this is set. The same
+   * damage may be reported again.
+   */
+  onDamage: ((damage: EngineDamage) => void) | undefined;
+  /**
+   * Says whether a record is about to be deleted. If it fails its checksum, a read of it throws, but this is not reported, and the engine
+   * stays in use. Damage in the tree always counts.
+   */
+  isGarbage: (key: Uint8Array) => boolean;
+  /**
+   * Called once if nothing can be read or written any more although the data on the disk is intact. An engine that is opened again
+   * finds all of it. Until then, commits and reads fail with the same error.
+   */
+  onFailure: ((error: DiskError) => void) | undefined;
+  /** Called at the end of each pass of the scrub that found no damage, with the number of records that this process has read in it. */
+  onScrubbed: ((records: number) => void) | undefined;
+  /** The scrub waits for this after each step, besides its own pauses. */
+  scrubPace: Pace;
+  /** Undefined if the engine has no disk to scrub. */
+  readonly scrub: ScrubStatus | undefined;
+  /**
+   * Returns the newest visible value, in memory that belongs to the caller. Like every read, it throws {@link EngineDamagedError},
+   * or DiskError after a failure.
+   */
+  get(key: Uint8Array): Uint8Array | undefined;
+  /**
+   * Reads the data that is visible now. The cursor must be closed or read to its end in this turn. It costs less than that of a
+   * snapshot.
+   */
+  range(range: Range): Cursor;
+  /**
+   * Returns a view of the data that is visible now, which does not change. It must be closed soon, since it keeps old pages on the
+   * disk.
+   */
+  snapshot(): EngineSnapshot;
+  /** Whether reads often go to the disk at present, and stop the event loop meanwhile. It costs next to nothing to ask. */
+  readonly isCold: boolean;
+  /**
+   * Brings into memory what reads of a key or a range will need, without stopping the event loop (E12). It changes nothing, and never
+   * fails. `done` is called later, never within the call, unless the engine is closed first. At most {@link FETCHES_MAX} may be in flight.
+   */
+  fetch(wanted: Wanted, done: () => void): void;
+  /**
+   * Commits writes, which must be in ascending order of their keys, with each key at most once. Commits become visible and durable
+   * in the order of the calls. The iterable may be read over several turns. The data behind it must not change until the commit is
+   * visible or refused. Each write is processed before the next one is requested, so that the iterable may reuse one object and one
+   * buffer.
+   */
+  commit(writes: Iterable<Write>): Commit;
+  /**
+   * Commits the writes that are stored in the values at these keys, in the format of packed.ts. They need not be read and sent here
+   * again.
+   */
+  commitStored(keys: readonly Uint8Array[]): Commit;
+  /** Estimates how many more bytes the engine can store, including the free space that deletes have freed. Never rejects. */
+  freeSpace(): Promise<number>;
+  /** Closes the engine after the commits in progress. */
+  close(): Promise<void>;
+}
+
+export interface ScrubStatus {
+  /** The time since the last pass ended, in milliseconds. Before the first one has ended, it is the time since that began. */
+  readonly ageMs: number;
+  readonly hasCompleted: boolean;
+}
+
+/** Data on the disk that is not what was written (F4, F5). */
+export interface EngineDamage {
+  /** The path of the file, for the operator. */
+  readonly file: string;
+  /** The key of the record, or the common prefix of the keys of all records concerned. */
+  readonly key: Uint8Array;
+  readonly reason: string;
+}
+
+/** Thrown by reads, so that damaged data is neither served nor treated as missing. */
+export class EngineDamagedError extends Error {
+  override readonly name = 'EngineDamagedError';
+  readonly damage: EngineDamage;
+  constructor(damage: EngineDamage) {
+    super(damageText(damage));
+    this.damage = damage;
+  }
+}
+
+/** Describes damage in one line. */
+export function damageText({ file, key, reason }: EngineDamage): string {
+  return `${file} is damaged at key ${toHex(key)}: ${reason}`;
+}
+
+/** A put, or, with `value: undefined`, a delete. A delete of a key that does not exist has no effect. */
+export interface Write {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+}
+
+export interface Commit {
+  /** Rejects in the same cases as `durable`. */
+  readonly visible: Promise<void>;
+  /** Rejects with DiskError (`full` or `failed`) if the disk refused the commit. Nothing of it takes effect then. */
+  readonly durable: Promise<void>;
+}
+
+export interface Range {
+  /** Inclusive. */
+  readonly from: Uint8Array;
+  /** Exclusive. */
+  readonly to: Uint8Array;
+  /** If true, the range is read in descending order. */
+  readonly reverse?: boolean;
+  /** If true, values are not read, and may be empty in the result. */
+  readonly keysOnly?: boolean;
+}
+
+export const FETCHES_MAX = 128;
+
+/** A key or a range that is about to be read. */
+export type Wanted = Uint8Array | WantedRange;
+
+/** The beginning of a range, up to so many keys or so many bytes of values, whichever comes first. */
+export interface WantedRange extends Range {
+  readonly keys: number;
+  readonly bytes: number;
+}
+
+/** A range of a replica's state. */
+export interface StateRange extends Range {
+  /**
+   * The cursor pauses after so many deleted keys that have yet to leave the memtables. How many there are differs between replicas, so that
+   * this may not influence the state.
+   */
+  readonly deletedMax?: number;
+}
+
+export interface Pair {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** Reads pairs in the order of their keys, one with each call, and returns undefined at the end. The memory belongs to the caller. */
+export interface Cursor {
+  next(): Pair | undefined;
+  /** Set if `next` has returned undefined because of `StateRange.deletedMax`: the last key that was passed. */
+  readonly pausedAt?: Uint8Array | undefined;
+  close(): void;
+}
+
+export interface Reader {
+  get(key: Uint8Array): Uint8Array | undefined;
+  range(range: StateRange): Cursor;
+}
+
+export interface EngineSnapshot extends Reader {
+  /**
+   * Begins a read of a whole range that also notices records which have vanished, or are old versions (E13). The bounds have at most
+   * `DIGEST_PREFIX_BYTES`. The ranges of the reader must ascend and end where the whole range does, and each begins at or before the
+   * first record that has not been read. A cursor throws {@link EngineDamagedError} at the latest when it reaches the end.
+   */
+  verified(whole: Pick<Range, 'from' | 'to'>): Reader;
+  close(): void;
+}

@@ -1,0 +1,235 @@
+import { concatBytes } from '../../base/bytes/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
+import type { Pace } from '../../base/ports/index.ts';
+import type { Engine, WantedRange, Write } from './engine.ts';
+import { pack, packedBytes, unpacked } from './packed.ts';
+import {
+  decodeSeal,
+  encodeSeal,
+  type FlushSeal,
+  flushPieceKey,
+  flushSealKey,
+  recordWrite,
+  type StateRecord,
+} from './space.ts';
+
+/** The maximum number of writes in one part. Each write may change another page, and writes to the log wait while these are written. */
+const PART_WRITES = 256;
+/** An urgent flush commits so many parts at once. Each commit takes some turns of the event loop, in which a busy node applies megabytes. */
+const URGENT_PARTS = 16;
+/**
+ * The size of one stored piece, in bytes. Such a value fits into one page of LMDB (8 KiB). A longer one needs adjacent pages. After
+ * large deletions, LMDB would search all free pages for them.
+ */
+const PIECE_BYTES = 8128;
+
+/**
+ * Flushes a large memtable in many small commits at a limited pace, so that processors and disk are free for other work. Like a
+ * single commit, it takes effect completely or not at all (E1). A single commit would write tens of megabytes at once and delay all
+ * writes to the log.
+ *
+ * The flush has four steps:
+ *
+ * 1. It stores all writes in the engine as pieces, which have no effect yet.
+ * 2. It stores a seal.
+ * 3. It applies the pieces part by part. Meanwhile, readers find the data in the memtable.
+ * 4. The last commit has the new applied index, and deletes the pieces and the seal.
+ *
+ * If a start finds a seal, it reads the pieces into a memtable again, and the next flush continues with step 3.
+ */
+export class PartedFlush {
+  readonly #engine: Engine;
+  readonly #replica: number;
+  readonly #partBytes: number;
+  readonly #isUrgent: () => boolean;
+  /** The number of pieces in the engine, of this flush or of one that failed. */
+  #pieces: number;
+  /** The size of each part that is sealed, in bytes. */
+  #sizes: number[] = [];
+  #sealed: StateRecord | undefined;
+
+  constructor(engine: Engine, replica: number, partBytes: number, isUrgent = () => false) {
+    this.#isUrgent = isUrgent;
+    this.#engine = engine;
+    this.#replica = replica;
+    this.#partBytes = partBytes;
+    this.#pieces = piecesOf(engine, replica);
+  }
+
+  /** Takes over a flush that a crash interrupted after its seal. The next `run` with its record continues. */
+  resume({ record, parts }: FlushSeal): void {
+    this.#sealed = record;
+    this.#sizes = parts.map((pieces) => pieces * PIECE_BYTES);
+  }
+
+  /**
+   * Flushes `writes`, which must be in the order of their keys. Rejects with DiskError. If it is called again with the same record
+   * and writes, it continues where it stopped.
+   */
+  async run(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
+    if (this.#sealed !== record) await this.#writeDown(record, writes, pace);
+    let first = 0;
+    for (const sizes of this.#inCommits(this.#sizes, () => true)) {
+      const end = first + sumOf(sizes.map(piecesFor));
+      await this.#engine.commitStored(pieceKeys(this.#replica, first, end)).durable;
+      await pace(sumOf(sizes));
+      first = end;
+    }
+    const state = recordWrite(this.#replica, record);
+    await this.#engine.commit([state, ...this.removal()]).durable;
+    this.removed();
+  }
+
+  /**
+   * Returns the writes that delete the pieces and the seal. Every commit that makes another state durable must include them, after
+   * its own writes to the engine's records.
+   */
+  removal(): readonly Write[] {
+    return this.#pieces > 0 ? withoutPieces(this.#replica, this.#pieces) : [];
+  }
+
+  /** Must be called when that commit is durable. */
+  removed(): void {
+    this.#pieces = 0;
+    this.#sealed = undefined;
+  }
+
+  /** Groups the parts by the commits that take them. `isEnough` decides unless the flush is urgent. */
+  *#inCommits<T>(parts: Iterable<T>, isEnough: (some: readonly T[]) => boolean): Generator<T[]> {
+    const some: T[] = [];
+    for (const part of parts) {
+      some.push(part);
+      if (some.length === URGENT_PARTS || (!this.#isUrgent() && isEnough(some)))
+        yield some.splice(0);
+    }
+    if (some.length > 0) yield some;
+  }
+
+  async #writeDown(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
+    const sizes: number[] = [];
+    let first = 0;
+    // Pieces fill their pages, so that their bytes count here and not their writes.
+    const isEnough = (some: readonly Uint8Array[]) =>
+      2 * sumOf(some.map(({ length }) => length)) > this.#partBytes;
+    for (const parts of this.#inCommits(partsFrom(writes, this.#partBytes), isEnough)) {
+      const values = parts.flatMap(piecesIn);
+      const end = first + values.length;
+      const pieces = pieceKeys(this.#replica, first, end).map((key, i) => ({
+        key,
+        value: values[i],
+      }));
+      await this.#engine.commit(pieces).durable;
+      const lengths = parts.map(({ length }) => length);
+      sizes.push(...lengths);
+      this.#pieces = Math.max(this.#pieces, end);
+      await pace(sumOf(lengths));
+      first = end;
+    }
+    const value = encodeSeal({ record, parts: sizes.map(piecesFor) });
+    await this.#engine.commit([{ key: flushSealKey(this.#replica), value }]).durable;
+    this.#sizes = sizes;
+    this.#sealed = record;
+  }
+}
+
+function piecesOf(engine: Engine, replica: number): number {
+  let pieces = 0;
+  const from = flushPieceKey(replica, 0);
+  const cursor = engine.range({ from, to: flushPieceKey(replica + 1, 0), keysOnly: true });
+  while (cursor.next()) pieces++;
+  cursor.close();
+  return pieces;
+}
+
+/** The state that the replica will have when its interrupted flush is completed; undefined if no flush was interrupted. */
+export function sealedRecord(engine: Engine, replica: number): StateRecord | undefined {
+  const sealed = engine.get(flushSealKey(replica));
+  return sealed && decodeSeal(sealed).record;
+}
+
+/** The pieces that `sealedFlush` will read. Each part is a range of its own, so that several threads can fetch them. */
+export function sealedPieces(engine: Engine, replica: number): WantedRange[] {
+  const sealed = engine.get(flushSealKey(replica));
+  let end = 0;
+  return (sealed ? decodeSeal(sealed).parts : []).map((keys) => {
+    const from = flushPieceKey(replica, end);
+    end += keys;
+    return { from, to: flushPieceKey(replica, end), keys, bytes: Number.POSITIVE_INFINITY };
+  });
+}
+
+/** A sealed flush that is not complete. */
+export interface SealedFlush {
+  readonly seal: FlushSeal;
+  /** The keys have the prefix of the space. */
+  readonly writes: Iterable<Write>;
+}
+
+/** The flush that a crash interrupted. Its writes decide over what the engine has. */
+export function sealedFlush(engine: Engine, replica: number): SealedFlush | undefined {
+  const sealed = engine.get(flushSealKey(replica));
+  if (!sealed) return undefined;
+  const seal = decodeSeal(sealed);
+  return { seal, writes: writesOf(engine, replica, seal) };
+}
+
+function* writesOf(engine: Engine, replica: number, { parts }: FlushSeal): Iterable<Write> {
+  let first = 0;
+  for (const pieces of parts) {
+    const end = first + pieces;
+    const part = pieceKeys(replica, first, end).map((key) => {
+      const piece = engine.get(key);
+      if (!piece)
+        throw new InvariantError(`replica ${replica}: a piece of a sealed flush is missing`);
+      return piece;
+    });
+    yield* unpacked(concatBytes(part));
+    first = end;
+  }
+}
+
+function piecesFor(bytes: number): number {
+  return Math.ceil(bytes / PIECE_BYTES);
+}
+
+function piecesIn(part: Uint8Array): Uint8Array[] {
+  return Array.from({ length: piecesFor(part.length) }, (_, i) =>
+    part.subarray(i * PIECE_BYTES, (i + 1) * PIECE_BYTES),
+  );
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, number) => sum + number, 0);
+}
+
+function pieceKeys(replica: number, first: number, end: number): Uint8Array[] {
+  return Array.from({ length: end - first }, (_, i) => flushPieceKey(replica, first + i));
+}
+
+function withoutPieces(replica: number, pieces: number): Write[] {
+  const keys = [...pieceKeys(replica, 0, pieces), flushSealKey(replica)];
+  return keys.map((key) => ({ key, value: undefined }));
+}
+
+function* partsFrom(writes: Iterable<Write>, partBytes: number): Generator<Uint8Array> {
+  let part = new Uint8Array(partBytes);
+  let view = new DataView(part.buffer);
+  let at = 0;
+  let count = 0;
+  for (const write of writes) {
+    const length = packedBytes(write);
+    if (at > 0 && (at + length > part.length || count === PART_WRITES)) {
+      yield part.slice(0, at);
+      at = 0;
+      count = 0;
+    }
+    if (length > part.length) {
+      part = new Uint8Array(length);
+      view = new DataView(part.buffer);
+    }
+    pack(part, view, at, write);
+    at += length;
+    count++;
+  }
+  if (at > 0) yield part.slice(0, at);
+}

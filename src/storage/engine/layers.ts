@@ -1,0 +1,137 @@
+import { readU32 } from '../../base/bytes/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
+import type { Cursor, Engine, Reader, StateRange } from './engine.ts';
+import { type Memtable, NOW } from './memtable.ts';
+import { MergedCursor } from './merged-cursor.ts';
+import type { Prefetcher } from './prefetcher.ts';
+import { inSpace, spacePrefix } from './space.ts';
+import { SpaceCursor } from './space-cursor.ts';
+import type { Work } from './work.ts';
+
+/** Few records are shorter with their keys. */
+const RECORD_BYTES_MIN = 16;
+
+/** The layers of a replica's state at one moment. Reads search the memtables and the engine in this order. */
+export interface Layers {
+  readonly active: Memtable;
+  readonly frozen: Memtable | undefined;
+  readonly engine: Engine;
+  /** That of the replica's space in the engine. */
+  readonly prefix: Uint8Array;
+  readonly work: Work;
+  readonly prefetcher: Prefetcher;
+}
+
+/**
+ * The state after one applied entry, which does not change any more. It must be closed soon, since it keeps memory and pages of the
+ * disk in use.
+ */
+export interface ReplicaView extends Reader {
+  readonly appliedIndex: number;
+  readonly appliedTerm: number;
+  /**
+   * Returns everything in the order of the keys. If the cursor has paused, a call with the key after `pausedAt` returns the rest. The
+   * end is reached only if the engine has lost no record (E13).
+   */
+  all(rest?: Partial<Pick<StateRange, 'from' | 'deletedMax'>>): Cursor;
+  /** Brings about so many bytes from a key on into memory (E12). Returns undefined if there is nothing to wait for. */
+  prefetch(from: Uint8Array, bytes: number): Promise<void> | undefined;
+  close(): void;
+}
+
+/** Reads the present state. `onClose` gets the number of deleted keys that were passed. */
+export function rangeOf(
+  layers: Layers,
+  range: StateRange,
+  onClose: (passed: number) => void,
+): Cursor {
+  const tables = retained(layers, NOW);
+  return mergedRange(layers, tables, layers.engine, range, (passed) => {
+    onClose(passed);
+    for (const { table } of tables) table.release();
+  });
+}
+
+export function viewOf(layers: Layers, appliedIndex: number, appliedTerm: number): ReplicaView {
+  const { active, engine, prefix } = layers;
+  const epoch = active.pin();
+  const tables = retained(layers, epoch);
+  const snapshot = engine.snapshot();
+  let whole: Reader | undefined;
+  let open = true;
+  const check = () => {
+    if (!open) throw new InvariantError('the view is closed');
+  };
+  return {
+    appliedIndex,
+    appliedTerm,
+    get: (key) => {
+      check();
+      for (const { table, epoch } of tables) {
+        const value = table.get(key, epoch);
+        if (value !== undefined) return value ?? undefined;
+      }
+      return snapshot.get(inSpace(prefix, key));
+    },
+    range: (range) => {
+      check();
+      return mergedRange(layers, tables, snapshot, range, () => {});
+    },
+    all: (rest) => {
+      check();
+      if (!whole || !rest?.from) whole = snapshot.verified({ from: prefix, to: endOf(prefix) });
+      return mergedRange(layers, tables, whole, rest ?? {}, () => {});
+    },
+    // This follows the present tree. The pages that a flush has replaced since the view was made were in memory for that.
+    prefetch: (from, bytes) => {
+      const keys = Math.ceil(bytes / RECORD_BYTES_MIN);
+      return layers.prefetcher.forJob({
+        from: inSpace(prefix, from),
+        to: endOf(prefix),
+        keys,
+        bytes,
+      });
+    },
+    close: () => {
+      if (!open) return;
+      open = false;
+      active.unpin(epoch);
+      for (const { table } of tables) table.release();
+      snapshot.close();
+    },
+  };
+}
+
+function endOf(prefix: Uint8Array): Uint8Array {
+  return spacePrefix(readU32(prefix, 0) + 1);
+}
+
+interface TableAt {
+  readonly table: Memtable;
+  readonly epoch: number;
+}
+
+function retained({ active, frozen }: Layers, epoch: number): readonly TableAt[] {
+  const tables = [{ table: active, epoch }];
+  if (frozen) tables.push({ table: frozen, epoch: NOW });
+  for (const { table } of tables) table.retain();
+  return tables;
+}
+
+function mergedRange(
+  { prefix, work }: Layers,
+  tables: readonly TableAt[],
+  reader: Reader,
+  range: Partial<StateRange>,
+  onClose: (passed: number) => void,
+): Cursor {
+  const { from, to, reverse = false, keysOnly = false, deletedMax = Infinity } = range;
+  const cursors = tables.map(({ table, epoch }) => table.cursor(from, to, reverse, epoch));
+  const engine = new SpaceCursor(reader, {
+    from: from ? inSpace(prefix, from) : prefix,
+    to: to ? inSpace(prefix, to) : endOf(prefix),
+    reverse,
+    keysOnly,
+  });
+  return new MergedCursor(cursors, engine, { reverse, keysOnly, deletedMax, work, onClose });
+}

@@ -1,0 +1,542 @@
+import { InvariantError } from '../../base/invariant/index.ts';
+import { DiskError, type Pace } from '../../base/ports/index.ts';
+import type { ChunkPool } from './arena.ts';
+import { DeletedKeys } from './deleted-keys.ts';
+import type { DiskReserve } from './disk-reserve.ts';
+import type { Cursor, Engine, Range, Reader, StateRange, Wanted, Write } from './engine.ts';
+import { PartedFlush, type SealedFlush } from './flush.ts';
+import { type Layers, type ReplicaView, rangeOf, viewOf } from './layers.ts';
+import { Memtable } from './memtable.ts';
+import type { MemtableBudget } from './memtable-budget.ts';
+import { NEARLY_FULL } from './memtable-budget.ts';
+import type { FetchFor, Prefetch, Prefetcher } from './prefetcher.ts';
+import { fillSpace } from './snapshot-install.ts';
+import { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
+import { inSpace, recordWrite, SPACE_BYTES, type StateRecord, spacePrefix } from './space.ts';
+import { verifyRange } from './verify-range.ts';
+import type { Work } from './work.ts';
+
+export interface ReplicaStateOptions {
+  /** The size of the memtable from which on `needsFlush` is true, in bytes. The default is 16 MiB. */
+  readonly memtableBytes?: number;
+  /** The size of both memtables together from which on `isFull` is true, in bytes. The default is three times `memtableBytes`. */
+  readonly hardBytes?: number;
+  /** A memtable that is larger than this may be flushed in commits of this size, in bytes. The default is 256 KiB. */
+  readonly flushPartBytes?: number;
+  /** The seed of the memtables' hashes. It should be random, so that clients cannot choose keys that collide. */
+  readonly hashSeed?: number;
+}
+
+export interface FlushOptions {
+  /** Called once, when the memtable freezes. Returns writes that belong to the state at this moment but were kept elsewhere. */
+  readonly extra?: () => readonly Write[];
+  /**
+   * Called after the freeze. The commit waits for the promise. The log on the disk must reach at least as far as the state, or a
+   * restart would find a gap between them.
+   */
+  readonly logDurable?: () => Promise<void>;
+  /**
+   * If it is given, the flush consists of many small commits at this pace, which still take effect all or not at all. By default,
+   * it is a single commit without pauses.
+   */
+  readonly pace?: Pace | undefined;
+}
+
+const MEMTABLE_BYTES = 16 * 1024 * 1024;
+const HARD_FACTOR = 3;
+const FLUSH_PART_BYTES = 256 * 1024;
+
+/** The part of `ReplicaStates` that the state of one replica uses. */
+export interface SharedStates {
+  readonly engine: Engine;
+  /** The memory for memtables. */
+  readonly chunks: ChunkPool;
+  readonly budget: MemtableBudget;
+  readonly work: Work;
+  readonly reserve: DiskReserve;
+  readonly prefetcher: Prefetcher;
+  /**
+   * Whether this replica should flush before all others: no other one could flush more, and none is flushing, which will free space.
+   * A flush in progress does not count if it may end too late.
+   */
+  isNext(state: ReplicaState): boolean;
+  /** Takes note that the flush with this record is durable. */
+  recordDurable(replica: number, record: StateRecord): void;
+  /** Reserves a new space to fill. It is listed for deletion until `switchTo` names it. */
+  allocate(): Promise<number>;
+  /** Makes `record.space` the replica's state, and lists the `old` space for deletion. */
+  switchTo(
+    replica: number,
+    record: StateRecord,
+    old: number,
+    removal: readonly Write[],
+  ): Promise<void>;
+  /** Releases a space for deletion, since the install that was filling it has failed. */
+  abandon(space: number): void;
+  /** Forgets the replica, and lists its space for deletion. */
+  remove(replica: number, space: number, removal: readonly Write[]): Promise<void>;
+}
+
+interface Frozen {
+  readonly table: Memtable;
+  /** The record that the engine gets when the table is flushed. */
+  readonly record: StateRecord;
+}
+
+/**
+ * The state of one replica. It consists of an active memtable, at most one frozen memtable that is being flushed, and a space in
+ * the engine. Reads search them in this order.
+ *
+ * Invariants: durableIndex <= appliedIndex, and the engine has exactly the state at `durableIndex` (E1).
+ */
+export class ReplicaState implements Reader {
+  readonly replica: number;
+  /** That of all replicas of the node. */
+  readonly work: Work;
+  readonly #states: SharedStates;
+  readonly #engine: Engine;
+  readonly #memtableBytes: number;
+  readonly #hardBytes: number;
+  readonly #hashSeed: number;
+  readonly #partBytes: number;
+  readonly #parted: PartedFlush;
+  #prefix: Uint8Array;
+  #active: Memtable;
+  #frozen: Frozen | undefined;
+  #durable: StateRecord;
+  #appliedIndex: number;
+  #appliedTerm: number;
+  #flushing: Promise<void> | undefined;
+  #diskFull = false;
+  #deleted = new DeletedKeys();
+  /** The size of both memtables after the last change, as the budget knows it. */
+  #countedBytes = 0;
+  #countedLiveBytes = 0;
+  #isLeft = false;
+  #installing = false;
+  #removed = false;
+
+  /** Use `ReplicaStates.open` instead. */
+  constructor(
+    states: SharedStates,
+    replica: number,
+    durable: StateRecord,
+    options: ReplicaStateOptions,
+    interrupted?: SealedFlush,
+  ) {
+    this.replica = replica;
+    this.work = states.work;
+    this.#states = states;
+    this.#engine = states.engine;
+    this.#memtableBytes = options.memtableBytes ?? MEMTABLE_BYTES;
+    this.#hardBytes = options.hardBytes ?? HARD_FACTOR * this.#memtableBytes;
+    this.#hashSeed = options.hashSeed ?? 0;
+    this.#partBytes = options.flushPartBytes ?? FLUSH_PART_BYTES;
+    this.#parted = new PartedFlush(
+      states.engine,
+      replica,
+      this.#partBytes,
+      () => this.pressure === 1,
+    );
+    this.#prefix = spacePrefix(durable.space);
+    this.#active = this.#newTable();
+    this.#durable = durable;
+    this.#appliedIndex = durable.index;
+    this.#appliedTerm = durable.term;
+    if (interrupted) this.#resume(interrupted);
+  }
+
+  /** Reads find the writes of the interrupted flush in a memtable, until the next flush has completed it. */
+  #resume({ seal, writes }: SealedFlush): void {
+    const table = this.#newTable();
+    for (const { key, value } of writes) table.put(key.subarray(SPACE_BYTES), value);
+    this.#frozen = { table, record: seal.record };
+    this.#parted.resume(seal);
+    this.#count();
+  }
+
+  /** The maximum length of a key, in bytes. */
+  get maxKeyBytes(): number {
+    return this.#engine.maxKeyBytes - SPACE_BYTES;
+  }
+
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  get appliedTerm(): number {
+    return this.#appliedTerm;
+  }
+
+  /** The last entry whose effects survive a crash without the log. */
+  get durableIndex(): number {
+    return this.#durable.index;
+  }
+
+  get durableTerm(): number {
+    return this.#durable.term;
+  }
+
+  /** The size of both memtables, in bytes. */
+  get memtableBytes(): number {
+    return this.#active.bytes + (this.#frozen?.table.bytes ?? 0);
+  }
+
+  /** The number of deleted keys in both memtables. No range has to pass more. */
+  get deletedKeys(): number {
+    return this.#active.deleted + (this.#frozen?.table.deleted ?? 0);
+  }
+
+  /** Must be called about once a second or more often, so that deleted keys need a flush after a quiet time. `now` is in milliseconds. */
+  tick(now: number): void {
+    this.#deleted.tick(this.#active.deleted, now);
+  }
+
+  /** The number of bytes that a flush would write if it started now. */
+  get flushableBytes(): number {
+    return this.#flushing || this.#installing || this.#isLeft ? 0 : this.#active.bytes;
+  }
+
+  /**
+   * Whether a flush should start. It is true if the memtable has reached its size, if its deleted keys cost too much, if the memtables of all
+   * replicas need space and this replica should flush first, or if the last flush failed. It is false during a flush.
+   */
+  get needsFlush(): boolean {
+    if (this.#flushing || this.#installing) return false;
+    if (this.#frozen || this.#active.bytes >= this.#memtableBytes) return true;
+    if (this.#deleted.needFlush(this.#active.deleted)) return true;
+    return this.#states.budget.isFilling && this.#states.isNext(this);
+  }
+
+  /** Whether there is something to flush that should not wait, since the disk is nearly full (`DiskReserve`). */
+  get needsEarlyFlush(): boolean {
+    return this.#active.size > 0 && this.#states.reserve.isNear();
+  }
+
+  /** How urgent the flush in progress is, from 0 to 1. At 1, applying may soon have to pause for it. */
+  get pressure(): number {
+    // The frozen memtable may be so large that the limit is near although the active one is empty.
+    if (this.#states.reserve.isNear() || this.isNearlyFull) return 1;
+    const own = this.#active.bytes / this.#memtableBytes;
+    const deleted = this.#deleted.pressure(this.#active.deleted);
+    return Math.min(1, Math.max(own, deleted, this.#states.budget.pressure));
+  }
+
+  /** Whether a flush is in progress, for ReplicaStates. */
+  get isFlushing(): boolean {
+    return this.#flushing !== undefined;
+  }
+
+  /** See `Engine.freeSpace`. */
+  freeSpace(): Promise<number> {
+    return this.#engine.freeSpace();
+  }
+
+  /** Whether the last flush found the disk full. It must be tried again, and succeeds when there is free space (F7). */
+  get isDiskFull(): boolean {
+    return this.#diskFull;
+  }
+
+  /**
+   * Whether applying must pause until a flush is complete, because this replica's memtables or those of all replicas have reached
+   * their hard limit (S4). If the disk is full for any replica, the reserve of `MemtableBudget` applies instead.
+   */
+  get isFull(): boolean {
+    const { budget } = this.#states;
+    return budget.isFull || (!budget.isDiskFull && this.#countedBytes >= this.#hardBytes);
+  }
+
+  /** See `MemtableBudget`. The memtables may also be nearly as large as the disk allows. */
+  get isNearlyFull(): boolean {
+    const { budget, reserve } = this.#states;
+    return (
+      (reserve.isCrowded && !budget.isDiskFull) ||
+      budget.isNearlyFull ||
+      (!budget.isDiskFull && this.#countedBytes >= NEARLY_FULL * this.#hardBytes)
+    );
+  }
+
+  /** Whether a leader may accept proposals. False while the disk is full (L4). */
+  get mayPropose(): boolean {
+    return this.#states.budget.mayPropose;
+  }
+
+  /** Whether a follower may accept entries. False while the disk is full and there might soon be no memory to apply them (L4). */
+  get mayAppend(): boolean {
+    return this.#states.budget.mayAppend;
+  }
+
+  /** Whether no more entries may be accepted, since applying pauses and as many entries wait as are allowed (S4). */
+  get isBacklogFull(): boolean {
+    return this.isFull && this.#states.budget.isBacklogFull;
+  }
+
+  /** Reports the size of entries that wait to be applied. The number is negative when they have been applied or dropped. */
+  waits(bytes: number): void {
+    this.#states.budget.waits(bytes);
+  }
+
+  /** Returns the value in memory that belongs to the caller. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    const value = this.#find(key);
+    this.work.count(value);
+    return value;
+  }
+
+  #find(key: Uint8Array): Uint8Array | undefined {
+    const active = this.#active.get(key);
+    if (active !== undefined) return active ?? undefined;
+    const frozen = this.#frozen?.table.get(key);
+    if (frozen !== undefined) return frozen ?? undefined;
+    return this.#engine.get(inSpace(this.#prefix, key));
+  }
+
+  /** Whether reads should call `prefetch` first. */
+  get isCold(): boolean {
+    return this.#engine.isCold;
+  }
+
+  /** Brings into memory what is about to be read, without stopping the event loop (E12). The state may change meanwhile. */
+  prefetch(wanted: readonly Wanted[], purpose: FetchFor, done: () => void): Prefetch {
+    const prefix = this.#prefix;
+    const inEngine: Wanted[] = [];
+    for (const one of wanted) {
+      if (!(one instanceof Uint8Array)) {
+        inEngine.push({ ...one, from: inSpace(prefix, one.from), to: inSpace(prefix, one.to) });
+      } else if (!this.#active.knows(one) && !this.#frozen?.table.knows(one)) {
+        inEngine.push(inSpace(prefix, one));
+      }
+    }
+    return this.#states.prefetcher.prefetch(inEngine, purpose, done);
+  }
+
+  /** Returns a cursor that must be closed or read to its end in this turn. For a longer read, use a view. */
+  range(range: StateRange): Cursor {
+    return rangeOf(this.#layers, range, (passed) => this.#deleted.pass(passed));
+  }
+
+  /**
+   * Rejects with `EngineDamagedError` if records of this range have vanished from the engine, which `get` and `range` do not notice (E13).
+   * It may have to read beyond both ends, and resolves with the key below which it has verified everything.
+   */
+  verify(range: Range, pace: Pace): Promise<Uint8Array> {
+    return verifyRange(this.#layers, range, pace);
+  }
+
+  get #layers(): Layers {
+    const frozen = this.#frozen?.table;
+    const { engine, work, prefetcher } = this.#states;
+    return { active: this.#active, frozen, engine, prefix: this.#prefix, work, prefetcher };
+  }
+
+  /**
+   * Adds the changes of the entry {index, term}, or nothing if it throws. Indexes must follow each other without gaps, so entries
+   * without changes must be applied as well. If a key occurs twice, the last write counts.
+   */
+  apply(index: number, term: number, writes: readonly Write[]): void {
+    this.#assertUsable();
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: apply during an install`);
+    if (index !== this.#appliedIndex + 1 || term < this.#appliedTerm) {
+      const applied = `{${this.#appliedIndex}, ${this.#appliedTerm}}`;
+      throw new InvariantError(
+        `replica ${this.replica}: apply {${index}, ${term}} after ${applied}`,
+      );
+    }
+    this.#assertKeys(writes);
+    for (const { key, value } of writes) {
+      this.#active.put(key, value);
+      this.work.count(value);
+    }
+    this.#appliedIndex = index;
+    this.#appliedTerm = term;
+    this.#count();
+  }
+
+  /** Adds data that belongs to the state at `appliedIndex` but was kept elsewhere, before a view that must include it. */
+  complete(writes: readonly Write[]): void {
+    this.#assertUsable();
+    this.#assertKeys(writes);
+    for (const { key, value } of writes) this.#active.put(key, value);
+    this.#count();
+  }
+
+  /** Returns a view of the present state. */
+  view(): ReplicaView {
+    this.#assertUsable();
+    return viewOf(this.#layers, this.#appliedIndex, this.#appliedTerm);
+  }
+
+  /**
+   * Makes everything that is applied so far durable, completely or not at all (E1), and resolves then. If a flush is in progress, its
+   * promise is returned. If it rejects with DiskError, nothing is lost, and the next call writes the same memtable again.
+   */
+  flush({
+    extra = () => [],
+    logDurable = () => Promise.resolve(),
+    pace,
+  }: FlushOptions = {}): Promise<void> {
+    this.#assertUsable();
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: flush during an install`);
+    this.#flushing ??= this.#flush(extra, logDurable, pace).finally(() => {
+      this.#flushing = undefined;
+    });
+    return this.#flushing;
+  }
+
+  /**
+   * Replaces the whole state by that of a snapshot (E3). It fills a new space in small commits as the bytes arrive, and then
+   * switches to this space in one commit. Until it resolves, and if it rejects, the old state stays in force. Nothing may be
+   * applied meanwhile.
+   *
+   * Rejects with `SnapshotDamagedError`, DiskError or the source's errors.
+   */
+  async installSnapshot(source: SnapshotSource): Promise<{ index: number; term: number }> {
+    this.#assertUsable();
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: two installs at a time`);
+    this.#installing = true;
+    try {
+      // A flush that completes after the switch would bring the old space back.
+      await this.#flushing?.catch(() => {});
+      const reader = new SnapshotReader(source);
+      const { index, term } = await reader.head();
+      const space = await this.#states.allocate();
+      try {
+        if (index < this.#appliedIndex) {
+          const applied = this.#appliedIndex;
+          throw new InvariantError(
+            `replica ${this.replica}: a snapshot up to ${index} after ${applied}`,
+          );
+        }
+        const { reserve } = this.#states;
+        // If a node with a full disk has missed the deletes, only a snapshot frees its old state.
+        const makesRoom = this.#durable.index > 0 && reserve.isReached;
+        await fillSpace(this.#engine, space, reader, (bytes) => reserve.claim(bytes, makesRoom));
+        const record = { space, index, term };
+        const removal = this.#parted.removal();
+        await this.#states.switchTo(this.replica, record, this.#durable.space, removal);
+        this.#parted.removed();
+        this.#durable = record;
+        this.#prefix = spacePrefix(space);
+        this.#active.release();
+        this.#frozen?.table.release();
+        this.#active = this.#newTable();
+        this.#frozen = undefined;
+        this.#appliedIndex = index;
+        this.#appliedTerm = term;
+        this.#found(true);
+        this.#count();
+        return { index, term };
+      } catch (error) {
+        this.#states.abandon(space);
+        throw error;
+      }
+    } finally {
+      this.#installing = false;
+    }
+  }
+
+  /**
+   * Must be called if nothing is applied or flushed here any more until the next start. The memtables can still be read, but they
+   * do not count in the budget of all replicas any more.
+   */
+  leave(): void {
+    this.#count(0, 0);
+    this.#found(true);
+    this.#isLeft = true;
+  }
+
+  /** Forgets the replica. `ReplicaStates.deleteSpaces` deletes its data later. The object must not be used afterwards. */
+  async remove(): Promise<void> {
+    this.#assertUsable();
+    if (this.#installing)
+      throw new InvariantError(`replica ${this.replica}: remove during an install`);
+    this.#removed = true;
+    await this.#flushing?.catch(() => {});
+    this.#count(0, 0);
+    this.#found(true);
+    await this.#states.remove(this.replica, this.#durable.space, this.#parted.removal());
+  }
+
+  async #flush(
+    extra: () => readonly Write[],
+    logDurable: () => Promise<void>,
+    pace: Pace | undefined,
+  ): Promise<void> {
+    if (!this.#frozen) {
+      this.complete(extra());
+      if (this.#active.size === 0 && this.#appliedIndex === this.#durable.index) return;
+      const record = {
+        space: this.#durable.space,
+        index: this.#appliedIndex,
+        term: this.#appliedTerm,
+      };
+      this.#frozen = { table: this.#active, record };
+      this.#active = this.#newTable();
+      this.#deleted = new DeletedKeys();
+    }
+    const { table, record } = this.#frozen;
+    await logDurable();
+    const writes = table.writes(this.#prefix);
+    try {
+      if (pace && table.bytes > this.#partBytes) await this.#parted.run(record, writes, pace);
+      else await this.#flushAtOnce(record, writes);
+    } catch (error) {
+      this.#found(!(error instanceof DiskError && error.code === 'full'));
+      throw error;
+    }
+    this.#found(true);
+    this.#durable = record;
+    this.#frozen = undefined;
+    table.release();
+    this.#count();
+    this.#states.recordDurable(this.replica, record);
+  }
+
+  async #flushAtOnce(record: StateRecord, writes: Iterable<Write>): Promise<void> {
+    const first = [recordWrite(this.replica, record), ...this.#parted.removal()];
+    const all = function* (): Generator<Write> {
+      yield* first;
+      yield* writes;
+    };
+    await this.#engine.commit(all()).durable;
+    this.#parted.removed();
+  }
+
+  /** Reports to the budget of all replicas by how much the memtables have grown or shrunk. */
+  #count(
+    bytes = this.memtableBytes,
+    liveBytes = this.#active.liveBytes + (this.#frozen?.table.liveBytes ?? 0),
+  ): void {
+    if (this.#isLeft) return;
+    this.#states.budget.grew(bytes - this.#countedBytes, liveBytes - this.#countedLiveBytes);
+    this.#countedBytes = bytes;
+    this.#countedLiveBytes = liveBytes;
+  }
+
+  #found(hasRoom: boolean): void {
+    if (this.#isLeft) return;
+    this.#diskFull = !hasRoom;
+    this.#states.budget.found(this, hasRoom);
+  }
+
+  #newTable(): Memtable {
+    return new Memtable(this.#hashSeed, this.#states.chunks);
+  }
+
+  #assertKeys(writes: readonly Write[]): void {
+    for (const { key } of writes) {
+      if (key.length > this.maxKeyBytes) {
+        throw new RangeError(
+          `a key has ${key.length} bytes; up to ${this.maxKeyBytes} are allowed`,
+        );
+      }
+    }
+  }
+
+  #assertUsable(): void {
+    if (this.#removed) throw new InvariantError(`replica ${this.replica} was removed`);
+  }
+}

@@ -1,0 +1,117 @@
+import {
+  ByteReader,
+  ByteWriter,
+  compareBytes,
+  crc32c,
+  MalformedError,
+} from '../../base/bytes/index.ts';
+import type { Pair } from './engine.ts';
+import {
+  CHUNK_BYTES_MAX,
+  CHUNK_HEADER_BYTES,
+  decodeChunkHeader,
+  decodeHead,
+  HEAD_BYTES,
+  headLength,
+  SnapshotDamagedError,
+  type SnapshotHead,
+} from './snapshot-format.ts';
+
+/** Resolves with the next bytes of a snapshot, which the reader may keep, or with undefined at its end. */
+export type SnapshotSource = () => Promise<Uint8Array | undefined>;
+
+/** Reads a snapshot chunk by chunk, and checks everything that it returns. Rejects with {@link SnapshotDamagedError} or the source's errors. */
+export class SnapshotReader {
+  readonly #source: SnapshotSource;
+  /** What has come from the source and was not read yet. */
+  #rest: Uint8Array = new Uint8Array(0);
+  #position = 0;
+  #chain = 0;
+  #pairs = 0;
+  #lastKey: Uint8Array | undefined;
+  #isEnded = false;
+
+  constructor(source: SnapshotSource) {
+    this.#source = source;
+  }
+
+  /** Must be called first. */
+  async head(): Promise<SnapshotHead> {
+    const first = await this.#read(HEAD_BYTES);
+    const length = headLength(first);
+    if (length === undefined || length > CHUNK_BYTES_MAX) throw this.#damaged(0, 'bad head');
+    const rest = await this.#read(length - HEAD_BYTES);
+    const decoded = decodeHead(new ByteWriter(length).raw(first).raw(rest).take());
+    if (!decoded) throw this.#damaged(0, 'bad head');
+    this.#chain = decoded.chain;
+    return decoded.head;
+  }
+
+  /** Returns the pairs of the next chunk, or undefined at the end. Their bytes are views of the chunk. */
+  async next(): Promise<readonly Pair[] | undefined> {
+    if (this.#isEnded) return undefined;
+    const at = this.#position;
+    const header = decodeChunkHeader(await this.#read(CHUNK_HEADER_BYTES), this.#chain);
+    if (!header || header.length > CHUNK_BYTES_MAX) throw this.#damaged(at, 'bad chunk header');
+    const start = this.#position;
+    const bytes = await this.#read(header.length);
+    if (crc32c(bytes) !== header.checksum) throw this.#damaged(start, 'bad chunk');
+    this.#chain = header.chain;
+    if (header.length > 0) return this.#decode(bytes, header.pairs, start);
+    if (header.pairs !== this.#pairs) throw this.#damaged(at, `${this.#pairs} pairs`);
+    // The sender lets go of its state when it has come to the end.
+    if (this.#rest.length > 0 || (await this.#source())?.length) {
+      throw this.#damaged(this.#position, 'it goes on after its end');
+    }
+    this.#isEnded = true;
+    return undefined;
+  }
+
+  async #read(length: number): Promise<Uint8Array> {
+    if (length <= this.#rest.length) return this.#take(length);
+    const bytes = new Uint8Array(length);
+    for (let filled = 0; filled < length; ) {
+      if (this.#rest.length === 0) {
+        const next = await this.#source();
+        if (!next) throw this.#damaged(this.#position, 'it ends early');
+        this.#rest = next;
+      }
+      const taken = this.#take(length - filled);
+      bytes.set(taken, filled);
+      filled += taken.length;
+    }
+    return bytes;
+  }
+
+  #take(lengthMax: number): Uint8Array {
+    const taken = this.#rest.subarray(0, lengthMax);
+    this.#rest = this.#rest.subarray(taken.length);
+    this.#position += taken.length;
+    return taken;
+  }
+
+  #decode(bytes: Uint8Array, count: number, start: number): readonly Pair[] {
+    const reader = new ByteReader(bytes);
+    const pairs: Pair[] = [];
+    try {
+      for (let i = 0; i < count; i++) {
+        const pair = { key: reader.bytes(), value: reader.bytes() };
+        if (this.#lastKey && compareBytes(this.#lastKey, pair.key) >= 0) {
+          throw new MalformedError('keys do not ascend');
+        }
+        this.#lastKey = pair.key;
+        pairs.push(pair);
+      }
+      reader.end();
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      throw this.#damaged(start + reader.position, error.message);
+    }
+    this.#pairs += count;
+    return pairs;
+  }
+
+  #damaged(offset: number, reason: string): SnapshotDamagedError {
+    return new SnapshotDamagedError(offset, reason);
+  }
+}

@@ -1,0 +1,58 @@
+import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
+
+/** Resolves after the time, or as soon as the signal is aborted. */
+export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = setTimeout(end, signal?.aborted ? 0 : ms);
+    signal?.addEventListener('abort', end);
+  });
+}
+
+/** The pause after so many failures in a row: it doubles from 100 ms up to 30 s. */
+export function backoffMs(failures: number): number {
+  return Math.min(50 * 2 ** failures, 30_000);
+}
+
+/** Rejects if the work has not settled in time. The work itself goes on. */
+export async function within<T>(ms: number, work: Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`timed out after ${ms / 1000} s`)), ms);
+  });
+  try {
+    return await Promise.race([work, late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The first line of an error's message. Errors of another realm, as under Jest, are no instances of `Error`. */
+export function reasonOf(error: unknown): string {
+  const { message, code } = Object(error) as { message?: string; code?: string };
+  return String(message || code || error)
+    .trim()
+    .split('\n')[0] as string;
+}
+
+/** Works on a bounded number of values at a time. After a failure it begins nothing more, and rejects when nothing is in flight. */
+export async function forEach<T>(
+  values: readonly T[],
+  inFlightMax: number,
+  work: (value: T, index: number) => Promise<void>,
+): Promise<void> {
+  const errors: unknown[] = [];
+  let next = 0;
+  const worker = async () => {
+    while (next < values.length && errors.length === 0) {
+      const index = next++;
+      await work(values[index] as T, index).catch((error: unknown) => errors.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(inFlightMax, values.length) }, worker));
+  if (errors.length > 0) throw errors[0];
+}

@@ -1,0 +1,148 @@
+import { parseNumber } from '../../../state/item/index.ts';
+import type { Column, DecimalMark, ReadOptions } from '../options.ts';
+import { type Bytes, FormatError, shown } from '../rows.ts';
+import { TextWindow } from '../text-window.ts';
+import { isBlank, numberIn, truthIn } from './cells.ts';
+import { readHeader } from './header.ts';
+import { recordsOf } from './read.ts';
+
+const MARKS = ['point', 'comma'] as const;
+const INTEGER = /^(?:0|-?[1-9]\d{0,37})$/;
+/** Postal codes, telephone numbers, long identifiers and text that was protected from a spreadsheet. As numbers, they would be changed. */
+const CODE = /^(?:[-+−]?0\d[\d.,eE]*|\+\d[\d ]{5,}|'.*|\d+[eE]\d+)$/;
+
+interface Example {
+  readonly file: string;
+  readonly line: number;
+  readonly cell: string;
+}
+
+/** What the cells of one column are. */
+class Tally {
+  cells = 0;
+  truths = 0;
+  hasCode = false;
+  readonly numbers = { point: 0, comma: 0 };
+  /** The first cell that is no number with this mark. */
+  readonly other: Partial<Record<DecimalMark, Example>> = {};
+  /** The first cell that is a different number with each mark, such as 1,234. */
+  ambiguous: Example | undefined;
+  /** The first number that has a comma. */
+  withComma: Example | undefined;
+
+  add(cell: string, file: string, line: number): void {
+    this.cells++;
+    if (INTEGER.test(cell)) {
+      this.numbers.point++;
+      this.numbers.comma++;
+      return;
+    }
+    if (truthIn(cell) !== undefined) this.truths++;
+    const example = { file, line, cell };
+    const [point, comma] = MARKS.map((mark) => {
+      const number = numberIn(cell, mark);
+      if (number === undefined) this.other[mark] ??= example;
+      else this.numbers[mark]++;
+      return number;
+    });
+    const number = point ?? comma;
+    this.hasCode ||=
+      CODE.test(cell) || (number !== undefined && /^\d+$/.test(cell) && !parseNumber(number).ok);
+    if (point !== undefined && comma !== undefined && point !== comma) this.ambiguous ??= example;
+    if (number !== undefined && cell.includes(',')) this.withComma ??= example;
+  }
+
+  /** The mark with which more cells are numbers. */
+  get better(): DecimalMark | undefined {
+    const { point, comma } = this.numbers;
+    return point === comma ? undefined : point > comma ? 'point' : 'comma';
+  }
+}
+
+/**
+ * Reads CSV files to their ends, and decides the type of each column that has none in `keys` or `types`. A column has numbers or truth
+ * values if all its cells have, and otherwise text. Throws a FormatError, which names the file, where either choice could be wrong.
+ */
+export async function surveyColumns(
+  files: Iterable<{ readonly name: string; readonly bytes: Bytes }>,
+  options: ReadOptions,
+): Promise<Map<string, Column>> {
+  const tallies = new Map<string, Tally>();
+  const delimiters = new Set<string>();
+  for (const { name, bytes } of files) {
+    const window = new TextWindow(bytes, options);
+    try {
+      const header = await readHeader(window, options);
+      if (!header) continue;
+      delimiters.add(header.dialect.delimiter);
+      for (const column of header.names) tallies.set(column, tallies.get(column) ?? new Tally());
+      const own = header.names.map((column) => tallies.get(column) as Tally);
+      for await (const record of recordsOf(window, header, options)) {
+        if (record.problem !== undefined) continue;
+        for (const [i, tally] of own.entries()) {
+          const cell = record.cells[i] as string;
+          if (!isBlank(cell)) tally.add(cell.trim(), name, record.line);
+        }
+      }
+    } catch (error) {
+      throw error instanceof FormatError ? error.in(name) : error;
+    } finally {
+      await window.close();
+    }
+  }
+  tallies.delete('');
+  return columnsOf(tallies, delimiters, options);
+}
+
+function columnsOf(
+  tallies: ReadonlyMap<string, Tally>,
+  delimiters: ReadonlySet<string>,
+  { keys, types = new Map(), decimal }: ReadOptions,
+): Map<string, Column> {
+  const declared = (name: string) => keys.find((key) => key.name === name)?.type ?? types.get(name);
+  for (const [name, type] of types) {
+    if (!tallies.has(name) && tallies.size > 0)
+      throw new FormatError(`there is no column ${shown(name)} for the type ${type}`);
+    if (declared(name) !== type)
+      throw new FormatError(`the key ${shown(name)} has the type ${declared(name)}, not ${type}`);
+  }
+  const typed = [...tallies].map(([name, tally]) => ({
+    name,
+    tally,
+    type: declared(name) ?? typeOf(name, tally, decimal),
+  }));
+  const used = new Set(typed.flatMap(({ type, tally }) => (type === 'N' && tally.better) || []));
+  const markOf = (name: string, tally: Tally): DecimalMark => {
+    const { better, ambiguous, withComma } = tally;
+    // Between commas, "1,2" is as likely a list.
+    if (better === 'comma' && delimiters.has(','))
+      throw unclear(name, (withComma ?? tally.other.point) as Example);
+    if (better || !ambiguous) return better ?? 'point';
+    const [only, second] = used;
+    if (only && !second) return only;
+    if (!withComma && !delimiters.has(';')) return 'point';
+    throw unclear(name, withComma ?? ambiguous);
+  };
+  return new Map(
+    typed.map(({ name, tally, type }) => [
+      name,
+      { type, decimal: decimal ?? (type === 'N' ? markOf(name, tally) : 'point') },
+    ]),
+  );
+}
+
+function typeOf(name: string, tally: Tally, decimal: DecimalMark | undefined): Column['type'] {
+  if (tally.cells === 0 || tally.hasCode) return 'S';
+  if (tally.truths === tally.cells) return 'BOOL';
+  const mark = decimal ?? tally.better ?? 'point';
+  const other = tally.other[mark];
+  if (!other) return 'N';
+  if (2 * tally.numbers[mark] <= tally.cells) return 'S';
+  const reason = `most cells of the column ${shown(name)} are numbers, but ${shown(other.cell)} is not`;
+  throw new FormatError(reason, other.line, 'types', name).in(other.file);
+}
+
+function unclear(name: string, { file, line, cell }: Example): FormatError {
+  const reason = `${shown(cell)} in the column ${shown(name)} can be read in more than one way`;
+  return new FormatError(reason, line, 'decimal').in(file);
+}

@@ -1,0 +1,58 @@
+import type { CollectionTag, ScalarTag } from 'yaml';
+import { UNDECODABLE } from '../../base/bytes/index.ts';
+import { checkDecoded, checkJson, readUserFile } from '../../platform/system/index.ts';
+
+/** The functions of CloudFormation that have a short tag, such as `!Sub` for `Fn::Sub`. */
+const FUNCTIONS =
+  'And Base64 Cidr Equals FindInMap GetAtt GetAZs If ImportValue Join Not Or Select Split Sub Transform';
+const SHORT_TAGS: readonly (readonly [tag: string, name: string])[] = [
+  ['!Ref', 'Ref'],
+  ['!Condition', 'Condition'],
+  ...FUNCTIONS.split(' ').map((name) => [`!${name}`, `Fn::${name}`] as const),
+];
+
+/** Reads a file of JSON, or the documents in a file of YAML. Rejects with one line that names the file. */
+export async function readDocuments(file: string): Promise<unknown[]> {
+  const text = readUserFile(file);
+  if (text.trim() === '') return [];
+  const isJson = !/\.ya?ml$/i.test(file) && (/\.json$/i.test(file) || /^\s*[[{]/.test(text));
+  if (!isJson) return readYaml(file, text);
+  checkJson(file, text);
+  return [JSON.parse(text)];
+}
+
+async function readYaml(file: string, text: string): Promise<unknown[]> {
+  const { parseAllDocuments, YAMLMap } = await import('yaml');
+  const tags = SHORT_TAGS.flatMap(([tag, name]): (ScalarTag | CollectionTag)[] => {
+    const resolve = (argument: unknown) => {
+      const call = new YAMLMap();
+      call.set(name, argument);
+      return call;
+    };
+    return [
+      { tag, resolve: (text: string) => ({ [name]: text }) },
+      { tag, collection: 'seq', resolve },
+      { tag, collection: 'map', resolve },
+    ];
+  });
+  // Scalars stay text, or the type `N` could be read as false, and the name `007` as 7.
+  const options = { schema: 'failsafe', merge: true, logLevel: 'error' } as const;
+  const documents = parseAllDocuments(text, { ...options, customTags: ['null', ...tags] });
+  const values = documents.map((document): unknown => {
+    try {
+      const [error] = document.errors;
+      if (error) throw error;
+      const value: unknown = document.toJS();
+      // An alias may lead in a circle.
+      JSON.stringify(value);
+      return value;
+    } catch (error) {
+      // The further lines quote the file.
+      const [reason = ''] = (error as Error).message.split('\n');
+      throw new Error(`${file} is not valid YAML: ${reason.replace(/:$/, '')}`);
+    }
+  });
+  // A letter that was misread does no harm in a comment.
+  if (JSON.stringify(values).includes(UNDECODABLE)) checkDecoded(file, text);
+  return values.filter((value) => value !== null);
+}

@@ -1,0 +1,231 @@
+import { createHash } from 'node:crypto';
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { RealDate } from '../../platform/timers/index.ts';
+import {
+  type AttributeType,
+  type AttributeValue,
+  type Item,
+  sizeOfItem,
+} from '../../state/item/index.ts';
+import type { ApiClient } from '../client/index.ts';
+import {
+  type Bytes,
+  type DataFile,
+  gzip,
+  manifestsOf,
+  readItems,
+  writeItems,
+} from '../formats/index.ts';
+import { PRIVATE, Scratch, writeAll, writing } from './files.ts';
+import { pagesOf, startOfScan } from './reading.ts';
+import { itemOf, Table } from './table.ts';
+
+/** `aws` is a directory with manifests, as ExportTableToPointInTime writes it. */
+type ExportFormat = 'dynamodb-json' | 'ion' | 'json' | 'jsonl' | 'csv' | 'aws';
+
+/** The items in one file of such a directory, as DynamoDB counts their size. */
+const DATA_FILE_BYTES = 256 * 1024 * 1024;
+/** Spreadsheets have no more. */
+const COLUMNS_MAX = 16_384;
+const NAMES_SHOWN = 10;
+
+export interface ExportOptions {
+  readonly table: string;
+  readonly format: ExportFormat;
+  /** Undefined: the standard output. */
+  readonly output: string | undefined;
+  readonly isCompressed: boolean;
+  readonly segments: number;
+  /** For CSV. By default, every attribute gets a column. */
+  readonly columns?: readonly string[] | undefined;
+  readonly delimiter?: string | undefined;
+  readonly isVerbatim?: boolean | undefined;
+  readonly notice: (message: string) => void;
+}
+
+/** Writes the items of a consistent scan to a file. */
+export class Export {
+  /** `expected` is the table's own count, which may be hours old. */
+  readonly status = { items: 0, expected: 0, bytes: 0 };
+  readonly #client: ApiClient;
+  readonly #options: ExportOptions;
+  /** The attributes whose types the format cannot keep. */
+  readonly #changed = new Set<string>();
+  readonly #columnTypes = new Map<string, AttributeType>();
+
+  constructor(client: ApiClient, options: ExportOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  async run(): Promise<void> {
+    const { table: name, format, output, isCompressed, notice } = this.#options;
+    const table = await Table.find(this.#client, name);
+    if (!table) throw new Error(`there is no table ${name}`);
+    this.status.expected = Number(table.description['ItemCount'] ?? 0);
+    if (format === 'aws') return this.#toDirectory(table);
+    const text =
+      format === 'csv' ? this.#csvOf(table) : writeItems(this.#itemsOf(table), { format });
+    const bytes = this.#counted(isCompressed ? gzip(text) : text);
+    if (output === undefined) await pipeline(bytes, process.stdout, { end: false });
+    else if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)
+      await save(output, bytes, false);
+    else await whole(output, (path) => save(path, bytes, true));
+    const names = [...this.#changed].slice(0, NAMES_SHOWN).map((one) => JSON.stringify(one));
+    if (names.length > 0)
+      notice(`this format does not keep the types of ${names.join(', ')}; dynamodb-json does`);
+  }
+
+  async *#itemsOf(table: Table): AsyncGenerator<Item> {
+    for await (const page of pagesOf(table, startOfScan(this.#options.segments))) {
+      for (const typed of page.items) {
+        const item = itemOf(typed);
+        this.#note(item);
+        this.status.items++;
+        yield item;
+      }
+    }
+  }
+
+  #note(item: Item): void {
+    const { format, columns } = this.#options;
+    if (format !== 'csv' && format !== 'json' && format !== 'jsonl') return;
+    for (const [name, value] of item) {
+      if (columns && !columns.includes(name)) continue;
+      const isKept = format === 'csv' ? this.#fitsColumn(name, value) : isPlain(value);
+      if (!isKept && this.#changed.size < NAMES_SHOWN) this.#changed.add(name);
+    }
+  }
+
+  #fitsColumn(name: string, value: AttributeValue): boolean {
+    const type = this.#columnTypes.get(name) ?? value.type;
+    if (this.#columnTypes.set(name, type).size > COLUMNS_MAX)
+      throw new Error(
+        `the items have more than ${COLUMNS_MAX} attributes: choose some with --columns`,
+      );
+    return (
+      type === value.type &&
+      (value.type === 'S' ? value.value !== '' : type === 'N' || type === 'BOOL')
+    );
+  }
+
+  /** The header needs the names of all attributes, so the items wait in a temporary file. */
+  async *#csvOf(table: Table): Bytes {
+    const { columns, delimiter, isVerbatim } = this.#options;
+    const layout = { format: 'csv', delimiter, isVerbatim } as const;
+    if (columns) return yield* writeItems(this.#itemsOf(table), { ...layout, columns });
+    const scratch = await Scratch.create();
+    const again = async function* () {
+      for await (const row of readItems(scratch.bytes(), {
+        format: 'json',
+        keys: [],
+        isStrict: true,
+      })) {
+        if (!row.item)
+          throw new Error(`the endpoint has returned an item that is not valid: ${row.problem}`);
+        yield row.item;
+      }
+    };
+    try {
+      for await (const chunk of writeItems(this.#itemsOf(table), { format: 'dynamodb-json' }))
+        await scratch.append(chunk);
+      const names = new Set([...table.keyNames, ...[...this.#columnTypes.keys()].sort()]);
+      yield* writeItems(again(), { ...layout, columns: [...names] });
+    } finally {
+      await scratch.close();
+    }
+  }
+
+  async #toDirectory(table: Table): Promise<void> {
+    const { output } = this.#options;
+    if (output === undefined) throw new Error('the format aws needs --output DIRECTORY');
+    if (existsSync(output)) throw new Error(`${output} exists already`);
+    const startTime = new RealDate().toISOString();
+    await whole(output, async (directory) => {
+      await writing(directory, mkdir(join(directory, 'data'), { recursive: true, mode: 0o700 }));
+      const items = this.#itemsOf(table);
+      const files: DataFile[] = [];
+      let billedSizeBytes = 0;
+      let next = await items.next();
+      do {
+        const dataFileS3Key = `data/${String(files.length).padStart(6, '0')}.json.gz`;
+        let itemCount = 0;
+        const part = async function* () {
+          for (
+            const end = billedSizeBytes + DATA_FILE_BYTES;
+            !next.done && billedSizeBytes < end;
+            next = await items.next()
+          ) {
+            billedSizeBytes += sizeOfItem(next.value);
+            itemCount++;
+            yield next.value;
+          }
+        };
+        const bytes = this.#counted(gzip(writeItems(part(), { format: 'dynamodb-json' })));
+        const md5 = await save(join(directory, dataFileS3Key), bytes, true);
+        files.push({
+          itemCount,
+          md5Checksum: md5.toString('base64'),
+          etag: md5.toString('hex'),
+          dataFileS3Key,
+        });
+      } while (!next.done);
+      const { TableArn: tableArn, TableId: tableId } = table.description;
+      const times = { startTime, endTime: new RealDate().toISOString(), exportTime: startTime };
+      const summary = {
+        ...times,
+        tableArn,
+        tableId,
+        manifestFilesS3Key: 'manifest-files.json',
+        billedSizeBytes,
+      };
+      for (const [name, text] of manifestsOf(files, { ...summary, outputFormat: 'DYNAMODB_JSON' }))
+        await writing(directory, writeFile(join(directory, name), text, { flush: true }));
+    });
+  }
+
+  async *#counted(bytes: Bytes): Bytes {
+    for await (const chunk of bytes) {
+      this.#client.retries.stopping?.throwIfAborted();
+      this.status.bytes += chunk.length;
+      yield chunk;
+    }
+  }
+}
+
+function isPlain(value: AttributeValue): boolean {
+  if (value.type === 'L' || value.type === 'M') return [...value.value.values()].every(isPlain);
+  return ['S', 'N', 'BOOL', 'NULL'].includes(value.type);
+}
+
+/** Lets a file or directory be written under another name, so that a part of an export is never taken for the whole (M5). */
+async function whole(output: string, write: (path: string) => Promise<unknown>): Promise<void> {
+  const path = existsSync(output) ? realpathSync(output) : resolve(output);
+  const partial = `${path}.${process.pid}.partial`;
+  try {
+    await write(partial);
+    await writing(output, rename(partial, path));
+  } catch (error) {
+    await rm(partial, { recursive: true, force: true });
+    throw error;
+  }
+}
+
+/** Resolves with the MD5 of the bytes. A pipe or a device is not `isFile`. */
+async function save(path: string, bytes: Bytes, isFile: boolean): Promise<Buffer> {
+  const file = await writing(path, open(path, 'w', PRIVATE));
+  const hash = createHash('md5');
+  try {
+    for await (const chunk of bytes) {
+      hash.update(chunk);
+      await writing(path, writeAll(file, chunk, null));
+    }
+    if (isFile) await writing(path, file.sync());
+    return hash.digest();
+  } finally {
+    await file.close();
+  }
+}

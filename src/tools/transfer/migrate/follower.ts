@@ -1,0 +1,152 @@
+import { RealDate } from '../../../platform/timers/index.ts';
+import type { StreamRecord, Trigger } from '../../../public-types.ts';
+import { pause } from '../../client/index.ts';
+import type { Members } from '../../formats/index.ts';
+import { startTriggerWith } from '../../triggers/index.ts';
+import type { Table } from '../table.ts';
+import type { Pair } from './pair.ts';
+import type { State } from './state.ts';
+
+const BATCH_SIZE = 1_000;
+/** The disk may stall, and a call that is given up would go on beside its repetition. */
+const APPEND_MS_MAX = 86_400_000;
+const PROBE_MS = 500;
+
+/** A line of the spool. Without `item` and `isRemoved`, the stream has no images, and the item is read from the source. */
+interface Change {
+  readonly key: string;
+  /** In seconds since 1970. */
+  readonly at: number;
+  readonly item?: Members | undefined;
+  readonly isRemoved?: true | undefined;
+}
+
+interface Host {
+  readonly notice: (message: string) => void;
+  /** Changes were lost, so that the tables must be compared again. */
+  onGap(reason: string): void;
+  onFailure(error: unknown): void;
+}
+
+/** Follows the stream of the source into the spool, and replays the spool on the target. */
+export class Follower {
+  /** The number of changes that were read, without the deletions of expired items. */
+  writes = 0;
+  /** The number of changes that were replayed. */
+  changes = 0;
+  readonly #pair: Pair;
+  readonly #state: State;
+  readonly #host: Host;
+  #trigger: Trigger | undefined;
+  /** Each says that all changes before a time, in milliseconds since 1970, are before a position of the spool. */
+  #marks: { readonly at: number; readonly position: number }[] = [];
+  /** The target has all changes before this time. */
+  #currentAt = RealDate.now();
+  /** The time of the oldest change that was replayed last. It stands in for the marks if a busy shard never gives an empty page. */
+  #replayedAt = 0;
+
+  constructor(pair: Pair, state: State, host: Host) {
+    this.#pair = pair;
+    this.#state = state;
+    this.#host = host;
+  }
+
+  /** Resolves when every later change of the source will reach the spool. */
+  async start(stopping: AbortSignal): Promise<void> {
+    const { source } = this.#pair;
+    const { notice, onFailure, onGap } = this.#host;
+    const handler = ({ Records }: { Records: StreamRecord[] }) => {
+      this.writes += Records.filter((record) => !record.userIdentity).length;
+      const appended = this.#state.spool.append(Records.map((record) => lineOf(source, record)));
+      appended.catch(onFailure);
+      return appended;
+    };
+    const trigger = await startTriggerWith(
+      {
+        table: source.name,
+        from: 'latest',
+        handler,
+        notice,
+        batchSize: BATCH_SIZE,
+        timeoutMs: APPEND_MS_MAX,
+      },
+      {
+        client: source.client,
+        checkpoints: this.#state.checkpoints(),
+        onLoss: () => onGap('the stream was trimmed before it was read'),
+        // The client has been patient already.
+        onError: onFailure,
+      },
+    );
+    this.#trigger = trigger;
+    stopping.addEventListener('abort', () => void trigger.stop());
+    stopping.throwIfAborted();
+    const probe = async () => {
+      for (; !stopping.aborted; await pause(PROBE_MS, stopping)) await this.mark();
+    };
+    // It ends with an error when the trigger stops.
+    probe().catch(() => {});
+  }
+
+  /** Resolves with a position of the spool before which are all changes that the source has had at the call. */
+  async mark(): Promise<number> {
+    const at = RealDate.now();
+    await this.#trigger?.caughtUp();
+    const position = this.#state.spool.end;
+    // A scan may take days, during which no mark is passed.
+    this.#marks = [
+      ...this.#marks.slice(0, 1),
+      ...this.#marks.slice(1).slice(-1_000),
+      { at, position },
+    ];
+    return position;
+  }
+
+  /** By how many seconds the target is behind, once the scan is done. */
+  get lagSeconds(): number {
+    const { replayed } = this.#state.saved;
+    for (const { at, position } of this.#marks)
+      if (position <= replayed) this.#currentAt = Math.max(this.#currentAt, at);
+    return Math.max(
+      0,
+      Math.floor((RealDate.now() - Math.max(this.#currentAt, this.#replayedAt)) / 1000),
+    );
+  }
+
+  /** Replays the next part of the spool, which must not be empty. Of several changes of an item, only the last is written. */
+  async replay(): Promise<void> {
+    const { saved, spool } = this.#state;
+    const from = saved.replayed;
+    const read = await spool
+      .read(from)
+      .then(({ lines, next }) => ({
+        changes: lines.map((line) => JSON.parse(line) as Change),
+        next,
+      }))
+      .catch((error: Error) => this.#host.onGap(`the spool is damaged (${error.name})`));
+    if (!read) return;
+    const last = [...new Map(read.changes.map((change) => [change.key, change])).values()];
+    const isKnown = ({ item, isRemoved }: Change) => item !== undefined || isRemoved === true;
+    await this.#pair.write(new Map(last.filter(isKnown).map(({ key, item }) => [key, item])));
+    await this.#pair.refresh(last.filter((change) => !isKnown(change)).map(({ key }) => key));
+    // A gap may have moved the position meanwhile.
+    saved.replayed = Math.max(saved.replayed, read.next);
+    this.changes += read.changes.length;
+    this.#replayedAt =
+      1000 * read.changes.reduce((least, { at }) => Math.min(least, at), Number.POSITIVE_INFINITY);
+  }
+
+  async stop(): Promise<void> {
+    await this.#trigger?.stop();
+  }
+}
+
+function lineOf(source: Table, { eventName, dynamodb }: StreamRecord): string {
+  const change: Change = {
+    key: source.keyOf(dynamodb.Keys),
+    at: dynamodb.ApproximateCreationDateTime,
+    item: dynamodb.NewImage,
+    isRemoved: eventName === 'REMOVE' || undefined,
+  };
+  return JSON.stringify(change);
+}

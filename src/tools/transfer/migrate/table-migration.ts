@@ -1,0 +1,316 @@
+import { performance } from '../../../platform/timers/index.ts';
+import { type ApiClient, pause, reasonOf } from '../../client/index.ts';
+import { onlyKeys, type Page, pagesOf, startOfScan } from '../reading.ts';
+import { Table } from '../table.ts';
+import { Follower } from './follower.ts';
+import { type Items, Pair } from './pair.ts';
+import {
+  checkTarget,
+  completeSettings,
+  copyTags,
+  definitionOf,
+  enableStream,
+  streamOf,
+} from './schema.ts';
+import { type Pass, State } from './state.ts';
+
+const IDLE_MS = 50;
+/** This often, the source is asked whether its stream is still the same. */
+const CHECK_MS = 5_000;
+/** So many differences are looked at again, since items go on expiring in the source. */
+const SUSPECTS_MAX = 10_000;
+const RECHECKS = 3;
+const EXAMPLES_MAX = 10;
+
+export interface TableOptions {
+  readonly from: ApiClient;
+  readonly to: ApiClient;
+  /** The directory of the table's state. */
+  readonly directory: string;
+  readonly segments: number;
+  readonly enablesStream: boolean;
+  /** Whether the target may have items, which are then replaced or deleted. */
+  readonly overwrites: boolean;
+  readonly stopping: AbortSignal;
+  readonly notice: (message: string) => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+export interface TableStatus {
+  readonly table: string;
+  /** `copied`: there is no stream to follow. `changing`: the source was written to during the comparison. */
+  readonly phase:
+    | 'copying'
+    | 'repairing'
+    | 'copied'
+    | 'following'
+    | 'comparing'
+    | 'equal'
+    | 'different'
+    | 'changing'
+    | 'switched';
+  /** The items that the last scan has read. */
+  readonly items: number;
+  /** The changes that this process has replayed. */
+  readonly changes: number;
+  readonly spoolBytes: number;
+  readonly lagSeconds: number | null;
+  readonly differences: number;
+  /** The keys of some of them. */
+  readonly examples: readonly unknown[];
+}
+
+/**
+ * Copies one table. The stream is followed from before the scan, and replayed after it. An item that has changed since then ends with its last
+ * change, whichever version the scan has seen, and any other item is as the scan has seen it (M6).
+ */
+export class TableMigration {
+  readonly #pair: Pair;
+  readonly #state: State;
+  readonly #options: TableOptions;
+  readonly #stream: string | undefined;
+  readonly #follower: Follower | undefined;
+  #phase: TableStatus['phase'] = 'copying';
+  #items = 0;
+  #differences = 0;
+  #suspects: string[] = [];
+  /** The number of writes that the follower had read when the comparison began. */
+  #writesBefore: number | undefined;
+
+  private constructor(pair: Pair, state: State, options: TableOptions) {
+    this.#pair = pair;
+    this.#state = state;
+    this.#options = options;
+    this.#stream = streamOf(pair.source);
+    if (state.saved.isSwitched) this.#phase = 'switched';
+    else if (this.#stream !== undefined)
+      this.#follower = new Follower(pair, state, {
+        ...options,
+        onGap: (reason) => this.#repairAfter(reason),
+      });
+  }
+
+  /** Creates or checks the table of the target, and finds the state of an earlier run. */
+  static async prepare(name: string, options: TableOptions): Promise<TableMigration> {
+    const { from, to, directory, notice, segments } = options;
+    let source = await Table.find(from, name);
+    if (!source) throw new Error('the source has no such table');
+    let target = await Table.find(to, name);
+    let saved = await State.load(directory);
+    if (saved && (saved.source !== source.identity || saved.target !== target?.identity))
+      throw new Error(
+        `${directory} is the state of other tables of this name: delete it, or name another --state`,
+      );
+    if (target && !saved?.isSwitched) await checkTarget(source, target, notice);
+    if (!saved || !target) {
+      const hasItems = target !== undefined && !(await isEmpty(target));
+      if (hasItems && !options.overwrites)
+        throw new Error(
+          'the table of the target has items: add --overwrite to replace and delete them',
+        );
+      target ??= await Table.create(to, definitionOf(source, notice));
+      await copyTags(source, target, notice);
+      const kind = hasItems ? 'repair' : 'copy';
+      saved = State.fresh(source.identity, target.identity, {
+        kind,
+        cursors: startOfScan(segments),
+        items: 0,
+      });
+    }
+    if (options.enablesStream && !saved.isSwitched && streamOf(source) === undefined)
+      source = await enableStream(source, 'NEW_IMAGE');
+    return new TableMigration(
+      new Pair(source, target),
+      await State.open(directory, saved),
+      options,
+    );
+  }
+
+  get status(): TableStatus {
+    const { saved, spool } = this.#state;
+    return {
+      table: this.#pair.source.name,
+      phase: this.#phase,
+      items: this.#items,
+      changes: this.#follower?.changes ?? 0,
+      spoolBytes: spool.end - saved.replayed,
+      lagSeconds: this.#phase === 'following' ? (this.#follower?.lagSeconds ?? null) : null,
+      differences: this.#differences,
+      examples: this.#suspects.slice(0, EXAMPLES_MAX).map((key): unknown => JSON.parse(key)),
+    };
+  }
+
+  /** Begins to follow the stream, and makes the first scan. */
+  async copy(): Promise<void> {
+    const { saved } = this.#state;
+    if (saved.isSwitched)
+      return this.#options.notice(
+        'an earlier run has switched it, so that nothing is copied or compared; to begin again, add --overwrite and another --state',
+      );
+    const hasBegun = !saved.pass || saved.pass.items > 0 || saved.pass.kind === 'prune';
+    if (saved.stream !== this.#stream) {
+      // Even before the first item, the spool may have changes, and empty segments may be done.
+      this.#repairAfter(
+        hasBegun ? 'the stream of the source is not the one that was followed' : undefined,
+      );
+      [saved.stream, saved.start, saved.shards] = [this.#stream, undefined, {}];
+    } else if (!this.#follower && !saved.pass) this.#repairAfter('the table has no stream');
+    if (!this.#follower)
+      this.#options.notice(
+        'the table has no stream, so that later changes are only copied by another run',
+      );
+    await this.#follower?.start(this.#options.stopping);
+    await this.#state.save();
+    await this.#makePasses();
+  }
+
+  /** Replays changes until the signal is aborted. */
+  async follow(until: AbortSignal): Promise<void> {
+    if (!this.#follower) return;
+    for (let checkedAt = performance.now(); !until.aborted; ) {
+      if (!(await this.#work())) await pause(IDLE_MS, until);
+      if (performance.now() - checkedAt < CHECK_MS) continue;
+      await this.#checkStream();
+      checkedAt = performance.now();
+    }
+  }
+
+  /** Catches up and compares all items. The source should take no more writes. */
+  async compare(): Promise<void> {
+    if (this.#state.saved.isSwitched) return;
+    await this.#catchUp();
+    this.#writesBefore = this.#follower?.writes;
+    this.#phase = 'comparing';
+    this.#items = 0;
+    for (const kind of ['repair', 'prune'] as const) {
+      for await (const page of this.#pagesOf(kind, startOfScan(this.#options.segments))) {
+        if (kind === 'repair') this.#items += page.items.length;
+        for (const key of (await this.#wrongIn(kind, page)).keys())
+          if (++this.#differences <= SUSPECTS_MAX) this.#suspects.push(key);
+      }
+    }
+    const items = this.#items;
+    for (let round = 0; round === 0 || (round < RECHECKS && this.#suspects.length > 0); round++) {
+      await this.#catchUp();
+      const left = await this.#pair.stillDiffering(this.#suspects);
+      this.#differences -= this.#suspects.length - left.length;
+      this.#suspects = left;
+    }
+    await this.#checkStream();
+    this.#items = items;
+    if (this.#follower?.writes !== this.#writesBefore) this.#phase = 'changing';
+    else this.#phase = this.#differences > 0 ? 'different' : 'equal';
+    if (this.#phase === 'different') this.#repairAfter(undefined);
+  }
+
+  /** Looks for writes since the table was found equal, which is long ago if other tables are larger. */
+  async confirm(): Promise<void> {
+    if (this.#phase !== 'equal') return;
+    await this.#follower?.mark();
+    await this.#checkStream();
+    if (this.#follower?.writes !== this.#writesBefore) this.#phase = 'changing';
+  }
+
+  /** From now on the target is the table that counts, and no run writes items to it. */
+  async switchOver(): Promise<void> {
+    const { saved, spool } = this.#state;
+    await this.#follower?.stop();
+    Object.assign(saved, { isSwitched: true, pass: undefined, replayed: spool.end });
+    await this.#state.save();
+    await spool.remove();
+    await completeSettings(this.#pair.source, this.#pair.target).catch((error: unknown) => {
+      throw new Error(`all items have arrived, but not all settings: ${reasonOf(error)}`);
+    });
+    this.#phase = 'switched';
+  }
+
+  save(): Promise<void> {
+    return this.#state.save();
+  }
+
+  async close(): Promise<void> {
+    await this.#follower?.stop();
+    try {
+      await this.#state.save();
+    } finally {
+      await this.#state.spool.close();
+    }
+  }
+
+  async #catchUp(): Promise<void> {
+    const { saved } = this.#state;
+    const position = (await this.#follower?.mark()) ?? 0;
+    while (saved.pass || saved.replayed < position) await this.#work();
+  }
+
+  /** Resolves with false if there was nothing to do. */
+  async #work(): Promise<boolean> {
+    const { saved, spool } = this.#state;
+    this.#options.stopping.throwIfAborted();
+    if (saved.pass) await this.#makePasses();
+    else if (saved.replayed < spool.end) await this.#follower?.replay();
+    else return false;
+    return true;
+  }
+
+  async #makePasses(): Promise<void> {
+    const { saved } = this.#state;
+    for (let pass = saved.pass; pass; pass = saved.pass) {
+      this.#phase = pass.kind === 'copy' ? 'copying' : 'repairing';
+      for await (const page of this.#pagesOf(pass.kind, pass.cursors)) {
+        if (saved.pass !== pass) break;
+        // A crash after the first write must not look like one before it.
+        const isFirst = pass.items === 0 && page.items.length > 0;
+        pass.items += page.items.length;
+        if (isFirst) await this.#state.save();
+        await this.#pair.write(await this.#wrongIn(pass.kind, page));
+        pass.cursors[page.segment] = page.next;
+        if (pass.kind !== 'prune') this.#items = pass.items;
+      }
+      if (saved.pass === pass)
+        saved.pass = pass.kind === 'repair' ? this.#newPass('prune') : undefined;
+    }
+    await this.#state.save();
+    this.#phase = this.#follower ? 'following' : 'copied';
+  }
+
+  #pagesOf(kind: Pass['kind'], cursors: Pass['cursors']): AsyncGenerator<Page> {
+    const { source, target } = this.#pair;
+    return kind === 'prune' ? pagesOf(target, cursors, onlyKeys(target)) : pagesOf(source, cursors);
+  }
+
+  /** What the target must be given because of this page. */
+  async #wrongIn(kind: Pass['kind'], page: Page): Promise<Items> {
+    const items = this.#pair.byKey(page.items);
+    if (kind === 'copy') return items;
+    return kind === 'repair' ? this.#pair.differing(items) : this.#pair.extra(items);
+  }
+
+  /** The changes in the spool are dropped: a later change of the same item may be in the gap, and the scan sees them all. */
+  #repairAfter(reason: string | undefined): void {
+    const { saved, spool } = this.#state;
+    const isUntouched = saved.pass?.kind === 'copy' && saved.pass.items === 0;
+    if (reason !== undefined && !isUntouched)
+      this.#options.notice(`${reason}: comparing all items to find the changes`);
+    saved.pass = this.#newPass(isUntouched ? 'copy' : 'repair');
+    saved.replayed = spool.end;
+  }
+
+  #newPass(kind: Pass['kind']): Pass {
+    return { kind, cursors: startOfScan(this.#options.segments), items: 0 };
+  }
+
+  async #checkStream(): Promise<void> {
+    const { source } = this.#pair;
+    const now = await Table.find(source.client, source.name);
+    if (now?.identity !== source.identity) throw new Error('the table of the source was deleted');
+    if (this.#follower && streamOf(now) !== this.#stream)
+      throw new Error('the stream of the source was disabled: the next run compares all items');
+  }
+}
+
+async function isEmpty(table: Table): Promise<boolean> {
+  for await (const { items } of pagesOf(table, startOfScan(1), { Limit: 1 }))
+    if (items.length > 0) return false;
+  return true;
+}

@@ -1,0 +1,43 @@
+import { performance } from '../../platform/timers/index.ts';
+import { ApiClient, connect, type Endpoint, Refusal } from '../client/index.ts';
+
+/** A batch of 16 MB may have to cross an ocean. */
+const TIMEOUT_MS = 60_000;
+const NOTICE_MS = 10_000;
+
+interface Patience {
+  /** For how long a call is repeated while the endpoint is away or throttles it. */
+  readonly patienceMs: number;
+  readonly stopping: AbortSignal;
+  readonly notice: (message: string) => void;
+}
+
+/** A client for long work. Rejects soon if the endpoint does not respond now, since its address is then likely wrong. */
+export async function patientClient(
+  endpoint: Endpoint,
+  { patienceMs, stopping, notice }: Patience,
+): Promise<ApiClient> {
+  const transport = connect({ ...endpoint, timeoutMs: TIMEOUT_MS });
+  const hasty = new ApiClient(transport, {
+    pauseMsFirst: 100,
+    pauseMsMax: 400,
+    attemptsMax: 3,
+    stopping,
+  });
+  await hasty.call('ListTables', { Limit: 1 }).catch((error: unknown) => {
+    if (!(error instanceof Refusal)) throw error;
+  });
+  let noticedAt = Number.NEGATIVE_INFINITY;
+  const onRetry = (error: Error) => {
+    if (performance.now() - noticedAt < NOTICE_MS) return;
+    noticedAt = performance.now();
+    notice(`${error.message}; trying again`);
+  };
+  return new ApiClient(transport, {
+    pauseMsFirst: 25,
+    pauseMsMax: 5_000,
+    waitMsMax: patienceMs,
+    stopping,
+    onRetry,
+  });
+}

@@ -1,0 +1,111 @@
+import { type Item, parseAttributeMap } from '../../state/item/index.ts';
+import { type ApiClient, isRefusal, pause, type Refusal } from '../client/index.ts';
+import {
+  type KeyAttribute,
+  keysOfTable,
+  keyText,
+  type Members,
+  membersOf,
+} from '../formats/index.ts';
+
+const POLL_MS = 200;
+
+/** A table at an endpoint, as it was described. */
+export class Table {
+  readonly client: ApiClient;
+  readonly name: string;
+  readonly description: Members;
+  /** With those of its indexes. */
+  readonly keys: readonly KeyAttribute[];
+
+  private constructor(client: ApiClient, name: string, description: Members) {
+    this.client = client;
+    this.name = name;
+    this.description = description;
+    this.keys = keysOfTable(description);
+  }
+
+  /** Waits while the table is being created or deleted. Undefined: there is none. */
+  static async find(client: ApiClient, TableName: string): Promise<Table | undefined> {
+    for (const { stopping } = client.retries; ; await pause(POLL_MS, stopping)) {
+      stopping?.throwIfAborted();
+      try {
+        const description = membersOf((await client.call('DescribeTable', { TableName }))['Table']);
+        const isChanging = ['CREATING', 'DELETING'].includes(String(description['TableStatus']));
+        if (!isChanging) return new Table(client, TableName, description);
+      } catch (error) {
+        if (isRefusal(error, 'ResourceNotFound')) return undefined;
+        throw error;
+      }
+    }
+  }
+
+  static async create(client: ApiClient, input: Members): Promise<Table> {
+    const name = String(input['TableName']);
+    await client.call('CreateTable', input).catch((error: unknown) => {
+      if (!(isRefusal(error, 'ResourceInUse') && (error as Refusal).wasRepeated)) throw error;
+    });
+    // DynamoDB may not know a new table for some seconds.
+    for (let attempts = 0; attempts < 50; attempts++) {
+      const table = await Table.find(client, name);
+      if (table) return table;
+      await pause(POLL_MS, client.retries.stopping);
+    }
+    throw new Error(`the table ${name} was created, and is gone`);
+  }
+
+  /** It differs between tables, even between those that have had the same name. */
+  get identity(): string {
+    const { TableId, TableArn, CreationDateTime } = this.description;
+    return JSON.stringify([TableId, TableArn, CreationDateTime]);
+  }
+
+  get keyNames(): string[] {
+    return this.keys.filter((key) => !key.isOfIndex).map(({ name }) => name);
+  }
+
+  /** The key of an item of the API, as JSON that is the same for equal keys. */
+  keyOf(item: Members): string {
+    return keyText(
+      itemOf(Object.fromEntries(this.keyNames.map((name) => [name, item[name]]))),
+      this.keys,
+    );
+  }
+
+  call<Output = Members>(
+    operation: string,
+    input: object = {},
+    ...alsoAfter: readonly string[]
+  ): Promise<Output> {
+    return this.client.call<Output>(operation, { TableName: this.name, ...input }, ...alsoAfter);
+  }
+
+  /** The attribute by which items expire. */
+  async timeToLive(): Promise<string | undefined> {
+    const output = await this.call('DescribeTimeToLive').catch((error: unknown): Members => {
+      if (isRefusal(error, 'UnknownOperation')) return {};
+      throw error;
+    });
+    const { TimeToLiveStatus, AttributeName } = membersOf(output['TimeToLiveDescription']);
+    return ['ENABLED', 'ENABLING'].includes(String(TimeToLiveStatus))
+      ? String(AttributeName)
+      : undefined;
+  }
+
+  async enableTimeToLive(AttributeName: string): Promise<void> {
+    const TimeToLiveSpecification = { AttributeName, Enabled: true };
+    await this.call('UpdateTimeToLive', { TimeToLiveSpecification }).catch(
+      async (error: unknown) => {
+        // It is refused if an earlier call took effect.
+        if ((await this.timeToLive()) !== AttributeName) throw error;
+      },
+    );
+  }
+}
+
+/** The canonical form of an item that an endpoint has returned. */
+export function itemOf(typed: Members): Item {
+  const parsed = parseAttributeMap(typed);
+  if (parsed.ok) return parsed.value;
+  throw new Error(`the endpoint has returned an item that is not valid: ${parsed.problem.message}`);
+}

@@ -1,0 +1,148 @@
+import { RealDate } from '../../platform/timers/index.ts';
+import type { StreamRecord, TriggerFailure } from '../../public-types.ts';
+import { backoffMs, pause, reasonOf, within } from '../client/index.ts';
+import { contextOf, invoke } from './invoke.ts';
+import type { Settings } from './settings.ts';
+import type { ShardOfStream } from './shard-reader.ts';
+
+type Records = readonly StreamRecord[];
+
+export interface DeliveryHost {
+  readonly settings: Settings;
+  readonly shard: ShardOfStream;
+  /** Once it is aborted, the handler is not called again. */
+  readonly signal: AbortSignal;
+  /** Throws if this process may not deliver any more. */
+  assertHeld(): void;
+  /** All records up to this one are delivered or given up. */
+  checkpoint(record: StreamRecord): Promise<void>;
+}
+
+interface Failed {
+  /** The position of the first record that has to come again. */
+  readonly at: number;
+  /** Whether the handler has named that record. */
+  readonly isNamed: boolean;
+  readonly reason: string;
+}
+
+/** Delivers a batch until each record is taken or given up (X5, X6). Rejects if the signal is aborted before that. */
+export async function deliver(batch: Records, host: DeliveryHost): Promise<void> {
+  const { settings, signal } = host;
+  let records = batch;
+  /** Those of the first record. */
+  let attempts = 0;
+  let reason: string | undefined;
+  const pass = async (count: number) => {
+    await host.checkpoint(records[count - 1] as StreamRecord);
+    records = records.slice(count);
+    attempts = 0;
+    reason = undefined;
+  };
+  while (records.length > 0) {
+    signal.throwIfAborted();
+    host.assertHeld();
+    const oldest = RealDate.now() - settings.maxRecordAgeMs;
+    // The time of a record is rounded down to a second.
+    const tooOld = records.findLastIndex((record) => timeOf(record) + 1_000 <= oldest) + 1;
+    if (tooOld > 0) {
+      await giveUp(records.slice(0, tooOld), 'RecordAgeExceeded', attempts, reason, host);
+      await pass(tooOld);
+      continue;
+    }
+    const failed = await attempt(records, settings);
+    if (!failed) return pass(records.length);
+    if (failed.at > 0) await pass(failed.at);
+    attempts++;
+    reason = failed.reason;
+    settings.notice(`the handler failed for ${describe(records, host)}: ${reason}`);
+    if (settings.bisect && !failed.isNamed && records.length > 1) {
+      const half = Math.ceil(records.length / 2);
+      await deliver(records.slice(0, half), host);
+      return deliver(records.slice(half), host);
+    }
+    if (attempts > settings.maxRetries) {
+      const count = failed.isNamed ? 1 : records.length;
+      await giveUp(records.slice(0, count), 'RetryAttemptsExhausted', attempts, reason, host);
+      await pass(count);
+    } else await pause(backoffMs(attempts), signal);
+  }
+}
+
+/** Calls the handler once. Resolves with undefined if it has taken all records. */
+async function attempt(records: Records, settings: Settings): Promise<Failed | undefined> {
+  const { handler, name = settings.table, timeoutMs } = settings;
+  // A handler may change its event.
+  const event = JSON.parse(JSON.stringify({ Records: records }));
+  try {
+    return failureIn(
+      await within(timeoutMs, invoke(handler, event, contextOf(name, timeoutMs))),
+      records,
+    );
+  } catch (error) {
+    return { at: 0, isNamed: false, reason: reasonOf(error) };
+  }
+}
+
+/** As in Lambda, a list of failures that cannot be understood fails the whole batch. */
+function failureIn(result: unknown, records: Records): Failed | undefined {
+  const failures: unknown = Object(result).batchItemFailures ?? [];
+  const positions = new Map(records.map(({ dynamodb }, at) => [dynamodb.SequenceNumber, at]));
+  const named = Array.isArray(failures)
+    ? failures.map((one) => positions.get(Object(one).itemIdentifier) ?? -1)
+    : [-1];
+  if (named.length === 0) return undefined;
+  const at = named.reduce((a, b) => Math.min(a, b));
+  if (at >= 0) return { at, isNamed: true, reason: 'it named the first one in batchItemFailures' };
+  const reason =
+    'batchItemFailures must be a list whose itemIdentifiers are sequence numbers of the batch';
+  return { at: 0, isNamed: false, reason };
+}
+
+async function giveUp(
+  records: Records,
+  condition: TriggerFailure['requestContext']['condition'],
+  attempts: number,
+  reason: string | undefined,
+  host: DeliveryHost,
+): Promise<void> {
+  const { settings, shard, signal } = host;
+  const [first, last] = [records[0], records.at(-1)] as [StreamRecord, StreamRecord];
+  const failure: TriggerFailure = {
+    version: '1.0',
+    timestamp: new RealDate().toISOString(),
+    requestContext: { condition, approximateInvokeCount: attempts },
+    ...(reason !== undefined && { responseContext: { functionError: reason } }),
+    DDBStreamBatchInfo: {
+      ...shard,
+      startSequenceNumber: first.dynamodb.SequenceNumber,
+      endSequenceNumber: last.dynamodb.SequenceNumber,
+      approximateArrivalOfFirstRecord: new RealDate(timeOf(first)).toISOString(),
+      approximateArrivalOfLastRecord: new RealDate(timeOf(last)).toISOString(),
+      batchSize: records.length,
+    },
+    payload: JSON.stringify({ Records: records }),
+  };
+  for (let failures = 1; ; failures++) {
+    try {
+      await within(settings.timeoutMs, Promise.resolve(settings.onFailure?.(failure)));
+      settings.notice(`gave up ${describe(records, host)}: ${condition}`);
+      return;
+    } catch (error) {
+      settings.notice(
+        `the destination for failures did not take ${describe(records, host)}: ${reasonOf(error)}`,
+      );
+    }
+    await pause(backoffMs(failures), signal);
+    signal.throwIfAborted();
+  }
+}
+
+function timeOf({ dynamodb }: StreamRecord): number {
+  return 1000 * dynamodb.ApproximateCreationDateTime;
+}
+
+function describe(records: Records, { shard }: DeliveryHost): string {
+  const count = records.length === 1 ? 'the record' : `${records.length} records from`;
+  return `${count} ${records[0]?.dynamodb.SequenceNumber} of ${shard.shardId}`;
+}

@@ -1,0 +1,90 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import type { StreamEvent, TriggerContext } from '../../public-types.ts';
+import { within } from '../client/index.ts';
+import type { Call, Outcome } from './handler-process.ts';
+
+/** The time in which a handler's module must be loaded, in milliseconds. */
+export const LOAD_MS = 60_000;
+
+export interface HandlerFile {
+  /** An absolute path. */
+  readonly file: string;
+  /** The name of the export. */
+  readonly name: string;
+  readonly environment: NodeJS.ProcessEnv;
+  /** The time for one call. As in Lambda, the start of a process is no part of it. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Runs the handler in a file as Lambda does: each process has one event at a time, and is kept for the next one. A process that times out is
+ * killed, and one that crashes or exits fails only its own event. There are as many processes as calls were in flight at once.
+ */
+export class HandlerPool {
+  readonly #handler: HandlerFile;
+  readonly #idle = new Set<ChildProcess>();
+  readonly #all = new Set<ChildProcess>();
+
+  constructor(handler: HandlerFile) {
+    this.#handler = handler;
+  }
+
+  /** Rejects with the reason if the handler cannot be loaded. */
+  async start(): Promise<void> {
+    this.#idle.add(await this.#fork());
+  }
+
+  async call(event: StreamEvent, context: TriggerContext): Promise<unknown> {
+    const [idle] = this.#idle;
+    const child = idle ?? (await this.#fork());
+    this.#idle.delete(child);
+    const { timeoutMs } = this.#handler;
+    child.send({ event, name: context.functionName, timeoutMs } satisfies Call, () => {});
+    const { result, error } = await outcomeOf(child, timeoutMs);
+    this.#idle.add(child);
+    if (error !== undefined) throw new Error(error);
+    return result;
+  }
+
+  /** The processes exit by themselves, so that their output is not cut off. */
+  close(): void {
+    for (const child of this.#all) if (child.connected) child.disconnect();
+  }
+
+  async #fork(): Promise<ChildProcess> {
+    const { file, name, environment: env } = this.#handler;
+    // The build puts it beside the bundles of the command line, too.
+    const program = new URL('./handler-process.js', import.meta.url);
+    const child = fork(program, [file, name], {
+      env,
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    });
+    this.#all.add(child);
+    child.on('error', () => {});
+    child.on('exit', () => {
+      this.#all.delete(child);
+      this.#idle.delete(child);
+    });
+    const { error } = await outcomeOf(child, LOAD_MS);
+    if (error === undefined) return child;
+    child.kill('SIGKILL');
+    throw new Error(`${file} cannot be loaded: ${error}`);
+  }
+}
+
+/** Rejects, and kills the process, if it exits or does not respond in time. */
+async function outcomeOf(child: ChildProcess, timeoutMs: number): Promise<Outcome> {
+  let onExit: (code: number | null, signal: string | null) => void = () => {};
+  const outcome = new Promise<Outcome>((resolve, reject) => {
+    onExit = (code, signal) => reject(new Error(`its process exited with ${code ?? signal}`));
+    child.once('message', resolve).once('exit', onExit);
+  });
+  try {
+    return await within(timeoutMs, outcome);
+  } catch (error) {
+    child.kill('SIGKILL');
+    throw error;
+  } finally {
+    child.off('exit', onExit);
+  }
+}

@@ -1,0 +1,51 @@
+import type { TriggerOptions } from '../../public-types.ts';
+import { compileFilters } from './filters.ts';
+
+/** The time after which a call of the handler has failed. */
+export const TIMEOUT_MS = { otherwise: 60_000, most: 86_400_000 };
+
+/** The options of a trigger, checked and with their defaults. */
+export type Settings = ReturnType<typeof settingsOf>;
+
+/** Throws a TypeError or a RangeError that names the option. */
+export function settingsOf(options: Omit<TriggerOptions, 'endpoint'>) {
+  const { table, name, checkpointTable = 'flotilla-triggers', from = 'oldest' } = options;
+  const { filters = [], bisect = false, onFailure } = options;
+  const { notice = (message: string) => console.warn(`flotilla: ${message}`) } = options;
+  if (typeof table !== 'string') throw new TypeError('table must be the name of a table');
+  if (typeof options.handler !== 'function') throw new TypeError('handler must be a function');
+  if (name !== undefined && !(typeof name === 'string' && name.length > 0 && name.length <= 255))
+    throw new TypeError('name must have 1 to 255 characters');
+  // Each checkpoint would make a record, and each record a checkpoint.
+  if (name !== undefined && checkpointTable === table)
+    throw new TypeError(
+      'the checkpoints must be in another table than the one whose stream is read',
+    );
+  if (from !== 'oldest' && from !== 'latest' && !Number.isFinite(from?.getTime?.()))
+    throw new TypeError("from must be 'oldest', 'latest' or a Date");
+  if (!Array.isArray(filters)) throw new TypeError('filters must be a list of patterns');
+  const whole = (option: NumberOption, least: number, most: number, otherwise: number) => {
+    const value = options[option] ?? otherwise;
+    if (value === otherwise || (Number.isInteger(value) && value >= least && value <= most))
+      return value;
+    throw new RangeError(`${option} must be a whole number from ${least} to ${most}, not ${value}`);
+  };
+  return {
+    table,
+    name,
+    checkpointTable,
+    from,
+    handler: options.handler.bind(undefined),
+    matches: compileFilters(filters),
+    batchSize: whole('batchSize', 1, 10_000, 100),
+    batchWindowMs: whole('batchWindowMs', 0, 300_000, 0),
+    timeoutMs: whole('timeoutMs', 1, TIMEOUT_MS.most, TIMEOUT_MS.otherwise),
+    maxRetries: whole('maxRetries', 0, 10_000, Number.POSITIVE_INFINITY),
+    maxRecordAgeMs: whole('maxRecordAgeMs', 1_000, 7 * 86_400_000, Number.POSITIVE_INFINITY),
+    bisect,
+    onFailure,
+    notice,
+  };
+}
+
+type NumberOption = 'batchSize' | 'batchWindowMs' | 'timeoutMs' | 'maxRetries' | 'maxRecordAgeMs';

@@ -1,0 +1,74 @@
+import { performance } from '../../platform/timers/index.ts';
+import type { StreamRecord } from '../../public-types.ts';
+import { pause } from '../client/index.ts';
+import type { Position } from './checkpoints.ts';
+import { type DeliveryHost, deliver } from './delivery.ts';
+import { positionAfter, type ShardReader } from './shard-reader.ts';
+
+/** Lambda's limit for an event. */
+const EVENT_BYTES_MAX = 6 * 1024 * 1024;
+/** The pause after an empty page doubles between these, in milliseconds. Lambda polls four times a second. */
+const POLL_MS_MIN = 15;
+const POLL_MS_MAX = 250;
+
+export interface ConsumerHost extends Omit<DeliveryHost, 'checkpoint'> {
+  save(position: Position): Promise<void>;
+  /** A page that was asked for at this monotonic time was empty, and all records before it are done. */
+  onEmptied(at: number): void;
+}
+
+interface Waiting {
+  readonly record: StreamRecord;
+  readonly bytes: number;
+  /** The monotonic time at which it was read. */
+  readonly at: number;
+}
+
+/** Filters the records of a shard, and delivers them in batches. Resolves at the end of the shard, and rejects when the signal is aborted. */
+export async function consumeShard(reader: ShardReader, host: ConsumerHost): Promise<void> {
+  const { settings, signal } = host;
+  let saved = JSON.stringify(reader.position);
+  const save = async (position: Position) => {
+    if (JSON.stringify(position) !== saved) await host.save(position);
+    saved = JSON.stringify(position);
+  };
+  const delivering = { ...host, checkpoint: (record: StreamRecord) => save(positionAfter(record)) };
+  const waiting: Waiting[] = [];
+  for (let pollMs = POLL_MS_MIN; ; ) {
+    signal.throwIfAborted();
+    const at = performance.now();
+    const records = await reader.read();
+    for (const record of records.filter(settings.matches))
+      waiting.push({ record, bytes: Buffer.byteLength(JSON.stringify(record)) + 1, at });
+    const isAtEnd = reader.position.kind === 'end';
+    for (let first = waiting[0]; first; first = waiting[0]) {
+      const count = batchLength(waiting, settings.batchSize);
+      const isFull = count < waiting.length || count === settings.batchSize;
+      if (!isFull && !isAtEnd && performance.now() - first.at < settings.batchWindowMs) break;
+      await deliver(
+        waiting.splice(0, count).map(({ record }) => record),
+        delivering,
+      );
+    }
+    // This also passes the records that no filter has matched.
+    if (waiting.length === 0) await save(reader.position);
+    if (isAtEnd) return;
+    if (records.length > 0) {
+      pollMs = POLL_MS_MIN;
+      continue;
+    }
+    if (waiting.length === 0) host.onEmptied(at);
+    await pause(pollMs, signal);
+    pollMs = Math.min(2 * pollMs, POLL_MS_MAX);
+  }
+}
+
+/** The number of the records that fit into one event. The first one always does. */
+function batchLength(waiting: readonly Waiting[], batchSize: number): number {
+  let bytes = '{"Records":[]}'.length;
+  const end = waiting.findIndex((one, i) => {
+    bytes += one.bytes;
+    return i === batchSize || (i > 0 && bytes > EVENT_BYTES_MAX);
+  });
+  return end < 0 ? waiting.length : end;
+}

@@ -1,0 +1,170 @@
+import { setMaxListeners } from 'node:events';
+import { performance } from '../../platform/timers/index.ts';
+import type { Trigger, TriggerOptions } from '../../public-types.ts';
+import { ApiClient, backoffMs, connect, pause, reasonOf } from '../client/index.ts';
+import { CheckpointTable } from './checkpoint-table.ts';
+import { type Checkpoints, checkpointsInMemory } from './checkpoints.ts';
+import { firstStart, newestStream } from './first-start.ts';
+import { type Settings, settingsOf } from './settings.ts';
+import { StreamFollower } from './stream-follower.ts';
+
+/** A process that stands by looks at the lease this often, in milliseconds. */
+const STANDBY_MS = 1_000;
+/** The longest pause after an error of the cluster. An error after a longer time without any counts as the first. */
+const PAUSE_MS_MAX = 5_000;
+/** Of a single call. */
+const RETRIES = { pauseMsFirst: 100, pauseMsMax: 400, attemptsMax: 4 };
+
+/** TypeScript and Babel use the second symbol for `await using` where the first is missing. */
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
+  Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+
+/** See `startTrigger` in src/index.ts. `onLoss` is called when records may be lost. */
+export async function startTrigger(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
+  const settings = settingsOf(options);
+  const { endpoint, credentials, ca } = options;
+  if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint))
+    throw new TypeError(`endpoint must be http://HOST:PORT, not ${endpoint}`);
+  const { table, name, checkpointTable } = settings;
+  return started(
+    new RunningTrigger(settings, (stopping) => {
+      const client = new ApiClient(connect({ endpoint, credentials, ca }), {
+        ...RETRIES,
+        stopping,
+      });
+      const checkpoints =
+        name === undefined
+          ? checkpointsInMemory()
+          : new CheckpointTable(client, checkpointTable, `${table}/${name}`, stopping);
+      return { client, checkpoints, onLoss, close: () => client.close() };
+    }),
+  );
+}
+
+/** Starts a trigger whose client and checkpoints are the caller's. */
+export function startTriggerWith(
+  options: Omit<TriggerOptions, 'endpoint'>,
+  parts: Parts,
+): Promise<Trigger> {
+  return started(new RunningTrigger(settingsOf(options), () => parts));
+}
+
+interface Parts {
+  readonly client: ApiClient;
+  readonly checkpoints: Checkpoints;
+  /** Is called when records may be lost, before later ones are delivered. */
+  readonly onLoss?: (() => void) | undefined;
+  /** Is called when the stream cannot be read, before the trigger begins again. */
+  readonly onError?: (error: unknown) => void;
+  readonly close?: () => void;
+}
+
+async function started(trigger: RunningTrigger): Promise<Trigger> {
+  await trigger.start();
+  return {
+    caughtUp: () => trigger.caughtUp(),
+    stop: () => trigger.stop(),
+    [ASYNC_DISPOSE]: () => trigger.stop(),
+  };
+}
+
+interface Waiter {
+  /** The monotonic time of the call. */
+  readonly at: number;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Follows the stream whenever this process holds the checkpoints. After any error it begins again from them. */
+class RunningTrigger {
+  readonly #settings: Settings;
+  readonly #stopping = new AbortController();
+  readonly #parts: Parts;
+  readonly #waiters = new Set<Waiter>();
+  #follower: StreamFollower | undefined;
+  #isStandby = false;
+  #running = Promise.resolve();
+
+  constructor(settings: Settings, partsOf: (stopping: AbortSignal) => Parts) {
+    setMaxListeners(0, this.#stopping.signal);
+    this.#settings = settings;
+    this.#parts = partsOf(this.#stopping.signal);
+  }
+
+  async start(): Promise<void> {
+    try {
+      // A wrong name must not leave a table of checkpoints behind.
+      await newestStream(this.#parts.client, this.#settings.table);
+      this.#running = this.#run(await this.#acquire());
+    } catch (error) {
+      await this.#close();
+      throw error;
+    }
+  }
+
+  caughtUp(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#stopping.signal.throwIfAborted();
+      this.#waiters.add({ at: performance.now(), resolve, reject });
+      this.#follower?.wake();
+    });
+  }
+
+  stop(): Promise<void> {
+    this.#stopping.abort(new Error('the trigger was stopped'));
+    return this.#running;
+  }
+
+  async #run(first: StreamFollower | undefined): Promise<void> {
+    const { signal } = this.#stopping;
+    let failures = 0;
+    for (let follower = first; follower || !signal.aborted; follower = undefined) {
+      const began = performance.now();
+      try {
+        follower ??= await this.#acquire();
+        await (follower ? follower.run(signal) : pause(STANDBY_MS, signal));
+      } catch (error) {
+        if (!signal.aborted) this.#parts.onError?.(error);
+        if (signal.aborted) break;
+        failures = performance.now() - began > 4 * PAUSE_MS_MAX ? 1 : failures + 1;
+        this.#settings.notice(`${reasonOf(error)}; trying again`);
+        await pause(Math.min(backoffMs(failures), PAUSE_MS_MAX), signal);
+      }
+    }
+    await this.#close();
+  }
+
+  /** Undefined: another process delivers. */
+  async #acquire(): Promise<StreamFollower | undefined> {
+    const settings = this.#settings;
+    const { client, checkpoints, onLoss } = this.#parts;
+    const progress = await checkpoints.acquire();
+    if (this.#isStandby !== !progress) {
+      const state = progress
+        ? 'takes over'
+        : 'stands by, since another process holds its checkpoints';
+      settings.notice(`the trigger ${settings.name} ${state}`);
+    }
+    this.#isStandby = !progress;
+    if (!progress) return undefined;
+    const start = progress.start ?? (await firstStart(client, settings, checkpoints, progress));
+    const onCaughtUp = (at: number) => {
+      for (const waiter of this.#waiters) {
+        if (waiter.at <= at && this.#waiters.delete(waiter)) waiter.resolve();
+      }
+    };
+    const awaitedAt = () => [...this.#waiters].at(-1)?.at ?? Number.NEGATIVE_INFINITY;
+    const host = { client, settings, checkpoints, onCaughtUp, awaitedAt, onLoss };
+    this.#follower = new StreamFollower(host, start, progress.shards);
+    return this.#follower;
+  }
+
+  async #close(): Promise<void> {
+    void this.stop();
+    // A lease that cannot be released runs out.
+    await this.#parts.checkpoints.release().catch(() => {});
+    this.#parts.close?.();
+    for (const { reject } of this.#waiters) reject(this.#stopping.signal.reason);
+    this.#waiters.clear();
+  }
+}

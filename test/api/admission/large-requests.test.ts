@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest';
+import { Admission, OVERLOADED } from '../../../src/api/admission/index.ts';
+import type { Arrival, Responder } from '../../../src/api/admission/types.ts';
+import { budgetsOf } from '../../../src/base/budgets/index.ts';
+import { nodeHost } from '../../../src/platform/system/index.ts';
+import { VirtualTime } from '../../../src/sim/index.ts';
+
+const MIB = 1024 * 1024;
+const DONE = { status: 200, body: new Uint8Array(0) };
+
+/** Requests have numbers, and get no responses by themselves. */
+function node() {
+  const time = new VirtualTime(nodeHost());
+  const { clock } = time.process('n1');
+  const wall = { aheadMs: 0 };
+  const begun: number[] = [];
+  const responders: Responder[] = [];
+  const refused: number[] = [];
+  const handler = ({ body }: Arrival, responder: Responder) => {
+    const number = body[0] as number;
+    begun.push(number);
+    responders.push(responder);
+  };
+  const admission = new Admission(handler, {
+    classifier: { isOfApi: () => true, targetOf: () => 'DynamoDB_20120810.PutItem' },
+    loop: { ...clock, wall: () => time.now + wall.aheadMs, idleMs: () => time.now },
+    counters: { connections: 0, overloadRefusals: 0 },
+    budgets: budgetsOf(),
+  });
+  // All bodies lie in the same memory, as those of one socket may.
+  const memory = new Uint8Array(16 * MIB);
+  const send = (number: number, bytes = MIB) => {
+    memory[0] = number;
+    const request = {
+      body: memory.subarray(0, bytes),
+      source: {},
+      keepBody() {
+        this.body = this.body.slice();
+      },
+    };
+    admission.handle(request, {
+      respond(response) {
+        if (response === OVERLOADED) refused.push(number);
+      },
+    });
+  };
+  return { time, wall, admission, begun, responders, refused, send };
+}
+
+test('[S4] [E8] large requests take turns in their order, and small ones pass them', async () => {
+  const { time, begun, responders, send } = node();
+  send(1, 16 * MIB);
+  for (const number of [2, 3, 4]) send(number);
+  send(5, 100);
+  expect(begun).toEqual([1, 5]);
+  responders[0]?.respond(DONE);
+  await time.pass(1);
+  expect(begun).toEqual([1, 5, 2, 3]);
+});
+
+test('[S4] [F45] requests that hang let others begin, and those that would wait too long are refused untouched', async () => {
+  const { time, begun, refused, send } = node();
+  for (let number = 1; number <= 10; number++) send(number);
+  await time.pass(2_500);
+  send(11);
+  expect(refused).toEqual([11]);
+  await time.pass(2_000);
+  expect(refused).toEqual([11, 9, 10]);
+  send(12);
+  expect(begun).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 12]);
+});
+
+test('[S1] [F18] a large request that waited while the machine was suspended never begins', async () => {
+  const { time, wall, begun, refused, send } = node();
+  for (const number of [1, 2, 3]) send(number);
+  wall.aheadMs = 600_000;
+  await time.pass(1_000);
+  expect([begun, refused]).toEqual([[1, 2], [3]]);
+});
+
+test('[H6] no large request begins while a crowd of connections is accepted', async () => {
+  const { time, admission, begun, send } = node();
+  admission.accepted();
+  send(1);
+  expect(begun).toEqual([]);
+  await time.pass(1);
+  expect(begun).toEqual([1]);
+});

@@ -1,0 +1,124 @@
+import { arn } from '../../support/policies.ts';
+import { type Json, S, tableOf } from './helpers.ts';
+
+export const TABLE = {
+  ...tableOf('tab', 'pk:S sk:S'),
+  AttributeDefinitions: ['pk', 'sk', 'open'].map((AttributeName) => ({
+    AttributeName,
+    AttributeType: 'S',
+  })),
+  GlobalSecondaryIndexes: [
+    {
+      IndexName: 'by-open',
+      KeySchema: [{ AttributeName: 'open', KeyType: 'HASH' }],
+      Projection: { ProjectionType: 'KEYS_ONLY' },
+    },
+  ],
+};
+
+export const keyOf = (pk: string, sk = '1') => ({ pk: S(pk), sk: S(sk) });
+
+export type Request = readonly [operation: string, body: Json];
+
+const statements = (Statement: string, more: Json = {}): Request[] => [
+  ['ExecuteStatement', { Statement, ...more }],
+  ['BatchExecuteStatement', { Statements: [{ Statement, ...more }] }],
+  ['ExecuteTransaction', { TransactStatements: [{ Statement, ...more }] }],
+];
+const transact = (member: Json): Request => ['TransactWriteItems', { TransactItems: [member] }];
+const equal = (value: string) => ({ ComparisonOperator: 'EQ', AttributeValueList: [S(value)] });
+
+/** Every way to use one attribute of one item, by the action that it needs. `more` is added to each write. */
+export function usesOf(
+  TableName: string,
+  pk: string,
+  attribute: string,
+  more: Json = {},
+): Record<string, Request[]> {
+  const Key = keyOf(pk);
+  const names = { ExpressionAttributeNames: { '#a': attribute } };
+  const projected = { ProjectionExpression: '#a', ...names };
+  const Item = { ...Key, [attribute]: S('new') };
+  const keyed = { TableName, Key, ...more };
+  const checked = { ...keyed, ConditionExpression: 'NOT size(#a) = size(sk)', ...names };
+  const updated = (UpdateExpression: string) => ({ ...keyed, UpdateExpression, ...names });
+  const query = {
+    TableName,
+    KeyConditionExpression: ':p = pk',
+    ExpressionAttributeValues: { ':p': S(pk) },
+  };
+  const older = { TableName, KeyConditions: { pk: equal(pk) } };
+  const where = `WHERE pk = '${pk}' AND sk = '1'`;
+  return {
+    GetItem: [
+      ['GetItem', { TableName, Key, ...projected }],
+      ['GetItem', { TableName, Key, AttributesToGet: [attribute] }],
+      ['TransactGetItems', { TransactItems: [{ Get: { TableName, Key, ...projected } }] }],
+    ],
+    BatchGetItem: [
+      [
+        'BatchGetItem',
+        { RequestItems: { [TableName]: { Keys: [keyOf('ann', '2'), Key], ...projected } } },
+      ],
+    ],
+    Query: [
+      ['Query', { ...query, ...projected }],
+      ['Query', { ...query, Select: 'COUNT', FilterExpression: 'attribute_exists(#a)', ...names }],
+      ['Query', { ...older, AttributesToGet: ['pk'], QueryFilter: { [attribute]: equal('x') } }],
+    ],
+    PutItem: [
+      ['PutItem', { TableName, Item, ...more }],
+      ['PutItem', { TableName, Item: Key, Expected: { [attribute]: { Exists: false } }, ...more }],
+      transact({ Put: { TableName, Item, ...more } }),
+    ],
+    BatchWriteItem: [
+      [
+        'BatchWriteItem',
+        {
+          RequestItems: {
+            [TableName]: [{ DeleteRequest: { Key: keyOf('ann', '2') } }, { PutRequest: { Item } }],
+          },
+        },
+      ],
+    ],
+    UpdateItem: [
+      ['UpdateItem', updated('REMOVE #a')],
+      ['UpdateItem', updated('SET spare = if_not_exists(spare, if_not_exists(#a, pk))')],
+      ['UpdateItem', { ...keyed, AttributeUpdates: { [attribute]: { Action: 'DELETE' } } }],
+      transact({ Update: updated('REMOVE #a') }),
+    ],
+    DeleteItem: [['DeleteItem', checked], transact({ Delete: checked })],
+    ConditionCheckItem: [transact({ ConditionCheck: checked })],
+    PartiQLSelect: [
+      ...statements(`SELECT "${attribute}" FROM "${TableName}" ${where}`),
+      [
+        'ExecuteStatement',
+        {
+          Statement: `SELECT pk FROM "${TableName}" WHERE pk IN ['ann#2', ?] AND "${attribute}" > 'a'`,
+          Parameters: [S(pk)],
+        },
+      ],
+      ...statements(
+        `EXISTS(SELECT * FROM "${TableName}" ${where} AND "${attribute}" = 'x')`,
+        more,
+      ).slice(2),
+    ],
+    PartiQLInsert: statements(
+      `INSERT INTO "${TableName}" VALUE {'pk': '${pk}', 'sk': '1', '${attribute}': 'x'}`,
+    ),
+    PartiQLUpdate: statements(`UPDATE "${TableName}" SET "${attribute}" = 'x' ${where}`, more),
+    PartiQLDelete: statements(`DELETE FROM "${TableName}" ${where} AND "${attribute}" = 'x'`, more),
+  };
+}
+
+/** A valid body for any operation that is not one on items. */
+export function bodyFor(name: string): Json {
+  return {
+    ...tableOf(name, 'pk:S'),
+    ResourceArn: arn(name),
+    Tags: [{ Key: 'a', Value: 'b' }],
+    TagKeys: ['a'],
+    Policy: '{}',
+    TimeToLiveSpecification: { AttributeName: 'at', Enabled: true },
+  };
+}

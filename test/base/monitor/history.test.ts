@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest';
+import { History } from '../../../src/base/monitor/history.ts';
+import { HISTORY_MS, SAMPLE_MS } from '../../../src/base/monitor/index.ts';
+import { collectHistory } from '../../../src/cluster/node/status/history.ts';
+import { HttpCounters } from '../../../src/server/http/index.ts';
+import { EMPTY_MAP } from '../../../src/state/controller/index.ts';
+
+function sampled() {
+  const time = { monotonic: 0, wall: 1_000_000 };
+  const history = new History({ monotonic: () => time.monotonic, wall: () => time.wall });
+  const counters = new HttpCounters();
+  const refusals = new Map<string, number>();
+  return {
+    time,
+    history,
+    counters,
+    refusals,
+    answer(operation: string, ms: number, error?: string) {
+      counters.answered({ status: 200, body: new Uint8Array(), operation, error }, ms);
+    },
+    sample() {
+      time.monotonic += SAMPLE_MS;
+      time.wall += SAMPLE_MS;
+      history.record(counters.totals(refusals), undefined);
+      return history.last(0)[0];
+    },
+  };
+}
+
+test('a sample has the responses of its own period, by kind and duration', () => {
+  const { answer, sample } = sampled();
+  answer('GetItem', 0.1);
+  answer('Query', 0.7);
+  answer('PutItem', 0.4, 'InternalServerError');
+  answer('ListTables', 0.1);
+  const counts = { reads: [1, 0, 1], writes: [0, 1], others: [1], failures: 1 };
+  expect(sample()).toEqual({ time: 1_005_000, ms: SAMPLE_MS, ...counts });
+  answer('GetItem', 0.3);
+  expect(sample()).toEqual({ time: 1_010_000, ms: SAMPLE_MS, reads: [0, 1] });
+  expect(sample()).toEqual({ time: 1_015_000, ms: SAMPLE_MS });
+});
+
+test('each throttled request counts once, under its reason', () => {
+  const { answer, sample, refusals, counters } = sampled();
+  // A batch succeeds although its items were refused.
+  refusals.set('index-behind', 5);
+  expect(sample()?.throttled).toEqual({ 'index-behind': 5 });
+  refusals.set('disk-full', 1);
+  for (let i = 0; i < 3; i++) answer('PutItem', 1, 'ThrottlingException');
+  answer('PutItem', 1, 'ProvisionedThroughputExceededException');
+  counters.overloadRefusals += 7;
+  expect(sample()?.throttled).toEqual({
+    'disk-full': 1,
+    limits: 2,
+    provisioned: 1,
+    'node-overload': 7,
+  });
+});
+
+test('the history keeps one hour, and finds the newest samples even if the time of day jumps back', () => {
+  const { time, history, sample } = sampled();
+  for (let i = 0; i < 3 * (HISTORY_MS / SAMPLE_MS); i++) sample();
+  expect(history.last(Number.POSITIVE_INFINITY)).toHaveLength(HISTORY_MS / SAMPLE_MS);
+  time.wall = 0;
+  sample();
+  sample();
+  expect(history.last(SAMPLE_MS).map((one) => one.time)).toEqual([SAMPLE_MS, 2 * SAMPLE_MS]);
+});
+
+test('[V2] during an upgrade, only nodes that know the history are asked for it', async () => {
+  const levels = new Map([
+    ['self', 3],
+    ['new', 4],
+    ['silent', 4],
+    ['old', 3],
+  ]);
+  const nodes = [...levels.keys(), 'gone'].map(
+    (name) => ({ name }) as (typeof EMPTY_MAP.nodes)[number],
+  );
+  const map = { ...EMPTY_MAP, level: 3, nodes };
+  const asked: string[] = [];
+  const askForHistory = async (node: string) => {
+    asked.push(node);
+    return node === 'silent' ? undefined : [{ time: 1, ms: 1 }];
+  };
+  const cluster = { self: 'self', map, levelOf: (node: string) => levels.get(node) };
+  const history = await collectHistory(cluster, { askForHistory }, HISTORY_MS);
+  expect(asked).toEqual(['self', 'new', 'silent']);
+  expect(history.nodes.map(({ state, samples }) => `${state} ${samples.length}`)).toEqual([
+    'up 1',
+    'up 1',
+    'down 0',
+    'older 0',
+    'down 0',
+  ]);
+});

@@ -1,0 +1,99 @@
+import { expect, test } from 'vitest';
+import { Compaction, type CompactionOptions } from '../../../src/cluster/group/compaction.ts';
+import { waitingClock } from '../../support/waiting-clock.ts';
+import { drain } from '../../support/world.ts';
+
+/** A replica that has applied 9 entries. Its flush ends when `end` is called. */
+function closing() {
+  const asked: string[] = [];
+  let isClosed = false;
+  let end = () => {};
+  const state = {
+    appliedIndex: 9,
+    durableIndex: 0,
+    needsFlush: true,
+    pressure: 0,
+    isDiskFull: false,
+    flush: () =>
+      new Promise<void>((resolve) => {
+        end = () => {
+          state.durableIndex = 9;
+          resolve();
+        };
+      }),
+  };
+  const log = {
+    pinnedThrough: () => 9,
+    liveBytes: () => 0,
+    trim: (_: number, index: number) => asked.push(`trim ${index}`),
+  };
+  const raft = {
+    storedIndex: 0,
+    logBytes: 0,
+    termAt: () => 1,
+    compact: () => {},
+    status: () => ({ followers: [] }),
+  };
+  const priorities = { isBusy: false, hasReplayingLeader: false };
+  const compaction = new Compaction({
+    id: 1,
+    group: 1,
+    state,
+    raft,
+    host: {
+      log,
+      clock: waitingClock(0).clock,
+      buggify: () => false,
+      priorities,
+      notice: () => {},
+      snapshotWork: { offeredBytes: 0 },
+    },
+    limits: { logBytesKept: 1_000, storedLogBytesMax: Number.POSITIVE_INFINITY },
+    snapshots: { makingIndex: undefined },
+    silentTicksMax: 1,
+    isStateBusy: () => isClosed,
+    isClosed: () => isClosed,
+    onFlushed: () => asked.push('flushed'),
+  } as never as CompactionOptions);
+  return {
+    compaction,
+    priorities,
+    state,
+    asked,
+    close: () => {
+      isClosed = true;
+    },
+    end: async () => {
+      end();
+      await drain();
+    },
+  };
+}
+
+test('[L3] after a flush the log lets go of what the engine has', async () => {
+  const { compaction, asked, end } = closing();
+  compaction.afterApply();
+  await end();
+  expect(asked).toEqual(['trim 9', 'flushed']);
+});
+
+test.each([
+  { hasReplayingLeader: true, pressure: 0.9, begins: false },
+  { hasReplayingLeader: true, pressure: 1, begins: true },
+  { hasReplayingLeader: false, pressure: 0, begins: true },
+])('[E10] only an urgent flush begins while a leader replays: %o', (given) => {
+  const { compaction, priorities, state } = closing();
+  priorities.hasReplayingLeader = given.hasReplayingLeader;
+  state.pressure = given.pressure;
+  compaction.afterApply();
+  expect(compaction.flushing !== undefined).toBe(given.begins);
+});
+
+// World 4 of three nodes: the log was closing and accepted no more records.
+test('[R8] a flush that ends after its replica was closed asks nothing of the log', async () => {
+  const { compaction, asked, close, end } = closing();
+  compaction.afterApply();
+  close();
+  await end();
+  expect(asked).toEqual([]);
+});

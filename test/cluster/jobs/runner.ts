@@ -1,0 +1,21 @@
+import { BackgroundBudget } from '../../../src/base/budgets/index.ts';
+import { Monitor } from '../../../src/base/monitor/index.ts';
+import type { Clock } from '../../../src/base/ports/index.ts';
+import { JobRunner, type RunnerOptions } from '../../../src/cluster/jobs/job-runner.ts';
+
+/** A runner for the job under test. By default, every failure is thrown. */
+export function runnerOn(clock: Clock, options: Partial<RunnerOptions> = {}) {
+  const fail = (error: unknown) => {
+    throw error;
+  };
+  const report = new Monitor(clock).job('test');
+  const runner = new JobRunner(report, {
+    clock,
+    background: new BackgroundBudget(clock),
+    isStopped: () => false,
+    notice: fail,
+    fatal: fail,
+    ...options,
+  });
+  return { runner, report };
+}

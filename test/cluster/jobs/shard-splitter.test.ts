@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import type { JobContext, LocalNode } from '../../../src/cluster/jobs/index.ts';
+import { ShardSplitter } from '../../../src/cluster/jobs/shard-splitter.ts';
+import { THRESHOLDS } from '../../../src/state/controller/index.ts';
+import { waitingClock } from '../../support/waiting-clock.ts';
+import { drain } from '../../support/world.ts';
+import { mapOf, tableOf } from '../router/fake-cluster.ts';
+import { runnerOn } from './runner.ts';
+
+test.each([
+  ['that the controller has not answered is tried again soon', '2000000000000000', [0, 5, 15, 35]],
+  ['of a single partition is not', undefined, [0]],
+])('a split %s', async (_, middle, expected) => {
+  const { clock, now, pass } = waitingClock(0);
+  const table = tableOf(1);
+  const shard = { id: table.shards[0]?.id, bytes: 2 * THRESHOLDS.splitBytes, state: 'serving' };
+  const triedAt: number[] = [];
+  const group = {
+    id: 1,
+    shards: () => [shard],
+    shard: () => shard,
+    usedShards: () => [],
+    perSecond: () => 0,
+    inSlices: async () => {
+      triedAt.push(now() / 1000);
+      return { outcome: middle };
+    },
+  };
+  const node = { map: mapOf(1, [table]), led: () => [group] } as never as LocalNode;
+  const controller = { command: async () => undefined };
+  const context = { clock, controller, thresholds: THRESHOLDS, runner: runnerOn(clock).runner };
+  const splitter = new ShardSplitter(node, context as never as JobContext);
+  for (let seconds = 0; seconds < 60; seconds++) {
+    splitter.run();
+    await drain();
+    pass(1_000);
+  }
+  expect(triedAt).toEqual(expected);
+});

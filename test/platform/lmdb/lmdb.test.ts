@@ -1,0 +1,83 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { open } from 'lmdb';
+import { describe, expect, it } from 'vitest';
+import { utf8 } from '../../../src/base/bytes/index.ts';
+import { openLmdb } from '../../../src/platform/lmdb/index.ts';
+import { ENVIRONMENT } from '../../../src/platform/lmdb/options.ts';
+import type { Engine } from '../../../src/storage/engine/index.ts';
+import { engineContract } from '../../storage/engine/contract.ts';
+
+/** Returns the number of transactions that were ever committed in the environment. */
+async function transactionsIn(path: string): Promise<number> {
+  const root = open({ ...ENVIRONMENT, path });
+  const { lastTxnId } = root.getStats() as { lastTxnId: number };
+  await root.close();
+  return lastTxnId;
+}
+
+describe('LMDB', () => {
+  it('[E1] small commits that come at once share transactions, and each is there', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
+    let engine = await openLmdb(directory);
+    await engine.close();
+    const before = await transactionsIn(directory);
+    engine = await openLmdb(directory);
+    const keys = Array.from({ length: 400 }, (_, i) => utf8(`k${i}`));
+    await Promise.all(keys.map((key) => engine.commit([{ key, value: key }]).durable));
+    for (const key of keys) expect(engine.get(key)).toEqual(key);
+    await engine.close();
+    const used = (await transactionsIn(directory)) - before;
+    expect(used).toBeLessThan(keys.length / 4);
+    await rm(directory, { recursive: true });
+  });
+
+  it('stores a long value during a snapshot, although all free pages are single ones from before a restart', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
+    let engine = await openLmdb(directory);
+    const write = (keys: readonly Uint8Array[], value: Uint8Array | undefined) =>
+      engine.commit(keys.map((key) => ({ key, value }))).durable;
+    const keys = Array.from({ length: 5_000 }, (_, i) => Uint8Array.of(i >> 8, i & 255));
+    const everyFourth = (first: number) => keys.filter((_, i) => i % 4 === first);
+    const page = new Uint8Array(8_000);
+    await write(keys, page);
+    // The list of these pages needs two records.
+    await write(everyFourth(0), undefined);
+    // This uses up the pages that were free before.
+    await write(everyFourth(1).slice(0, 50), page);
+    await engine.close();
+    engine = await openLmdb(directory);
+    const snapshot = engine.snapshot();
+    const key = Uint8Array.of(0, 1);
+    await write([key], page);
+    await write([key], new Uint8Array(400_000));
+    expect([snapshot.get(key)?.length, engine.get(key)?.length]).toEqual([8_000, 400_000]);
+    snapshot.close();
+    await engine.close();
+    await rm(directory, { recursive: true });
+  });
+});
+
+describe('LMDB keeps the contract', () => {
+  engineContract(() => {
+    let directory = '';
+    let engine: Engine;
+    return {
+      open: async () => {
+        directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
+        engine = await openLmdb(directory);
+        return engine;
+      },
+      reopen: async () => {
+        await engine.close();
+        engine = await openLmdb(directory);
+        return engine;
+      },
+      destroy: async () => {
+        await engine.close();
+        await rm(directory, { recursive: true });
+      },
+    };
+  });
+});

@@ -1,0 +1,40 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { jsonFault } from '../../../src/platform/system/json-fault.ts';
+
+test.each([
+  ['', 'line 1, column 1: expected a value, found the end of the file'],
+  ['{"a": 1,\n}', 'line 2, column 1: expected a name in double quotes, found "}"'],
+  ['{"a": 1\n "b": 2}', 'line 2, column 2: expected "," or "}", found "\\""'],
+  ['[1,]', 'line 1, column 4: expected a value, found "]"'],
+  ['{"🚢" 1}', 'line 1, column 6: expected ":", found "1"'],
+  ['["a\n"]', 'line 1, column 4: expected the closing double quote, found the end of the line'],
+  ['["C:\\x"]', 'line 1, column 5: expected an escape of JSON, such as \\\\ for a backslash'],
+  ['{"a":\u00a01}', 'line 1, column 6: expected a value, found the character U+00A0'],
+  ['{} // note', 'line 1, column 4: expected the end of the file, found "/"'],
+])('the fault in %j has line and column', (text, fault) => {
+  expect(jsonFault(text)).toContain(fault);
+});
+
+test('deep nesting and long strings are scanned', () => {
+  expect(jsonFault('['.repeat(100_000))).toContain('column 100001');
+  expect(jsonFault(JSON.stringify('a\n'.repeat(100_000)))).toBeUndefined();
+});
+
+test('a text has a fault exactly if JSON.parse refuses it', () => {
+  const isJson = (text: string) => {
+    try {
+      JSON.parse(text);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  const inserted = fc.constantFrom('', ...'{}[],:"\\ \n\t0-.eu\u007f');
+  const agrees = fc.property(fc.json(), fc.nat(), fc.nat(2), inserted, (json, n, cut, added) => {
+    const at = n % (json.length + 1);
+    for (const text of [json, json.slice(0, at) + added + json.slice(at + cut)])
+      expect(jsonFault(text) === undefined, text).toBe(isJson(text));
+  });
+  fc.assert(agrees, { seed: 1, numRuns: 3_000 });
+});

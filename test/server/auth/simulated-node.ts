@@ -1,0 +1,69 @@
+import { NAMED_POLICIES } from '../../../src/api/policy/named-policies.ts';
+import type { Node } from '../../../src/cluster/node/index.ts';
+import { ClusterClient } from '../../../src/cluster/router/index.ts';
+import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/index.ts';
+import {
+  type KeyRequest,
+  MasterKeys,
+  Refusal,
+  type Verdict,
+} from '../../../src/server/auth/index.ts';
+import { authenticationOf } from '../../../src/server/startup/authentication.ts';
+import { SimRandom, type World } from '../../../src/sim/index.ts';
+
+export const [OLD, NEW] = ['ab'.repeat(32), 'cd'.repeat(32)];
+export const policy = NAMED_POLICIES.get('read-write') as string;
+export const UNKNOWN = 'UnrecognizedClientException';
+export const mastersOf = (...lines: string[]) => MasterKeys.parse(lines.join('\n')) as MasterKeys;
+
+/** The authentication of the process that runs on a machine now. */
+export function on(world: World, name: string) {
+  const { node, process } = world.machine(name);
+  if (!process) throw new Error(`${name} does not run`);
+  const { clock } = process;
+  const file = { keys: mastersOf(OLD) };
+  const client = new ClusterClient(
+    node as Node,
+    clock,
+    new SimRandom(1, `${name} ${world.time.now}`),
+  );
+  const { authenticator, keys, trouble } = authenticationOf(file, client, {
+    auth: true,
+    warn: () => {},
+  });
+  const run = (request: KeyRequest) => world.settle(keys.run(request));
+  return {
+    file,
+    keys,
+    trouble,
+    run,
+    create: async (key: string) =>
+      (await run({ kind: 'create', name: key, policy })).credentials as Credentials,
+    rotate: async (key: string, graceSeconds: number) =>
+      (await run({ kind: 'rotate', name: key, graceSeconds })).credentials as Credentials,
+    /** Resolves with the name of the caller, or with that of the error. */
+    who(credentials: Credentials): Promise<string> {
+      return world.settle(this.identify(credentials));
+    },
+    async identify(credentials: Credentials): Promise<string> {
+      const verdict = await this.verdictOn(credentials);
+      return verdict instanceof Refusal ? verdict.error : verdict.name;
+    },
+    async verdictOn(credentials: Credentials): Promise<Verdict> {
+      const [method, body] = ['POST', new Uint8Array()];
+      const headers = signedHeaders(
+        { method, url: new URL('http://node'), headers: {}, body },
+        credentials,
+        clock.wall(),
+      );
+      const request = {
+        method,
+        path: '/',
+        query: '',
+        sentBody: body,
+        headerValues: (one: string) => headers[one],
+      };
+      return authenticator.identify(request) ?? authenticator.identifyLater(request);
+    },
+  };
+}

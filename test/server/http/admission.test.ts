@@ -1,0 +1,389 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CLASSES } from '../../../src/api/admission/classes.ts';
+import { IN_FLIGHT_MAX } from '../../../src/api/admission/concurrency-limiter.ts';
+import { Admission, OVERLOADED } from '../../../src/api/admission/index.ts';
+import { STEP_REFUSALS, ThrottleDelay } from '../../../src/api/admission/throttle-delay.ts';
+import { budgetsOf } from '../../../src/base/budgets/index.ts';
+import { performance, RealDate } from '../../../src/platform/timers/index.ts';
+import { HTTP_CLASSIFIER } from '../../../src/server/http/classifier.ts';
+import { HttpCounters, type HttpRequest, type Responder } from '../../../src/server/http/index.ts';
+import { until } from '../../process/processes.ts';
+import { answersIn, isAnswered, post, RawClient, startTestServer } from './helpers.ts';
+
+const OK = { status: 200, body: new Uint8Array() };
+
+/** An event loop on virtual time. Each request takes `costMs` of it, and is answered at once unless the node is stuck. */
+class Node {
+  now = 0;
+  suspendedMs = 0;
+  longestTurnMs = 0;
+  refused = 0;
+  isStuck = false;
+  isBusy = true;
+  /** The time that it takes to read a request and write any answer. */
+  readMs = 0;
+  /** So many clients send their next request as soon as they have a response. */
+  clients = 0;
+  #unanswered = 0;
+  readonly stuck: Responder[] = [];
+  readonly latencies: number[] = [];
+  readonly counters = new HttpCounters();
+  readonly admission: Admission<HttpRequest>;
+  #calls: { at: number; callback: () => void }[] = [];
+
+  constructor(costMs: number) {
+    const after = (ms: number, callback: () => void) =>
+      this.#calls.push({ at: this.now + ms, callback });
+    const handler = (_: HttpRequest, responder: Responder) => {
+      this.now += costMs;
+      if (this.isStuck) this.stuck.push(responder);
+      else responder.respond(OK);
+    };
+    const loop = {
+      monotonic: () => this.now,
+      wall: () => this.now + this.suspendedMs,
+      endOfTurn: (callback: () => void) => after(0, callback),
+      after,
+      idleMs: () => (this.isBusy ? 0 : this.now),
+    };
+    const options = {
+      classifier: HTTP_CLASSIFIER,
+      loop,
+      counters: this.counters,
+      budgets: budgetsOf(),
+    };
+    this.admission = new Admission(handler, options);
+  }
+
+  send(count: number, operation = 'GetItem', other: Partial<HttpRequest> = {}): void {
+    const since = this.now;
+    const header = () => `DynamoDB_20120810.${operation}`;
+    const request = {
+      method: 'POST',
+      path: '/',
+      body: OK.body,
+      header,
+      keepBody() {},
+      source: {},
+      ...other,
+    };
+    const answer = (isRefused: boolean) => {
+      this.#unanswered--;
+      if (isRefused) this.refused++;
+      else this.latencies.push(this.now - since);
+    };
+    const responder: Responder = {
+      respond: (reply) =>
+        reply === OVERLOADED
+          ? this.admission.throttleDelay.pace(() => answer(true))
+          : answer(false),
+    };
+    this.#unanswered += count;
+    this.now += count * this.readMs;
+    for (let i = 0; i < count; i++) this.admission.handle(request as HttpRequest, responder);
+  }
+
+  /** Makes turns for a time, in which requests arrive at a rate. */
+  run(ms: number, perSecond = 0): void {
+    const from = this.now;
+    for (let sent = 0; this.now < from + ms; ) {
+      const began = this.now;
+      const owed = Math.floor(((began - from) * perSecond) / 1000) - sent;
+      this.send(Math.max(owed, this.clients - this.#unanswered));
+      sent += owed;
+      const due = this.#calls.filter(({ at }) => at <= this.now);
+      this.#calls = this.#calls.filter(({ at }) => at > this.now);
+      for (const { callback } of due) callback();
+      this.now = Math.max(this.now, began + 1);
+      this.longestTurnMs = Math.max(this.longestTurnMs, this.now - began);
+    }
+  }
+}
+
+test.each([
+  [2_000, 3],
+  [10_000, 0.1],
+])('[H6] a burst of %d requests of %d ms is served, in short turns', (count, costMs) => {
+  const node = new Node(costMs);
+  node.send(count);
+  expect(node.now).toBeLessThan(30);
+  node.run(7_000);
+  expect(node.latencies.length).toBe(count);
+  expect(node.longestTurnMs).toBeLessThan(30);
+});
+
+test.each([
+  [2, 0.25],
+  [10, 0.25],
+  [2, 20],
+])(
+  '[H6] %d times the load of requests of %d ms: the rest is refused, until it ends',
+  (times, costMs) => {
+    const node = new Node(costMs);
+    const capacity = 1000 / costMs;
+    node.run(20_000, times * capacity);
+    node.latencies.length = 0;
+    node.run(5_000, times * capacity);
+    expect(node.latencies.length).toBeGreaterThanOrEqual(0.99 * 5 * capacity);
+    expect(Math.max(...node.latencies)).toBeLessThan(1_100);
+    node.run(2_200);
+    const { refused } = node;
+    expect(node.counters.overloadRefusals).toBe(refused);
+    node.run(5_000, capacity / 2);
+    node.send(3 * capacity);
+    node.run(4_000);
+    expect(node.refused).toBe(refused);
+  },
+);
+
+test('[H6] clients that try again at once leave the processor to those that are served', () => {
+  const node = Object.assign(new Node(0.48), { readMs: 0.02, clients: 5_000 });
+  node.run(5_000);
+  node.latencies.length = 0;
+  node.run(5_000);
+  expect(node.refused).toBeGreaterThan(0);
+  expect(node.latencies.length).toBeGreaterThan((0.9 * 5_000) / 0.5);
+});
+
+test('[H6] an overload after a stall ends, if the node could serve its clients before', () => {
+  const node = Object.assign(new Node(0.1), { clients: 6_000 });
+  node.run(1_000);
+  expect(node.refused).toBe(0);
+  node.now += 1_200;
+  node.run(5_000);
+  const { refused } = node;
+  expect(refused).toBeGreaterThan(0);
+  node.run(2_000);
+  expect(node.refused).toBe(refused);
+});
+
+test('[H6] [S4] few refusals leave at once, all within a second, and the held ones are bounded in bytes', () => {
+  const node = new Node(0);
+  let sent = 0;
+  const refuse = (count: number, bytes?: number) => {
+    for (let i = 0; i < count; i++) node.admission.throttleDelay.pace(() => sent++, bytes);
+  };
+  refuse(10_000);
+  expect(sent).toBe(STEP_REFUSALS);
+  node.run(1_060);
+  expect(sent).toBe(10_000);
+  refuse(1_000, 15 * 2 ** 20);
+  expect(sent).toBe(11_000 - 4);
+});
+
+test('[H5] a listener that closes refuses what has waited for a second', () => {
+  const node = new Node(3);
+  node.send(2_000);
+  node.admission.close();
+  node.run(2_100);
+  expect(node.latencies.length).toBeGreaterThan(300);
+  expect(node.latencies.length + node.refused).toBe(2_000);
+});
+
+test('[H6] requests without answers hold up others for two seconds, and batches only their kind', () => {
+  const node = new Node(0);
+  node.isStuck = true;
+  node.send(100, 'BatchWriteItem', { body: new Uint8Array(8_000) });
+  expect(node.stuck.length).toBe(64);
+  node.send(IN_FLIGHT_MAX + 10);
+  node.run(100);
+  expect(node.stuck.length).toBe(64 + IN_FLIGHT_MAX);
+  node.stuck.at(-1)?.respond(OK);
+  node.run(1);
+  expect(node.stuck.length).toBe(64 + IN_FLIGHT_MAX + 1);
+  node.run(2_000);
+  expect(node.stuck.length).toBe(100 + IN_FLIGHT_MAX + 10);
+});
+
+test('[H6] [S4] the queue is bounded in bytes, and health and administration pass it', () => {
+  const node = new Node(30);
+  node.send(5_000, 'PutItem', { body: new Uint8Array(32 * 1024 - 1) });
+  expect(node.counters.overloadRefusals).toBe(5_000 - CLASSES.single.burst - 2);
+  node.send(1, '', { method: 'GET', path: '/readyz' });
+  node.send(1, '', { path: '/_flotilla/commands' });
+  expect(node.latencies.length).toBe(3);
+});
+
+test.each([
+  [true, 128],
+  [false, IN_FLIGHT_MAX],
+])(
+  '[H6] in an overload without answers, a node that is busy (%s) has %d requests under way',
+  (isBusy, count) => {
+    const node = new Node(0);
+    Object.assign(node, { isBusy, isStuck: true });
+    node.run(5_000, 5_000);
+    node.stuck.length = 0;
+    node.run(2_000, 5_000);
+    expect(node.stuck.length).toBe(count);
+  },
+);
+
+test.each([
+  ['process was stopped', 'now'],
+  ['machine was suspended', 'suspendedMs'],
+] as const)('[S1] [F18] requests that waited while the %s never begin', (_, time) => {
+  const node = new Node(30);
+  node.send(4, 'UpdateItem');
+  node[time] += 600_000;
+  node.send(1, 'UpdateItem');
+  node.run(200);
+  expect([node.latencies.length, node.refused]).toEqual([2, 3]);
+});
+
+test.each([
+  [1, 250],
+  [10, 45],
+])('[H6] new connections go first, but not for ever, in turns of %d ms', (turnMs, calm) => {
+  const node = new Node(5);
+  const crowd = (count: number) => {
+    for (let i = 0; i < count; i++) {
+      node.admission.accepted();
+      node.counters.connections++;
+      node.send(1);
+      node.now += turnMs - 1;
+      node.run(1);
+    }
+  };
+  crowd(calm);
+  expect(node.latencies.length).toBe(0);
+  crowd(20);
+  expect(node.latencies.length).toBe(5);
+});
+
+test('[H6] a few clients that connect again and again do not hold up the others', () => {
+  const node = new Node(0);
+  for (let i = 0; i < 320; i++) {
+    node.admission.accepted();
+    node.send(1);
+    node.run(1);
+  }
+  expect(node.latencies.length).toBe(320);
+  expect(Math.max(...node.latencies)).toBeLessThan(32);
+});
+
+test.each([
+  ['ThrottlingException', true],
+  ['ThrottlingException', false],
+  ['ProvisionedThroughputExceededException', true],
+] as const)('[H6] [Z5] a %s of the API is paced, too; fast path: %s', async (error, fastPath) => {
+  const held = holdRefusals();
+  const server = await startTestServer({
+    fastPath,
+    handle: async () => ({ ...OK, status: 400, error }),
+  });
+  onTestFinished(() => server.close());
+  const client = new RawClient(server.port).send(post('GetItem', '{}'));
+  await until('the answer is held', () => held.length === 1);
+  held[0]?.();
+  expect(await client.until(isAnswered)).toContain('HTTP/1.1 400');
+});
+
+test('[H6] [B2] held refusals take nothing of the budget, and those for the budget are paced', async () => {
+  const held = holdRefusals();
+  const handle = vi.fn(async () => ({ ...OVERLOADED, error: 'ThrottlingException' as const }));
+  const server = await startTestServer({ handle, limits: { inFlightBytes: 6_000 } });
+  onTestFinished(() => server.close());
+  const clients: RawClient[] = [];
+  for (const bytes of [1_000, 1_000, 3_000]) {
+    clients.push(new RawClient(server.port).send(post('PutItem', 'x'.repeat(bytes))));
+    await until('the answer is held', () => held.length === clients.length);
+  }
+  expect(handle).toHaveBeenCalledTimes(2);
+  for (const send of held) send();
+  for (const client of clients)
+    expect(await client.until(isAnswered)).toContain('#ThrottlingException');
+});
+
+/** Holds every refusal until the test sends it. */
+function holdRefusals(): (() => void)[] {
+  const held: (() => void)[] = [];
+  const pace = vi
+    .spyOn(ThrottleDelay.prototype, 'pace')
+    .mockImplementation((send) => void held.push(send));
+  onTestFinished(() => pace.mockRestore());
+  return held;
+}
+
+test('[H6] [H2] both ways in refuse unread, and each waiting request gets its own answer in order', async () => {
+  // Time stands still, so that only the bytes of the queue decide.
+  for (const clock of [performance, RealDate] as { now(): number }[]) {
+    const now = clock.now();
+    const stopped = vi.spyOn(clock, 'now').mockReturnValue(now);
+    onTestFinished(() => stopped.mockRestore());
+  }
+  let release = () => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  let begun = 0;
+  const counters = new HttpCounters();
+  const server = await startTestServer({
+    counters,
+    limits: { pipelineRequests: 30_000, pipelineBytes: 2 ** 30 },
+    handle: ({ body }) => {
+      begun++;
+      const echo = { status: 200, body: new Uint8Array(body), error: undefined };
+      return released.then(() => echo);
+    },
+  });
+  onTestFinished(() => server.close());
+  const bodies = Array.from({ length: 20_000 }, (_, i) => `${i}`);
+  const last = 'GET /livez HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n';
+  const fast = new RawClient(server.port);
+  const standard = new RawClient(server.port);
+  await standard.send(last.replace('close', 'keep-alive')).until(isAnswered);
+  const requests = bodies.map((body) => post('GetItem', body));
+  // A request that began later would make room in the full queue.
+  const crowd = new RawClient(server.port).send(requests.slice(0, IN_FLIGHT_MAX).join(''));
+  await until('no more can begin', () => begun === IN_FLIGHT_MAX);
+  crowd.send(requests.slice(IN_FLIGHT_MAX).join('') + last);
+  await until('the node refuses', () => counters.overloadRefusals > 0);
+  const texts = [fast, standard].map((client) =>
+    client.send(post('GetItem', 'no JSON').repeat(3) + last).untilClosed(),
+  );
+  for (const text of await Promise.all(texts))
+    expect(text.match(/#ThrottlingException/g)).toHaveLength(3);
+  // Beyond those that leave at once, refusals are held, and each client still gets its own.
+  const many = Array.from({ length: 3 * STEP_REFUSALS }, () => new RawClient(server.port));
+  const pace = vi.spyOn(ThrottleDelay.prototype, 'pace');
+  onTestFinished(() => pace.mockRestore());
+  const refusals = many.map((client) => client.send(post('GetItem', '{}') + last).untilClosed());
+  for (const text of await Promise.all(refusals))
+    expect(text).toMatch(/#ThrottlingException.*200 OK/s);
+  expect(pace).toHaveBeenCalledTimes(many.length);
+  release();
+  const answers = answersIn(await crowd.untilClosed()).slice(0, -1);
+  expect(answers.length).toBe(bodies.length);
+  const others = answers.filter(({ body }, i) => body !== bodies[i]);
+  expect(others.every(({ body }) => body.includes('#ThrottlingException'))).toBe(true);
+  expect(others.length + 6 + many.length).toBe(counters.overloadRefusals);
+});
+
+test('[H2] a malformed request ends its connection after earlier answers, and later ones do nothing', async () => {
+  let calls = 0;
+  const server = await startTestServer({
+    fastPath: false,
+    handle: () => {
+      calls++;
+      return new Promise((resolve) => setImmediate(resolve, { ...OK, error: undefined }));
+    },
+  });
+  onTestFinished(() => server.close());
+  const good = post('PutItem', '{}');
+  const text = await new RawClient(server.port)
+    .send(
+      good +
+        post('PutItem', '{}', ['Expect: 100-continue']) +
+        post('PutItem', '{}', ['Host: other']) +
+        good,
+    )
+    .untilClosed();
+  expect(answersIn(text).map(({ head }) => head.slice(9, 12))).toEqual([
+    '200',
+    '100',
+    '200',
+    '400',
+  ]);
+  expect(calls).toBe(2);
+});

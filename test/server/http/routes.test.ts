@@ -1,0 +1,112 @@
+import { describe, expect, test } from 'vitest';
+import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
+import type { Administration, DevControls, HeaderName } from '../../../src/server/http/index.ts';
+import { Origins } from '../../../src/server/http/origins.ts';
+import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from '../../../src/server/http/routes.ts';
+import { dispatched, type PlainRequest } from './helpers.ts';
+
+const PROGRESS = { backups: [], restores: [], failures: [], transfers: [], transferFailures: [] };
+const administration: Administration = {
+  status: () => Promise.resolve({ cluster: 'aa' }),
+  history: () => Promise.resolve({}),
+  metrics: () => [],
+  command: () => Promise.resolve({ kind: 'done' }),
+  backups: {
+    progress: () => Promise.resolve(PROGRESS),
+    list: () =>
+      Promise.resolve({ store: '', backups: [], archives: [], damaged: [], progress: PROGRESS }),
+    run: () => Promise.resolve({}),
+  },
+};
+const ANSWERED = { status: 200, body: utf8('{}'), error: undefined };
+const site = { node: 'n1', endpoint: 'http://node:8000', directory: 'test/fixtures/console' };
+const dev: DevControls = {
+  state: () => ({ isInMemory: false, nodes: [], events: [], load: null }),
+  run: () => Promise.resolve(undefined),
+};
+const NODE = { administration, site, dev, handle: () => Promise.resolve(ANSWERED) };
+const SITE = 'https://app.example';
+/** A node whose operator has named a site for `--cors-origins`. */
+const OPEN_NODE = { ...NODE, origins: new Origins([SITE], 'node:8000') };
+
+/** A request that every route of its method takes. */
+function request(
+  method: string,
+  path: string,
+  headers: Readonly<Partial<Record<HeaderName, string>>> = {},
+): PlainRequest {
+  const all = { 'content-type': 'application/json', 'x-amz-target': 'X', ...headers };
+  const body = utf8(
+    path === '/_flotilla/indexes'
+      ? '{"table":"t","index":"i","side":"items"}'
+      : path === '/_flotilla/backups'
+        ? '{"kind":"create","name":"nightly"}'
+        : path === '/_flotilla/dev'
+          ? '{"kind":"stop-load"}'
+          : '{"kind":"leave","groups":[1]}',
+  );
+  return { method, path, query: '', header: (name: HeaderName) => all[name], body };
+}
+
+function requestOf({ method, path }: Route, headers = {}): PlainRequest {
+  return request(method, path === ANY_PATH ? '/dynamodb' : path.replace('*', ''), headers);
+}
+
+describe.each(ROUTES.map((route) => [`${route.method} ${route.path}`, route] as const))(
+  '%s',
+  (_, route) => {
+    test('is answered, unless it needs a master key', async () => {
+      const status = { '/_flotilla/keys': 403, '/_flotilla/console': 302 }[route.path] ?? 200;
+      expect((await dispatched(requestOf(route), NODE)).status).toBe(status);
+    });
+
+    test('is only there for administrators where administration is', async () => {
+      const { status } = await dispatched(requestOf(route), { handle: NODE.handle });
+      expect(status === 200).toBe(route.caller === 'client');
+    });
+
+    test.each([
+      ['http://evil.example', 'node:8000'],
+      ['http://evil.example:8000', 'evil.example:8000'],
+      ['null', 'node:8000'],
+    ])('[W1] refuses a page of %s that sends to %s', async (origin, host) => {
+      for (const node of [NODE, OPEN_NODE]) {
+        const reply = await dispatched(requestOf(route, { origin, host }), node);
+        expect(reply.status).toBe(403);
+        expect(reply.headers ?? []).not.toContain('Access-Control-Allow-Origin');
+      }
+    });
+
+    test('[W2] takes pages of a named site only if it is for them', async () => {
+      const isForThem = route.pages === 'named';
+      const reply = await dispatched(requestOf(route, { origin: SITE }), OPEN_NODE);
+      expect(reply.status).toBe(isForThem ? 200 : 403);
+      expect(reply.headers?.includes('Access-Control-Allow-Origin') ?? false).toBe(isForThem);
+    });
+  },
+);
+
+test('each path has one route for a method', () => {
+  const names = ROUTES.map(({ method, path }) => `${method} ${path}`);
+  expect(new Set(names).size).toBe(names.length);
+});
+
+test.each([
+  ['GET', '/elsewhere', 404],
+  ['PUT', '/elsewhere', 404],
+  ['GET', ANY_PATH, 404],
+  ['OPTIONS', '/elsewhere', 404],
+  ['GET', ADMIN_PREFIX, 404],
+  ['POST', `${ADMIN_PREFIX}elsewhere`, 404],
+  ['DELETE', '/', 405],
+  ['POST', '/_flotilla/status', 405],
+  ['constructor', '/', 405],
+  ['GET', 'constructor', 404],
+])('[J1] %s %s has no route and is answered with %i', async (method, path, status) => {
+  expect((await dispatched(request(method, path), NODE)).status).toBe(status);
+});
+
+test('a wrong method is answered with the right ones', async () => {
+  const { body } = await dispatched(request('PUT', '/'), NODE);
+  expect(utf8Text(body)).toContain('Use POST or GET here, not PUT');
+});

@@ -1,0 +1,263 @@
+import { createHash } from 'node:crypto';
+import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import {
+  type AttributeValue,
+  DynamoDB,
+  type ExportTableToPointInTimeInput,
+  type ImportTableInput,
+  paginateScan,
+} from '@aws-sdk/client-dynamodb';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { startCluster } from '../../../src/index.ts';
+import { ITEM_FORMATS } from '../../../src/server/startup/item-formats.ts';
+import { until } from '../../process/processes.ts';
+
+// Exports and imports with the real SDK, the real formats and directories as buckets.
+
+type Item = Record<string, AttributeValue>;
+
+const root = await mkdtemp(join(tmpdir(), 'flotilla-buckets-'));
+const bucket = join(root, 'exchange');
+const cluster = await startCluster({ nodes: 1, buckets: { exchange: bucket } });
+const client = new DynamoDB(cluster.clientConfig);
+afterAll(async () => {
+  client.destroy();
+  await cluster.stop();
+  await rm(root, { recursive: true });
+});
+
+const definitionOf = (TableName: string) => ({
+  TableName,
+  BillingMode: 'PAY_PER_REQUEST' as const,
+  KeySchema: [
+    { AttributeName: 'id', KeyType: 'HASH' as const },
+    { AttributeName: 'n', KeyType: 'RANGE' as const },
+  ],
+  AttributeDefinitions: [
+    { AttributeName: 'id', AttributeType: 'S' as const },
+    { AttributeName: 'n', AttributeType: 'N' as const },
+  ],
+});
+
+async function put(key: string, content: string | Uint8Array): Promise<void> {
+  await mkdir(dirname(join(bucket, key)), { recursive: true });
+  await writeFile(join(bucket, key), content);
+}
+
+async function itemsOf(TableName: string): Promise<Item[]> {
+  const items: Item[] = [];
+  for await (const page of paginateScan({ client }, { TableName, ConsistentRead: true }))
+    items.push(...(page.Items ?? []));
+  return items;
+}
+
+async function imported(name: string, S3KeyPrefix: string, more: Partial<ImportTableInput> = {}) {
+  const { ImportTableDescription: begun } = await client.importTable({
+    S3BucketSource: { S3Bucket: 'exchange', S3KeyPrefix },
+    InputFormat: 'CSV',
+    TableCreationParameters: definitionOf(name),
+    ...more,
+  });
+  const described = async () =>
+    (await client.describeImport({ ImportArn: begun?.ImportArn })).ImportTableDescription;
+  await until(
+    'the import ends',
+    async () => (await described())?.ImportStatus !== 'IN_PROGRESS',
+    100_000,
+  );
+  return described();
+}
+
+async function exported(api: DynamoDB, name: string, more: Partial<ExportTableToPointInTimeInput>) {
+  await until(
+    'the table can be restored',
+    async () => {
+      const { ContinuousBackupsDescription: recovery } = await api.updateContinuousBackups({
+        TableName: name,
+        PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+      });
+      return recovery?.PointInTimeRecoveryDescription?.LatestRestorableDateTime !== undefined;
+    },
+    100_000,
+  );
+  const { ExportDescription: begun } = await api.exportTableToPointInTime({
+    TableArn: name,
+    S3Bucket: 'exchange',
+    ...more,
+  });
+  const described = async () =>
+    (await api.describeExport({ ExportArn: begun?.ExportArn })).ExportDescription;
+  await until(
+    'the export ends',
+    async () => (await described())?.ExportStatus !== 'IN_PROGRESS',
+    100_000,
+  );
+  return described();
+}
+
+/** A frame of zstd with one block that is not compressed. */
+function zstdOf(text: string): Buffer {
+  const head = Buffer.from('28b52ffd0058000000', 'hex');
+  head.writeUIntLE((Buffer.byteLength(text) << 3) | 1, 6, 3);
+  return Buffer.concat([head, Buffer.from(text)]);
+}
+
+it.each(['DYNAMODB_JSON', 'ION'] as const)(
+  '[P11] every type and items of 400 KB come back from an export in %s, whose manifests are right',
+  async (format) => {
+    const name = `source-${format}`;
+    await client.createTable(definitionOf(name));
+    await until(
+      'the table is active',
+      async () => (await client.describeTable({ TableName: name })).Table?.TableStatus === 'ACTIVE',
+    );
+    const items: Item[] = [
+      {
+        id: { S: 'a "b"\\\n é 😀' },
+        n: { N: '1234567890123456789012345678901234567.8' },
+        b: { B: Uint8Array.of(0, 255) },
+        sets: { L: [{ SS: ['x'] }, { NS: ['-1'] }, { BS: [Uint8Array.of(1)] }] },
+        'a map': { M: { none: { NULL: true }, no: { BOOL: false } } },
+      },
+      { id: { S: 'large' }, n: { N: '1' }, text: { S: '\u0001'.repeat(409_000) } },
+    ];
+    for (const Item of items) await client.putItem({ TableName: name, Item });
+    const done = await exported(client, name, {
+      ExportFormat: format,
+      S3Prefix: 'my exports/day=1/',
+    });
+    expect(done).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 2 });
+    const folder = dirname(done?.ExportManifest ?? '');
+    expect(folder).toBe(`my exports/day=1/AWSDynamoDB/${done?.ExportArn?.slice(-23)}`);
+    const read = (key: string) => readFile(join(bucket, key));
+    const md5 = async (key: string) =>
+      createHash('md5')
+        .update(await read(key))
+        .digest('base64');
+    expect(await readdir(join(bucket, folder))).toHaveLength(6);
+    for (const manifest of ['files', 'summary'])
+      expect(String(await read(`${folder}/manifest-${manifest}.md5`))).toBe(
+        await md5(`${folder}/manifest-${manifest}.json`),
+      );
+    const summary = JSON.parse(String(await read(`${folder}/manifest-summary.json`)));
+    expect(summary).toMatchObject({
+      version: '2020-06-30',
+      exportArn: done?.ExportArn,
+      exportTime: done?.ExportTime?.toISOString(),
+      tableId: done?.TableId,
+      s3Bucket: 'exchange',
+      itemCount: 2,
+      outputFormat: format,
+    });
+    const file = JSON.parse(String(await read(summary.manifestFilesS3Key)));
+    expect(file).toMatchObject({ itemCount: 2, md5Checksum: await md5(file.dataFileS3Key) });
+    expect(
+      await imported(`copy-${format}`, `${folder}/data`, {
+        InputFormat: format,
+        InputCompressionType: 'GZIP',
+      }),
+    ).toMatchObject({
+      ImportStatus: 'COMPLETED',
+      ImportedItemCount: 2,
+    });
+    expect(await itemsOf(`copy-${format}`)).toEqual(await itemsOf(name));
+  },
+);
+
+it('reads CSV in zstd with the given header and delimiter, in which only keys have types', async () => {
+  await put('zstd/one', zstdOf('a;1;007\n"b;c";2;\n'));
+  const done = await imported('zstd', 'zstd/', {
+    InputCompressionType: 'ZSTD',
+    InputFormatOptions: { Csv: { Delimiter: ';', HeaderList: ['id', 'n', 'code'] } },
+  });
+  expect(done).toMatchObject({ ImportStatus: 'COMPLETED', ProcessedItemCount: 2, ErrorCount: 0 });
+  expect(new Set(await itemsOf('zstd'))).toEqual(
+    new Set([
+      { id: { S: 'a' }, n: { N: '1' }, code: { S: '007' } },
+      { id: { S: 'b;c' }, n: { N: '2' } },
+    ]),
+  );
+});
+
+it('[P11] names bad rows, oversized rows, bombs and damaged objects, and keeps the good items', async () => {
+  await put('bad/1', gzipSync(`id,n,v\na,1,\nb,x,\nc,1,${'x'.repeat(500_000)}\nd,1,\n`));
+  await put('bad/2', gzipSync(`id,n\ne,1\n${'\n'.repeat(20_000_000)}`));
+  await put('bad/3', 'id,n\nf,1\n');
+  const done = await imported('bad', 'bad/', { InputCompressionType: 'GZIP' });
+  expect(done).toMatchObject({
+    FailureCode: 'ItemValidationError',
+    ErrorCount: 4,
+    ImportedItemCount: 3,
+  });
+  for (const part of [
+    /"bad\/1", line 3: "n"/,
+    /"bad\/1", line 4: the item has 500\d+ bytes/,
+    /"bad\/2": the rest of the object is not read: .*longer than 4 MiB/,
+    /"bad\/3": .*not gzip/,
+  ])
+    expect(done?.FailureMessage).toMatch(part);
+  expect((await itemsOf('bad')).map(({ id }) => id?.S).sort()).toEqual(['a', 'd', 'e']);
+});
+
+it('[P10] [SEC-I1] follows no symbolic link, knows no other bucket, and tells no path', async () => {
+  const outside = join(root, 'outside');
+  await mkdir(outside);
+  await writeFile(join(outside, 'rows'), 'id,n\nprivate,1\n');
+  await put('links/good', 'id,n\na,1\n');
+  await symlink(join(outside, 'rows'), join(bucket, 'links/file'));
+  await symlink(outside, join(bucket, 'folder'));
+  await imported('good', 'links/good');
+  const ends = [
+    await imported('by-file', 'links/'),
+    await imported('by-folder', 'folder/'),
+    await imported('by-start', 'fold'),
+    await exported(client, 'good', { S3Prefix: 'folder' }),
+    await imported('by-bucket', '', { S3BucketSource: { S3Bucket: 'outside' } }),
+  ];
+  expect(ends.map((end) => end?.FailureCode)).toEqual([
+    ...Array(4).fill('S3AccessDenied'),
+    'S3NoSuchBucket',
+  ]);
+  expect(JSON.stringify(ends)).not.toContain(root);
+  expect(await readdir(outside)).toEqual(['rows']);
+});
+
+it('[P10] has its buckets beside its backups by default, and refuses one that overlaps them', async () => {
+  const directory = join(root, 'cluster');
+  await mkdir(directory);
+  await symlink(directory, join(root, 'alias'));
+  for (const exchange of [directory, join(root, 'alias/backups/catalogue')])
+    await expect(startCluster({ nodes: 1, directory, buckets: { exchange } })).rejects.toThrow(
+      'overlaps the backup store',
+    );
+  const other = await startCluster({ nodes: 1, directory, tables: [definitionOf('empty')] });
+  const api = new DynamoDB(other.clientConfig);
+  onTestFinished(async () => {
+    api.destroy();
+    await other.stop();
+  });
+  const done = await exported(api, 'empty', { S3Bucket: 'archives' });
+  expect(done).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 0 });
+  expect(
+    String(await readFile(join(directory, 'backups/buckets/archives', done?.ExportManifest ?? ''))),
+  ).toContain('"itemCount":0');
+});
+
+it('[P11] a source that fails in the middle of a compressed file is never taken for its end', async () => {
+  const error = new Error('the store is away');
+  async function* failing<T>(first: T) {
+    yield first;
+    throw error;
+  }
+  await expect(ITEM_FORMATS.dataFile(failing(new Map()), 'ion')).rejects.toBe(error);
+  const format = { format: 'csv', compression: 'gzip', keys: [] } as const;
+  const rows = ITEM_FORMATS.rows(
+    failing(gzipSync('id\na\n').subarray(0, 12)),
+    format,
+    async () => {},
+  );
+  await expect(rows[Symbol.asyncIterator]().next()).rejects.toBe(error);
+});

@@ -1,0 +1,148 @@
+import { buffer } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import { writeItems } from '../../../src/tools/formats/index.ts';
+import { DIGITS_38, rowsOf } from './samples.ts';
+
+const CSV = { format: 'csv' } as const;
+const CLEAN = 'id,zip,price,sold\nZoë,00123,1234.5,true\n"b,""c""",45678,-2,\n';
+const ITEMS = [
+  { id: { S: 'Zoë' }, zip: { S: '00123' }, price: { N: '1234.5' }, sold: { BOOL: true } },
+  { id: { S: 'b,"c"' }, zip: { S: '45678' }, price: { N: '-2' } },
+];
+
+test.each(
+  Object.entries({
+    clean: CLEAN,
+    'a byte order mark and CRLF': `\ufeff${CLEAN.replaceAll('\n', '\r\n')}`,
+    'CR without a last one': CLEAN.trim().replaceAll('\n', '\r'),
+    'UTF-16': Buffer.from(`\ufeff${CLEAN}`, 'utf16le'),
+    'semicolons and decimal commas':
+      'id;zip;price;sold\nZoë;00123;1.234,50;TRUE\n"b,""c""";45678;−2;\n',
+    'a line that names the delimiter':
+      'sep=:\nid:zip:price:sold\nZoë:00123:1,234.5:true\nb,"c":45678:-2:',
+    'a title and empty rows': `Stock by id,,,\nid,7\n\n${CLEAN.replaceAll('\n', '\n,,,\n \n')}`,
+    'another case of the key': CLEAN.replace('id', ' ID '),
+    'blanks and a last delimiter':
+      'id, zip, price, sold, \nZoë, 00123, 1234.5, true, \n"b,""c""", "45678", -2, ,\n',
+  }),
+)('[M2] a file with %s gives the same items', async (_, content) => {
+  for (const size of [1, 1_000]) expect(await rowsOf(content, CSV, size)).toEqual(ITEMS);
+});
+
+test.each([
+  ['id,n\na,1\nb,2\nc,n/a', 'line 4: most cells of the column "n" are numbers, but "n/a" is not'],
+  ['id;n\na;5\nb;1.234', 'line 3: "1.234" in the column "n" can be read in more than one way'],
+  ['id,n\na,"1,2"', 'line 2: "1,2" in the column "n" can be read in more than one way'],
+  ['Title\nname,n\na,1', 'line 2: no header names the key "id"; this line has "name, n"'],
+  ['id,n,n\na,1,2', 'line 1: two columns have the name "n"'],
+  ['PK\x03\x04', 'save the sheet as CSV'],
+])('[M3] %j is refused', async (text, message) => {
+  await expect(rowsOf(text, CSV)).rejects.toThrow(message);
+});
+
+test('options decide what a file leaves open', async () => {
+  const types = new Map([
+    ['tags', 'NS'],
+    ['more', 'JSON'],
+  ] as const);
+  const text = `a;1.234;[2,1];"{""n"":${DIGITS_38}}"\nb;1;[true];`;
+  expect(
+    await rowsOf(text, { ...CSV, types, decimal: 'comma', header: ['id', 'n', 'tags', 'more'] }),
+  ).toEqual([
+    {
+      id: { S: 'a' },
+      n: { N: '1234' },
+      tags: { NS: ['1', '2'] },
+      more: { M: { n: { N: DIGITS_38 } } },
+    },
+    '2: "tags": "[true]" is not a list of numbers in JSON',
+  ]);
+});
+
+test('[M3] bad rows are named by their lines, and a stray quote takes no row with it', async () => {
+  expect(await rowsOf('id,t\na,"1\n2"\nb\nc,x,y\n,x\nid,t\nd,"x\ne,x\n', CSV)).toEqual([
+    { id: { S: 'a' }, t: { S: '1\n2' } },
+    '4: the row has 1 cell, and the header has 2',
+    '5: the row has 3 cells, and the header has 2',
+    '6: the key "id" is missing',
+    '7: the row repeats the header',
+    '8: a quote is not closed',
+    { id: { S: 'e' }, t: { S: 'x' } },
+  ]);
+});
+
+test('strictly read, only keys have types, and quotes must be in order', async () => {
+  const text = `id rank n\na 07 5\nb  "'=1 ""x"""\nc 1 5"\nd 1 "\\"x"\ne 1,5 x\n`;
+  expect(await rowsOf(text, { ...CSV, isStrict: true, delimiter: ' ' })).toEqual([
+    { id: { S: 'a' }, rank: { N: '7' }, n: { S: '5' } },
+    { id: { S: 'b' }, n: { S: `'=1 "x"` } },
+    '4: a cell with a quote must be in quotes',
+    '5: a quote within quotes must be doubled',
+    expect.stringMatching(/^6: "rank": .*numeric/),
+  ]);
+  expect(await rowsOf('ID\na', { ...CSV, isStrict: true })).toEqual(['2: the key "id" is missing']);
+});
+
+test('[M2] written text stays text in a spreadsheet, and comes back as it was', async () => {
+  const risky = [
+    '=1+1',
+    '+1',
+    '-x',
+    '@a',
+    '\tx',
+    '00123',
+    '1e5',
+    '1/2',
+    'MAR1',
+    'TRUE',
+    "'=1",
+    '5%',
+  ];
+  const texts = [...risky, "'tis", ' ', 'a;=1', ' a\r\n"b" '];
+  const items = texts.map(
+    (value) =>
+      new Map([
+        ['id', { type: 'S', value }],
+        ['=n', { type: 'N', value: '-1.5' }],
+      ] as const),
+  );
+  const file = await buffer(writeItems(items, { ...CSV, columns: ['id', '=n'] }));
+  const lines = file.toString().replaceAll('"', '').split('\r\n');
+  expect(lines.slice(0, risky.length + 1)).toEqual([
+    "\ufeffid,'=n",
+    ...risky.map((one) => `'${one},-1.5`),
+  ]);
+  expect(await rowsOf(file, CSV)).toEqual(texts.map((S) => ({ id: { S }, '=n': { N: '-1.5' } })));
+});
+
+test.each(['001.10', '-007', '01,5', "'007'"])('[M2] the zeros of %s are kept', async (S) => {
+  expect(await rowsOf(`id;code\na;${S}\nb;0`, CSV)).toEqual([
+    { id: { S: 'a' }, code: { S } },
+    { id: { S: 'b' }, code: { S: '0' } },
+  ]);
+});
+
+test.each(["1'000", '1’000', '−5', ' ', '___', ' --- '])(
+  '[M2] a row with only the text %j comes back from a written file',
+  async (value) => {
+    const item = new Map(['id', 't'].map((name) => [name, { type: 'S', value } as const]));
+    const file = await buffer(writeItems([item], { ...CSV, columns: ['id', 't', 'none'] }));
+    expect(await rowsOf(file, CSV)).toEqual([{ id: { S: value }, t: { S: value } }]);
+  },
+);
+
+test('[M3] a delimiter within a value does not shift it into an empty last column', async () => {
+  expect(await rowsOf('id,price,note\nb,2,50,\n', CSV)).toEqual([
+    '2: the row has 4 cells, and the header has 3',
+  ]);
+});
+
+test('[M3] a row is not taken for the header, nor a header for a row', async () => {
+  expect(await rowsOf('id,languages\na,en|id|ms\n', CSV)).toEqual([
+    { id: { S: 'a' }, languages: { S: 'en|id|ms' } },
+  ]);
+  expect(await rowsOf('ID,Name\na,b\n', { ...CSV, header: ['id', 'name'] })).toEqual([
+    '1: the row repeats the header',
+    { id: { S: 'a' }, name: { S: 'b' } },
+  ]);
+});

@@ -1,0 +1,181 @@
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Cluster, startCluster } from '../../../src/index.ts';
+import type { ApiClient } from '../../../src/tools/client/index.ts';
+import { until } from '../../process/processes.ts';
+import { blockWith } from '../../support/manual.ts';
+import { EVERY_TYPE } from '../formats/samples.ts';
+import { clientOf, itemsIn, messagesIn, proxyTo, Shell, type Typed } from './support.ts';
+
+let cluster: Cluster;
+let client: ApiClient;
+let endpoint: string;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 1 });
+  ({ endpoint } = cluster.clientConfig);
+  client = clientOf({ endpoint });
+});
+afterAll(async () => {
+  client.close();
+  await cluster.stop();
+});
+
+const shellOf = (at = endpoint) => new Shell({ FLOTILLA_ENDPOINT: at });
+const linesOf = (items: readonly object[]) =>
+  items.map((item) => `${JSON.stringify(item)}\n`).join('');
+
+test('the first commands of the manual work as pasted', async () => {
+  const shell = shellOf();
+  const { code, stdout } = await shell.run(blockWith('import-export.md', 'cat > ships.csv'));
+  expect(code).toBe(0);
+  expect(stdout).toContain('imported 2 items into ships');
+  expect((await itemsIn(client, 'ships')).get('Vasa')).toMatchObject({
+    zip: { S: '00123' },
+    tons: { N: '1210.5' },
+  });
+  expect(readFileSync(shell.path('copy.csv'), 'utf8')).toContain("Vasa,false,1210.5,'00123\r\n");
+});
+
+test('[M2] every type, the longest key and items of 400 KB come back from an export', async () => {
+  const shell = shellOf();
+  const large = Array.from({ length: 6 }, (_, i) => ({
+    id: { S: `${i + 10}` },
+    t: { S: `${i % 10}`.repeat(409_595) },
+  }));
+  const items: Typed[] = [
+    EVERY_TYPE,
+    { id: { S: 'é'.repeat(1_024) }, t: { S: '\u0001'.repeat(20_000) } },
+    ...large,
+  ];
+  writeFileSync(
+    shell.path('items.json'),
+    JSON.stringify({ Items: items, Count: items.length }, null, 2),
+  );
+  const done = await shell.run(`flotilla import items.json --table first --create id
+    flotilla export first --format aws --output dump
+    flotilla import dump --table second --create id
+    flotilla export second --format ion | gzip -1 | flotilla import - --table third --create id`);
+  expect(done).toMatchObject({ code: 0 });
+  expect(await itemsIn(client, 'third')).toEqual(
+    new Map(items.map((item) => [Object(item['id']).S, item])),
+  );
+
+  const altered = await shell.run(
+    'echo | gzip >> dump/data/000000.json.gz; flotilla import dump --table fourth --create id',
+  );
+  expect(altered).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('its checksum is not that in the manifest'),
+  });
+  expect((await client.call('ListTables', {}))['TableNames']).not.toContain('fourth');
+
+  // [M5] The limit on the size of files stands for a full disk.
+  const full = await shell.run(
+    'echo old > out.json; ulimit -f 500; flotilla export first --output out.json',
+  );
+  expect(full.code).toBe(1);
+  expect(messagesIn(full)).toMatch(/^flotilla: can not write .*out\.json.*\n$/);
+  expect(readFileSync(shell.path('out.json'), 'utf8')).toBe('old\n');
+  expect(readdirSync(shell.directory).sort()).toEqual(['dump', 'items.json', 'out.json']);
+});
+
+test('[M3] bad rows and duplicate keys keep everything out, unless the user decides', async () => {
+  const shell = shellOf();
+  writeFileSync(shell.path('a.csv'), 'id,n\n1,1\nx,2\n1.0,3\n2,4\n01,5\n');
+  const command = 'flotilla import a.csv --table numbers --create id:N --json';
+  const refused = await shell.run(command);
+  expect(refused.code).toBe(1);
+  expect(JSON.parse(refused.stdout)).toMatchObject({
+    outcome: 'refused',
+    rows: 5,
+    imported: 0,
+    bad: 1,
+    duplicates: 2,
+  });
+  expect(refused.stderr).toContain('a.csv: line 4: the key is the same as in line 2');
+  expect((await client.call('ListTables', {}))['TableNames']).not.toContain('numbers');
+  for (const [kept, n, lines] of [
+    ['first', '1', [3, 4, 6]],
+    ['last', '5', [3, 2, 4]],
+  ] as const) {
+    const done = await shell.run(`${command} --skip-bad-rows --duplicates ${kept} --report report`);
+    expect(JSON.parse(done.stdout)).toMatchObject({ outcome: 'imported', imported: 2 });
+    const key = { TableName: 'numbers', Key: { id: { N: '1' } } };
+    expect(await client.call('GetItem', key)).toMatchObject({ Item: { n: { N: n } } });
+    const report = readFileSync(shell.path('report'), 'utf8').trim().split('\n');
+    expect(report.map((line) => JSON.parse(line).line)).toEqual(lines);
+  }
+});
+
+test('[M4] an import gets through throttling, a target that is away, SIGKILL and a refused row', async () => {
+  let mode: 'leaving' | 'slow' | 'throttling' = 'leaving';
+  let batches = 0;
+  const saved = () =>
+    JSON.parse(readFileSync(shell.path('flotilla-import-many.json'), 'utf8')).rows as number;
+  let savedFirst = 0;
+  const at = await proxyTo(endpoint, async (operation, input) => {
+    if (operation !== 'BatchWriteItem') return 'pass';
+    const writes = Object(input['RequestItems']).many as Typed[];
+    const first = Number(/item (\d+)/.exec(JSON.stringify(writes))?.[1]);
+    if (mode === 'leaving') return first < 500 ? 'pass' : 'close';
+    if (mode === 'slow') {
+      // Progress is saved once a second.
+      await new Promise((resolve) => setTimeout(resolve, first < 600 ? 1_100 : 0));
+      return first < 1_000 ? 'pass' : 'hold';
+    }
+    expect(first).toBeGreaterThan(savedFirst);
+    if (JSON.stringify(writes).includes('"item 1777"')) return { error: 'ValidationException' };
+    if (++batches % 5 === 0) return { error: 'ProvisionedThroughputExceededException' };
+    if (writes.length < 20) return 'pass';
+    return {
+      input: { RequestItems: { many: writes.slice(0, 10) } },
+      adding: { UnprocessedItems: { many: writes.slice(10) } },
+    };
+  });
+  const shell = shellOf(at);
+  writeFileSync(
+    shell.path('many.jsonl'),
+    linesOf(Array.from({ length: 2_000 }, (_, n) => ({ id: `item ${n}`, n }))),
+  );
+  const command = 'exec flotilla import many.jsonl --table many --create id';
+  const away = await shell.run(`${command} --patience 1s`);
+  expect(away).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/no node answers.*resumes the import\n$/),
+  });
+  savedFirst = saved();
+  expect(savedFirst).toBe(500);
+
+  mode = 'slow';
+  const killed = shell.start(command);
+  await until('more progress', () => saved() > savedFirst);
+  await killed.end('SIGKILL');
+
+  mode = 'throttling';
+  const resumedAfter = saved();
+  const last = await shell.run(`${command} --json`);
+  expect(last.code).toBe(1);
+  const problems = [{ kind: 'bad', line: 1_778 }];
+  expect(JSON.parse(last.stdout)).toMatchObject({
+    outcome: 'partial',
+    imported: 1_999,
+    resumedAfter,
+    problems,
+  });
+  expect((await itemsIn(client, 'many')).size).toBe(1_999);
+  expect(existsSync(shell.path('flotilla-import-many.json'))).toBe(false);
+});
+
+test('[M4] an import names an empty file, and does not read its own progress and report', async () => {
+  const shell = shellOf();
+  writeFileSync(shell.path('a.json'), '{"id":"a"}');
+  writeFileSync(shell.path('empty.json'), '');
+  for (const name of ['flotilla-import-own.json', 'flotilla-import-own.json.new', 'report.json'])
+    writeFileSync(shell.path(name), '{"format":"flotilla-import-1"}');
+  const done = await shell.run(
+    'flotilla import . flotilla-*.json --table own --create id --report report.json',
+  );
+  expect(done).toMatchObject({ code: 0, stdout: 'imported 1 item into own\n' });
+  expect(done.stderr.match(/\S+ has no rows/g)).toEqual(['empty.json has no rows']);
+});

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { segmentRange } from '../../src/api/dynamodb/plan/scan-segment.ts';
+import { utf8Text } from '../../src/base/bytes/index.ts';
+import { hotKeys } from '../../src/cli/status-load.ts';
+import {
+  createTable,
+  formedWorld,
+  get,
+  put,
+  routerOf,
+  statusOf,
+  wholeTable,
+} from '../support/world.ts';
+
+test('the status names a hot key by a segment in which a Scan finds it, and not by its value', async () => {
+  const world = await formedWorld(1);
+  const table = await createTable(world, 'tab');
+  const router = routerOf(world, 'n1');
+  for (const key of ['secret', 'cold']) await world.settle(put(router, table, key, 'v'));
+  await world.run(10_000 - world.time.now);
+  for (const via of ['n2', 'n3']) {
+    const keys = Array.from({ length: 4_000 }, (_, i) => (i % 2 === 0 ? 'secret' : `k${i}`));
+    await world.settle(
+      Promise.all(keys.map((key) => get(routerOf(world, via), table, key, false))),
+    );
+  }
+
+  const status = await statusOf(world, 'n1');
+  expect(status.hotKeys).toMatchObject([{ table: 'tab' }]);
+  const { segment = 0, perSecond, shard } = status.hotKeys[0] ?? {};
+  expect(perSecond).toBeGreaterThan(300);
+  expect(perSecond).toBeLessThan(500);
+  expect(JSON.stringify(status)).not.toContain('secret');
+  expect(hotKeys(status)[0]).toMatch(new RegExp(`tab +${shard} +${perSecond} +${segment}$`));
+  const range = segmentRange(table.id, segment, 1_000_000);
+  const page = await world.settle(router.page(table, wholeTable(table, range), true));
+  expect(page.kind === 'page' && page.items.map((json) => utf8Text(json))).toEqual([
+    expect.stringContaining('secret'),
+  ]);
+});

@@ -1,0 +1,428 @@
+import { describe, expect, it } from 'vitest';
+import { type ApiRequest, tableArn } from '../../src/api/dynamodb/index.ts';
+import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { backupLines } from '../../src/cli/backup-status.ts';
+import { transfersOf } from '../../src/state/controller/index.ts';
+import { BackupWorld, ON } from '../support/backups.ts';
+import { forget, mapOf } from '../support/nodes.ts';
+import { callerWith } from '../support/policies.ts';
+import { tableWithKey } from '../support/streams.ts';
+import { statusOf } from '../support/world.ts';
+
+// The simulator's files are lines of DynamoDB's JSON. test/server/library/buckets.slow.test.ts has the real formats.
+
+type Description = Readonly<Record<string, string>>;
+type Noun = 'Export' | 'Import';
+
+const EXPORT = { TableArn: tableArn('orders'), S3Bucket: 'exchange' };
+const INDEXED = {
+  AttributeDefinitions: ['pk', 'v'].map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
+  GlobalSecondaryIndexes: [
+    {
+      IndexName: 'by-v',
+      KeySchema: [{ AttributeName: 'v', KeyType: 'HASH' }],
+      Projection: { ProjectionType: 'ALL' },
+    },
+  ],
+};
+const importOf = (S3KeyPrefix: string, name = 'copy', more: object = {}) => ({
+  S3BucketSource: { S3Bucket: 'exchange', S3KeyPrefix },
+  InputFormat: 'DYNAMODB_JSON',
+  TableCreationParameters: { ...tableWithKey(name), ...more },
+});
+const line = (pk: string, v: string) =>
+  `${JSON.stringify({ Item: { pk: { S: pk }, v: { S: v } } })}\n`;
+const lines = (count: number, v: string) =>
+  Array.from({ length: count }, (_, i) => line(`k${i}`, v)).join('');
+const comparable = (text: string) =>
+  text
+    .split('\n')
+    .flatMap((one) => (one ? JSON.stringify(Object.entries(JSON.parse(one).Item).sort()) : []))
+    .sort();
+
+async function started(
+  seed: number,
+  options: Parameters<typeof BackupWorld.start>[1] = { nodes: 1 },
+) {
+  const one = await BackupWorld.start(seed, options);
+  const { world, store } = one;
+  const jobs = () => transfersOf(mapOf(world)).jobs;
+  const descriptionIn = (body: object) => Object.values(body)[0] as Description;
+  const begin = async (noun: Noun, parameters: object) =>
+    descriptionIn(
+      await one.ok(noun === 'Export' ? 'ExportTableToPointInTime' : 'ImportTable', parameters),
+    )[`${noun}Arn`] as string;
+  const ended = async (arn: string) => {
+    await world.settle(one.backups.map());
+    await world.until(() => jobs().length === 0, 4_000_000);
+    const noun = arn.includes('/export/') ? 'Export' : 'Import';
+    return descriptionIn(await one.ok(`Describe${noun}`, { [`${noun}Arn`]: arn }));
+  };
+  const textUnder = (prefix: string) =>
+    [...store.plain.files]
+      .flatMap(([name, bytes]) => (name.startsWith(prefix) ? utf8Text(bytes) : []))
+      .join('');
+  const dataOf = (arn: string) => `AWSDynamoDB/${arn.slice(-23)}/data/`;
+  return {
+    one,
+    world,
+    store,
+    jobs,
+    begin,
+    ended,
+    dataOf,
+    textUnder,
+    exported: (arn: string) => comparable(textUnder(`buckets/exchange/${dataOf(arn)}`)),
+    put: (key: string, text: string) => store.plain.put(`buckets/exchange/${key}`, utf8(text)),
+    status: async () => backupLines(await statusOf(world, 'n1')).join('\n'),
+    archived: async (items: number, v = 'first') => {
+      await one.create('orders');
+      await one.fill('orders', items, v);
+      await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+    },
+    killLeader: async () => {
+      await world.until(() => world.machines.some(({ node }) => node?.leadsController));
+      const { name = '' } = world.machines.find(({ node }) => node?.leadsController) ?? {};
+      world.kill(name);
+      await world.run(300);
+      await world.start(name);
+    },
+  };
+}
+
+describe('exports', () => {
+  it('[P11] has exactly the items of its time although leaders are killed and the table is deleted, and an import brings them back', async () => {
+    const {
+      one,
+      world,
+      store,
+      jobs,
+      begin,
+      ended,
+      exported,
+      dataOf,
+      archived,
+      killLeader,
+      textUnder,
+    } = await started(1, {});
+    await archived(60, 'x'.repeat(2_000));
+    await one.fill('orders', 5, 'just before');
+    const before = await one.scan('orders');
+    const arn = await begin('Export', EXPORT);
+    await one.fill('orders', 8, 'too late');
+    store.mood = 'slow';
+    for (const items of [1, 25]) {
+      await world.until(() => (jobs()[0]?.counts.items ?? 0) >= items, 200_000);
+      await killLeader();
+    }
+    await one.ok('DeleteTable', { TableName: 'orders' });
+    store.mood = 'well';
+    expect(await ended(arn)).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 60 });
+    expect(exported(arn)).toEqual(before);
+    const listed = textUnder(
+      `buckets/exchange/AWSDynamoDB/${arn.slice(-23)}/manifest-files.json`,
+    ).match(/AWSDynamoDB[^"]+/g);
+    expect(listed?.map((key) => `buckets/exchange/${key}`)).toEqual(
+      [...store.plain.files.keys()].filter((name) => name.includes(dataOf(arn))).sort(),
+    );
+    expect(await ended(await begin('Import', importOf(dataOf(arn))))).toMatchObject({
+      ImportStatus: 'COMPLETED',
+      ImportedItemCount: 60,
+    });
+    expect(await one.scan('copy')).toEqual(before);
+    expect(world.failures).toEqual([]);
+  });
+
+  it('[P12] takes a repeated request once, pages its list, and checks the time', async () => {
+    const { one, world, begin, ended, exported, archived } = await started(2);
+    const early = await one.now();
+    await archived(3);
+    const [ExportTime, before] = [await one.now(), await one.scan('orders')];
+    await one.fill('orders', 4, 'later');
+    await world.run(2_000);
+    const request = { ...EXPORT, ExportTime, ClientToken: 'once' };
+    const twins = await world.settle(
+      Promise.all([1, 2, 3].map(() => one.ask('ExportTableToPointInTime', request))),
+    );
+    const arn = await begin('Export', request);
+    expect(twins).toMatchObject([1, 2, 3].map(() => ({ ExportDescription: { ExportArn: arn } })));
+    expect(await ended(arn)).toMatchObject({
+      ExportTime,
+      ClientToken: 'once',
+      ExportFormat: 'DYNAMODB_JSON',
+    });
+    expect(exported(arn)).toEqual(before);
+    expect(await begin('Export', request)).toBe(arn);
+    expect(await one.call('ExportTableToPointInTime', { ...request, S3Prefix: 'other' })).toBe(
+      'ExportConflictException',
+    );
+    for (const time of [early, ExportTime + 3_600])
+      expect(await one.call('ExportTableToPointInTime', { ...EXPORT, ExportTime: time })).toBe(
+        'InvalidExportTimeException',
+      );
+
+    const newer = await begin('Export', EXPORT);
+    const page = (await one.ok('ListExports', { MaxResults: 1, TableArn: EXPORT.TableArn })) as {
+      NextToken?: string;
+    };
+    expect(page).toMatchObject({ ExportSummaries: [{ ExportArn: newer }] });
+    expect(await one.ok('ListExports', { NextToken: page.NextToken })).toEqual({
+      ExportSummaries: [{ ExportArn: arn, ExportStatus: 'COMPLETED', ExportType: 'FULL_EXPORT' }],
+    });
+    expect(await one.ok('ListExports', { TableArn: tableArn('other') })).toEqual({
+      ExportSummaries: [],
+    });
+    await ended(newer);
+    world.machine('n1').wallErrorMs = 9 * 3_600_000;
+    // The cluster follows a jump of its clocks after a minute.
+    await world.run(70_000);
+    expect(await begin('Export', { ...request, S3Prefix: 'other' })).not.toBe(arn);
+  });
+
+  it('[P8] waits while the store is full, can be cancelled, and only 50 are in progress', async () => {
+    const { one, world, store, begin, ended, archived, status } = await started(3, {
+      nodes: 1,
+      resharding: { archiveMs: 20_000 },
+    });
+    await archived(3);
+    await world.run(1_000);
+    // The response to an export of the present would wait for the next second, and the archive would move on meanwhile.
+    const request = { ...EXPORT, ExportTime: await one.now() };
+    const arns: string[] = [];
+    for (let i = 0; i < 50; i++) arns.push(await begin('Export', request));
+    const [first = '', last = ''] = [arns[0], arns.at(-1)];
+    expect(await one.call('ExportTableToPointInTime', EXPORT)).toBe('LimitExceededException');
+    store.mood = 'full';
+    await world.run(25_000);
+    expect(await status()).toContain(
+      `the export ${first.slice(-23)} of table orders waits for the archive`,
+    );
+    await one.fill('orders', 1, 'meanwhile');
+    await world.settle(one.administration.run({ kind: 'delete', id: last.slice(-23) }));
+    store.mood = 'well';
+    expect(await ended(first)).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 3 });
+    expect(await ended(last)).toMatchObject({ ExportStatus: 'FAILED', FailureCode: 'Cancelled' });
+  });
+
+  it('[P11] has all writes that its node has acknowledged, also after the time was set back', async () => {
+    const { one, world, begin, ended, exported, archived } = await started(11);
+    await archived(1);
+    // The cluster follows a jump of its clocks after a minute.
+    for (const errorMs of [600_000, 0]) {
+      world.machine('n1').wallErrorMs = errorMs;
+      await world.run(70_000);
+    }
+    await one.fill('orders', 3, 'acknowledged');
+    const arn = await begin('Export', EXPORT);
+    await ended(arn);
+    expect(exported(arn)).toEqual(await one.scan('orders'));
+  });
+
+  it('fails if recovery is switched off before the archive has reached its time', async () => {
+    const { one, world, begin, ended, archived } = await started(4, {
+      nodes: 1,
+      resharding: { archiveMs: 20_000 },
+    });
+    await archived(1);
+    await world.run(1_000);
+    const arn = await begin('Export', EXPORT);
+    await one.ok('UpdateContinuousBackups', {
+      TableName: 'orders',
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: false },
+    });
+    expect(await ended(arn)).toMatchObject({ FailureCode: 'PointInTimeRecoveryUnavailable' });
+  });
+});
+
+describe('imports', () => {
+  it('[P7, P11] counts and names each bad row once although leaders are killed, and the last row of a key wins', async () => {
+    const { one, world, store, jobs, begin, ended, put, killLeader, textUnder } = await started(5, {
+      resharding: { backupFileBytes: 500, garbageMs: 10_000 },
+    });
+    await put('in/a', `${lines(300, 'old')}no item\n`);
+    await put('in/b/c', `{"Item":{"v":{"S":"no key"}}}\n${lines(200, 'new')}`);
+    await put('in/empty', '');
+    await put('other', 'not read');
+    const arn = await begin('Import', importOf('in/', 'copy', INDEXED));
+    store.mood = 'flaky';
+    for (const items of [50, 310]) {
+      await world.until(() => (jobs()[0]?.counts.items ?? 0) >= items, 400_000);
+      expect(mapOf(world).tables[0]?.status).toBe('CREATING');
+      await killLeader();
+    }
+    store.mood = 'well';
+    expect(await ended(arn)).toMatchObject({
+      ImportStatus: 'FAILED',
+      FailureCode: 'ItemValidationError',
+      FailureMessage: expect.stringMatching(
+        /^2 of 502 rows .*"in\/a", line 301: .*"in\/b\/c", line 1: /,
+      ),
+      ProcessedItemCount: 502,
+      ImportedItemCount: 500,
+      ErrorCount: 2,
+    });
+    const expected = comparable(
+      lines(200, 'new') + lines(300, 'old').slice(lines(200, 'old').length),
+    );
+    expect(await one.scan('copy')).toEqual(expected);
+    expect(await one.scan('copy', 'by-v')).toEqual(expected);
+    const folder = `transfers/${mapOf(world).clusterId}`;
+    expect(textUnder(`${folder}/errors/`).match(/"line":\d+/g)).toEqual(['"line":301', '"line":1']);
+    await world.until(() => textUnder(`${folder}/work/`) === '', 200_000);
+    expect(world.failures).toEqual([]);
+  });
+
+  it('[P12] takes a repeated request once, is cancelled by DeleteTable, and leaves no table if it fails', async () => {
+    const { one, world, store, jobs, begin, ended, put, status } = await started(6);
+    await put('rows', lines(400, 'v'));
+    const request = { ...importOf('rows'), ClientToken: 'once' };
+    const arn = await begin('Import', request);
+    store.mood = 'full';
+    expect(await begin('Import', request)).toBe(arn);
+    expect(await one.call('ImportTable', { ...importOf('other'), ClientToken: 'once' })).toBe(
+      'ImportConflictException',
+    );
+    expect(await status()).toContain('of table copy reads its files');
+    expect((await one.ok('DescribeTable', { TableName: 'copy' })).Table.TableStatus).toBe(
+      'CREATING',
+    );
+    await one.ok('DeleteTable', { TableName: 'copy' });
+    store.mood = 'well';
+    expect(await ended(arn)).toMatchObject({ ImportStatus: 'CANCELLED', ImportedItemCount: 0 });
+
+    expect(await ended(await begin('Import', importOf('nothing', 'none')))).toMatchObject({
+      FailureCode: 'S3NoSuchKey',
+    });
+    await put('two/a', lines(400, 'v'));
+    await put('two/b', lines(1, 'v'));
+    const changing = await begin('Import', importOf('two/', 'changing'));
+    await world.until(() => jobs()[0]?.checkpoint !== undefined);
+    await put('two/b', lines(2, 'v'));
+    expect(await ended(changing)).toMatchObject({
+      ImportStatus: 'FAILED',
+      FailureCode: 'S3ObjectChanged',
+    });
+    expect(transfersOf(mapOf(world)).failures.map(({ table }) => table)).toEqual([
+      'none',
+      'changing',
+    ]);
+    await world.until(() => mapOf(world).tables.length === 0);
+    await one.create('taken');
+    expect(await one.call('ImportTable', importOf('rows', 'taken'))).toBe('ResourceInUseException');
+    expect(await one.ok('ListImports', { TableArn: tableArn('copy') })).toMatchObject({
+      ImportSummaryList: [
+        { ImportArn: arn, ImportStatus: 'CANCELLED', InputFormat: 'DYNAMODB_JSON' },
+      ],
+    });
+  });
+
+  it('[P8] gives back the room of its runs although the store is too full for its record', async () => {
+    const { one, world, store, jobs, begin, put } = await started(12);
+    await put('rows', lines(400, 'v'));
+    await begin('Import', importOf('rows'));
+    await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0);
+    store.mood = 'full';
+    const hasRuns = () => [...store.plain.files.keys()].some((name) => name.includes('/run.'));
+    expect(hasRuns()).toBe(true);
+    await one.ok('DeleteTable', { TableName: 'copy' });
+    await world.until(() => !hasRuns());
+  });
+
+  it('[P8] is given up after half an hour without its store', async () => {
+    const { world, store, jobs, begin, ended, put } = await started(7);
+    await put('rows', lines(400, 'v'));
+    const arn = await begin('Import', importOf('rows'));
+    store.mood = 'away';
+    await world.until(() => jobs()[0]?.end !== undefined, 40 * 60_000);
+    store.mood = 'well';
+    expect(await ended(arn)).toMatchObject({ FailureCode: 'S3Unavailable' });
+  });
+
+  it('[P4] never yields an ACTIVE table if the store loses one of its runs', async () => {
+    const { world, store, jobs, begin, ended, put } = await started(8);
+    await put('rows', lines(400, 'v'));
+    const arn = await begin('Import', importOf('rows'));
+    await world.until(() => (jobs()[0]?.counts.items ?? 0) > 0);
+    store.plain.files.delete(
+      [...store.plain.files.keys()].find((name) => name.includes('/run.')) ?? '',
+    );
+    expect(await ended(arn)).toMatchObject({ FailureCode: 'BackupStoreDamaged' });
+    await world.until(() => mapOf(world).tables.length === 0);
+  });
+});
+
+it('[P9] after the loss of a majority an export goes on, and an import is complete or says that it is not', async () => {
+  const { one, world, store, jobs, begin, ended, put, archived, exported } = await started(9, {});
+  await archived(20, 'x'.repeat(2_000));
+  const before = await one.scan('orders');
+  await put('rows', lines(400, 'v'));
+  const exporting = await begin('Export', EXPORT);
+  await world.until(() => jobs()[0]?.source !== undefined);
+  const importing = await begin('Import', importOf('rows'));
+  store.mood = 'away';
+  await world.run(1_000);
+  for (const name of ['n2', 'n3']) world.takeAway(name);
+  await world.run(12_000);
+  await forget(world, 'n1', ['n2', 'n3'], true);
+  store.mood = 'well';
+  expect(await ended(exporting)).toMatchObject({ ExportStatus: 'COMPLETED' });
+  expect(exported(exporting)).toEqual(before);
+  const { ImportStatus, FailureCode } = await ended(importing);
+  if (ImportStatus === 'COMPLETED')
+    expect(await one.scan('copy')).toEqual(comparable(lines(400, 'v')));
+  else expect(FailureCode).toBe('NodesLost');
+});
+
+it('[P10] needs the rights to the table and to all keys of the prefix', async () => {
+  const { one, archived, begin } = await started(10);
+  await archived(1);
+  const statement = (Effect: string, Action: string, Resource: string, Condition?: object) => ({
+    Effect,
+    Action,
+    Resource,
+    Condition,
+  });
+  const tables = statement('Allow', 'dynamodb:*', '*');
+  const bucket = (Effect: string, keys: string, Condition?: object) =>
+    statement(Effect, 's3:*Object', `arn:aws:s3:::${keys}`, Condition);
+  const as = (...statements: object[]): Partial<ApiRequest> => ({
+    caller: callerWith('app', ...statements),
+  });
+  const limited = statement('Allow', 'dynamodb:*', '*', {
+    'ForAllValues:StringEquals': { 'dynamodb:LeadingKeys': ['k0'] },
+  });
+  const unknown = { StringEquals: { 's3:x-amz-acl': 'private' } };
+  const requests = [
+    ['ExportTableToPointInTime', { ...EXPORT, S3Prefix: 'team' }],
+    ['ImportTable', importOf('team/')],
+  ] as const;
+  for (const [operation, request] of requests) {
+    for (const denied of [
+      as(tables),
+      as(bucket('Allow', '*')),
+      as(limited, bucket('Allow', '*')),
+      as(tables, bucket('Allow', 'exchange/other/*')),
+      as(tables, bucket('Allow', 'exchange/team/')),
+      as(tables, bucket('Allow', '*', unknown)),
+      as(tables, bucket('Allow', '*'), bucket('Deny', 'exchange/team/AWSDynamoDB/secret')),
+      as(tables, bucket('Allow', '*'), bucket('Deny', 'other/*', unknown)),
+    ])
+      expect(await one.call(operation, request, denied)).toBe('AccessDeniedException');
+    const allowed = as(
+      tables,
+      bucket('Allow', 'exchange/team/*'),
+      bucket('Deny', 'exchange/other/*'),
+      statement('Deny', '*', 'arn:*:dynamodb:*:*:table/secret'),
+    );
+    expect(await one.call(operation, request, allowed)).toBeTypeOf('object');
+  }
+  const ExportArn = await begin('Export', EXPORT);
+  const describing = (resource: string) =>
+    one.call(
+      'DescribeExport',
+      { ExportArn },
+      as(statement('Allow', 'dynamodb:*', tableArn(resource))),
+    );
+  expect(await describing('orders')).toBe('AccessDeniedException');
+  expect(await describing('orders/export/*')).toBeTypeOf('object');
+});

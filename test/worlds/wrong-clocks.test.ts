@@ -1,0 +1,204 @@
+import { describe, expect, it } from 'vitest';
+import type { RestorePlan } from '../../src/cluster/backup/index.ts';
+import { DAY_MS } from '../../src/cluster/backup/index.ts';
+import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
+import { mapOf } from '../support/nodes.ts';
+
+const HOUR_MS = 3_600_000;
+const YEAR_MS = 365 * DAY_MS;
+const item = (v: string) => [`[["pk",{"S":"k0"}],["v",{"S":"${v}"}]]`];
+
+async function archived(seed: number, options: Parameters<typeof BackupWorld.start>[1]) {
+  const one = await BackupWorld.start(seed, options);
+  await one.create('orders', 1);
+  await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+  await one.world.run(3_000);
+  const trueTime = async () => {
+    await one.world.run(1_100);
+    const time = one.world.time.wall;
+    await one.world.run(100);
+    return time;
+  };
+  const restoredTo = (time: number) =>
+    one.restored({ SourceTableName: 'orders', RestoreDateTime: time / 1000 });
+  const refusalOf = (time: number) =>
+    one.call('RestoreTableToPointInTime', {
+      SourceTableName: 'orders',
+      TargetTableName: 'never',
+      RestoreDateTime: time / 1000,
+    });
+  const plan = (time: number, archive?: string) =>
+    one.world.settle(
+      one.administration.run({ kind: 'plan', time, archive, suffix: '-x', withKeys: false }),
+    ) as Promise<RestorePlan>;
+  return { one, world: one.world, trueTime, restoredTo, refusalOf, plan };
+}
+
+/** Restarts all nodes with this error of their clocks. */
+async function restartWith({ world }: BackupWorld, errorMs: number): Promise<void> {
+  for (const machine of world.machines) {
+    machine.kill();
+    machine.wallErrorMs = errorMs;
+  }
+  await world.run(1_000);
+  await world.start();
+  await world.until(() => world.isReady);
+  await world.run(3_000);
+}
+
+describe('a single host whose clock was wrong', () => {
+  it.each([HOUR_MS, YEAR_MS, -HOUR_MS])(
+    '[P17] by %i ms restores the times after its correction at once, and refuses those that are ambiguous',
+    async (errorMs) => {
+      const { one, world, trueTime, restoredTo, refusalOf, plan } = await archived(1, { nodes: 1 });
+      const before = await trueTime();
+      const first = mapOf(world).backups?.archive?.name;
+      await world.run(2_000);
+      await restartWith(one, errorMs);
+      const during = await trueTime();
+      await one.fill('orders', 1, 'misdated');
+      await world.run(2_000);
+      await restartWith(one, 0);
+
+      await one.fill('orders', 1, 'good');
+      const after = await trueTime();
+      await one.fill('orders', 1, 'bad');
+      await world.run(2_000);
+      expect(await restoredTo(after)).toEqual(item('good'));
+      expect(await refusalOf(during)).toBe('InvalidRestoreTimeException');
+      await expect(plan(during)).rejects.toThrow(/ambiguous|no archive has/);
+      // The first archive has lost nothing, not even to a clock that was a year ahead.
+      const { source } = await plan(before, errorMs < 0 ? first : undefined);
+      expect(source).toMatchObject({ archive: first, stamp: 1000 * before });
+      expect(await findingsOf(one)).toContainEqual(
+        expect.stringMatching(/^warning: .* begins anew .*: the clock has gone back from/),
+      );
+    },
+  );
+
+  it('[P17] leaves out the times that a setback of half a minute shows twice, and keeps its archive', async () => {
+    const { one, world, trueTime, restoredTo, refusalOf } = await archived(2, { nodes: 1 });
+    const first = mapOf(world).backups?.archive?.name;
+    world.machine('n1').wallErrorMs = 30_000;
+    await world.run(70_000);
+    world.machine('n1').wallErrorMs = 0;
+    const during = await trueTime();
+    await one.fill('orders', 1, 'later');
+    expect(await refusalOf(during)).toBe('PointInTimeRecoveryUnavailableException');
+    await world.run(10_000);
+    expect(await findingsOf(one)).toContainEqual(
+      "problem: table orders cannot be restored to the present: the cluster's time has jumped",
+    );
+    await world.run(25_000);
+    expect(await refusalOf(during)).toBe('InvalidRestoreTimeException');
+    const after = await trueTime();
+    await world.run(2_000);
+    expect(await restoredTo(after)).toEqual(item('later'));
+    expect(mapOf(world).backups?.archive?.name).toBe(first);
+  });
+
+  it('[P17] goes on with its schedule, and keeps the backups that are truly the newest', async () => {
+    const one = await BackupWorld.start(3, { nodes: 1 });
+    const { world } = one;
+    await one.create('orders', 1);
+    await restartWith(one, YEAR_MS);
+    await world.settle(
+      one.administration.run({ kind: 'schedule', schedule: { everyMs: HOUR_MS, keep: 1 } }),
+    );
+    await world.run(5_000);
+    await one.fill('orders', 1, 'second');
+    await restartWith(one, 0);
+    await world.run(5_000);
+    const { BackupSummaries } = await one.ok('ListBackups', {});
+    expect(BackupSummaries).toHaveLength(1);
+    expect(await one.restored({ BackupArn: BackupSummaries[0]?.BackupArn })).toEqual(
+      item('second'),
+    );
+    expect(mapOf(world).backups?.schedule?.dueAt).toBeLessThan(world.time.wall + HOUR_MS);
+  });
+
+  it('[Y1, Y5] dates new records rightly, and lets the misdated ones and their shards expire', async () => {
+    const one = await BackupWorld.start(4, { nodes: 1, resharding: { journalMs: 20_000 } });
+    const { world } = one;
+    await restartWith(one, YEAR_MS);
+    const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' };
+    for (const name of ['orders', 'gone']) await one.create(name, 1, { StreamSpecification });
+    await one.ok('DeleteTable', { TableName: 'gone' });
+    await world.run(3_000);
+    await restartWith(one, 0);
+    await one.fill('orders', 1, 'second');
+    const segments = () =>
+      [...(world.machine('n1').node?.replicas.allData() ?? [])].flatMap(({ machine }) =>
+        [...machine.journal.segments()].filter(({ bytes }) => bytes > 0),
+      );
+    expect(
+      segments().map(({ lastTime }) => Math.abs(lastTime - world.time.wall) < 1_000),
+    ).toContain(true);
+    await world.run(10_000);
+    expect(segments()).toHaveLength(2);
+    await world.run(20_000);
+    expect(segments()).toEqual([]);
+    expect(mapOf(world).streams?.map(({ tableName }) => tableName)).toEqual(['orders']);
+  });
+});
+
+describe('one wrong clock of three', () => {
+  it('[X1] never dates the archive, whichever node starts first', async () => {
+    const { one, world, trueTime, restoredTo } = await archived(5, {});
+    const first = mapOf(world).backups?.archive?.name;
+    world.machine('n2').wallErrorMs = HOUR_MS;
+    for (let round = 0; round < 9; round++) {
+      for (const machine of world.machines) machine.kill();
+      await world.run(100 * round);
+      await world.start();
+      await one.fill('orders', 1, `round ${round}`);
+      await world.run(1_500);
+    }
+    const time = await trueTime();
+    await one.fill('orders', 1, 'bad');
+    await world.run(2_000);
+    expect(await restoredTo(time)).toEqual(item('round 8'));
+    expect(mapOf(world).backups).toMatchObject({ archive: { name: first }, failures: [] });
+  });
+
+  it('[P17] takes writes while only the wrong one and another have started, and does not offer those times', async () => {
+    const { one, world, trueTime, restoredTo, refusalOf } = await archived(6, {});
+    const before = await trueTime();
+    await world.run(2_000);
+    for (const machine of world.machines) machine.kill();
+    world.machine('n2').wallErrorMs = -2 * DAY_MS;
+    await world.start('n1', 'n2');
+    await world.run(5_000);
+    const during = await trueTime();
+    await one.fill('orders', 1, 'undated');
+    await world.run(65_000);
+    expect(await findingsOf(one)).toContainEqual(
+      expect.stringMatching(/^problem: .* behind: the clocks of the hosts disagree/),
+    );
+    await world.start('n3');
+    await world.run(6_000);
+    const after = await trueTime();
+    await world.run(2_000);
+    expect(await refusalOf(during)).toBe('InvalidRestoreTimeException');
+    expect(await restoredTo(before)).toEqual(item('first'));
+    expect(await restoredTo(after)).toEqual(item('undated'));
+  });
+
+  it('[X1, Y5] does not date records while another host is down', async () => {
+    const one = await BackupWorld.start(7, {});
+    const { world } = one;
+    await world.run(2_000);
+    world.machine('n3').wallErrorMs = -2 * DAY_MS;
+    world.kill('n2');
+    await world.run(7_000);
+    await one.create('orders', 10, {
+      StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' },
+    });
+    await world.start('n2');
+    await world.run(90_000);
+    const segments = [...(world.machine('n1').node?.replicas.allData() ?? [])].flatMap(
+      ({ machine }) => [...machine.journal.segments()],
+    );
+    expect(segments.reduce((sum, { last, trimmed }) => sum + last - trimmed, 0)).toBe(10);
+  });
+});

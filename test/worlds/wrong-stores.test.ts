@@ -1,0 +1,297 @@
+import { describe, expect, it } from 'vitest';
+import { StoreError } from '../../src/base/ports/index.ts';
+import type { RestorePlan } from '../../src/cluster/backup/index.ts';
+import { type Backup, SimStore } from '../../src/sim/index.ts';
+import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
+import { mapOf } from '../support/nodes.ts';
+import { tableNamed } from '../support/streams.ts';
+
+const LATEST = { SourceTableName: 'orders', UseLatestRestorableTime: true };
+
+async function archived(
+  seed: number,
+  options: Parameters<typeof BackupWorld.start>[1] = { nodes: 1 },
+) {
+  const one = await BackupWorld.start(seed, options);
+  await one.create('orders', 21);
+  await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });
+  await one.world.run(3_000);
+  const { files } = one.store.plain;
+  const named = (part: string) => [...files.keys()].filter((name) => name.includes(part));
+  return {
+    one,
+    world: one.world,
+    files,
+    named,
+    archive: () => mapOf(one.world).backups?.archive?.name,
+  };
+}
+
+/** Restarts the machines, each on a copy of a directory if there is one. */
+async function restart(
+  { world }: BackupWorld,
+  copies: readonly (Backup | undefined)[] = [],
+  marks?: string,
+): Promise<void> {
+  for (const machine of world.machines) if (machine.isRunning) machine.kill();
+  await world.run(100);
+  for (const [i, copy] of copies.entries()) {
+    const machine = world.machines[i];
+    if (!copy || !machine) continue;
+    machine.restore(copy);
+    machine.directoryMarks = marks ?? machine.directoryMarks;
+  }
+  await world.start();
+  await world.until(() => world.isReady);
+  await world.run(4_000);
+}
+
+const copiesOf = ({ world }: BackupWorld) => world.machines.map((machine) => machine.backup());
+
+describe('a store that is wrong', () => {
+  it('[P19] is not written to while it is not mounted, and its archive goes on afterwards', async () => {
+    const { one, world, files, named, archive } = await archived(1);
+    const [first, hidden] = [archive(), [...files]];
+    files.clear();
+    await restart(one);
+    await one.fill('orders', 21, 'second');
+    expect(await findingsOf(one)).toContainEqual(
+      expect.stringMatching(/^problem: n1 cannot use its backup store: .* is not mounted/),
+    );
+    expect(named('archives/')).toEqual([]);
+    for (const [name, bytes] of hidden) files.set(name, bytes);
+    await world.run(12_000);
+    expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+    expect(archive()).toBe(first);
+    expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+  });
+
+  it('[P19] gets a new base and a new scheduled backup after it was emptied', async () => {
+    const { one, world, files, named } = await archived(2);
+    await world.settle(
+      one.administration.run({ kind: 'schedule', schedule: { everyMs: 86_400_000, keep: 2 } }),
+    );
+    await world.run(5_000);
+    files.clear();
+    await world.run(30_000);
+    expect(await one.restored(LATEST)).toHaveLength(21);
+    expect(named('catalogue/')).toHaveLength(1);
+    expect(await findingsOf(one)).toContainEqual(expect.stringMatching(/^warning: .* was emptied/));
+  });
+
+  it.each(['is missing', 'is altered'])(
+    '[P20] loses the times whose base %s, and takes another',
+    async (problem) => {
+      const { one, world, files, named } = await archived(3);
+      const { EarliestRestorableDateTime: before } = await one.window('orders');
+      const name = named('/base-')[0] as string;
+      if (problem === 'is missing') files.delete(name);
+      else files.set(name, (files.get(name) as Uint8Array).toReversed());
+      await world.run(10_000);
+      expect((await one.window('orders')).EarliestRestorableDateTime).toBeGreaterThan(before);
+      expect(await one.restored(LATEST)).toHaveLength(21);
+      expect(await findingsOf(one)).toEqual([expect.stringContaining(`${name} ${problem}`)]);
+    },
+  );
+
+  it('[P20] has a damaged backup reported by every leader, and not counted by the retention', async () => {
+    const one = await BackupWorld.start(4, { nodes: 1 });
+    const { world } = one;
+    const { files } = one.store.plain;
+    await one.create('orders', 21);
+    await world.settle(
+      one.administration.run({ kind: 'schedule', schedule: { everyMs: 20_000, keep: 2 } }),
+    );
+    await world.run(25_000);
+    const ids = async () =>
+      (await world.settle(one.catalogue.backups())).manifests.map(({ id }) => id);
+    const [good, damaged] = await ids();
+    const name = [...files.keys()].find((one) => one.includes(`${damaged}/items`)) as string;
+    files.set(name, (files.get(name) as Uint8Array).toReversed());
+    await world.run(6_000);
+    await restart(one);
+    await world.run(10_000);
+    expect(await ids()).toEqual([good, damaged, expect.any(String)]);
+    expect(await findingsOf(one)).toEqual([
+      expect.stringContaining(`problem: the backup ${damaged} cannot be restored: ${name}`),
+    ]);
+    await world.settle(one.administration.run({ kind: 'delete', id: damaged as string }));
+    await world.run(6_000);
+    expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+  });
+
+  it('[P20] is reported if it loses the manifest of the newest scheduled backup, but not for that of another cluster', async () => {
+    const other = await BackupWorld.start(12, { nodes: 1 });
+    await other.create('theirs', 1);
+    await other.backUp('theirs');
+    const { files } = other.store.plain;
+    const manifests = () => [...files.keys()].filter((name) => name.startsWith('catalogue/'));
+    const [theirs = ''] = manifests();
+    files.set(theirs, new Uint8Array(3));
+    const one = await BackupWorld.start(13, { nodes: 1, store: other.store });
+    await one.create('orders', 1);
+    await one.world.settle(
+      one.administration.run({ kind: 'schedule', schedule: { everyMs: 86_400_000, keep: 2 } }),
+    );
+    await one.world.run(10_000);
+    expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+    files.delete(manifests().find((name) => name !== theirs) as string);
+    await one.world.run(6_000);
+    expect(await findingsOf(one)).toEqual([
+      expect.stringMatching(/^problem: the backup scheduled .* is not in the store/),
+    ]);
+  });
+
+  it('[P8] takes small rounds while it is nearly full, and no garbage', async () => {
+    const store = new SimStore(5);
+    const used = () => [...store.plain.files.values()].reduce((sum, { length }) => sum + length, 0);
+    let capacity = Number.POSITIVE_INFINITY;
+    const on = store.on.bind(store);
+    store.on = (clock) => {
+      const plain = on(clock);
+      return {
+        ...plain,
+        async put(name, bytes) {
+          if (used() + bytes.length > capacity) throw new StoreError('the store is full');
+          return plain.put(name, bytes);
+        },
+      };
+    };
+    const { one, world } = await archived(5, {
+      nodes: 1,
+      store,
+      resharding: { backupFileBytes: 20_000 },
+    });
+    const left = () =>
+      [...(world.machine('n1').node?.replicas.allData() ?? [])]
+        .flatMap(({ machine }) => [...machine.journal.segments()])
+        .reduce((sum, { last, archived }) => sum + last - archived, 0);
+    capacity = used();
+    await one.fill('orders', 100, 'x'.repeat(10_000));
+    await world.run(3_000);
+    capacity += 300_000;
+    await world.run(60_000);
+    // The space holds 30 of the changes at most.
+    expect(left()).toBeLessThanOrEqual(80);
+    capacity += 1_500_000;
+    await world.run(70_000);
+    expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+  });
+});
+
+describe('copies of the data directories', () => {
+  it.each([1, 3])(
+    '[P19] of %i nodes that are put back begin another history, which restores name',
+    async (nodes) => {
+      const { one, world, archive } = await archived(6, { nodes });
+      const [first, copies] = [archive(), copiesOf(one)];
+      await one.fill('orders', 1, 'X');
+      await world.run(4_000);
+      await restart(one, copies);
+      await one.fill('orders', 1, 'Y');
+      await world.run(3_000);
+      expect(await one.restored(LATEST)).toEqual(await one.scan('orders'));
+
+      const successor = await BackupWorld.start(7, { nodes: 1, store: one.store });
+      const plan = (archive?: string) =>
+        successor.world.settle(
+          successor.administration.run({
+            kind: 'plan',
+            time: 'latest',
+            archive,
+            suffix: '',
+            withKeys: false,
+          }),
+        ) as Promise<RestorePlan>;
+      await expect(plan()).rejects.toThrow(
+        new RegExp(
+          `${first}, was last written .* older copies or clones; ${archive()}, which branches off ${first}`,
+        ),
+      );
+      expect((await plan(archive())).tables).toEqual(['orders']);
+    },
+  );
+
+  it('[P19] never delete the files of their original, even if they run first', async () => {
+    const { one, world, files, archive } = await archived(8, { resharding: { garbageMs: 2_000 } });
+    await world.settle(
+      one.administration.run({ kind: 'schedule', schedule: { everyMs: 10_000, keep: 1 } }),
+    );
+    await world.run(5_000);
+    const first = archive();
+    for (const machine of world.machines) machine.kill();
+    await world.run(100);
+    const [copies, before] = [copiesOf(one), [...files.keys()]];
+    await restart(one, copies, 'clone');
+    await world.run(30_000);
+    expect(before.filter((name) => !files.has(name))).toEqual([]);
+    expect(archive()).not.toBe(first);
+  });
+
+  it('[P19] of one node after the other change nothing', async () => {
+    const { one, world, archive } = await archived(9, {});
+    const first = archive();
+    for (const machine of world.machines) {
+      await world.stop(machine.name);
+      machine.directoryMarks = 'another-disk';
+      await world.start(machine.name);
+      await world.run(8_000);
+    }
+    await world.run(15_000);
+    expect(archive()).toBe(first);
+    expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+  });
+});
+
+describe('a restore of the cluster to a time', () => {
+  it('[P18] brings the keys and indexes of that time, also within one round and after a restart', async () => {
+    const { one, world } = await archived(10, { nodes: 1, resharding: { archiveMs: 10_000 } });
+    const command = (kind: object) =>
+      world.settle(one.backups.command({ request: one.backups.token(), ...kind } as never));
+    const putKey = (name: string) =>
+      command({
+        kind: 'put-key',
+        key: { name, policy: '{}', secrets: [], rotatedAt: 0 },
+        replaces: undefined,
+      });
+    const index = (IndexName: string) => ({
+      TableName: 'orders',
+      AttributeDefinitions: [{ AttributeName: 'v', AttributeType: 'S' }],
+      GlobalSecondaryIndexUpdates: [
+        {
+          Create: {
+            IndexName,
+            KeySchema: [{ AttributeName: 'v', KeyType: 'HASH' }],
+            Projection: { ProjectionType: 'ALL' },
+          },
+        },
+      ],
+    });
+    await putKey('reader');
+    await one.ok('UpdateTable', index('earlier'));
+    await world.run(2_500);
+    const time = 1000 * (await one.now());
+    await putKey('intruder');
+    await command({ kind: 'delete-key', id: mapOf(world).keys?.[0]?.id });
+    await one.ok('UpdateTable', index('later'));
+    await world.run(2_000);
+    await restart(one);
+
+    const next = await BackupWorld.start(11, { nodes: 1, store: one.store });
+    const run = (request: object) => next.world.settle(next.administration.run(request as never));
+    const { source } = (await run({
+      kind: 'plan',
+      time,
+      suffix: '',
+      withKeys: true,
+    })) as RestorePlan;
+    await run({ kind: 'restore-keys', source });
+    await run({ kind: 'restore-table', source, table: 'orders', suffix: '', withTtl: false });
+    await next.world.run(100);
+    await next.untilIdle();
+    expect(mapOf(next.world).keys?.map(({ name }) => name)).toEqual(['reader']);
+    expect(tableNamed(next.world, 'orders').spec.globalIndexes?.map(({ name }) => name)).toEqual([
+      'earlier',
+    ]);
+  });
+});
