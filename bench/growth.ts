@@ -21,11 +21,11 @@ import {
 } from './growth/data.ts';
 import { DIMENSIONS, type Dimension } from './growth/dimensions.ts';
 import { OPERATIONS } from './growth/operations.ts';
-import { quiet, sleep } from './proc.ts';
-import { giveUp, run } from './processes.ts';
-import { median } from './ratios.ts';
-import { makeDirectory } from './settings.ts';
-import { row } from './tables.ts';
+import { quiet, sleep } from './harness/proc.ts';
+import { giveUp, run } from './harness/processes.ts';
+import { median } from './harness/ratios.ts';
+import { makeDirectory } from './harness/settings.ts';
+import { row } from './harness/tables.ts';
 
 const TREE = join(import.meta.dirname, '..');
 const TIMES = [1, 10, 100];

@@ -7,13 +7,13 @@ import type { ChildProcess } from 'node:child_process';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { cpuOf, quiet, sleep, total } from './proc.ts';
-import { giveUp, run, stop } from './processes.ts';
-import { makeDirectory } from './settings.ts';
+import { cpuOf, quiet, sleep, total } from './harness/proc.ts';
+import { giveUp, run, stop } from './harness/processes.ts';
+import { makeDirectory } from './harness/settings.ts';
+import { row } from './harness/tables.ts';
 import { anonymousMib } from './soak/vitals.ts';
 import { argumentsOf, launchNode, NODES } from './systems/flotilla.ts';
 import { until } from './systems/system.ts';
-import { row } from './tables.ts';
 
 const TREE = join(import.meta.dirname, '..');
 const SETTLED_MS_MAX = 600_000;

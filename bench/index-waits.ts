@@ -7,13 +7,13 @@ import { randomUUID } from 'node:crypto';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { giveUp } from './processes.ts';
-import { median } from './ratios.ts';
-import { makeDirectory } from './settings.ts';
+import { giveUp } from './harness/processes.ts';
+import { median } from './harness/ratios.ts';
+import { makeDirectory } from './harness/settings.ts';
+import { row } from './harness/tables.ts';
 import { Wire } from './soak/clients/wire.ts';
 import { SoakCluster } from './soak/cluster.ts';
 import { INDEXED } from './soak/races.ts';
-import { row } from './tables.ts';
 
 const COLUMN = 44;
 const LOADS = [

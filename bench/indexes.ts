@@ -6,14 +6,18 @@
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compare } from './alternate.ts';
-import { BY_NUMBER_OF_INDEXES, fillIndexedTables, type IndexedTable } from './indexed-tables.ts';
-import { giveUp, requireTools, run } from './processes.ts';
-import type { Result } from './results.ts';
-import { makeDirectory } from './settings.ts';
+import { compare } from './harness/alternate.ts';
+import {
+  BY_NUMBER_OF_INDEXES,
+  fillIndexedTables,
+  type IndexedTable,
+} from './harness/indexed-tables.ts';
+import { giveUp, requireTools, run } from './harness/processes.ts';
+import type { Result } from './harness/results.ts';
+import { makeDirectory } from './harness/settings.ts';
+import { printHeader } from './harness/tables.ts';
+import { printVerdicts } from './harness/verdict.ts';
 import { startFlotilla } from './systems/flotilla.ts';
-import { printHeader } from './tables.ts';
-import { printVerdicts } from './verdict.ts';
 
 const TREE = join(import.meta.dirname, '..');
 const WRITES = { action: 'put', connections: 66 } as const;

@@ -13,10 +13,10 @@ import { open } from 'lmdb';
 import { compareBytes } from '../src/base/bytes/index.ts';
 import { openLmdb } from '../src/platform/lmdb/index.ts';
 import { ENVIRONMENT, RECORDS } from '../src/platform/lmdb/options.ts';
-import { enter, memoryGroup } from './control-group.ts';
-import { giveUp } from './processes.ts';
-import { makeDirectory } from './settings.ts';
-import { row } from './tables.ts';
+import { enter, memoryGroup } from './harness/control-group.ts';
+import { giveUp } from './harness/processes.ts';
+import { makeDirectory } from './harness/settings.ts';
+import { row } from './harness/tables.ts';
 
 const MIB = 2 ** 20;
 const VALUE = new Uint8Array(4096).fill(120);

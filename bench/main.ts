@@ -2,22 +2,22 @@
 
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { alternate, fillAll, printIdleCosts } from './alternate.ts';
 import { counts } from './counts/counts.ts';
-import { readOptions } from './options.ts';
-import { requireTools } from './processes.ts';
-import { profile } from './profile.ts';
+import { alternate, fillAll, printIdleCosts } from './harness/alternate.ts';
+import { readOptions } from './harness/options.ts';
+import { requireTools } from './harness/processes.ts';
+import { profile } from './harness/profile.ts';
+import { buildRevision } from './harness/revision.ts';
+import { makeDirectory, type Settings } from './harness/settings.ts';
+import { printHeader } from './harness/tables.ts';
+import { transactions } from './harness/transactions.ts';
+import { printVerdicts } from './harness/verdict.ts';
 import { measureReport } from './report/measure.ts';
 import { publish, readReport } from './report/publish.ts';
-import { buildRevision } from './revision.ts';
-import { makeDirectory, type Settings } from './settings.ts';
 import { startDynalite } from './systems/dynalite.ts';
 import { startFlotilla, startFlotillaInMemory } from './systems/flotilla.ts';
 import { GO, RIVALS, WRK } from './systems/rivals.ts';
 import type { System } from './systems/system.ts';
-import { printHeader } from './tables.ts';
-import { transactions } from './transactions.ts';
-import { printVerdicts } from './verdict.ts';
 
 const TREE = join(import.meta.dirname, '..');
 /** The number of ports that each system gets. */

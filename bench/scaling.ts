@@ -18,10 +18,10 @@
  *     --joined             three nodes form the cluster and the others join it, which places the replicas less regularly
  */
 import { parseArgs } from 'node:util';
+import { row } from './harness/tables.ts';
 import { SimulatedCluster, WORKS } from './scaling/cluster.ts';
 import { COSTS } from './scaling/host.ts';
 import { measure } from './scaling/load.ts';
-import { row } from './tables.ts';
 
 const [MUST, AIM] = [0.7, 0.9];
 const SEED = 1;

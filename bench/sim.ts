@@ -8,9 +8,9 @@
  * speed varies.
  */
 import { cpus } from 'node:os';
-import { built } from './built.ts';
-import { callsOf, profileOf, sharesOf } from './cpu-profile.ts';
-import { row } from './tables.ts';
+import { built } from './harness/built.ts';
+import { callsOf, profileOf, sharesOf } from './harness/cpu-profile.ts';
+import { row } from './harness/tables.ts';
 
 const WARM_UP = 5;
 const WORLDS = 8;

@@ -6,15 +6,15 @@
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { quiet } from './harness/proc.ts';
+import { giveUp, requireTools, run } from './harness/processes.ts';
+import { MEASURES, median, medianRatio } from './harness/ratios.ts';
+import { makeDirectory } from './harness/settings.ts';
+import { row } from './harness/tables.ts';
 import { type Measured, withCost } from './load/cost.ts';
 import { rate } from './load/figures.ts';
-import { quiet } from './proc.ts';
-import { giveUp, requireTools, run } from './processes.ts';
-import { MEASURES, median, medianRatio } from './ratios.ts';
-import { makeDirectory } from './settings.ts';
 import { DynamoDbSystem } from './systems/dynamodb-system.ts';
 import { NODES, startFlotilla } from './systems/flotilla.ts';
-import { row } from './tables.ts';
 
 const TREE = join(import.meta.dirname, '..');
 const CONNECTIONS = 66;

@@ -2,13 +2,13 @@
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { loadsOf, type Plan } from '../alternate.ts';
+import { loadsOf, type Plan } from '../harness/alternate.ts';
+import { giveUp } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
+import { printFigures, printHeader, row } from '../harness/tables.ts';
+import { WORKS } from '../harness/work.ts';
 import { withCost } from '../load/cost.ts';
-import { giveUp } from '../processes.ts';
-import type { Settings } from '../settings.ts';
 import { dataOf, type FlotillaOptions, startFlotilla } from '../systems/flotilla.ts';
-import { printFigures, printHeader, row } from '../tables.ts';
-import { WORKS } from '../work.ts';
 import { countSystemCalls } from './system-calls.ts';
 
 const WARM_UP_SECONDS = 5;

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { sleep } from '../harness/proc.ts';
+import { stop } from '../harness/processes.ts';
 import { sdkHeaders } from '../load/sdk-request.ts';
-import { sleep } from '../proc.ts';
-import { stop } from '../processes.ts';
 import { argumentsOf, dataOf, launchNode, NODES } from '../systems/flotilla.ts';
 
 /** The resources used by all nodes together. */

@@ -1,4 +1,4 @@
-import { childrenSeconds, processorSeconds, quiet } from '../proc.ts';
+import { childrenSeconds, processorSeconds, quiet } from '../harness/proc.ts';
 import type { Figures } from './figures.ts';
 
 export interface Measured extends Figures {

@@ -1,8 +1,8 @@
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { giveUp, run } from '../processes.ts';
-import type { Settings } from '../settings.ts';
-import type { Action } from '../work.ts';
+import { giveUp, run } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
+import type { Action } from '../harness/work.ts';
 import { type Figures, readFigures } from './figures.ts';
 
 const SOURCES = join(import.meta.dirname, '..', 'driver');

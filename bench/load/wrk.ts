@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../processes.ts';
-import type { Settings } from '../settings.ts';
-import type { Action } from '../work.ts';
+import { run } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
+import type { Action } from '../harness/work.ts';
 import { type Figures, readFigures } from './figures.ts';
 import { headWithGaps } from './sdk-request.ts';
 

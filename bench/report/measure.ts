@@ -2,18 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { compare, fillAll, type Timing } from '../alternate.ts';
-import { BY_NUMBER_OF_INDEXES, fillIndexedTables } from '../indexed-tables.ts';
-import { run } from '../processes.ts';
-import { medianOf, type Result } from '../results.ts';
-import type { Revision } from '../revision.ts';
-import type { Settings } from '../settings.ts';
+import { compare, fillAll, type Timing } from '../harness/alternate.ts';
+import { BY_NUMBER_OF_INDEXES, fillIndexedTables } from '../harness/indexed-tables.ts';
+import { run } from '../harness/processes.ts';
+import { medianOf, type Result } from '../harness/results.ts';
+import type { Revision } from '../harness/revision.ts';
+import type { Settings } from '../harness/settings.ts';
+import { printHeader } from '../harness/tables.ts';
+import { printVerdicts } from '../harness/verdict.ts';
+import { type Load, roundUp, YCSB } from '../harness/work.ts';
 import { startEtcd } from '../systems/etcd.ts';
 import { startFlotilla } from '../systems/flotilla.ts';
 import { startMongoDb } from '../systems/mongodb.ts';
-import { printHeader } from '../tables.ts';
-import { printVerdicts } from '../verdict.ts';
-import { type Load, roundUp, YCSB } from '../work.ts';
 import { publish } from './publish.ts';
 import { type Report, resultsOf, type Section } from './report.ts';
 

@@ -1,8 +1,8 @@
 /** The Markdown that a report becomes. */
-import { medianRatio } from '../ratios.ts';
-import { errorsOf, medianOf, type Result, type Rounds, ratioTo } from '../results.ts';
-import { NO_INDEX, ROUNDS_MIN, type Verdict, verdictsOf } from '../verdict.ts';
-import { isYcsb, roundUp, WORKS } from '../work.ts';
+import { medianRatio } from '../harness/ratios.ts';
+import { errorsOf, medianOf, type Result, type Rounds, ratioTo } from '../harness/results.ts';
+import { NO_INDEX, ROUNDS_MIN, type Verdict, verdictsOf } from '../harness/verdict.ts';
+import { isYcsb, roundUp, WORKS } from '../harness/work.ts';
 import { figure, inOrder, type Report, resultsOf } from './report.ts';
 
 const WIDTH = 140;

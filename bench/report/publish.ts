@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { giveUp } from '../processes.ts';
+import { giveUp } from '../harness/processes.ts';
 import { chartOf } from './chart.ts';
 import { comparisonsOf, headlineOf, indexesOf } from './pages.ts';
 import type { Report } from './report.ts';

@@ -1,5 +1,5 @@
-import type { Result } from '../results.ts';
-import { WORKS } from '../work.ts';
+import type { Result } from '../harness/results.ts';
+import { WORKS } from '../harness/work.ts';
 
 /** The raw figures of one run of `--report`, as docs/benchmarks.json has them. A section that was not reached is empty. */
 export interface Report {

@@ -1,4 +1,4 @@
-import { sleep } from '../proc.ts';
+import { sleep } from '../harness/proc.ts';
 import type { SoakNode } from './cluster.ts';
 import { summaryOf } from './load/summary.ts';
 import { printPhase, printPhaseHeader, progress, type Stage, secondsOf } from './stage.ts';

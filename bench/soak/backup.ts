@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { quiet, sleep } from '../proc.ts';
+import { quiet, sleep } from '../harness/proc.ts';
 import { ask, scanAll } from './client.ts';
 import { summaryOf } from './load/summary.ts';
 import type { Options } from './options.ts';

@@ -1,9 +1,9 @@
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
-import { enter, memoryGroup } from '../control-group.ts';
-import { mayEnd, stop } from '../processes.ts';
-import type { Settings } from '../settings.ts';
+import { enter, memoryGroup } from '../harness/control-group.ts';
+import { mayEnd, stop } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
 import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
 import { argumentsOf, dataOf, launchNode, NODES } from '../systems/flotilla.ts';
 import { until } from '../systems/system.ts';

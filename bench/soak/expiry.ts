@@ -1,4 +1,4 @@
-import { quiet, sleep } from '../proc.ts';
+import { quiet, sleep } from '../harness/proc.ts';
 import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
 import { ask, scanAll } from './client.ts';
 import type { SoakNode } from './cluster.ts';

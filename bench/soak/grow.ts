@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
-import { sleep } from '../proc.ts';
-import { run } from '../processes.ts';
+import { sleep } from '../harness/proc.ts';
+import { run } from '../harness/processes.ts';
 import type { SoakNode } from './cluster.ts';
 import { Play } from './play.ts';
 import { progress, type Stage } from './stage.ts';

@@ -1,7 +1,7 @@
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
 import { crowding } from '../../src/state/controller/hosts.ts';
 import { isWhole } from '../../test/support/status.ts';
-import { sleep } from '../proc.ts';
+import { sleep } from '../harness/proc.ts';
 import type { Shape, SoakNode } from './cluster.ts';
 import { Play } from './play.ts';
 import type { Stage } from './stage.ts';

@@ -1,4 +1,4 @@
-import { cpuOf, quiet, sleep, total } from '../proc.ts';
+import { cpuOf, quiet, sleep, total } from '../harness/proc.ts';
 import { progress, type Stage } from './stage.ts';
 
 const LIMIT_PERCENT = 3;

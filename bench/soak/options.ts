@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { RELEASED } from '../../test/support/released.ts';
-import { giveUp } from '../processes.ts';
+import { giveUp } from '../harness/processes.ts';
 import type { Work } from './load/load.ts';
 
 const USAGE = `npm run soak -- --hours H, or --seeds N [--from 1] [--minutes 1] [--keep FILE] [--released | --transactions]

@@ -1,4 +1,4 @@
-import { cpuOf, sleep, total } from '../proc.ts';
+import { cpuOf, sleep, total } from '../harness/proc.ts';
 import { crowdLoad, offeredOf, peakLoad, separateCores, watchHealth } from './crowd.ts';
 import type { Second } from './load/load.ts';
 import { LoadProcess } from './load/load-process.ts';

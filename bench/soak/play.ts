@@ -1,6 +1,6 @@
-import { sleep } from '../proc.ts';
+import { sleep } from '../harness/proc.ts';
+import { row } from '../harness/tables.ts';
 import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
-import { row } from '../tables.ts';
 import { Crowd, WRONG } from './clients/crowd.ts';
 import { Endpoints } from './clients/endpoints.ts';
 import { Registers, type RegistersResult } from './clients/registers.ts';

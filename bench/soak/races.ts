@@ -6,7 +6,7 @@ import {
   waitUntilTableExists,
   waitUntilTableNotExists,
 } from '@aws-sdk/client-dynamodb';
-import { row } from '../tables.ts';
+import { row } from '../harness/tables.ts';
 import { Histogram } from './load/histogram.ts';
 import { progress, type Stage } from './stage.ts';
 

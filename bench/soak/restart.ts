@@ -1,6 +1,6 @@
-import { sleep } from '../proc.ts';
-import { giveUp } from '../processes.ts';
-import { row } from '../tables.ts';
+import { sleep } from '../harness/proc.ts';
+import { giveUp } from '../harness/processes.ts';
+import { row } from '../harness/tables.ts';
 import { ask, scanAll } from './client.ts';
 import type { SoakNode } from './cluster.ts';
 import type { Run } from './load/load-process.ts';

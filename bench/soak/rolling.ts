@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { sleep } from '../proc.ts';
-import { giveUp, launch, requireTools } from '../processes.ts';
+import { sleep } from '../harness/proc.ts';
+import { giveUp, launch, requireTools } from '../harness/processes.ts';
 import { until } from '../systems/system.ts';
 import { ask } from './client.ts';
 import type { SoakNode } from './cluster.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { sleep } from '../proc.ts';
-import { run } from '../processes.ts';
+import { sleep } from '../harness/proc.ts';
+import { run } from '../harness/processes.ts';
 import { ask } from './client.ts';
 import type { SoakNode } from './cluster.ts';
 import { keysIn } from './keys.ts';

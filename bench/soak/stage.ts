@@ -1,5 +1,5 @@
-import { makeDirectory, type Settings } from '../settings.ts';
-import { row } from '../tables.ts';
+import { makeDirectory, type Settings } from '../harness/settings.ts';
+import { row } from '../harness/tables.ts';
 import { type Shape, SoakCluster } from './cluster.ts';
 import { Histogram } from './load/histogram.ts';
 import type { Keys, Load, Pace, Second, Work } from './load/load.ts';

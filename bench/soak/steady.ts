@@ -1,6 +1,6 @@
 /** Writes at full speed for minutes. The scenario shows whether anything grows, and whether background work shows in the latency. */
-import { cpuOf, total } from '../proc.ts';
-import { row } from '../tables.ts';
+import { cpuOf, total } from '../harness/proc.ts';
+import { row } from '../harness/tables.ts';
 
 import { growthOver, median, percentile } from './figures.ts';
 import { Histogram } from './load/histogram.ts';

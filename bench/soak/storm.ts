@@ -1,4 +1,4 @@
-import { sleep } from '../proc.ts';
+import { sleep } from '../harness/proc.ts';
 import type { SoakNode } from './cluster.ts';
 import { judgeServed, peakRequestsOf, separateCores } from './crowd.ts';
 import { BATCH_ITEMS } from './load/request-maker.ts';

@@ -1,7 +1,7 @@
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { releasedTree } from '../../test/support/released.ts';
 import { makeSecrets } from '../../test/support/secrets.ts';
-import { sleep } from '../proc.ts';
+import { sleep } from '../harness/proc.ts';
 import { Access } from './clients/access.ts';
 import type { SoakNode } from './cluster.ts';
 import { Play } from './play.ts';

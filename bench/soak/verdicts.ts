@@ -1,4 +1,4 @@
-import { row } from '../tables.ts';
+import { row } from '../harness/tables.ts';
 
 interface Verdict {
   readonly what: string;

@@ -1,7 +1,7 @@
 /** Measures what a node uses, from /proc and its data directory. Only Linux has /proc. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { cpuOf, TICKS_PER_SECOND, total } from '../proc.ts';
+import { cpuOf, TICKS_PER_SECOND, total } from '../harness/proc.ts';
 import type { SoakCluster, SoakNode } from './cluster.ts';
 
 const MIB = 2 ** 20;

@@ -5,7 +5,7 @@ import type { Outcome } from '../../src/sim/index.ts';
 import type { ReleasedLevel } from '../../test/support/released.ts';
 import { releasedSoftware } from '../../test/support/released-software.ts';
 import { TRANSACTING } from '../../test/support/transacting.ts';
-import { built } from '../built.ts';
+import { built } from '../harness/built.ts';
 
 /** What all worlds of a process have in common. It is the only argument, as JSON. */
 export interface WorldKind {

@@ -18,7 +18,7 @@ import { FAULTS, MISHAP_KINDS } from '../../src/sim/index.ts';
 import { SimRandom } from '../../src/sim/random.ts';
 import { drawBackups } from '../../src/sim/run/drawn.ts';
 import { RELEASED, type ReleasedLevel, releasedTree } from '../../test/support/released.ts';
-import { giveUp, onFirstSignal } from '../processes.ts';
+import { giveUp, onFirstSignal } from '../harness/processes.ts';
 import type { WorldKind, WorldResult } from './worlds-child.ts';
 import { worldsTable } from './worlds-table.ts';
 

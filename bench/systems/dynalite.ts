@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { launch, run } from '../processes.ts';
-import type { Settings } from '../settings.ts';
+import { launch, run } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
 import { DynamoDbSystem } from './dynamodb-system.ts';
 import type { System } from './system.ts';
 

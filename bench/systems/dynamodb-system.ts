@@ -1,12 +1,12 @@
 import type { ChildProcess } from 'node:child_process';
 import { Agent, request } from 'node:http';
+import { sleep } from '../harness/proc.ts';
+import type { Settings } from '../harness/settings.ts';
+import { type Action, isYcsb } from '../harness/work.ts';
 import { Driver, type Route } from '../load/driver.ts';
 import type { Figures } from '../load/figures.ts';
 import { headWithGaps, sdkHeaders } from '../load/sdk-request.ts';
 import { loadByWrk } from '../load/wrk.ts';
-import { sleep } from '../proc.ts';
-import type { Settings } from '../settings.ts';
-import { type Action, isYcsb } from '../work.ts';
 import { Servers, type System, until } from './system.ts';
 
 const FILL_CONNECTIONS = 64;

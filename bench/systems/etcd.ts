@@ -1,10 +1,10 @@
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
+import { launch } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
+import { type Action, type Load, WORKS } from '../harness/work.ts';
 import { Driver, type Route } from '../load/driver.ts';
 import { type Figures, rate } from '../load/figures.ts';
-import { launch } from '../processes.ts';
-import type { Settings } from '../settings.ts';
-import { type Action, type Load, WORKS } from '../work.ts';
 import { Servers, type System, until } from './system.ts';
 
 const NODES = [1, 2, 3];

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { launch } from '../processes.ts';
-import type { Settings } from '../settings.ts';
+import { launch } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
 import { DynamoDbSystem } from './dynamodb-system.ts';
 
 export const NODES = [1, 2, 3];

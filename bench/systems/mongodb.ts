@@ -1,11 +1,11 @@
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { launch } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
+import type { Action } from '../harness/work.ts';
 import { Driver, type Route } from '../load/driver.ts';
 import type { Figures } from '../load/figures.ts';
-import { launch } from '../processes.ts';
-import type { Settings } from '../settings.ts';
-import type { Action } from '../work.ts';
 import { Servers, type System } from './system.ts';
 
 const NODES = [1, 2, 3];

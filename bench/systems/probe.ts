@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { launch } from '../processes.ts';
-import type { Settings } from '../settings.ts';
+import { launch } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
 import { DynamoDbSystem } from './dynamodb-system.ts';
 import type { System } from './system.ts';
 

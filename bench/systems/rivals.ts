@@ -1,5 +1,5 @@
-import type { Tool } from '../processes.ts';
-import type { Settings } from '../settings.ts';
+import type { Tool } from '../harness/processes.ts';
+import type { Settings } from '../harness/settings.ts';
 import { startEtcd } from './etcd.ts';
 import { startMongoDb } from './mongodb.ts';
 import { startProbe } from './probe.ts';

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
+import { stop } from '../harness/processes.ts';
+import type { Action, Load } from '../harness/work.ts';
 import type { Figures } from '../load/figures.ts';
-import { stop } from '../processes.ts';
-import type { Action, Load } from '../work.ts';
 
 /** A running system under test. */
 export interface System {

@@ -1,6 +1,6 @@
 /** Runs worlds of the simulator as it was built to the directory named, from a seed on, until one of them is not clean. */
 
-import { built } from '../../bench/built.ts';
+import { built } from '../../bench/harness/built.ts';
 import type { Drawn } from '../../src/sim/index.ts';
 import { TRANSACTING } from '../support/transacting.ts';
 

@@ -1,4 +1,4 @@
-import { giveUp } from '../../processes.ts';
+import { giveUp } from '../../harness/processes.ts';
 import type { Stage } from '../stage.ts';
 import { cachedKey } from './cached-key.ts';
 import { coldReads } from './cold-reads.ts';

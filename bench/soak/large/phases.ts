@@ -1,5 +1,5 @@
-import { enter, readsGroup } from '../../control-group.ts';
-import { sleep } from '../../proc.ts';
+import { enter, readsGroup } from '../../harness/control-group.ts';
+import { sleep } from '../../harness/proc.ts';
 import type { Load } from '../load/load.ts';
 import { type Summary, summaryOf } from '../load/summary.ts';
 import { progressOf, secondsOf } from '../stage.ts';

@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { sleep } from '../../proc.ts';
-import { giveUp, run } from '../../processes.ts';
+import { sleep } from '../../harness/proc.ts';
+import { giveUp, run } from '../../harness/processes.ts';
 import type { SoakNode } from '../cluster.ts';
 import { summaryOf } from '../load/summary.ts';
 import { progress } from '../stage.ts';

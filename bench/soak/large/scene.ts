@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { sleep } from '../../proc.ts';
-import { giveUp, run } from '../../processes.ts';
-import { row } from '../../tables.ts';
+import { sleep } from '../../harness/proc.ts';
+import { giveUp, run } from '../../harness/processes.ts';
+import { row } from '../../harness/tables.ts';
 import { ask } from '../client.ts';
 import type { SoakNode } from '../cluster.ts';
 import { type HashRange, keysIn } from '../keys.ts';

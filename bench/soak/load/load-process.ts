@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { launchWorker } from '../../processes.ts';
+import { launchWorker } from '../../harness/processes.ts';
 import type { FromLoader, Load, Second, ToLoader } from './load.ts';
 
 const PROGRAM = join(import.meta.dirname, 'worker.ts');

@@ -1,7 +1,7 @@
 /** Plays requests that cause far more work than their size suggests, each kind on a fresh cluster beside a quiet table. */
 import { rmSync } from 'node:fs';
-import { giveUp } from '../../processes.ts';
-import { makeDirectory } from '../../settings.ts';
+import { giveUp } from '../../harness/processes.ts';
+import { makeDirectory } from '../../harness/settings.ts';
 import { SoakCluster } from '../cluster.ts';
 import type { Options } from '../options.ts';
 import { bulkLoad } from './rows/bulk-load.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { launchWorker, stop } from '../../processes.ts';
+import { launchWorker, stop } from '../../harness/processes.ts';
 import { OK, type Outcome, THROTTLED } from './caller.ts';
 import { Tally } from './tally.ts';
 

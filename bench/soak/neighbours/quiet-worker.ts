@@ -1,5 +1,5 @@
 /** The process that drives the quiet table, so that the noisy clients do not distort its latencies. {@link QuietTable} starts it. */
-import { sleep } from '../../proc.ts';
+import { sleep } from '../../harness/proc.ts';
 import { Caller, OK, type Outcome } from './caller.ts';
 import type { FromQuiet, QuietPlan, ToQuiet } from './quiet-table.ts';
 

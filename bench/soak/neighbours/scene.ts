@@ -1,4 +1,4 @@
-import { sleep } from '../../proc.ts';
+import { sleep } from '../../harness/proc.ts';
 import type { Shape, SoakCluster } from '../cluster.ts';
 import { percentile } from '../figures.ts';
 import { keysIn } from '../keys.ts';

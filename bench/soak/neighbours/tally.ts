@@ -1,4 +1,4 @@
-import { row } from '../../tables.ts';
+import { row } from '../../harness/tables.ts';
 import { percentile } from '../figures.ts';
 import type { Outcome } from './caller.ts';
 

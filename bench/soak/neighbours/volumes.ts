@@ -4,7 +4,7 @@ import {
   makeSmallFileSystem,
   type SmallFileSystem,
 } from '../../../test/platform/lmdb/small-file-system.ts';
-import { atEnd } from '../../processes.ts';
+import { atEnd } from '../../harness/processes.ts';
 import type { SoakNode } from '../cluster.ts';
 
 const UNMOUNT_TRIES = 50;

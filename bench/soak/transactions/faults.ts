@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { SimRandom } from '../../../src/sim/random.ts';
 import { hasNamespaces, Namespaces } from '../../../test/process/namespaces.ts';
-import { atEnd, giveUp, launch, stop } from '../../processes.ts';
-import { makeDirectory } from '../../settings.ts';
+import { atEnd, giveUp, launch, stop } from '../../harness/processes.ts';
+import { makeDirectory } from '../../harness/settings.ts';
 import type { Options } from '../options.ts';
 
 const HOSTS = [1, 2, 3];

@@ -1,4 +1,4 @@
-import { sleep } from '../../../proc.ts';
+import { sleep } from '../../../harness/proc.ts';
 import { OK } from '../caller.ts';
 import { attributes, KB, NOISY, text } from '../requests.ts';
 import { type Row, type Scene, within } from '../scene.ts';

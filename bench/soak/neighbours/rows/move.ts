@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { sleep } from '../../../proc.ts';
-import { run } from '../../../processes.ts';
+import { sleep } from '../../../harness/proc.ts';
+import { run } from '../../../harness/processes.ts';
 import { OK } from '../caller.ts';
 import { increment, KB, NOISY, text } from '../requests.ts';
 import type { Row } from '../scene.ts';

@@ -1,4 +1,4 @@
-import { sleep } from '../../../proc.ts';
+import { sleep } from '../../../harness/proc.ts';
 import type { SoakNode } from '../../cluster.ts';
 import { keysIn } from '../../keys.ts';
 import { OK } from '../caller.ts';

@@ -1,4 +1,4 @@
-import { sleep } from '../../../proc.ts';
+import { sleep } from '../../../harness/proc.ts';
 import { OK, THROTTLED } from '../caller.ts';
 import { increment, KB, NOISY, text } from '../requests.ts';
 import { type Row, within } from '../scene.ts';

@@ -1,8 +1,8 @@
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
+import { isRival, type Rival } from '../systems/rivals.ts';
 import type { Plan } from './alternate.ts';
 import { giveUp } from './processes.ts';
-import { isRival, type Rival } from './systems/rivals.ts';
 import { type Action, isAction, isYcsb, roundUp, WORKS, YCSB } from './work.ts';
 
 const USAGE = `npm run bench -- [options]

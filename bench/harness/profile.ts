@@ -4,12 +4,12 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { type FlotillaOptions, startFlotilla } from '../systems/flotilla.ts';
+import type { System } from '../systems/system.ts';
 import { loadsOf, type Plan } from './alternate.ts';
 import { type Profile, readProfiles, type Span, sharesOf } from './cpu-profile.ts';
 import { giveUp, stop } from './processes.ts';
 import type { Settings } from './settings.ts';
-import { type FlotillaOptions, startFlotilla } from './systems/flotilla.ts';
-import type { System } from './systems/system.ts';
 import { printFigures, printHeader, row } from './tables.ts';
 import { MAIN, ROLES, spent } from './threads.ts';
 import { type Load, WORKS } from './work.ts';

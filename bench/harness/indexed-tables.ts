@@ -1,7 +1,7 @@
+import { DynamoDbSystem } from '../systems/dynamodb-system.ts';
+import type { Flotilla } from '../systems/flotilla.ts';
 import { quiet } from './proc.ts';
 import type { Settings } from './settings.ts';
-import { DynamoDbSystem } from './systems/dynamodb-system.ts';
-import type { Flotilla } from './systems/flotilla.ts';
 import { NO_INDEX } from './verdict.ts';
 
 /** So many different values make nearly every write change its entries in the indexes. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { nodeHost } from '../src/platform/system/index.ts';
-import type { PRESENT, runOutsideWorld, runWorld } from '../src/sim/index.ts';
+import type { nodeHost } from '../../src/platform/system/index.ts';
+import type { PRESENT, runOutsideWorld, runWorld } from '../../src/sim/index.ts';
 
 /** The simulator from the built files (`npm run build`). Running the source through tsx would make it a third slower. */
 export interface Built {
@@ -11,7 +11,7 @@ export interface Built {
 }
 
 /** `directory` is the one that it was built to. */
-export async function built(directory = join(import.meta.dirname, '../dist')): Promise<Built> {
+export async function built(directory = join(import.meta.dirname, '../../dist')): Promise<Built> {
   const platform = (await import(join(directory, 'platform/system/index.js'))) as Pick<
     Built,
     'nodeHost'

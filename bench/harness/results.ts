@@ -1,4 +1,4 @@
-import type { Measured } from './load/cost.ts';
+import type { Measured } from '../load/cost.ts';
 import { MEASURES, type Measure, median, medianRatio } from './ratios.ts';
 import type { Load } from './work.ts';
 

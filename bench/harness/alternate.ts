@@ -1,7 +1,7 @@
-import { withCost } from './load/cost.ts';
+import { withCost } from '../load/cost.ts';
+import type { System } from '../systems/system.ts';
 import { loadOf, quiet } from './proc.ts';
 import type { Result, Rounds } from './results.ts';
-import type { System } from './systems/system.ts';
 import { printFigures, printRatios } from './tables.ts';
 import { type Action, type Load, WORKS } from './work.ts';
 

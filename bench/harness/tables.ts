@@ -1,5 +1,5 @@
-import type { Measured } from './load/cost.ts';
-import { rate } from './load/figures.ts';
+import type { Measured } from '../load/cost.ts';
+import { rate } from '../load/figures.ts';
 import { type Result, ratioTo } from './results.ts';
 import { WORKS } from './work.ts';
 

@@ -1,5 +1,5 @@
-import type { Measured } from './load/cost.ts';
-import { type Figures, rate } from './load/figures.ts';
+import type { Measured } from '../load/cost.ts';
+import { type Figures, rate } from '../load/figures.ts';
 
 export const MEASURES = {
   'ops/s': rate,

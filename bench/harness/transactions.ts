@@ -1,17 +1,17 @@
 /** `npm run bench -- --transactions`: TransactWriteItems by the number and the places of its items, beside PutItem. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hash64, utf8 } from '../src/base/bytes/index.ts';
-import type { ClusterStatus } from '../src/cluster/node/index.ts';
-import { hashToHex } from '../src/state/item/index.ts';
+import { hash64, utf8 } from '../../src/base/bytes/index.ts';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { hashToHex } from '../../src/state/item/index.ts';
+import { type Measured, withCost } from '../load/cost.ts';
+import { rate } from '../load/figures.ts';
+import { loadByWrk } from '../load/wrk.ts';
+import { type FlotillaOptions, NODES, startFlotilla } from '../systems/flotilla.ts';
+import { until } from '../systems/system.ts';
 import type { Plan } from './alternate.ts';
-import { type Measured, withCost } from './load/cost.ts';
-import { rate } from './load/figures.ts';
-import { loadByWrk } from './load/wrk.ts';
 import { MEASURES, median, medianRatio } from './ratios.ts';
 import type { Settings } from './settings.ts';
-import { type FlotillaOptions, NODES, startFlotilla } from './systems/flotilla.ts';
-import { until } from './systems/system.ts';
 import { row } from './tables.ts';
 
 /** See `load/wrk.lua`. */
