@@ -1,5 +1,5 @@
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
-import { crowding } from '../../src/state/controller/hosts.ts';
+import { crowding } from '../../src/state/controller/placement/hosts.ts';
 import { isWhole } from '../../test/support/status.ts';
 import { sleep } from '../harness/proc.ts';
 import type { Shape, SoakNode } from './cluster.ts';

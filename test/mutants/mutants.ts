@@ -558,28 +558,28 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a node is removed while it holds a replica',
     rule: 'C5',
-    file: 'state/controller/nodes.ts',
+    file: 'state/controller/placement/nodes.ts',
     from: 'if (held.length > 0) {',
     to: 'if (held.length > 2) {',
   },
   {
     name: 'a group goes while it holds a shard',
     rule: 'C5',
-    file: 'state/controller/spread.ts',
+    file: 'state/controller/placement/spread.ts',
     from: "if (retiring && !inUse.has(id)) board.take({ kind: 'drop-group', group: id });",
     to: "if (retiring && inUse.size > 0) board.take({ kind: 'drop-group', group: id });",
   },
   {
     name: 'the id of a replica is used again',
     rule: 'C6',
-    file: 'state/controller/steps.ts',
+    file: 'state/controller/placement/steps.ts',
     from: 'nextReplica: nextReplica + made.length };',
     to: 'nextReplica: nextReplica + 0 * made.length };',
   },
   {
     name: 'a group counts as settled whatever its voters are',
     rule: 'F24',
-    file: 'state/controller/members.ts',
+    file: 'state/controller/placement/members.ts',
     from: 'if (!group?.changing || command.plan !== group.plan || !isIt) return DONE;',
     to: 'if (!group?.changing || (wanted.length === 0 && !isIt)) return DONE;',
   },
@@ -610,7 +610,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a group changes again before its last change is settled',
     rule: 'G15',
-    file: 'state/controller/spread.ts',
+    file: 'state/controller/placement/spread.ts',
     from: "    if (step.kind !== 'prefer') group.changing = true;",
     to: '    group.changing = false;',
     nodes: 5,
@@ -639,7 +639,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a node takes itself for a member before the controller does',
     rule: 'C7',
-    file: 'cluster/node/cluster/joining.ts',
+    file: 'cluster/node/members/joining.ts',
     from: 'if (map.nodes.some(({ incarnation }) => incarnation === self.incarnation)) return map;',
     to: 'if (map.nodes.some(({ incarnation }) => incarnation !== self.incarnation)) return map;',
   },
@@ -668,7 +668,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a recovery trusts the map, whatever the groups hold',
     rule: 'C10',
-    file: 'state/controller/recovery/rebuild-shards.ts',
+    file: 'state/controller/rebuild/rebuild-shards.ts',
     from: 'if (unfit.size === 0) return',
     to: 'if (unfit.size >= 0) return',
     nodes: 5,
@@ -676,7 +676,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a recovery gives out the ids of the lost nodes again',
     rule: 'S6',
-    file: 'state/controller/recovery/rebuild-state.ts',
+    file: 'state/controller/rebuild/rebuild-state.ts',
     from: 'missed + (isRescued ? LOST_MAPS : 0)',
     to: 'isRescued ? 0 : missed',
   },

@@ -5,7 +5,7 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
   {
     name: 'outside: of two clocks that disagree, the earlier one counts',
     rule: 'Y5',
-    file: 'cluster/node/cluster/cluster-clock.ts',
+    file: 'cluster/node/members/cluster-clock.ts',
     from: 'if (late - early <= JUMP_MS) return early;',
     to: 'if (late >= early) return early;',
   },
@@ -26,7 +26,7 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
   {
     name: 'outside: the schedule waits for the time of a wrong clock',
     rule: 'P17',
-    file: 'state/controller/backups.ts',
+    file: 'state/controller/backups/backups.ts',
     from: 'return dueAt <= time || isMisdated(map, time);',
     to: 'return dueAt <= time;',
   },

@@ -19,7 +19,7 @@ export const STREAM_MUTANTS: readonly Mutant[] = [
   {
     name: 'streams: a child does not name its parent',
     rule: 'Y3',
-    file: 'state/controller/streams.ts',
+    file: 'state/controller/tables/streams.ts',
     from: 'parent: parent && refOf(parent)',
     to: 'parent: undefined',
   },

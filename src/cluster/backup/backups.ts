@@ -22,6 +22,7 @@ import {
 } from '../../state/controller/index.ts';
 import type { ClusterClient } from '../router/index.ts';
 import { ControllerClient, newUuid, oldNodesOf } from '../router/index.ts';
+import type { TransferPorts } from './buckets/ports.ts';
 import type { NamedHead } from './catalogue.ts';
 import { Catalogue } from './catalogue.ts';
 import { takeCut } from './cut.ts';
@@ -38,7 +39,6 @@ import {
 } from './format.ts';
 import type { TableSnapshot } from './snapshots.ts';
 import { isRestorableTo, nextSecond, snapshotInArchive, snapshotInBackup } from './snapshots.ts';
-import type { TransferPorts } from './transfers/ports.ts';
 
 /** The reason why a request about backups was not carried out. */
 export class BackupRefusal extends Error {

@@ -33,6 +33,12 @@ export {
   restoredSpec,
   sourcesIn,
 } from './backups.ts';
+export { NamedBucket, TransferError } from './buckets/buckets.ts';
+export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './buckets/documents.ts';
+export { exportFolderOf, TransferFolders } from './buckets/documents.ts';
+export type { ExportedFile, FileRow, ItemFormats, TransferPorts } from './buckets/ports.ts';
+export type { TransferDraft } from './buckets/transfers.ts';
+export { Transfers } from './buckets/transfers.ts';
 export type { NamedHead } from './catalogue.ts';
 export { Catalogue } from './catalogue.ts';
 export type { RestorePlan } from './cluster-restore.ts';
@@ -100,11 +106,5 @@ export {
 } from './snapshots.ts';
 export type { Timeline } from './timeline.ts';
 export { advanced, afterSetback, agedTo, wasBehind } from './timeline.ts';
-export { NamedBucket, TransferError } from './transfers/buckets.ts';
-export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './transfers/documents.ts';
-export { exportFolderOf, TransferFolders } from './transfers/documents.ts';
-export type { ExportedFile, FileRow, ItemFormats, TransferPorts } from './transfers/ports.ts';
-export type { TransferDraft } from './transfers/transfers.ts';
-export { Transfers } from './transfers/transfers.ts';
 export type { Verification } from './verify.ts';
 export { verifyArchive, verifyBackup } from './verify.ts';

@@ -15,6 +15,7 @@ import { CutSweeper } from './backups/cut-sweeper.ts';
 import { StoreProbe } from './backups/store-probe.ts';
 import { TableCopier } from './backups/table-copier.ts';
 import { TableLoader } from './backups/table-loader.ts';
+import { TransferReconciler } from './buckets/transfer-reconciler.ts';
 import { IndexBackfill } from './index-backfill.ts';
 import { IndexFeeder } from './index-feeder.ts';
 import { ItemExpirer } from './item-expirer.ts';
@@ -31,7 +32,6 @@ import { ShardReconciler } from './shard-reconciler.ts';
 import { ShardSplitter } from './shard-splitter.ts';
 import { StreamReconciler } from './stream-reconciler.ts';
 import { TransactionReconciler } from './transaction-reconciler.ts';
-import { TransferReconciler } from './transfers/transfer-reconciler.ts';
 
 interface Job {
   /**

@@ -12,7 +12,7 @@ import type {
   TableOrigin,
   TransferEnd,
   TransferJob,
-} from './backup-types.ts';
+} from './backups/backup-types.ts';
 import type {
   ConfigNumber,
   GlobalIndexSpec,

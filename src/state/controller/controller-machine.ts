@@ -3,19 +3,22 @@ import { type FeatureLevel, FIRST_LEVEL, supports } from '../../base/levels/inde
 import type { Reader, Write } from '../../storage/engine/index.ts';
 import { deleteKey, putKey } from './access-keys.ts';
 import { Answers } from './answers.ts';
-import { archiveAdvanced, setRecovery, withArchives } from './archives.ts';
-import { join, leave, moveShard, shardMoved } from './assignment.ts';
-import { backupCut, beginBackup, endBackup, partCopied, scheduleBackups } from './backups.ts';
+import { archiveAdvanced, setRecovery, withArchives } from './backups/archives.ts';
 import {
-  alterTable,
-  createTable,
-  deleteTable,
-  reopenShard,
-  setTablePolicy,
-  shardGone,
-  shardServing,
-  tagTable,
-} from './catalogue.ts';
+  backupCut,
+  beginBackup,
+  endBackup,
+  partCopied,
+  scheduleBackups,
+} from './backups/backups.ts';
+import { rangeLoaded, restoreFailed, withRestores } from './backups/restores.ts';
+import { claimStore, placeDirectory } from './backups/store-claims.ts';
+import {
+  advanceTransfer,
+  beginTransfer,
+  transferRecorded,
+  withImports,
+} from './backups/transfers.ts';
 import { type Change, type ControllerState, refused } from './change.ts';
 import {
   type ControllerCommand,
@@ -25,9 +28,9 @@ import {
   encodeControllerOutcome,
 } from './command.ts';
 import { History } from './history.ts';
-import { createIndex, deleteIndex, indexFilled } from './indexes.ts';
 import { changesBetween, EMPTY_MAP, optionalsOf } from './map-changes.ts';
-import { form, membersSettled, moveReplica, renewReplicas } from './members.ts';
+import { join, leave, moveShard, shardMoved } from './placement/assignment.ts';
+import { form, membersSettled, moveReplica, renewReplicas } from './placement/members.ts';
 import {
   addNode,
   drainNode,
@@ -36,17 +39,25 @@ import {
   raiseLevel,
   removeNode,
   undrainNode,
-} from './nodes.ts';
+} from './placement/nodes.ts';
+import { addGroup, place, stateAfter } from './placement/steps.ts';
+import { isRecoveryCommand, RECOVERING, Recovery } from './rebuild/recovery.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
-import { isRecoveryCommand, RECOVERING, Recovery } from './recovery/recovery.ts';
-import { mergeShards, shardReshaped, splitShard } from './resharding.ts';
-import { rangeLoaded, restoreFailed, withRestores } from './restores.ts';
-import { addGroup, place, stateAfter } from './steps.ts';
-import { claimStore, placeDirectory } from './store-claims.ts';
-import { expireSegments, segmentsSettled, withStreams } from './streams.ts';
-import { lookupOf } from './table-lookup.ts';
-import { advanceTransfer, beginTransfer, transferRecorded, withImports } from './transfers.ts';
+import {
+  alterTable,
+  createTable,
+  deleteTable,
+  reopenShard,
+  setTablePolicy,
+  shardGone,
+  shardServing,
+  tagTable,
+} from './tables/catalogue.ts';
+import { createIndex, deleteIndex, indexFilled } from './tables/indexes.ts';
+import { mergeShards, shardReshaped, splitShard } from './tables/resharding.ts';
+import { expireSegments, segmentsSettled, withStreams } from './tables/streams.ts';
+import { lookupOf } from './tables/table-lookup.ts';
 import type {
   AccessKey,
   ClusterMap,

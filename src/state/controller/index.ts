@@ -23,9 +23,9 @@
  * | which map follows the loss of a majority                   | recovery/, beginning with rebuild-state.ts              |
  */
 export { mastersInUse } from './access-keys.ts';
-export { archivingGroups } from './archives.ts';
-export type { BackupProgress } from './backup-progress.ts';
-export { backupProgressOf, shareOf } from './backup-progress.ts';
+export { archivingGroups } from './backups/archives.ts';
+export type { BackupProgress } from './backups/backup-progress.ts';
+export { backupProgressOf, shareOf } from './backups/backup-progress.ts';
 export type {
   ArchivePointer,
   BackupFailure,
@@ -47,10 +47,16 @@ export type {
   TransferFailure,
   TransferJob,
   TransferKind,
-} from './backup-types.ts';
-export { backupsOf, copiesOfCut, isBackupDue, isCopied, obstacleToBackup } from './backups.ts';
-export { balance, type ShardMove, type WeighedShard } from './balance.ts';
-export { findShard, groupsInUse, successors, TAGS_MAX } from './catalogue.ts';
+} from './backups/backup-types.ts';
+export {
+  backupsOf,
+  copiesOfCut,
+  isBackupDue,
+  isCopied,
+  obstacleToBackup,
+} from './backups/backups.ts';
+export { claimOf, isSamePlace, storeIdOf } from './backups/store-claims.ts';
+export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf } from './backups/transfers.ts';
 export type { ControllerState } from './change.ts';
 export {
   type Command,
@@ -65,6 +71,13 @@ export {
 } from './command.ts';
 export { ControllerMachine } from './controller-machine.ts';
 export {
+  EMPTY_MAP,
+  type MapChanges,
+  type MapVersion,
+  withChanges,
+} from './map-changes.ts';
+export { balance, type ShardMove, type WeighedShard } from './placement/balance.ts';
+export {
   countHosts,
   crowding,
   hostOf,
@@ -72,15 +85,8 @@ export {
   nameAlone,
   nodeOfProcess,
   nodesNamed,
-} from './hosts.ts';
-export { FIRST_HASH, missingIn, united } from './indexes.ts';
-export {
-  EMPTY_MAP,
-  type MapChanges,
-  type MapVersion,
-  withChanges,
-} from './map-changes.ts';
-export { hasAddresses, LOST_MAPS } from './nodes.ts';
+} from './placement/hosts.ts';
+export { hasAddresses, LOST_MAPS } from './placement/nodes.ts';
 export {
   controllerGroup,
   controllersOf,
@@ -90,10 +96,27 @@ export {
   newGroup,
   REPLICAS,
   shardsOfNewTable,
-} from './placement.ts';
+} from './placement/placement.ts';
+export { awaitsCopy, changesIndexes, isShardAtRest } from './placement/rest.ts';
+export { arrivingOf, nextSteps, type Step, type Troubles } from './placement/spread.ts';
+export {
+  canSplit,
+  coldPairs,
+  eveningMoves,
+  groupsNeeded,
+  heavinessOf,
+  isAtRest,
+  mergingOf,
+  type ShardWeight,
+  splitWaitMs,
+  THRESHOLDS,
+  type Thresholds,
+  tablesToWeigh,
+  type Weighing,
+  type Weights,
+  withGroupBytes,
+} from './placement/weights.ts';
 export type { ControllerReply, ControllerRequest } from './protocol.ts';
-export { RecentMaps } from './recent-maps.ts';
-export { firstNotBelow, recordChanges, recordWith } from './records.ts';
 export {
   type HeldShard,
   type Holdings,
@@ -102,20 +125,20 @@ export {
   maximum,
   overlaps,
   rangeText,
-} from './recovery/holdings.ts';
+} from './rebuild/holdings.ts';
 export {
   lastKnownTable,
   type RebuiltState,
   type Remains,
   rebuildState,
-} from './recovery/rebuild-state.ts';
-export { commandsFor, isRecoveryCommand, RECOVERING } from './recovery/recovery.ts';
-export { awaitsCopy, changesIndexes, isShardAtRest } from './rest.ts';
-export { arrivingOf, nextSteps, type Step, type Troubles } from './spread.ts';
-export { claimOf, isSamePlace, storeIdOf } from './store-claims.ts';
-export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './streams.ts';
-export { lookupOf } from './table-lookup.ts';
-export { BAD_ROWS, TOO_MANY_TRANSFERS, transfersOf } from './transfers.ts';
+} from './rebuild/rebuild-state.ts';
+export { commandsFor, isRecoveryCommand, RECOVERING } from './rebuild/recovery.ts';
+export { RecentMaps } from './recent-maps.ts';
+export { firstNotBelow, recordChanges, recordWith } from './records.ts';
+export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';
+export { FIRST_HASH, missingIn, united } from './tables/indexes.ts';
+export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './tables/streams.ts';
+export { lookupOf } from './tables/table-lookup.ts';
 export type { AccessKey, KeySettings, SealedSecret, TableRestore } from './types.ts';
 export {
   type ClusterMap,
@@ -155,20 +178,3 @@ export {
   type TableStatus,
   type Tag,
 } from './types.ts';
-export {
-  canSplit,
-  coldPairs,
-  eveningMoves,
-  groupsNeeded,
-  heavinessOf,
-  isAtRest,
-  mergingOf,
-  type ShardWeight,
-  splitWaitMs,
-  THRESHOLDS,
-  type Thresholds,
-  tablesToWeigh,
-  type Weighing,
-  type Weights,
-  withGroupBytes,
-} from './weights.ts';

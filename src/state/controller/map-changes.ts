@@ -1,8 +1,8 @@
 import { MalformedError } from '../../base/bytes/index.ts';
 import { type FeatureLevel, FIRST_LEVEL } from '../../base/levels/index.ts';
-import type { BackupState } from './backup-types.ts';
+import type { BackupState } from './backups/backup-types.ts';
 import { type RecordChanges, recordChanges, withRecordChanges } from './records.ts';
-import { withTableChanges } from './table-lookup.ts';
+import { withTableChanges } from './tables/table-lookup.ts';
 import type {
   AccessKey,
   ClusterMap,

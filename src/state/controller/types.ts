@@ -7,7 +7,7 @@ import type {
   TableArchive,
   TableCopy,
   TableOrigin,
-} from './backup-types.ts';
+} from './backups/backup-types.ts';
 
 /** The number of a state of the controller's map. It increases by one with every change (MIT 6.5840 lab 5: `Num`). */
 export type ConfigNumber = number;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { joinCluster } from '../../../src/cluster/node/cluster/joining.ts';
+import { joinCluster } from '../../../src/cluster/node/members/joining.ts';
 import type { ClusterMap, NodeRecord } from '../../../src/state/controller/index.ts';
 import { waitingClock } from '../../support/waiting-clock.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Placer, type PlacerOptions } from '../../../src/cluster/node/cluster/placer.ts';
+import { Placer, type PlacerOptions } from '../../../src/cluster/node/members/placer.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
 import {

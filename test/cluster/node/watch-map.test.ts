@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { watchMap } from '../../../src/cluster/node/cluster/watch-map.ts';
+import { watchMap } from '../../../src/cluster/node/members/watch-map.ts';
 import { controllerGroup } from '../../../src/state/controller/index.ts';
 import { nodes } from '../../state/controller/support.ts';
 import { mapOf } from '../router/fake-cluster.ts';

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { GroupId } from '../../../src/state/controller/index.ts';
 import {
   balance,
   type ShardMove,
   stepsToBalance,
   type WeighedShard,
-} from '../../../src/state/controller/balance.ts';
-import type { GroupId } from '../../../src/state/controller/index.ts';
+} from '../../../src/state/controller/placement/balance.ts';
 
 const groupIds = fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 12 });
 

@@ -11,9 +11,9 @@ import {
   START,
 } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
-import { ownTimeOfDay } from '../cluster/cluster-clock.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
+import { ownTimeOfDay } from '../members/cluster-clock.ts';
 import { Backlogs } from './backlogs.ts';
 import { CapacityMeter } from './capacity-meter.ts';
 import { LockQueues } from './lock-queues.ts';

@@ -1,8 +1,8 @@
 import type { NodeName } from '../../../state/controller/index.ts';
 import type { Hello, Peers, Progress, Refusal } from '../../wire/index.ts';
-import type { Formation } from '../cluster/formation.ts';
 import type { Leaders } from '../hosting/leaders.ts';
 import type { Replicas } from '../hosting/replicas.ts';
+import type { Formation } from '../members/formation.ts';
 import type { NodeOptions } from '../options.ts';
 import { beginLineage } from '../records/lineage.ts';
 import { isBefore, olderCopyText, type RollbackDetector } from '../records/rollback-detector.ts';

@@ -14,8 +14,8 @@ import {
   RecentMaps,
 } from '../../../state/controller/index.ts';
 import type { ProposalResult } from '../../group/index.ts';
-import { ownTimeOfDay, type TimeOfDay } from '../cluster/cluster-clock.ts';
 import type { Replicas } from '../hosting/replicas.ts';
+import { ownTimeOfDay, type TimeOfDay } from '../members/cluster-clock.ts';
 import type { ClusterRecord } from '../records/identity.ts';
 
 /** A watcher gets a response after at most this long, in milliseconds, even if the map has not changed. */

@@ -38,10 +38,10 @@ import {
   Relay,
   type Responder,
 } from '../../wire/index.ts';
-import { ClusterClock, type ShownTime } from '../cluster/cluster-clock.ts';
 import type { DataService } from '../data/data-service.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { Replicas } from '../hosting/replicas.ts';
+import { ClusterClock, type ShownTime } from '../members/cluster-clock.ts';
 import type { ClusterRecord } from '../records/identity.ts';
 import type { RescueHost } from '../repair/forget.ts';
 import { type Inventory, type InventoryRequest, inventoryHere } from '../repair/inventory.ts';

@@ -1,10 +1,6 @@
-import { supports } from '../../base/levels/index.ts';
-import { assigned } from './assignment.ts';
-import { type Change, type ControllerState, DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { nameAlone, nodesNamed } from './hosts.ts';
-import { holdersOf } from './placement.ts';
-import { withMovesCancelled } from './steps.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -14,7 +10,11 @@ import {
   type NodeRecord,
   type RemovedNode,
   type ReplicaRecord,
-} from './types.ts';
+} from '../types.ts';
+import { assigned } from './assignment.ts';
+import { nameAlone, nodesNamed } from './hosts.ts';
+import { holdersOf } from './placement.ts';
+import { withMovesCancelled } from './steps.ts';
 
 /**
  * The number of map numbers that are skipped when nodes are lost. The lost nodes may have made newer maps than the remaining ones

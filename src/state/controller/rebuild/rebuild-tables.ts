@@ -1,6 +1,6 @@
 import type { ControllerState } from '../change.ts';
-import { withIndexes } from '../indexes.ts';
 import { recordWith } from '../records.ts';
+import { withIndexes } from '../tables/indexes.ts';
 import type { ClusterMap, GlobalIndexSpec, GroupId, Table, TableId } from '../types.ts';
 import { type Copy, type Holdings, highest, rangeText } from './holdings.ts';
 import { type Groups, rebuildShards, unfitAmong } from './rebuild-shards.ts';

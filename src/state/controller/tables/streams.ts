@@ -1,7 +1,7 @@
-import { supports } from '../../base/levels/index.ts';
-import { type Change, type ControllerState, DONE } from './change.ts';
-import type { Command } from './command.ts';
-import { recordWith, withRecordChanges } from './records.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { type Change, type ControllerState, DONE } from '../change.ts';
+import type { Command } from '../command.ts';
+import { recordWith, withRecordChanges } from '../records.ts';
 import type {
   ClusterMap,
   GroupId,
@@ -11,7 +11,7 @@ import type {
   Stream,
   Table,
   TableId,
-} from './types.ts';
+} from '../types.ts';
 
 // The streams of the map follow from its tables. Whichever command changes a table, the same change of the map closes the segments of
 // the shards that are gone and publishes their children (Y3).

@@ -1,11 +1,11 @@
-import { supports } from '../../base/levels/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import type { Change, ControllerState } from '../change.ts';
+import { DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { changed } from '../tables/indexes.ts';
+import type { ClusterMap } from '../types.ts';
 import type { BackupState, StoreClaim } from './backup-types.ts';
 import { backupsOf, headWith, withFailure, withoutCopies } from './backups.ts';
-import type { Change, ControllerState } from './change.ts';
-import { DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { changed } from './indexes.ts';
-import type { ClusterMap } from './types.ts';
 
 // The map and the backup store both have the end of a chain of names. If the store has a name that the map never had, another cluster with
 // the same past has written it. If it lacks a name that it had, it is another store (P19).

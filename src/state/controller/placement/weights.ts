@@ -1,12 +1,12 @@
-import { supports } from '../../base/levels/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import type { Command } from '../command.ts';
+import { findShard } from '../tables/catalogue.ts';
+import { hasStream } from '../tables/streams.ts';
+import { lookupOf } from '../tables/table-lookup.ts';
+import type { ClusterMap, GroupId, ShardId, ShardRecord, Table } from '../types.ts';
 import { stepsToBalance } from './balance.ts';
-import { findShard } from './catalogue.ts';
-import type { Command } from './command.ts';
 import { shardsOfNewTable } from './placement.ts';
 import { isShardAtRest } from './rest.ts';
-import { hasStream } from './streams.ts';
-import { lookupOf } from './table-lookup.ts';
-import type { ClusterMap, GroupId, ShardId, ShardRecord, Table } from './types.ts';
 
 /** The load that a shard puts on its group. */
 export interface ShardWeight {

@@ -1,7 +1,7 @@
 import { type ControllerState, DONE } from '../change.ts';
+import { stateAfter } from '../placement/steps.ts';
 import { recordWith } from '../records.ts';
-import { stateAfter } from '../steps.ts';
-import { isOn, withStreams } from '../streams.ts';
+import { isOn, withStreams } from '../tables/streams.ts';
 import type { ClusterMap, GroupId, Stream } from '../types.ts';
 
 export interface StreamsSurvey {

@@ -1,9 +1,9 @@
+import { recordWith } from '../records.ts';
+import { lookupOf } from '../tables/table-lookup.ts';
+import type { ClusterMap, TableId } from '../types.ts';
 import type { BackupState, HashRange, TransferFailure, TransferJob } from './backup-types.ts';
 import { backupsOf, copiesOfCut } from './backups.ts';
-import { recordWith } from './records.ts';
-import { lookupOf } from './table-lookup.ts';
 import { transfersOf } from './transfers.ts';
-import type { ClusterMap, TableId } from './types.ts';
 
 /** The work in progress, as the map shows it. `done` is the share of the hashes, from 0 to 1. */
 export interface BackupProgress extends Pick<BackupState, 'schedule' | 'failures'> {

@@ -1,9 +1,9 @@
 import { type FeatureLevel, levelFor } from '../../../base/levels/index.ts';
-import { assigned } from '../assignment.ts';
 import type { ControllerState } from '../change.ts';
-import { forgetNodes, LOST_MAPS } from '../nodes.ts';
-import { replicaOn } from '../placement.ts';
-import { stateAfter } from '../steps.ts';
+import { assigned } from '../placement/assignment.ts';
+import { forgetNodes, LOST_MAPS } from '../placement/nodes.ts';
+import { replicaOn } from '../placement/placement.ts';
+import { stateAfter } from '../placement/steps.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,

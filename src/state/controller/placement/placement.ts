@@ -1,5 +1,5 @@
-import { supports } from '../../base/levels/index.ts';
-import { lookupOf } from './table-lookup.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { lookupOf } from '../tables/table-lookup.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,
@@ -11,7 +11,7 @@ import {
   type ShardId,
   type ShardRecord,
   type Table,
-} from './types.ts';
+} from '../types.ts';
 
 /** The number of replicas of a group, if there are that many nodes. */
 export const REPLICAS = 3;

@@ -1,4 +1,4 @@
-import type { ShardRecord, Table, TableSpec } from './types.ts';
+import type { ShardRecord, Table, TableSpec } from '../types.ts';
 
 /** Whether the shard is served by the right group and is not changing. */
 export function isShardAtRest({ state, movingTo, becomes, home, group }: ShardRecord): boolean {

@@ -1,8 +1,5 @@
-import { supports } from '../../base/levels/index.ts';
-import { groupsInUse } from './catalogue.ts';
-import { countHosts, hostsIn, secondOnHost } from './hosts.ts';
-import { leaderChain } from './leader-chain.ts';
-import { REPLICAS } from './placement.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { groupsInUse } from '../tables/catalogue.ts';
 import type {
   ClusterMap,
   GroupId,
@@ -11,8 +8,11 @@ import type {
   MemberRecord,
   NodeName,
   ReplicaRecord,
-} from './types.ts';
-import { CONTROLLER_GROUP } from './types.ts';
+} from '../types.ts';
+import { CONTROLLER_GROUP } from '../types.ts';
+import { countHosts, hostsIn, secondOnHost } from './hosts.ts';
+import { leaderChain } from './leader-chain.ts';
+import { REPLICAS } from './placement.ts';
 
 /** The nodes that the controller's leader cannot reach. */
 export interface Troubles {

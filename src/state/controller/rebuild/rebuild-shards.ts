@@ -1,5 +1,5 @@
-import type { HashRange } from '../backup-types.ts';
-import { successors } from '../catalogue.ts';
+import type { HashRange } from '../backups/backup-types.ts';
+import { successors } from '../tables/catalogue.ts';
 import type { GroupId, ShardId, ShardRecord } from '../types.ts';
 import { type Copy, highest, maximum, overlaps } from './holdings.ts';
 

@@ -1,4 +1,4 @@
-import type { GroupId, ShardId, TableId } from './types.ts';
+import type { GroupId, ShardId, TableId } from '../types.ts';
 
 /** A shard with its weight for the balance between groups. */
 export interface WeighedShard {

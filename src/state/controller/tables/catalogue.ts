@@ -1,13 +1,11 @@
-import { InvariantError } from '../../base/invariant/index.ts';
-import { supports } from '../../base/levels/index.ts';
-import { headWith } from './backups.ts';
-import { type Change, type ControllerState, DONE, refused } from './change.ts';
-import type { Command, ControllerOutcome } from './command.ts';
-import { deleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
-import { initialShards } from './placement.ts';
-import { recordWith } from './records.ts';
-import { awaitsCopy, changesIndexes } from './rest.ts';
-import { lookupOf } from './table-lookup.ts';
+import { InvariantError } from '../../../base/invariant/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { headWith } from '../backups/backups.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import type { Command, ControllerOutcome } from '../command.ts';
+import { initialShards } from '../placement/placement.ts';
+import { awaitsCopy, changesIndexes } from '../placement/rest.ts';
+import { recordWith } from '../records.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -17,7 +15,9 @@ import {
   type ShardRecord,
   type Table,
   type TableSpec,
-} from './types.ts';
+} from '../types.ts';
+import { deleted, withIndexes, withoutIndex, withServedIndexes } from './indexes.ts';
+import { lookupOf } from './table-lookup.ts';
 
 export function createTable(
   { map, nextTable, nextShard }: ControllerState,

@@ -1,4 +1,4 @@
-import type { GroupId, NodeName } from './types.ts';
+import type { GroupId, NodeName } from '../types.ts';
 
 /** A group whose preferred leader may change. That is the first of its nodes. */
 export interface Candidates {

@@ -1,10 +1,10 @@
-import type { HashRange } from './backup-types.ts';
-import { type Change, type ControllerState, DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { initialShards } from './placement.ts';
-import { recordWith } from './records.ts';
-import { changesIndexes } from './rest.ts';
-import type { ClusterMap, GlobalIndexSpec, ShardId, Table, TableId, TableSpec } from './types.ts';
+import type { HashRange } from '../backups/backup-types.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { initialShards } from '../placement/placement.ts';
+import { changesIndexes } from '../placement/rest.ts';
+import { recordWith } from '../records.ts';
+import type { ClusterMap, GlobalIndexSpec, ShardId, Table, TableId, TableSpec } from '../types.ts';
 
 // The tables that have the entries of global indexes. Their shards are created, moved, split and merged like all others.
 

@@ -1,8 +1,8 @@
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import type { ShardRecord, Table } from '../types.ts';
 import { findShard, startMove, successors, withShards } from './catalogue.ts';
-import { type Change, type ControllerState, DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
 import { hasStream } from './streams.ts';
-import type { ShardRecord, Table } from './types.ts';
 
 const HASH = /^[0-9a-f]{16}$/;
 const HASHES = 1n << 64n;

@@ -1,5 +1,5 @@
 import type { SecondaryIndex } from '../../item/index.ts';
-import type { HashRange } from '../backup-types.ts';
+import type { HashRange } from '../backups/backup-types.ts';
 import type {
   ConfigNumber,
   GroupId,

@@ -1,8 +1,8 @@
-import { archivingGroups, newArchive, withoutArchive } from '../archives.ts';
-import { withFailure, withoutCopies } from '../backups.ts';
+import { archivingGroups, newArchive, withoutArchive } from '../backups/archives.ts';
+import { withFailure, withoutCopies } from '../backups/backups.ts';
+import { withFailedImports } from '../backups/transfers.ts';
 import type { ControllerState } from '../change.ts';
 import { recordWith } from '../records.ts';
-import { withFailedImports } from '../transfers.ts';
 import type { Table } from '../types.ts';
 import type { StreamsSurvey } from './renew-streams.ts';
 

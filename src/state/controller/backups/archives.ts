@@ -1,11 +1,11 @@
+import type { Change, ControllerState } from '../change.ts';
+import { DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { recordWith } from '../records.ts';
+import { changed } from '../tables/indexes.ts';
+import type { ClusterMap, GroupId, Table } from '../types.ts';
 import type { BackupState, TableArchive, TableCopy } from './backup-types.ts';
 import { backupsOf, headWith, withCopies, withFailure, withoutCopies } from './backups.ts';
-import type { Change, ControllerState } from './change.ts';
-import { DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { changed } from './indexes.ts';
-import { recordWith } from './records.ts';
-import type { ClusterMap, GroupId, Table } from './types.ts';
 
 // The map says which tables are archived, which groups may have their records, and which file of the store is the newest head.
 

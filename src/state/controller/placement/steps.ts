@@ -1,13 +1,9 @@
-import { InvariantError } from '../../base/invariant/index.ts';
-import { archivingGroups } from './archives.ts';
-import { assigned } from './assignment.ts';
-import { type Change, type ControllerState, DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { crowding } from './hosts.ts';
-import { newGroup, REPLICAS, replicaOn } from './placement.ts';
-import { newestOf, nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
-import { hasSegmentsIn } from './streams.ts';
-import { withTableChanges } from './table-lookup.ts';
+import { InvariantError } from '../../../base/invariant/index.ts';
+import { archivingGroups } from '../backups/archives.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { hasSegmentsIn } from '../tables/streams.ts';
+import { withTableChanges } from '../tables/table-lookup.ts';
 import {
   type ClusterMap,
   type GroupRecord,
@@ -15,7 +11,11 @@ import {
   NO_GROUP,
   type NodeName,
   type Table,
-} from './types.ts';
+} from '../types.ts';
+import { assigned } from './assignment.ts';
+import { crowding } from './hosts.ts';
+import { newGroup, REPLICAS, replicaOn } from './placement.ts';
+import { newestOf, nextSteps, nodesOfNewGroup, type Step } from './spread.ts';
 
 /** Takes the next steps of the placement in order. They depend only on the state, so that a repeated command does no harm. */
 export function place(state: ControllerState, { down, dead }: Command<'place'>): Change {

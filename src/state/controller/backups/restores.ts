@@ -1,13 +1,13 @@
+import type { Change, ControllerState } from '../change.ts';
+import { DONE } from '../change.ts';
+import type { Command } from '../command.ts';
+import { changesIndexes } from '../placement/rest.ts';
+import { recordWith } from '../records.ts';
+import { changed, deleted, united, withIndexes } from '../tables/indexes.ts';
+import type { Table } from '../types.ts';
 import { newArchive } from './archives.ts';
 import { backupsOf, headWith, isCopied, withFailure } from './backups.ts';
-import type { Change, ControllerState } from './change.ts';
-import { DONE } from './change.ts';
-import type { Command } from './command.ts';
-import { changed, deleted, united, withIndexes } from './indexes.ts';
-import { recordWith } from './records.ts';
-import { changesIndexes } from './rest.ts';
 import { importInto, withFailedImports } from './transfers.ts';
-import type { Table } from './types.ts';
 
 // A restored table is CREATING while its items are loaded, and then while its global indexes are filled (P7).
 

@@ -1,4 +1,4 @@
-import type { HostName, NodeName, NodeRecord } from './types.ts';
+import type { HostName, NodeName, NodeRecord } from '../types.ts';
 
 // A host is a machine with one node or more. Its first node has the name of the host and no `host` in its record, so that a node which
 // has run alone stays what it is when further processes are started beside it.

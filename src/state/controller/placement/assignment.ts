@@ -1,9 +1,6 @@
-import { balance, type WeighedShard } from './balance.ts';
-import { findShard, startMove, successors, withShards } from './catalogue.ts';
-import { type Change, type ControllerState, DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { crowding } from './hosts.ts';
-import { newGroup, replicaOn } from './placement.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { findShard, startMove, successors, withShards } from '../tables/catalogue.ts';
 import type {
   GroupId,
   GroupRecord,
@@ -13,7 +10,10 @@ import type {
   ShardId,
   ShardRecord,
   Table,
-} from './types.ts';
+} from '../types.ts';
+import { balance, type WeighedShard } from './balance.ts';
+import { crowding } from './hosts.ts';
+import { newGroup, replicaOn } from './placement.ts';
 
 /** Lets groups join. Either all of them join or none. */
 export function join(state: ControllerState, command: Command<'join'>): Change {

@@ -1,13 +1,13 @@
+import type { Change, ControllerState } from '../change.ts';
+import { DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { recordWith } from '../records.ts';
+import { createTable } from '../tables/catalogue.ts';
+import { changed, deleted } from '../tables/indexes.ts';
+import { lookupOf } from '../tables/table-lookup.ts';
+import type { ClusterMap, Table, TableId } from '../types.ts';
 import type { BackupState, TransferEnd, TransferJob, TransferState } from './backup-types.ts';
 import { backupsOf, headWith } from './backups.ts';
-import { createTable } from './catalogue.ts';
-import type { Change, ControllerState } from './change.ts';
-import { DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { changed, deleted } from './indexes.ts';
-import { recordWith } from './records.ts';
-import { lookupOf } from './table-lookup.ts';
-import type { ClusterMap, Table, TableId } from './types.ts';
 
 // An import is a restore whose source is made first. It ends with the change that makes its table ACTIVE or deletes it.
 

@@ -1,13 +1,13 @@
-import { supports } from '../../base/levels/index.ts';
-import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
+import type { Change, ControllerState } from '../change.ts';
+import { DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { recordWith } from '../records.ts';
+import { changed, FIRST_HASH, missingIn, united } from '../tables/indexes.ts';
+import { lookupOf } from '../tables/table-lookup.ts';
+import type { ClusterMap, Table } from '../types.ts';
 import type { BackupFailure, BackupState, HashRange, TableCopy } from './backup-types.ts';
-import type { Change, ControllerState } from './change.ts';
-import { DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
-import { changed, FIRST_HASH, missingIn, united } from './indexes.ts';
-import { recordWith } from './records.ts';
-import { lookupOf } from './table-lookup.ts';
-import type { ClusterMap, Table } from './types.ts';
 
 // A backup is a job in the map and a copy in each of its tables, from the first attempt to cut until its manifest is in the store.
 

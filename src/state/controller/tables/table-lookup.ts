@@ -1,12 +1,12 @@
+import { isTableAtRest } from '../placement/rest.ts';
 import {
   firstNotBelow,
   type RecordChanges,
   recordChanges,
   recordWith,
   withRecordChanges,
-} from './records.ts';
-import { isTableAtRest } from './rest.ts';
-import type { GroupId, ShardId, Table, TableId } from './types.ts';
+} from '../records.ts';
+import type { GroupId, ShardId, Table, TableId } from '../types.ts';
 
 /** Lists that were made from one another share a lookup. */
 const LOOKUPS = new WeakMap<readonly Table[], TableLookup>();

@@ -1,10 +1,10 @@
-import { type Change, type ControllerState, DONE, refused } from './change.ts';
-import type { Command } from './command.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import type { Command } from '../command.ts';
+import { NO_GROUP } from '../types.ts';
 import { crowding } from './hosts.ts';
 import { controllerGroup, initialGroups } from './placement.ts';
 import { arrivingOf } from './spread.ts';
 import { replaced, stateAfter, withGroup } from './steps.ts';
-import { NO_GROUP } from './types.ts';
 
 export function form({ map }: ControllerState, command: Command<'form'>): Change {
   if (map.number > 0) return DONE;
