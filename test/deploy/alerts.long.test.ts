@@ -69,7 +69,7 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     const { world, recording, pass } = await watchedWorld({ nodes: 1, store });
     const backups = world.machine('n1').backups as Backups;
     const administration = new BackupAdministration(backups, () => []);
-    await world.settle(backups.setRecovery(tableNamed(world, 'tab'), 35));
+    await world.settle(backups.setPointInTime(tableNamed(world, 'tab'), 35));
     await world.settle(
       administration.run({ kind: 'schedule', schedule: { everyMs: 60_000, keep: 1 } }),
     );

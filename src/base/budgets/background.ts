@@ -3,13 +3,13 @@ import type { Clock } from '../ports/index.ts';
 import { ClientLatency, type Tolerance } from './client-latency.ts';
 
 /**
- * - `recovery` gives replicas what they lack: snapshots and entries from the log.
+ * - `catchUp` gives replicas what they lack: snapshots and entries from the log.
  * - `index` delivers changes to global indexes. It is part of the clients' writes, so it never waits, and leaves less for `bulk`.
- * - `bulk` is everything else: moves, splits, backfills, purges and restores. During a recovery it gets only its minimum.
+ * - `bulk` is everything else: moves, splits, backfills, purges and restores. During a catch-up it gets only its minimum.
  * - `deferrable` is bulk work that need not keep up with the writes of clients: backups and the scrub. It counts as `bulk` and waits in the
  *   same queue, which yields to clients sooner and further while it has no other work.
  */
-export type Priority = 'recovery' | 'index' | 'bulk' | 'deferrable';
+export type Priority = 'catchUp' | 'index' | 'bulk' | 'deferrable';
 type Counted = Exclude<Priority, 'deferrable'>;
 type Paced = Exclude<Counted, 'index'>;
 /** The most pressing work that a queue has. */
@@ -29,31 +29,31 @@ const PRESSING_BYTES = MIB / 4;
  * Work must end however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has to gain on
  * the log, and moves have to keep up with a bulk load.
  */
-const MINIMUM_RATE = { recovery: 4 * MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
+const MINIMUM_RATE = { catchUp: 4 * MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
 const PROPOSALS_FACTOR = 2;
 /** How much longer the requests of clients may take because of background work. */
 const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
-  recovery: { factor: 2, slackMs: 10 },
+  catchUp: { factor: 2, slackMs: 10 },
   bulk: { factor: 1.5, slackMs: 2 },
   deferrable: { factor: 1.2, slackMs: 0.5 },
 };
 /**
  * The part of the rate that is left after each window in which clients were delayed. A flush delays them for a second or two, whatever the
- * rate is, and a recovery should not have to begin again at its minimum after each one.
+ * rate is, and a catch-up should not have to begin again at its minimum after each one.
  */
-const KEPT: Readonly<Record<Pressing, number>> = { recovery: 0.8, bulk: 0.5, deferrable: 0.5 };
+const KEPT: Readonly<Record<Pressing, number>> = { catchUp: 0.8, bulk: 0.5, deferrable: 0.5 };
 /** The rate is adjusted once in so many milliseconds. */
 const WINDOW_MS = 250;
 const GROWTH = 1.25;
 const GROWTH_WITHOUT_CLIENTS = 2;
 /**
- * The rate of a recovery grows by at least so much in a window. Senders that delay the same clients then converge to the same rate (Chiu and
- * Jain, 1989), and the slowest one decides when the recovery ends.
+ * The rate of a catch-up grows by at least so much in a window. Senders that delay the same clients then converge to the same rate (Chiu and
+ * Jain, 1989), and the slowest one decides when the catch-up ends.
  */
-const RECOVERY_STEP = 3 * MIB;
+const CATCH_UP_STEP = 3 * MIB;
 /** The rate does not grow for so long after clients were delayed, since those with few requests show it only now and then. */
 const HOLD_MS = 1_000;
-const RECOVERY_HOLD_MS = 500;
+const CATCH_UP_HOLD_MS = 500;
 /** After this time without work, what was learned about the rate no longer holds. */
 const FORGET_MS = 5_000;
 /** Unused rate is saved up for this long, so that the time that a piece of work takes counts as part of its pause. */
@@ -82,13 +82,13 @@ interface Lane {
  * the requests of clients are not delayed, and falls when they are. The budget sets no timer while no work waits.
  */
 export class BackgroundBudget {
-  /** The operator's limit for `recovery` and `bulk` together, in bytes per second. */
+  /** The operator's limit for `catchUp` and `bulk` together, in bytes per second. */
   limit: number;
   readonly clients: ClientLatency;
   /** All bytes since the start. */
-  readonly spent: Record<Counted, number> = { recovery: 0, index: 0, bulk: 0 };
+  readonly spent: Record<Counted, number> = { catchUp: 0, index: 0, bulk: 0 };
   readonly #clock: Clock;
-  readonly #lanes: Readonly<Record<Paced, Lane>> = { recovery: newLane(), bulk: newLane() };
+  readonly #lanes: Readonly<Record<Paced, Lane>> = { catchUp: newLane(), bulk: newLane() };
   #rate = FIRST_RATE;
   #delayedAt = Number.NEGATIVE_INFINITY;
   /** When bulk work that is not deferrable last went on, and when clients last had requests. */
@@ -153,12 +153,12 @@ export class BackgroundBudget {
     const { limit } = this;
     const now = this.#clock.monotonic();
     const minimum = this.#minimum(this.#ofBulk(now));
-    const besideRecovery = Math.min(minimum, limit / 4);
-    if (priority === 'recovery') {
-      const rest = this.#isActive('bulk', now) ? limit - besideRecovery : limit;
-      return Math.min(Math.max(this.#rate, this.#minimum('recovery')), rest);
+    const besideCatchUp = Math.min(minimum, limit / 4);
+    if (priority === 'catchUp') {
+      const rest = this.#isActive('bulk', now) ? limit - besideCatchUp : limit;
+      return Math.min(Math.max(this.#rate, this.#minimum('catchUp')), rest);
     }
-    if (this.#isActive('recovery', now)) return besideRecovery;
+    if (this.#isActive('catchUp', now)) return besideCatchUp;
     return Math.min(Math.max(this.#rate - this.#last.index, minimum), limit);
   }
 
@@ -177,7 +177,7 @@ export class BackgroundBudget {
   }
 
   #isAtRest(now: number): boolean {
-    return !this.#isActive('recovery', now, FORGET_MS) && !this.#isActive('bulk', now, FORGET_MS);
+    return !this.#isActive('catchUp', now, FORGET_MS) && !this.#isActive('bulk', now, FORGET_MS);
   }
 
   #minimum(priority: Pressing): number {
@@ -237,13 +237,13 @@ export class BackgroundBudget {
     this.#last = last;
     this.#window = noTraffic();
     this.#windowAt = now;
-    const priority = this.#isActive('recovery', now) ? 'recovery' : this.#ofBulk(now);
+    const priority = this.#isActive('catchUp', now) ? 'catchUp' : this.#ofBulk(now);
     const minimum = this.#minimum(priority);
     const isCalm = last.paced <= minimum || this.#rate <= minimum;
     const verdict = this.clients.judge(TOLERANCE[priority], isCalm, now, ms);
     if (verdict !== 'idle') this.#servedAt = now;
-    const used = last.paced + (priority === 'recovery' ? 0 : last.index);
-    const holdMs = priority === 'recovery' ? RECOVERY_HOLD_MS : HOLD_MS;
+    const used = last.paced + (priority === 'catchUp' ? 0 : last.index);
+    const holdMs = priority === 'catchUp' ? CATCH_UP_HOLD_MS : HOLD_MS;
     if (verdict === 'delayed' && !isCalm) {
       this.#delayedAt = now;
       const lowest = Math.min(MINIMUM_RATE[priority], MINIMUM_RATE.bulk);
@@ -253,7 +253,7 @@ export class BackgroundBudget {
       this.#rate = FIRST_RATE;
     } else if (verdict !== 'unsure' && now - this.#delayedAt >= holdMs && 2 * used > this.#rate) {
       const grown = this.#rate * (verdict === 'idle' ? GROWTH_WITHOUT_CLIENTS : GROWTH);
-      this.#rate = Math.max(grown, priority === 'recovery' ? this.#rate + RECOVERY_STEP : 0);
+      this.#rate = Math.max(grown, priority === 'catchUp' ? this.#rate + CATCH_UP_STEP : 0);
     }
   }
 }

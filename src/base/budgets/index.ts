@@ -7,4 +7,4 @@
  */
 export { BackgroundBudget, type Priority } from './background.ts';
 export { type Budgets, budgetsOf, DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from './memory.ts';
-export { Turns } from './turns.ts';
+export { Semaphore } from './semaphore.ts';

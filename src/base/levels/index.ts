@@ -49,7 +49,7 @@ export const FEATURES = {
   'partial-updates': [4, 'a write parses only the attributes of a large item that it names'],
   'response-release': [4, 'stored responses are released and expire without further writes'],
   'overload-reasons': [4, 'a ThrottlingException names its reason through every node'],
-  recovery: [4, '`nodes forget` repairs the map from what the groups hold; `shards reopen`'],
+  rebuild: [4, '`nodes forget` repairs the map from what the groups hold; `shards reopen`'],
   'local-index-sizes': [4, 'DescribeTable counts the entries of each local index'],
   'cluster-clock': [4, "nodes read each other's clocks and use their median"],
   'time-to-live': [4, 'time to live'],

@@ -2,9 +2,9 @@
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   /** Set if the call will fail again unless an operator or the owner of the files changes something. */
-  readonly refusal: Refusal | undefined;
+  readonly refusal: StoreFailure | undefined;
 
-  constructor(message: string, refusal?: Refusal) {
+  constructor(message: string, refusal?: StoreFailure) {
     super(message);
     this.refusal = refusal;
   }
@@ -23,7 +23,7 @@ export class MissingKeyError extends Error {
   }
 }
 
-export type Refusal = 'denied' | 'no-bucket' | 'changed';
+export type StoreFailure = 'denied' | 'no-bucket' | 'changed';
 
 export interface BucketObject {
   readonly key: string;

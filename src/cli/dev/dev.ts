@@ -4,7 +4,7 @@ import { createTables, declareTables, localClient } from '../../tools/tables/ind
 import { fail } from '../fail.ts';
 import { styled } from '../style.ts';
 import { type ConsoleOptions, serveConsole } from './console-server.ts';
-import { Family, type FamilyOptions } from './family.ts';
+import { DevSupervisor, type FamilyOptions } from './dev-supervisor.ts';
 import { nodesInMemory } from './nodes.ts';
 import { say } from './say.ts';
 
@@ -26,9 +26,9 @@ export async function dev(options: DevOptions): Promise<void> {
   const tables = await declareTables(options, say).catch(giveUp);
   const nodes = await layOut(options.nodes, options.port, options.data, options.host).catch(giveUp);
   say(`starting ${nodes.length} node${nodes.length > 1 ? 's' : ''}, data in ${options.data}`);
-  const family = new Family(nodes, options);
-  family.start();
-  const stop = () => void family.stop().then(() => process.exit(family.failed ? 1 : 0));
+  const supervisor = new DevSupervisor(nodes, options);
+  supervisor.start();
+  const stop = () => void supervisor.stop().then(() => process.exit(supervisor.failed ? 1 : 0));
   process.once('SIGINT', stop);
   process.once('SIGTERM', stop);
   const endpoints = nodes.map(({ endpoint }) => endpoint);
@@ -36,12 +36,12 @@ export async function dev(options: DevOptions): Promise<void> {
     const senders = endpoints.map((endpoint) => connect({ endpoint }).send);
     await Promise.all(senders.map(whenReady));
     await createTables(senders.map(localClient), tables, say);
-    await family.release();
-    welcome(endpoints, await serveConsole(family, options));
+    await supervisor.release();
+    welcome(endpoints, await serveConsole(supervisor, options));
   } catch (error) {
-    if (family.isStopping) return;
+    if (supervisor.isStopping) return;
     console.error(`flotilla: ${(error as Error).message}`);
-    family.failed = true;
+    supervisor.failed = true;
     stop();
   }
 }

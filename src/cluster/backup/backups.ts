@@ -303,7 +303,7 @@ export class Backups {
   }
 
   /** Switches point-in-time recovery on for so many days, or off. */
-  async setRecovery({ id, spec }: Table, days: number | undefined): Promise<void> {
+  async setPointInTime({ id, spec }: Table, days: number | undefined): Promise<void> {
     if (days !== undefined) this.needStore();
     const outcome = await this.command({
       kind: 'set-recovery',

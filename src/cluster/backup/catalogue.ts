@@ -1,4 +1,4 @@
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import { MissingKeyError } from '../../base/ports/index.ts';
 import type { ArchivePointer } from '../../state/controller/index.ts';
 import type { StoreAccess } from './folder.ts';
@@ -52,7 +52,7 @@ export class Catalogue {
     for (const id of this.#manifests.keys()) if (!ids.has(id)) this.#manifests.delete(id);
     const damaged: DamagedError[] = [];
     const locked: MissingKeyError[] = [];
-    const turns = new Turns(READS_MAX);
+    const turns = new Semaphore(READS_MAX);
     const read = (id: string) =>
       this.manifest(id).catch((error: unknown) => {
         if (error instanceof DamagedError) damaged.push(error);

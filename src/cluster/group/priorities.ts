@@ -1,4 +1,4 @@
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import type { Buggify } from '../../base/ports/index.ts';
 
 /** A node is busy while more than so many of its replicas write to the log in an average turn. Fewer groups than this never make it so. */
@@ -22,7 +22,10 @@ export class Priorities {
   readonly #budget: { readonly waitingBytes: number };
   readonly #buggify: Buggify;
   readonly #replayingLeaders = new Set<object>();
-  readonly #readBacks = { urgent: new Turns(READ_BACKS_MAX), paced: new Turns(READ_BACKS_MAX) };
+  readonly #readBacks = {
+    urgent: new Semaphore(READ_BACKS_MAX),
+    paced: new Semaphore(READ_BACKS_MAX),
+  };
   #writers = 0;
 
   constructor(budget: { readonly waitingBytes: number }, buggify: Buggify) {

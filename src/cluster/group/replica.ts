@@ -13,7 +13,6 @@ import {
 } from '../../raft/index.ts';
 import { EngineDamagedError, type ReplicaState } from '../../storage/engine/index.ts';
 import type { LogHardState } from '../../storage/log/index.ts';
-import { Admission } from './admission.ts';
 import { Applier } from './applier.ts';
 import type { ApplySlice } from './apply-slice.ts';
 import { Backlog } from './backlog.ts';
@@ -28,6 +27,7 @@ import {
   type ReplicaLimits,
   type ReplicaOptions,
 } from './options.ts';
+import { ProposalLimits } from './proposal-limits.ts';
 import { reconcile } from './reconcile.ts';
 import { isSnapshotAwaited } from './retention.ts';
 import type { PieceRequest } from './snapshot-pieces.ts';
@@ -65,7 +65,7 @@ export class Replica {
   readonly #catchUp: CatchUp;
   readonly #isPreferredLeader: boolean;
   readonly #limits: ReplicaLimits;
-  readonly #admission: Admission;
+  readonly #admission: ProposalLimits;
   readonly #backlog: Backlog;
   readonly #applier: Applier;
   readonly #flowControl: FollowerFlowControl;
@@ -88,7 +88,7 @@ export class Replica {
     this.#backlog = new Backlog(state);
     this.#flowControl = new FollowerFlowControl(host.clock, ELECTION_TICKS);
     const backlog = this.#backlog;
-    this.#admission = new Admission({ log: host.log, state, backlog, unappliedBytesMax });
+    this.#admission = new ProposalLimits({ log: host.log, state, backlog, unappliedBytesMax });
     const { hardState, compacted, stored, entries, reset } = reconcile(
       id,
       state,

@@ -1,4 +1,4 @@
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { Clock } from '../../base/ports/index.ts';
 
@@ -27,8 +27,8 @@ const NO_TURN = Promise.resolve(() => {});
 export class SnapshotWork {
   /** The bytes that have arrived of the snapshots that are being installed, by group. */
   readonly arriving = new Map<number, number>();
-  readonly #sending = new Map<string, Turns>();
-  readonly #installing = new Turns(INSTALLS_MAX);
+  readonly #sending = new Map<string, Semaphore>();
+  readonly #installing = new Semaphore(INSTALLS_MAX);
   /** When a snapshot was last refused for lack of free space, by group. */
   readonly #refusedAt = new Map<number, number>();
   /** Which node has last called its snapshot urgent, and when, by group. */
@@ -50,7 +50,7 @@ export class SnapshotWork {
   /** Resolves when a snapshot may be offered to the node, with a function that must be called once when it is sent or withdrawn. */
   turnToSend(group: number, node: string, need: () => Need): Promise<() => void> {
     if (group === this.#smallGroup) return NO_TURN;
-    const turns = this.#sending.get(node) ?? new Turns(1);
+    const turns = this.#sending.get(node) ?? new Semaphore(1);
     this.#sending.set(node, turns);
     return turns.take(need);
   }

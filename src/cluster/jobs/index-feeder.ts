@@ -1,4 +1,4 @@
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import { nameOf } from '../../base/bytes/index.ts';
 import type { Clock } from '../../base/ports/index.ts';
 import type { GroupId, TableId } from '../../state/controller/index.ts';
@@ -49,7 +49,7 @@ export class IndexFeeder {
   readonly #sender: EntrySender;
   readonly #refreshMap: () => Promise<unknown>;
   readonly #runner: JobRunner;
-  readonly #slots = new Turns(STEPS_MAX);
+  readonly #slots = new Semaphore(STEPS_MAX);
   /** Ends the pause of a task, if it is one that a reader may cut short. */
   readonly #resumes = new Map<string, () => void>();
 

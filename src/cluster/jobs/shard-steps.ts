@@ -1,4 +1,4 @@
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import { levelFor, supports } from '../../base/levels/index.ts';
 import type { Buggify } from '../../base/ports/index.ts';
 import {
@@ -79,7 +79,7 @@ interface ShardEpoch {
 export class ShardSteps {
   readonly #runner: JobRunner;
   readonly #buggify: Buggify;
-  readonly #slots = new Map<GroupId, Turns>();
+  readonly #slots = new Map<GroupId, Semaphore>();
 
   constructor({ runner, buggify }: Pick<JobContext, 'runner' | 'buggify'>) {
     this.#runner = runner;
@@ -187,7 +187,7 @@ export class ShardSteps {
       const shard = group.shard(id);
       return shard?.epoch === epoch && isDue(shard) ? shard : undefined;
     };
-    const slots = this.#slots.get(group.id) ?? new Turns(STEPS_IN_FLIGHT);
+    const slots = this.#slots.get(group.id) ?? new Semaphore(STEPS_IN_FLIGHT);
     this.#slots.set(group.id, slots);
     for (let shard = held(); shard; shard = held()) {
       const itemBytes = ITEM_BYTES + shard.bytes / Math.max(shard.items, 1);

@@ -383,7 +383,7 @@ export class Node {
   #afterApply(replicas: readonly Replica[]): void {
     if (this.watcher) for (const replica of replicas) this.watcher.onApplied(replica);
     const machine = this.#parts.replicas.controller?.machine;
-    if (machine && !machine.isRecovering) this.learnMap(machine.map);
+    if (machine && !machine.isRebuilding) this.learnMap(machine.map);
   }
 
   /** The jobs hear at once of a group that has its new members, since the next move may wait for their report. */

@@ -2,7 +2,10 @@ import type { GroupReply, OverloadReason } from '../../state/store/index.ts';
 import type { Failure } from './types.ts';
 
 /** A reply that says that nothing was done for lack of a resource (S4). */
-export type Refusal = Extract<GroupReply, { kind: 'overloaded' | 'index-behind' | 'disk-full' }>;
+export type OverloadReply = Extract<
+  GroupReply,
+  { kind: 'overloaded' | 'index-behind' | 'disk-full' }
+>;
 
 /** The label of a refusal in the metrics. Leaders of older builds give no reason. */
 export type RefusalReason =
@@ -36,7 +39,7 @@ export class Refusals {
     this.#counts = counts;
   }
 
-  of(reply: Refusal): Failure {
+  of(reply: OverloadReply): Failure {
     switch (reply.kind) {
       case 'overloaded':
         return this.because(reply.reason ?? 'unspecified');

@@ -41,7 +41,7 @@ export class Administration {
     if (feature && !supports(this.#node.map.level, feature)) {
       return { kind: 'refused', reason: 'some nodes of the cluster have a build without it' };
     }
-    if (request.kind === 'reopen-shard' && !supports(this.#node.map.level, 'recovery')) {
+    if (request.kind === 'reopen-shard' && !supports(this.#node.map.level, 'rebuild')) {
       return { kind: 'refused', reason: `shard ${request.shard} is not lost` };
     }
     return this.#controller.command({ ...this.#completed(request), request: this.#newToken() });

@@ -11,7 +11,7 @@ export async function forgetPast(
 ): Promise<void> {
   // A table that is deleted with its archive could be restored for 35 days.
   for (const table of (await backups.map()).tables)
-    if (table.archive && table.status === 'ACTIVE') await backups.setRecovery(table, undefined);
+    if (table.archive && table.status === 'ACTIVE') await backups.setPointInTime(table, undefined);
   await deleteTables();
   await backups.settled(hasEnded);
   const map = await backups.map();

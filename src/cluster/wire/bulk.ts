@@ -1,5 +1,5 @@
 import type { Buggify, Clock, Network } from '../../base/ports/index.ts';
-import type { Hello, Refusal } from './hello.ts';
+import type { Hello, PeerRejection } from './hello.ts';
 import { Link } from './link.ts';
 
 export interface BulkOptions {
@@ -9,7 +9,7 @@ export interface BulkOptions {
   readonly address: string;
   /** The hello of this node. */
   readonly hello: Hello;
-  onHello(hello: Hello): Refusal | undefined;
+  onHello(hello: Hello): PeerRejection | undefined;
   onQueued(): void;
   /** The connection is closed or could not be opened. */
   onDown(): void;

@@ -59,7 +59,7 @@ export function newestLevelOf({ levels }: Hello): FeatureLevel {
 }
 
 /** The reason why a node refuses a connection. */
-export interface Refusal {
+export interface PeerRejection {
   readonly reason: string;
   /** Whether the other node was removed from the cluster, so that it must not try again. */
   readonly isFinal: boolean;
@@ -76,9 +76,11 @@ function parseJson(bytes: Uint8Array): unknown {
 }
 
 /** Decodes a refusal. Throws {@link MalformedError}. */
-export function readRefusal(bytes: Uint8Array): Refusal {
+export function readRefusal(bytes: Uint8Array): PeerRejection {
   const content = parseJson(bytes);
-  const { reason, isFinal, forgot } = (content ?? {}) as Partial<Record<keyof Refusal, unknown>>;
+  const { reason, isFinal, forgot } = (content ?? {}) as Partial<
+    Record<keyof PeerRejection, unknown>
+  >;
   return {
     reason: typeof reason === 'string' ? reason : 'no reason given',
     isFinal: isFinal === true,

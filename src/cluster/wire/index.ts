@@ -14,8 +14,8 @@ export { NO_CLUSTER, PROTOCOL_VERSION } from './frame.ts';
 export {
   type Hello,
   newestLevelOf,
+  type PeerRejection,
   type Progress,
-  type Refusal,
   type Witnessed,
 } from './hello.ts';
 export type { DiskState, Responder } from './link.ts';

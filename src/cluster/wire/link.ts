@@ -10,7 +10,7 @@ import type {
   ReplicaId,
 } from '../../raft/index.ts';
 import { FrameReader, FrameWriter, NO_CLUSTER, OtherProtocolError } from './frame.ts';
-import { type Hello, newestLevelOf, type Refusal, readHello, readRefusal } from './hello.ts';
+import { type Hello, newestLevelOf, type PeerRejection, readHello, readRefusal } from './hello.ts';
 import { readRaftMessage, writeRaftMessage } from './raft-codec.ts';
 
 /** The interval at which links check the time, in milliseconds. */
@@ -64,9 +64,9 @@ export type Responder = (write: (writer: ByteWriter) => void) => void;
 
 export interface LinkHandler {
   /** Called with the hello of the other side. If this returns a refusal, the other side is told the reason. */
-  onHello(hello: Hello): Refusal | undefined;
+  onHello(hello: Hello): PeerRejection | undefined;
   /** The other side has refused this node's hello. */
-  onRefusal(refusal: Refusal): void;
+  onRefusal(refusal: PeerRejection): void;
   /** The other side uses another version of the protocol, so that its messages cannot be read. */
   onOtherProtocol(version: number): void;
   onRaft(group: number, message: Message): void;

@@ -13,7 +13,7 @@ import type { Message, ReplicaId } from '../../raft/index.ts';
 import { AddressBook, type PeerAddress } from './address-book.ts';
 import { dialBulk } from './bulk.ts';
 import { NO_CLUSTER } from './frame.ts';
-import type { Hello, Refusal, Stream } from './hello.ts';
+import type { Hello, PeerRejection, Stream } from './hello.ts';
 import { type DiskState, LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
 import { SendQueue } from './send-queue.ts';
 
@@ -48,9 +48,9 @@ export type PeerReply = ByteReader | 'down' | 'congested' | undefined;
 
 export interface PeersHandler {
   /** Called for each hello. Returns a refusal if the peer must not connect. */
-  onHello(hello: Hello): Refusal | undefined;
+  onHello(hello: Hello): PeerRejection | undefined;
   /** A peer has refused this node. */
-  onRefusal(name: string, refusal: Refusal): void;
+  onRefusal(name: string, refusal: PeerRejection): void;
   /** A peer uses another version of the protocol. This is reported once, until the peer connects or uses yet another version. */
   onOtherProtocol(name: string, version: number): void;
   /** A connection is established, and both hellos were exchanged. */
@@ -185,7 +185,7 @@ export class Peers {
   }
 
   /** Closes the connections to all peers whose hello would be refused now. */
-  dropRefused(judge: (hello: Hello) => Refusal | undefined): void {
+  dropRefused(judge: (hello: Hello) => PeerRejection | undefined): void {
     for (const link of [...this.#open]) if (link.peer && judge(link.peer)) link.close();
   }
 
@@ -428,7 +428,7 @@ export class Peers {
    * Refuses a second process with the same directory or a copy of it. Each of them would not know what the other one has promised
    * (F28). The process that is connected stays.
    */
-  #twinOf({ name, run, clusterId }: Hello): Refusal | undefined {
+  #twinOf({ name, run, clusterId }: Hello): PeerRejection | undefined {
     const other = this.hello(name);
     if (run === undefined || other?.run === undefined || other.run === run) return undefined;
     // While a cluster is being formed, nothing has been promised yet, and a refusal would terminate the process.
@@ -470,7 +470,7 @@ export class Peers {
   }
 }
 
-function notExpected(dialed: string, { name }: Hello): Refusal | undefined {
+function notExpected(dialed: string, { name }: Hello): PeerRejection | undefined {
   if (name === dialed) return undefined;
   return { reason: `${dialed} was expected here, not ${name}`, isFinal: false };
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import type { FileCodec } from '../../base/ports/index.ts';
 
 /** The event loop hashes so many bytes in one turn. */
@@ -11,7 +11,7 @@ const HASHED_BYTES = 256 * 1024;
 const CHUNK_BYTES = 512 * 1024;
 
 /** zlib runs in the threads that also write the log, so only one file is worked on at a time. */
-const turns = new Turns(1);
+const turns = new Semaphore(1);
 
 function chunkSize(bytes: number): number {
   return Math.max(constants.Z_MIN_CHUNK, Math.min(CHUNK_BYTES, bytes));

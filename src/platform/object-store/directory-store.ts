@@ -11,7 +11,7 @@ import {
   unlink,
 } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import type { BackupStore, BucketObject } from '../../base/ports/index.ts';
 import { StoreError } from '../../base/ports/index.ts';
 import { codeOf } from '../system/index.ts';
@@ -27,9 +27,9 @@ export class DirectoryStore implements BackupStore {
   readonly codec = NODE_CODEC;
   readonly #limitMs: number;
   /** A mount that hangs keeps its thread for ever. The next call therefore waits until the last one has really ended. */
-  readonly #turns: Turns;
+  readonly #turns: Semaphore;
 
-  constructor(location: string, limitMs = CALL_MS_MAX, turns = new Turns(1)) {
+  constructor(location: string, limitMs = CALL_MS_MAX, turns = new Semaphore(1)) {
     this.#turns = turns;
     this.location = location;
     this.#limitMs = limitMs;
@@ -171,7 +171,7 @@ export class DirectoryStore implements BackupStore {
 }
 
 /** Rejects at the signal, so that a call which has failed does not keep its bytes in memory for as long as a mount hangs (P8). */
-function turnOf(turns: Turns, signal: AbortSignal): Promise<() => void> {
+function turnOf(turns: Semaphore, signal: AbortSignal): Promise<() => void> {
   return new Promise((resolve, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason));
     void turns.take().then((end) => (signal.aborted ? end() : resolve(end)));

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { Turns } from '../../base/budgets/index.ts';
+import type { Semaphore } from '../../base/budgets/index.ts';
 import type { BackupStore } from '../../base/ports/index.ts';
 import { isStoreName } from '../../base/ports/index.ts';
 import type { Credentials } from '../sigv4/index.ts';
@@ -15,7 +15,7 @@ export interface StoreOptions {
   /** A file in the form of `~/.aws/credentials`. Without it, the credentials come from FLOTILLA_S3_ACCESS_KEY_ID and so on. */
   readonly credentialsFile?: string | undefined;
   /** Directories that share these take only one thread together. */
-  readonly turns?: Turns | undefined;
+  readonly turns?: Semaphore | undefined;
   /** For tests: the time after which a call fails, in milliseconds. */
   readonly limitMs?: number | undefined;
 }

@@ -1,6 +1,6 @@
 import http from 'node:http';
 import https from 'node:https';
-import type { BackupStore, BucketObject, Refusal } from '../../base/ports/index.ts';
+import type { BackupStore, BucketObject, StoreFailure } from '../../base/ports/index.ts';
 import { StoreError } from '../../base/ports/index.ts';
 import type { Credentials } from '../sigv4/index.ts';
 import { SigningKey, timeText } from '../sigv4/index.ts';
@@ -33,7 +33,7 @@ interface S3Request {
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 const CONNECTIONS_MAX = 16;
 
-const REFUSALS = new Map<string | undefined, Refusal>([
+const REFUSALS = new Map<string | undefined, StoreFailure>([
   ['AccessDenied', 'denied'],
   ['InvalidAccessKeyId', 'denied'],
   ['InvalidObjectState', 'denied'],

@@ -9,25 +9,25 @@ import {
   SigningKey,
   timeOf,
 } from '../../platform/sigv4/index.ts';
+import { AuthFailure, EXPIRED, invalid, MISMATCH, UNDECIDED, UNKNOWN_KEY } from './auth-failure.ts';
 import { type Claim, readSigned, timeIn } from './claim.ts';
 import type { Identity, KeyRing } from './key-ring.ts';
 import type { MapCheck } from './map-check.ts';
 import { type KnownSigner, PlainCheck } from './plain-check.ts';
-import { EXPIRED, invalid, MISMATCH, Refusal, UNDECIDED, UNKNOWN_KEY } from './refusal.ts';
 import { SignerCache } from './signer-cache.ts';
 import { timeRefusal } from './time-refusal.ts';
 
 /** Everything for checking a signature that is the same in all requests of a client. */
 interface Signer extends KnownSigner {
   readonly name: string;
-  readonly identity: Identity | Refusal;
+  readonly identity: Identity | AuthFailure;
   /** It is made for the first plain request, and is false if there can be none. */
   plainCheck: PlainCheck | false | undefined;
 }
 
 const BASIC = 'Basic ';
 
-export type Verdict = Caller | Refusal;
+export type Verdict = Caller | AuthFailure;
 
 /** Checks signatures. */
 export class Authenticator {
@@ -56,7 +56,7 @@ export class Authenticator {
     const now = this.#clock.wall();
     const verdict = this.#judge(request, takesPassword, now);
     if (verdict === UNKNOWN_KEY) return undefined;
-    return verdict instanceof Refusal || this.#map.admit(now) ? verdict : undefined;
+    return verdict instanceof AuthFailure || this.#map.admit(now) ? verdict : undefined;
   }
 
   /** Does the same for requests that have come together and take no password. It reads the clock and the keys only once. */
@@ -83,7 +83,7 @@ export class Authenticator {
     return this.#withNewMap((now) => {
       this.#updateKeys();
       const signed = readSigned(request, { region: this.#region, service });
-      if (signed instanceof Refusal) return signed;
+      if (signed instanceof AuthFailure) return signed;
       return this.#verify(
         request,
         this.#signerOf(signed.claim),
@@ -138,13 +138,13 @@ export class Authenticator {
       return this.#verify(request, known, time, header.slice(-HEX_DIGITS), now);
     }
     const signed = readSigned(request, { region: this.#region, service: SERVICE });
-    if (signed instanceof Refusal) return signed;
+    if (signed instanceof AuthFailure) return signed;
     const { claim, time, signature } = signed;
     const { identity, key } = this.#signerOf(claim);
     const credential = header.slice(0, -HEX_DIGITS);
     const signer = { name, credential, claim, identity, key, plainCheck: undefined };
     const verdict = this.#verify(request, signer, time, signature, now);
-    if (!(verdict instanceof Refusal) && header.endsWith(`Signature=${signature}`)) {
+    if (!(verdict instanceof AuthFailure) && header.endsWith(`Signature=${signature}`)) {
       this.#signers.add(signer);
     }
     return verdict;
@@ -153,7 +153,7 @@ export class Authenticator {
   #signerOf(claim: Claim): Pick<Signer, 'claim' | 'identity' | 'key'> {
     const identity = this.#ring.find(claim.keyId, claim.token);
     // An unknown key is checked like a known one (A5).
-    const key = new SigningKey(identity instanceof Refusal ? '' : identity.secret, claim.scope);
+    const key = new SigningKey(identity instanceof AuthFailure ? '' : identity.secret, claim.scope);
     return { claim, identity, key };
   }
 
@@ -176,7 +176,7 @@ export class Authenticator {
       .toString()
       .split(':');
     const identity = this.#ring.find(keyId);
-    return identity instanceof Refusal
+    return identity instanceof AuthFailure
       ? identity
       : verdictOn(identity, isSame(identity.secret, secret), now);
   }
@@ -204,7 +204,7 @@ function claimRefusal(
   request: SignedRequest,
   { day, forbidden }: Claim,
   time: string,
-): Refusal | undefined {
+): AuthFailure | undefined {
   if (!time.startsWith(day)) return invalid('Date in Credential scope does not match X-Amz-Date.');
   for (const name of forbidden) {
     if (request.headerValues(name) === undefined) continue;
@@ -213,8 +213,8 @@ function claimRefusal(
   return undefined;
 }
 
-function verdictOn(identity: Identity | Refusal, isProven: boolean, now: number): Verdict {
-  if (identity instanceof Refusal) return identity;
+function verdictOn(identity: Identity | AuthFailure, isProven: boolean, now: number): Verdict {
+  if (identity instanceof AuthFailure) return identity;
   if (!isProven) return MISMATCH;
   return now < identity.expiresAt ? identity.caller : EXPIRED;
 }

@@ -6,7 +6,7 @@ import {
   TERMINATOR,
   timeOfDate,
 } from '../../platform/sigv4/index.ts';
-import { incomplete, invalid, Refusal, UNSIGNED } from './refusal.ts';
+import { AuthFailure, incomplete, invalid, UNSIGNED } from './auth-failure.ts';
 import { SKEW_MS } from './time-refusal.ts';
 
 /** The signer that a request names. It is the same in all requests of a client on one day. */
@@ -45,7 +45,7 @@ const EXPIRES_SECONDS_MAX = 7 * 24 * 3_600;
 const SIGNED_HEADERS_MAX = 64;
 
 /** Reads the signature from the headers or the query. */
-export function readSigned(request: SignedRequest, scope: Scope): Signed | Refusal {
+export function readSigned(request: SignedRequest, scope: Scope): Signed | AuthFailure {
   const header = request.headerValues('authorization');
   const query = new URLSearchParams(request.query);
   if (!query.has('X-Amz-Algorithm') && !query.has('X-Amz-Signature')) {
@@ -87,7 +87,7 @@ export function timeIn(request: SignedRequest, isDateSigned: boolean): string | 
   return date && timeOfDate(date);
 }
 
-function signedBy(get: Parameters, lifeMs: number, scope: Scope): Signed | Refusal {
+function signedBy(get: Parameters, lifeMs: number, scope: Scope): Signed | AuthFailure {
   if (get('Algorithm') !== ALGORITHM) return incomplete(`The algorithm must be ${ALGORITHM}.`);
   const [credential, list, signature, time] = REQUIRED.map(get);
   if (!credential || !list || !signature || !time) {
@@ -97,7 +97,7 @@ function signedBy(get: Parameters, lifeMs: number, scope: Scope): Signed | Refus
     );
   }
   const scoped = readCredential(credential, scope);
-  if (scoped instanceof Refusal) return scoped;
+  if (scoped instanceof AuthFailure) return scoped;
   const names = list.split(';');
   // Without these bounds, a short list could make a long text to hash.
   if (names.length > SIGNED_HEADERS_MAX || new Set(names).size < names.length) {
@@ -123,7 +123,7 @@ function signedBy(get: Parameters, lifeMs: number, scope: Scope): Signed | Refus
 function readCredential(
   text: string,
   wanted: Scope,
-): Pick<Claim, 'keyId' | 'scope' | 'day'> | Refusal {
+): Pick<Claim, 'keyId' | 'scope' | 'day'> | AuthFailure {
   const [keyId = '', ...scope] = text.split('/');
   const [day = '', region, service, terminator] = scope;
   if (scope.length !== 4 || !/^\d{8}$/.test(day)) {

@@ -9,11 +9,12 @@
  * Most requests come from a known signer in a plain form, and plain-check.ts proves them on their bytes. Only the general check in
  * authenticator.ts refuses.
  */
+
+export { AuthFailure } from './auth-failure.ts';
 export { Authenticator, type Verdict } from './authenticator.ts';
 export { type KeyAnswer, KeyCommands, type ListedKey } from './key-commands.ts';
 export { type KeyRequest, readKeyRequest } from './key-request.ts';
 export { KeyRing } from './key-ring.ts';
 export { MapCheck } from './map-check.ts';
 export { MasterKeys, newMasterKey } from './master-keys.ts';
-export { Refusal } from './refusal.ts';
 export { openSession, SESSION_POLICY_BYTES_MAX } from './session.ts';

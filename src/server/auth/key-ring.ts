@@ -1,7 +1,7 @@
 import { type Caller, ROOT } from '../../api/policy/index.ts';
 import { type AccessKey, mastersInUse, type SealedSecret } from '../../state/controller/index.ts';
+import { AuthFailure, lacksMaster, UNKNOWN_KEY } from './auth-failure.ts';
 import type { MasterKeys } from './master-keys.ts';
-import { lacksMaster, Refusal, UNKNOWN_KEY } from './refusal.ts';
 import { readSession } from './session.ts';
 
 const EVERYTHING =
@@ -25,7 +25,7 @@ interface KeySources {
 export class KeyRing {
   readonly #sources: KeySources;
   readonly #sealed = new Map<string, readonly [AccessKey, SealedSecret]>();
-  readonly #opened = new Map<string, Identity | Refusal>();
+  readonly #opened = new Map<string, Identity | AuthFailure>();
   #keys: readonly AccessKey[] | undefined;
   #masters: MasterKeys | undefined;
 
@@ -54,9 +54,9 @@ export class KeyRing {
   }
 
   /** The identity of a key, or that of one of its sessions. It may have expired. */
-  find(keyId: string, token?: string): Identity | Refusal {
+  find(keyId: string, token?: string): Identity | AuthFailure {
     const identity = this.#opened.get(keyId) ?? this.#open(keyId);
-    if (token === undefined || identity instanceof Refusal) return identity;
+    if (token === undefined || identity instanceof AuthFailure) return identity;
     const session = readSession(token, identity.secret);
     if (!session) return UNKNOWN_KEY;
     const { caller } = identity;
@@ -76,7 +76,7 @@ export class KeyRing {
     return this.#sources.masters().all.some(({ id }) => needed.includes(id)) ? [] : needed;
   }
 
-  #open(keyId: string): Identity | Refusal {
+  #open(keyId: string): Identity | AuthFailure {
     const found = this.#sealed.get(keyId);
     if (!found) return UNKNOWN_KEY;
     const [{ id, name, policy, rate }, sealed] = found;

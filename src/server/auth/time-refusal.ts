@@ -1,11 +1,11 @@
 import { timeText } from '../../platform/sigv4/index.ts';
-import { incomplete, invalid, type Refusal } from './refusal.ts';
+import { type AuthFailure, incomplete, invalid } from './auth-failure.ts';
 
 /** The difference between the clocks of client and node that is accepted, in milliseconds (A4). */
 export const SKEW_MS = 15 * 60_000;
 
 /** Why a signature that was made at `at` and lasts for `lifeMs` is not valid now. Undefined if it is. */
-export function timeRefusal(at: number, lifeMs: number, now: number): Refusal | undefined {
+export function timeRefusal(at: number, lifeMs: number, now: number): AuthFailure | undefined {
   if (at >= now - lifeMs && at <= now + SKEW_MS) return undefined;
   if (Number.isNaN(at)) return incomplete("X-Amz-Date must be in ISO-8601 'basic format'.");
   const [signed, present] = [timeText(at), timeText(now)];

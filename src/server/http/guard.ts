@@ -1,5 +1,5 @@
 import { mayAdminister } from '../../api/policy/index.ts';
-import { type Authenticator, Refusal, type Verdict } from '../auth/index.ts';
+import { type Authenticator, AuthFailure, type Verdict } from '../auth/index.ts';
 import { errorReply } from './replies.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 
@@ -25,7 +25,10 @@ export interface Authentication {
 
 export type Answer = (request: HttpRequest) => HttpReply | Promise<HttpReply>;
 
-const NO_MASTER_KEY = new Refusal('AccessDeniedException', 'This node runs without --master-key');
+const NO_MASTER_KEY = new AuthFailure(
+  'AccessDeniedException',
+  'This node runs without --master-key',
+);
 
 /** Lets only those requests through to `answer` that have this access. Nothing of a body is parsed before. */
 export function guarded(
@@ -37,7 +40,7 @@ export function guarded(
   const { action, always, takesPassword } = access === 'key' ? NO_ACTION : access;
   if (!always && !authentication?.isRequired) return answer;
   // DynamoDB refuses with 400. Programs that read the other paths expect 403.
-  const refuse = ({ error, message }: Refusal): HttpReply => {
+  const refuse = ({ error, message }: AuthFailure): HttpReply => {
     const status = action === undefined || error === 'InternalServerError' ? undefined : 403;
     // Only refusals of the API are counted, as those of an unknown operation.
     const operation = action === undefined ? '' : undefined;
@@ -47,12 +50,12 @@ export function guarded(
   const { authenticator } = authentication;
 
   const decide = (request: HttpRequest, verdict: Verdict) => {
-    if (verdict instanceof Refusal) return refuse(verdict);
+    if (verdict instanceof AuthFailure) return refuse(verdict);
     request.caller = verdict;
     if (action === undefined || mayAdminister(verdict, action, request.source))
       return answer(request);
     const text = `The key ${verdict.name} is not authorized to perform: ${action}`;
-    return refuse(new Refusal('AccessDeniedException', text));
+    return refuse(new AuthFailure('AccessDeniedException', text));
   };
   const decideLater = async (request: HttpRequest) => {
     request.keepBody();

@@ -2,7 +2,7 @@
 
 import { ACCOUNT, type Caller, principalArn, ROOT } from '../../api/policy/index.ts';
 import { utf8 } from '../../base/bytes/index.ts';
-import { Refusal } from '../auth/index.ts';
+import { AuthFailure } from '../auth/index.ts';
 import type { Answer, Authentication } from './guard.ts';
 import type { HttpReply, HttpRequest } from './request.ts';
 import { targetOf } from './target.ts';
@@ -13,7 +13,7 @@ const FORM_TYPE = /^application\/x-www-form-urlencoded\b/i;
 const FORM_BYTES_MAX = 4096;
 
 /** The codes that STS has for DynamoDB's refusals. */
-const CODES: Partial<Record<Refusal['error'], string>> = {
+const CODES: Partial<Record<AuthFailure['error'], string>> = {
   ExpiredTokenException: 'ExpiredToken',
   IncompleteSignatureException: 'IncompleteSignature',
   InvalidSignatureException: 'SignatureDoesNotMatch',
@@ -40,7 +40,7 @@ export function stsAnswer(
     if (!authentication?.isRequired) return answer(undefined);
     request.keepBody();
     return authentication.authenticator.identifyFor('sts', request).then((verdict) => {
-      if (verdict instanceof Refusal) return refusalReply(verdict, nextId());
+      if (verdict instanceof AuthFailure) return refusalReply(verdict, nextId());
       request.caller = verdict;
       return answer(verdict);
     });
@@ -67,7 +67,7 @@ function identityReply(caller: Caller | undefined, requestId: string): HttpReply
   return xmlReply(200, 'GetCallerIdentityResponse', content, requestId);
 }
 
-function refusalReply({ error, message }: Refusal, requestId: string): HttpReply {
+function refusalReply({ error, message }: AuthFailure, requestId: string): HttpReply {
   const code = CODES[error];
   const reply = errorReply(code ? 403 : 500, code ?? 'InternalFailure', message, requestId);
   return { ...reply, error };

@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { Turns } from '../../base/budgets/index.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
 import { type FeatureLevel, supports } from '../../base/levels/index.ts';
 import type { BackupStore, Bucket } from '../../base/ports/index.ts';
 import { MemoryStore } from '../../cluster/backup/index.ts';
@@ -52,7 +52,7 @@ async function bucketsOf(
     ['the data directory', directory && (await placeOf(resolve(directory)))],
   ] as const;
   const buckets = new Map<string, Bucket>();
-  const turns = new Turns(1);
+  const turns = new Semaphore(1);
   for (const [name, options] of given) {
     const bucket = await openStore({ ...options, turns });
     if (typeof bucket === 'string') throw new StartError(`the bucket ${name}: ${bucket}`);

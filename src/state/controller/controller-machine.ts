@@ -3,7 +3,7 @@ import { type FeatureLevel, FIRST_LEVEL, supports } from '../../base/levels/inde
 import type { Reader, Write } from '../../storage/engine/index.ts';
 import { deleteKey, putKey } from './access-keys.ts';
 import { Answers } from './answers.ts';
-import { archiveAdvanced, setRecovery, withArchives } from './backups/archives.ts';
+import { archiveAdvanced, setPointInTime, withArchives } from './backups/archives.ts';
 import {
   backupCut,
   beginBackup,
@@ -41,7 +41,7 @@ import {
   undrainNode,
 } from './placement/nodes.ts';
 import { addGroup, place, stateAfter } from './placement/steps.ts';
-import { isRecoveryCommand, RECOVERING, Recovery } from './rebuild/recovery.ts';
+import { isRebuildCommand, REBUILDING, Rebuild } from './rebuild/rebuild.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
 import {
@@ -105,21 +105,21 @@ export class ControllerMachine {
   #hasGroupRecords = true;
   readonly #history = new History();
   readonly #answers = new Answers();
-  readonly #recovery = new Recovery();
-  #awaitsRecovery = false;
+  readonly #rebuild = new Rebuild();
+  #awaitsRebuild = false;
 
   get state(): ControllerState {
     return this.#state;
   }
 
   /** Whether the map is about to be replaced (C10). It may be outdated, so that no node must get it. */
-  get isRecovering(): boolean {
-    return this.#awaitsRecovery || this.#recovery.isInProgress;
+  get isRebuilding(): boolean {
+    return this.#awaitsRebuild || this.#rebuild.isInProgress;
   }
 
   /** The replica has been rescued, and `begin-recovery` follows the entries that it has not applied yet. */
-  awaitRecovery(): void {
-    this.#awaitsRecovery = true;
+  awaitRebuild(): void {
+    this.#awaitsRebuild = true;
   }
 
   get map(): ClusterMap {
@@ -146,7 +146,7 @@ export class ControllerMachine {
     if (value) this.recent.remember(this.map);
     this.#history.restore(state);
     this.#answers.restore(state);
-    this.#recovery.restore(state);
+    this.#rebuild.restore(state);
   }
 
   /** See `History.find`. `state` must be the state to which this machine has been applied. */
@@ -182,19 +182,19 @@ export class ControllerMachine {
   }
 
   #decide(command: ControllerCommand): Change {
-    if (isRecoveryCommand(command)) return this.#recovery.decide(this.#state, command);
-    if (this.#recovery.isInProgress) return refused(RECOVERING);
+    if (isRebuildCommand(command)) return this.#rebuild.decide(this.#state, command);
+    if (this.#rebuild.isInProgress) return refused(REBUILDING);
     const decided = withImports(this.#state, decide(this.#state, command), command.time);
     const change = withArchives(this.#state, decided, command.time);
     return withStreams(this.#state, change, command.time);
   }
 
   #remember(command: ControllerCommand, outcome: ControllerOutcome): Write[] {
-    if (isRecoveryCommand(command)) {
-      this.#awaitsRecovery = false;
-      return outcome.kind === 'done' ? this.#recovery.take(command) : [];
+    if (isRebuildCommand(command)) {
+      this.#awaitsRebuild = false;
+      return outcome.kind === 'done' ? this.#rebuild.take(command) : [];
     }
-    return this.#recovery.isInProgress ? [] : this.#answers.remember(command, outcome);
+    return this.#rebuild.isInProgress ? [] : this.#answers.remember(command, outcome);
   }
 
   /** Returns the outcome of a command that was applied before. */
@@ -271,7 +271,7 @@ function decide(state: ControllerState, command: ControllerCommand): Change {
     case 'schedule-backups':
       return scheduleBackups(state, command);
     case 'set-recovery':
-      return setRecovery(state, command);
+      return setPointInTime(state, command);
     case 'archive-advanced':
       return archiveAdvanced(state, command);
     case 'claim-store':

@@ -126,13 +126,13 @@ export {
   overlaps,
   rangeText,
 } from './rebuild/holdings.ts';
+export { commandsFor, isRebuildCommand, REBUILDING } from './rebuild/rebuild.ts';
 export {
   lastKnownTable,
   type RebuiltState,
   type Remains,
   rebuildState,
 } from './rebuild/rebuild-state.ts';
-export { commandsFor, isRecoveryCommand, RECOVERING } from './rebuild/recovery.ts';
 export { RecentMaps } from './recent-maps.ts';
 export { firstNotBelow, recordChanges, recordWith } from './records.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';

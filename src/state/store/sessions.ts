@@ -57,7 +57,7 @@ interface Session {
   readonly answers: SequenceMap<Answer>;
 }
 
-export type Admission =
+export type RepeatCheck =
   | { readonly kind: 'new' }
   | { readonly kind: 'repeated'; readonly answer: Uint8Array }
   | { readonly kind: 'expired' | 'answered' | 'sessions-full' };
@@ -132,7 +132,7 @@ export class Sessions {
    * Decides whether a command may be evaluated. If it is `new`, the caller evaluates it and calls `remember`. `otherBytes` is the size of
    * the responses that are remembered elsewhere and count towards the same limit.
    */
-  admit(tag: SessionTag, otherBytes = 0): Admission {
+  admit(tag: SessionTag, otherBytes = 0): RepeatCheck {
     const session = this.#sessions.get(tag.router);
     // This comes before the deadline, because a command that took effect is never called expired.
     const answer = session?.answers.get(tag.sequence);

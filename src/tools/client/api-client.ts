@@ -29,7 +29,7 @@ export interface Transport {
 export class Unreachable extends Error {}
 
 /** An error with which the API has responded. Its name is DynamoDB's. */
-export class Refusal extends Error {
+export class ApiRefusal extends Error {
   /** The message of the API alone. */
   readonly reason: string;
   readonly isThrottled: boolean;
@@ -56,7 +56,7 @@ export class Refusal extends Error {
 
 /** Whether the API has refused a call with one of these errors, whose names are given without `Exception`. */
 export function isRefusal(error: unknown, ...types: readonly string[]): boolean {
-  return error instanceof Refusal && types.some((type) => error.name === `${type}Exception`);
+  return error instanceof ApiRefusal && types.some((type) => error.name === `${type}Exception`);
 }
 
 /** Calls operations of tables and streams on one endpoint. */
@@ -87,11 +87,11 @@ export class ApiClient {
         const { status, text } = await this.#transport.send(target, body);
         const output = text === '' && WITHOUT_OUTPUT.includes(operation) ? {} : jsonIn(text);
         if (status === 200 && output !== undefined) return output as Output;
-        throw new Refusal(operation, status, output, wasRepeated);
+        throw new ApiRefusal(operation, status, output, wasRepeated);
       } catch (error) {
         const passes =
           error instanceof Unreachable ||
-          (error instanceof Refusal && (error.isTransient || isRefusal(error, ...alsoAfter)));
+          (error instanceof ApiRefusal && (error.isTransient || isRefusal(error, ...alsoAfter)));
         if (!passes || !(await backoff.pause())) throw error;
         this.retries.onRetry?.(error);
       }

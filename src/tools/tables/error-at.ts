@@ -1,7 +1,7 @@
-import { Refusal } from '../client/index.ts';
+import { ApiRefusal } from '../client/index.ts';
 
 /** Puts the place before the message of an error. */
 export function errorAt(place: string, error: unknown): Error {
-  const reason = error instanceof Refusal ? error.reason : (error as Error).message;
+  const reason = error instanceof ApiRefusal ? error.reason : (error as Error).message;
   return new Error(`${place}: ${reason}`, { cause: error });
 }

@@ -1,4 +1,4 @@
-import { type ApiClient, Backoff, forEach, isRefusal, type Refusal } from '../client/index.ts';
+import { type ApiClient, type ApiRefusal, Backoff, forEach, isRefusal } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
@@ -77,7 +77,7 @@ async function create(api: ApiClient, input: Members): Promise<boolean> {
     return true;
   } catch (error) {
     if (!isRefusal(error, 'ResourceInUse')) throw error;
-    return !existed && (error as Refusal).wasRepeated;
+    return !existed && (error as ApiRefusal).wasRepeated;
   }
 }
 

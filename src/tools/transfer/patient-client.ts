@@ -1,5 +1,5 @@
 import { performance } from '../../platform/timers/index.ts';
-import { ApiClient, connect, type Endpoint, Refusal } from '../client/index.ts';
+import { ApiClient, ApiRefusal, connect, type Endpoint } from '../client/index.ts';
 
 /** A batch of 16 MB may have to cross an ocean. */
 const TIMEOUT_MS = 60_000;
@@ -25,7 +25,7 @@ export async function patientClient(
     stopping,
   });
   await hasty.call('ListTables', { Limit: 1 }).catch((error: unknown) => {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof ApiRefusal)) throw error;
   });
   let noticedAt = Number.NEGATIVE_INFINITY;
   const onRetry = (error: Error) => {

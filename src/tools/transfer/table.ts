@@ -1,5 +1,5 @@
 import { type Item, parseAttributeMap } from '../../state/item/index.ts';
-import { type ApiClient, isRefusal, pause, type Refusal } from '../client/index.ts';
+import { type ApiClient, type ApiRefusal, isRefusal, pause } from '../client/index.ts';
 import {
   type KeyAttribute,
   keysOfTable,
@@ -43,7 +43,7 @@ export class Table {
   static async create(client: ApiClient, input: Members): Promise<Table> {
     const name = String(input['TableName']);
     await client.call('CreateTable', input).catch((error: unknown) => {
-      if (!(isRefusal(error, 'ResourceInUse') && (error as Refusal).wasRepeated)) throw error;
+      if (!(isRefusal(error, 'ResourceInUse') && (error as ApiRefusal).wasRepeated)) throw error;
     });
     // DynamoDB may not know a new table for some seconds.
     for (let attempts = 0; attempts < 50; attempts++) {

@@ -1,4 +1,4 @@
-import { Backoff, isRefusal, type Refusal } from '../client/index.ts';
+import { type ApiRefusal, Backoff, isRefusal } from '../client/index.ts';
 import { membersOf, objectsOf } from '../formats/index.ts';
 import type { Table } from './table.ts';
 
@@ -65,7 +65,7 @@ export class Writer {
       return [];
     } catch (error) {
       if (!isRefusal(error, 'Validation', 'ItemCollectionSizeLimitExceeded')) throw error;
-      if (batch.length === 1) return [{ at, reason: (error as Refusal).reason }];
+      if (batch.length === 1) return [{ at, reason: (error as ApiRefusal).reason }];
       const half = batch.length >> 1;
       const first = await this.#bisecting(batch.slice(0, half), at);
       return [...first, ...(await this.#bisecting(batch.slice(half), at + half))];

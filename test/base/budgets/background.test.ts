@@ -44,7 +44,7 @@ function machine() {
     const rate = (priority: keyof typeof before) =>
       (budget.spent[priority] - before[priority]) / MIB / 10;
     const meanMs = latencies.reduce((sum, ms) => sum + ms, 0) / latencies.length;
-    return { recovery: rate('recovery'), bulk: rate('bulk'), index: rate('index'), meanMs };
+    return { catchUp: rate('catchUp'), bulk: rate('bulk'), index: rate('index'), meanMs };
   };
   return { time, budget, work, client, measure };
 }
@@ -57,7 +57,7 @@ test('[Q2] without clients, work takes all that the machine has', async () => {
 
 test.each([
   ['bulk', 1.5 * 4 + 2],
-  ['recovery', 2 * 4 + 10],
+  ['catchUp', 2 * 4 + 10],
 ] as const)(
   '[Q2] %s work takes what clients leave, and delays them within its tolerance',
   async (priority, ms) => {
@@ -71,32 +71,32 @@ test.each([
   },
 );
 
-test('[Q2] a recovery that has fallen to a low rate gains 10 MiB/s within two seconds', async () => {
+test('[Q2] a catch-up that has fallen to a low rate gains 10 MiB/s within two seconds', async () => {
   const { time, budget, work, client } = machine();
   let usualMs = 4;
   client(() => usualMs);
   await time.run(time.now + 2_000);
-  work('recovery');
+  work('catchUp');
   await time.run(time.now + 2_000);
   usualMs = 40;
-  while (budget.rateOf('recovery') > 6 * MIB) await time.run(time.now + 50);
+  while (budget.rateOf('catchUp') > 6 * MIB) await time.run(time.now + 50);
   usualMs = 4;
   await time.run(time.now + 2_000);
-  expect(budget.rateOf('recovery') / MIB).toBeGreaterThan(16);
+  expect(budget.rateOf('catchUp') / MIB).toBeGreaterThan(16);
 });
 
-test('[Q2] a recovery keeps much of its rate through a second of delays that it has not caused', async () => {
+test('[Q2] a catch-up keeps much of its rate through a second of delays that it has not caused', async () => {
   const { time, budget, work, client } = machine();
   let usualMs = 4;
   client(() => usualMs);
   await time.run(time.now + 2_000);
-  work('recovery');
+  work('catchUp');
   await time.run(time.now + 5_000);
   usualMs = 30;
   await time.run(time.now + 1_000);
   usualMs = 4;
   await time.run(time.now + 500);
-  expect(budget.rateOf('recovery')).toBeGreaterThan(12 * MIB);
+  expect(budget.rateOf('catchUp')).toBeGreaterThan(12 * MIB);
 });
 
 test('[Q2] deferrable work delays clients less, and does not hold back other work that follows it', async () => {
@@ -114,15 +114,15 @@ test('[Q2] deferrable work delays clients less, and does not hold back other wor
   expect((await measure()).bulk).toBeGreaterThan(35);
 });
 
-test('[Q2] a recovery does not begin at the rate of a backup', async () => {
+test('[Q2] a catch-up does not begin at the rate of a backup', async () => {
   const { time, budget, work, client } = machine();
   client(() => 4);
   await time.run(time.now + 2_000);
   work('deferrable');
   await time.run(time.now + 100);
-  work('recovery');
+  work('catchUp');
   await time.run(time.now + 10);
-  expect(budget.rateOf('recovery')).toBeGreaterThanOrEqual(16 * MIB);
+  expect(budget.rateOf('catchUp')).toBeGreaterThanOrEqual(16 * MIB);
 });
 
 test.each(['deferrable', 'bulk'] as const)(
@@ -162,21 +162,21 @@ test('[Q2] clients that become slow for other reasons stop the work only for a w
   expect((await measure()).bulk).toBeGreaterThan(15);
 });
 
-test('[Q2] however slow clients get, a recovery gains on their writes', async () => {
+test('[Q2] however slow clients get, a catch-up gains on their writes', async () => {
   const { time, budget, work, client, measure } = machine();
   client(() => 20 + time.now / 100, MIB);
-  work('recovery');
+  work('catchUp');
   await measure();
-  expect(budget.rateOf('recovery')).toBeGreaterThan(4 * MIB + 2 * 3 * MIB);
+  expect(budget.rateOf('catchUp')).toBeGreaterThan(4 * MIB + 2 * 3 * MIB);
 });
 
-test('[Q2] recovery comes first, index delivery never waits, and the limit holds for the rest together', async () => {
+test('[Q2] catch-up comes first, index delivery never waits, and the limit holds for the rest together', async () => {
   const { budget, work, measure } = machine();
   budget.limit = 20 * MIB;
-  for (const priority of ['recovery', 'recovery', 'bulk', 'bulk', 'index'] as const) work(priority);
-  const { recovery, bulk, index } = await measure();
+  for (const priority of ['catchUp', 'catchUp', 'bulk', 'bulk', 'index'] as const) work(priority);
+  const { catchUp, bulk, index } = await measure();
   expect(bulk).toBeCloseTo(2, 0);
-  expect(recovery).toBeCloseTo(18, 0);
+  expect(catchUp).toBeCloseTo(18, 0);
   expect(index).toBeGreaterThan(115);
 });
 
@@ -186,7 +186,7 @@ test('[Q2] [R4] work that becomes urgent goes on', async () => {
   let isUrgent = false;
   let isDone = false;
   void budget
-    .spend('recovery', MIB, () => isUrgent)
+    .spend('catchUp', MIB, () => isUrgent)
     .then(() => {
       isDone = true;
     });

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { ByteReader } from '../../../src/base/bytes/index.ts';
 import type { Connection } from '../../../src/base/ports/index.ts';
 import { NO_CLUSTER } from '../../../src/cluster/wire/frame.ts';
-import type { Hello, Refusal } from '../../../src/cluster/wire/hello.ts';
+import type { Hello, PeerRejection } from '../../../src/cluster/wire/hello.ts';
 import { Link, type LinkHandler } from '../../../src/cluster/wire/link.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import type { Message } from '../../../src/raft/index.ts';
@@ -28,7 +28,7 @@ class Side {
   readonly connection = new TestConnection();
   readonly events: string[] = [];
   readonly link: Link;
-  refuse: Refusal | undefined;
+  refuse: PeerRejection | undefined;
 
   constructor(time: VirtualTime, name: string, clusterId = CLUSTER) {
     const handler: LinkHandler = {

@@ -8,7 +8,7 @@ import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Turns } from '../../../src/base/budgets/index.ts';
+import { Semaphore } from '../../../src/base/budgets/index.ts';
 import { type BackupStore, StoreError } from '../../../src/base/ports/index.ts';
 import { openStore, type StoreOptions } from '../../../src/platform/object-store/index.ts';
 import { expectContract, namesIn } from './contract.ts';
@@ -52,7 +52,7 @@ describe('a directory as the backup store', () => {
   it('[P8] keeps no bytes of the calls that fail while the mount hangs', async () => {
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as () => void;
-    const [location, turns] = [join(root, 'hanging'), new Turns(1)];
+    const [location, turns] = [join(root, 'hanging'), new Semaphore(1)];
     const endHang = await turns.take();
     const store = await opened({ location, turns, limitMs: 1 });
     const failed = async () => {

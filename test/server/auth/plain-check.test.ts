@@ -13,11 +13,11 @@ import {
 import { nodeClock } from '../../../src/platform/system/index.ts';
 import {
   Authenticator,
+  AuthFailure,
   KeyRing,
   MapCheck,
   MasterKeys,
   openSession,
-  Refusal,
 } from '../../../src/server/auth/index.ts';
 import { HTTP_CLASSIFIER } from '../../../src/server/http/classifier.ts';
 import { EVENT_LOOP } from '../../../src/server/http/event-loop.ts';
@@ -90,7 +90,7 @@ function judge(bytes: Buffer, hasWaited = false): 'plain' | 'general' | 'refused
   asked.clear();
   const verdict = authenticator.identify({ ...request, plainHead: exchange.plainHead });
   expect(verdict, bytes.toString()).toEqual(expected);
-  if (verdict === undefined || verdict instanceof Refusal) return 'refused';
+  if (verdict === undefined || verdict instanceof AuthFailure) return 'refused';
   return asked.has('host') ? 'general' : 'plain';
 }
 

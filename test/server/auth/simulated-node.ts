@@ -3,9 +3,9 @@ import type { Node } from '../../../src/cluster/node/index.ts';
 import { ClusterClient } from '../../../src/cluster/router/index.ts';
 import { type Credentials, signedHeaders } from '../../../src/platform/sigv4/index.ts';
 import {
+  AuthFailure,
   type KeyRequest,
   MasterKeys,
-  Refusal,
   type Verdict,
 } from '../../../src/server/auth/index.ts';
 import { authenticationOf } from '../../../src/server/startup/authentication.ts';
@@ -47,7 +47,7 @@ export function on(world: World, name: string) {
     },
     async identify(credentials: Credentials): Promise<string> {
       const verdict = await this.verdictOn(credentials);
-      return verdict instanceof Refusal ? verdict.error : verdict.name;
+      return verdict instanceof AuthFailure ? verdict.error : verdict.name;
     },
     async verdictOn(credentials: Credentials): Promise<Verdict> {
       const [method, body] = ['POST', new Uint8Array()];

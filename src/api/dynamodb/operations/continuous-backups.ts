@@ -47,7 +47,7 @@ export const describeContinuousBackups = backupOperation(
   'DescribeContinuousBackups',
   structure('DescribeContinuousBackupsInput', { TableName }),
   async (parameters, call) =>
-    describeRecovery(call, await tableToBackUp(call, parameters.TableName), ROUND_MS_MAX),
+    describePointInTime(call, await tableToBackUp(call, parameters.TableName), ROUND_MS_MAX),
 );
 
 const specification = structure('PointInTimeRecoverySpecification', {
@@ -72,14 +72,14 @@ export const updateContinuousBackups = backupOperation(
         'ContinuousBackupsUnavailableException',
         `Backups are being enabled for the table: ${table.spec.name}. Please retry later`,
       );
-    if (!isOn && !table.archive) return describeRecovery(call, table, 0);
+    if (!isOn && !table.archive) return describePointInTime(call, table, 0);
     const backups = backupsFor(call);
-    await backups.setRecovery(table, isOn ? days : undefined);
+    await backups.setPointInTime(table, isOn ? days : undefined);
     await backups.settled(
       ({ tables }) => recordWith(tables, table.id)?.archive?.isRestorable !== false,
     );
     const changed = recordWith(backups.client.cluster.map.tables, table.id) ?? table;
-    return describeRecovery(call, changed, HEAD_MS_MAX);
+    return describePointInTime(call, changed, HEAD_MS_MAX);
   },
 );
 
@@ -104,7 +104,11 @@ async function withWholeSecond(
 }
 
 /** The times are left out while there is nothing to restore. If the store is away, they are the last ones that this node has read. */
-async function describeRecovery({ backups }: Call, table: Table, waitMs: number): Promise<object> {
+async function describePointInTime(
+  { backups }: Call,
+  table: Table,
+  waitMs: number,
+): Promise<object> {
   const { archive } = table;
   const head =
     archive &&

@@ -1,4 +1,4 @@
-import type { Bucket, BucketObject, Refusal } from '../../../base/ports/index.ts';
+import type { Bucket, BucketObject, StoreFailure } from '../../../base/ports/index.ts';
 import { isKeyPrefix, isObjectKey, isStoreName, StoreError } from '../../../base/ports/index.ts';
 import type { Backups } from '../backups.ts';
 import type { StoreAccess } from '../folder.ts';
@@ -96,7 +96,12 @@ export class NamedBucket {
   }
 }
 
-function refusalError(refusal: Refusal, bucket: string, key: string, cause?: Error): TransferError {
+function refusalError(
+  refusal: StoreFailure,
+  bucket: string,
+  key: string,
+  cause?: Error,
+): TransferError {
   const object = JSON.stringify(`${bucket}/${key}`);
   switch (refusal) {
     case 'no-bucket':

@@ -1,4 +1,4 @@
-import { Turns } from '../../../base/budgets/index.ts';
+import { Semaphore } from '../../../base/budgets/index.ts';
 import type { ArchiveReport } from '../../../base/monitor/index.ts';
 import type {
   ArchivePointer,
@@ -131,7 +131,7 @@ export class ArchiveRound {
   async run(): Promise<ArchiveSnapshot & { readonly pointer: ArchivePointer }> {
     const { before, map } = this.#input;
     const known = new Map(before.head?.tables.map((entry) => [entry.id, entry]));
-    const turns = new Turns(TABLES_MAX);
+    const turns = new Semaphore(TABLES_MAX);
     const tasks: Promise<ArchivedTable | undefined>[] = [];
     for (const table of map.tables) {
       const { archive } = table;

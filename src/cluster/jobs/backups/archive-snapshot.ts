@@ -1,4 +1,4 @@
-import { Turns } from '../../../base/budgets/index.ts';
+import { Semaphore } from '../../../base/budgets/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import type { ArchivePointer, ClusterMap } from '../../../state/controller/index.ts';
 import type { ArchiveIndex, EndedArchive, Head, HeadSettings } from '../../backup/index.ts';
@@ -53,7 +53,7 @@ export async function loadArchive(context: Context, map: ClusterMap): Promise<Ar
     const head = await catalogue.head(pointer);
     const folder = new Folder(catalogue.access, archiveFolder(archive));
     const settings = await folder.getDocument<HeadSettings>(head.settings);
-    const turns = new Turns(READS_MAX);
+    const turns = new Semaphore(READS_MAX);
     const indexes = head.tables.map(
       async ({ id, index }) =>
         [id, await turns.run(() => folder.getDocument<ArchiveIndex>(index))] as const,

@@ -1,4 +1,4 @@
-import { Turns } from '../../../base/budgets/index.ts';
+import { Semaphore } from '../../../base/budgets/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import type { BackupJob, ClusterMap, Command, Table } from '../../../state/controller/index.ts';
 import {
@@ -102,7 +102,7 @@ export class BackupReconciler {
     const sequence = supports(map.level, 'wrong-clocks') ? cut : undefined;
     const backup = { sequence, id, name, clusterId: storeIdOf(map), time, isScheduled, header };
     const folder = new Folder(catalogue.access, folderOf(backup));
-    const turns = new Turns(UPLOADS_MAX);
+    const turns = new Semaphore(UPLOADS_MAX);
     try {
       const listed = new Set(await folder.sortedNames());
       const { leftOut } = await catalogue.header(backup);

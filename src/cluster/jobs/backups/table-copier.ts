@@ -1,4 +1,4 @@
-import { Turns } from '../../../base/budgets/index.ts';
+import { Semaphore } from '../../../base/budgets/index.ts';
 import type {
   HashRange,
   ShardId,
@@ -43,7 +43,7 @@ interface Work {
 export class TableCopier {
   readonly #node: LocalNode;
   readonly #context: JobContext;
-  readonly #turns = new Turns(SHARDS_MAX);
+  readonly #turns = new Semaphore(SHARDS_MAX);
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;

@@ -1,4 +1,4 @@
-import { Turns } from '../../../base/budgets/index.ts';
+import { Semaphore } from '../../../base/budgets/index.ts';
 import { MissingKeyError } from '../../../base/ports/index.ts';
 import type { HashRange, ShardId, Table, TableId } from '../../../state/controller/index.ts';
 import { lookupOf, missingIn, recordWith } from '../../../state/controller/index.ts';
@@ -30,7 +30,7 @@ type Batch = LoadItemsCommand['items'];
 export class TableLoader {
   readonly #node: LocalNode;
   readonly #context: JobContext;
-  readonly #turns = new Turns(SHARDS_MAX);
+  readonly #turns = new Semaphore(SHARDS_MAX);
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;

@@ -1,4 +1,4 @@
-import { Turns } from '../../../base/budgets/index.ts';
+import { Semaphore } from '../../../base/budgets/index.ts';
 import { MissingKeyError, StoreError } from '../../../base/ports/index.ts';
 import type { ClusterMap, Table, TransferJob } from '../../../state/controller/index.ts';
 import { recordWith, storeIdOf, transfersOf } from '../../../state/controller/index.ts';
@@ -34,7 +34,7 @@ export class TransferReconciler {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #garbage: Garbage;
-  readonly #turns = new Turns(ACTIVE_MAX);
+  readonly #turns = new Semaphore(ACTIVE_MAX);
   /** For each job whose last attempt has failed: its checkpoint, and when it first failed there. */
   readonly #stuck = new Map<string, { readonly at: string | undefined; readonly since: number }>();
   /** For each export that waits for the archive: the head that was too old. */

@@ -6,8 +6,8 @@ import {
   type Hello,
   NO_CLUSTER,
   type PeerAddress,
+  type PeerRejection,
   type Progress,
-  type Refusal,
   type Witnessed,
 } from '../../wire/index.ts';
 import { type ClusterRecord, randomId } from '../records/identity.ts';
@@ -93,7 +93,7 @@ export class Formation {
   }
 
   /** Decides whether a peer may connect. */
-  onHello(hello: Hello): Refusal | undefined {
+  onHello(hello: Hello): PeerRejection | undefined {
     return this.#record ? this.#judge(hello, this.#record) : this.#meet(hello);
   }
 
@@ -117,7 +117,7 @@ export class Formation {
     return true;
   }
 
-  onRefusal(name: string, { reason, isFinal }: Refusal): void {
+  onRefusal(name: string, { reason, isFinal }: PeerRejection): void {
     // The peer expected another node at this address, which may have been there before. This says nothing about a node that wants to join.
     if (MISDIALED.test(reason) && this.#options.list.length === 0) return;
     const text = `${name} refuses this node: ${reason}`;
@@ -136,7 +136,7 @@ export class Formation {
     this.#options.onFormed(record);
   }
 
-  #judge(hello: Hello, { clusterId }: ClusterRecord): Refusal | undefined {
+  #judge(hello: Hello, { clusterId }: ClusterRecord): PeerRejection | undefined {
     const { name, incarnation } = hello;
     const isNew = hello.clusterId === NO_CLUSTER;
     if (!isNew && hello.clusterId !== clusterId) {
@@ -161,7 +161,7 @@ export class Formation {
     );
   }
 
-  #meet(hello: Hello): Refusal | undefined {
+  #meet(hello: Hello): PeerRejection | undefined {
     const { list, refuse } = this.#options;
     // The peer or this node wants to join a cluster. This node can judge it only when it belongs to one.
     if (list.length === 0 || hello.listHash === '') return undefined;
@@ -225,6 +225,6 @@ export function removedText(name: string, clusterId: string): string {
   return `node ${name} was removed from cluster ${clusterId}: only an empty data directory may join it`;
 }
 
-function no(reason: string): Refusal {
+function no(reason: string): PeerRejection {
   return { reason, isFinal: false };
 }

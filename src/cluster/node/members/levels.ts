@@ -1,6 +1,6 @@
 import { type FeatureLevel, FIRST_LEVEL, NEWEST_LEVEL } from '../../../base/levels/index.ts';
 import type { Disk } from '../../../base/ports/index.ts';
-import { type Hello, newestLevelOf, type Refusal } from '../../wire/index.ts';
+import { type Hello, newestLevelOf, type PeerRejection } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { type Identity, levelOf, writeIdentity } from '../records/identity.ts';
 
@@ -13,7 +13,7 @@ type LevelsOptions = Pick<NodeOptions, 'disk' | 'identity' | 'maxLevel'>;
 export class Levels {
   readonly #disk: Disk;
   readonly #max: FeatureLevel;
-  readonly #letGo: (judge: (hello: Hello) => Refusal | undefined) => void;
+  readonly #letGo: (judge: (hello: Hello) => PeerRejection | undefined) => void;
   #identity: Identity;
   #writing: Promise<unknown> = Promise.resolve();
 
@@ -23,7 +23,7 @@ export class Levels {
    */
   constructor(
     { disk, identity, maxLevel = NEWEST_LEVEL }: LevelsOptions,
-    letGo: (judge: (hello: Hello) => Refusal | undefined) => void,
+    letGo: (judge: (hello: Hello) => PeerRejection | undefined) => void,
   ) {
     this.#disk = disk;
     this.#identity = identity;
@@ -57,7 +57,7 @@ export class Levels {
   }
 
   /** Refuses nodes that do not support the level of the cluster: they could neither read its commands nor apply them. */
-  judge(hello: Hello): Refusal | undefined {
+  judge(hello: Hello): PeerRejection | undefined {
     const newest = newestLevelOf(hello);
     if (newest >= this.known) return undefined;
     const reason =

@@ -1,5 +1,5 @@
 import type { Clock, Disk } from '../../../base/ports/index.ts';
-import type { Hello, Progress, Refusal, Witnessed } from '../../wire/index.ts';
+import type { Hello, PeerRejection, Progress, Witnessed } from '../../wire/index.ts';
 import { readIfWhole, writeRecord } from './small-file.ts';
 
 const FILE = 'witness';
@@ -39,7 +39,7 @@ export class RollbackDetector {
   }
 
   /** Refuses a node whose log is shorter than it was. The refusal carries what this node remembers, so that the other can recover. */
-  judge({ name, incarnation, run, progress }: Hello): Refusal | undefined {
+  judge({ name, incarnation, run, progress }: Hello): PeerRejection | undefined {
     const seen = this.#seen.get(incarnation);
     if (!progress || !seen || !isBefore(progress, seen)) return undefined;
     // One process may have two connections, and a hello on one of them can be older than a position sent on the other.

@@ -87,7 +87,7 @@ export async function forgetNodes(
   if (typeof remains === 'string') return refused(remains);
   const expected = remains && rebuildState(remains);
   const older = [...surveys].flatMap(([node, { levels }]) =>
-    supports(levels?.supported ?? FIRST_LEVEL, 'recovery') ? [] : node,
+    supports(levels?.supported ?? FIRST_LEVEL, 'rebuild') ? [] : node,
   );
   const reason = needless(situation, expected) ?? beyondLevel(situation, expected, older);
   if (reason !== undefined) return refused(reason);
@@ -174,7 +174,7 @@ function beyondLevel(
   const isBehind = own !== undefined && own < newestRoster(surveys).number;
   if (!isBehind && plan.gone.length === 0 && !expected?.differs) return undefined;
   return (
-    `the map that is left does not say what the groups hold, and its repair needs level ${levelFor('recovery')}: ` +
+    `the map that is left does not say what the groups hold, and its repair needs level ${levelFor('rebuild')}: ` +
     `start ${older.join(', ')} with a build that knows it, and without a lower --max-level. ` +
     'A node that restarts forgets the newest map that it has seen, so save the definitions of recent tables with DescribeTable first'
   );
@@ -217,8 +217,8 @@ async function recover(
   const { surveys, plan } = situation;
   const { attempt } = host;
   for (const node of surveys.keys()) {
-    if (await host.prepareLevel(node, levelFor('recovery'))) continue;
-    return refused(`node ${node} could not record level ${levelFor('recovery')}: say it again`);
+    if (await host.prepareLevel(node, levelFor('rebuild'))) continue;
+    return refused(`node ${node} could not record level ${levelFor('rebuild')}: say it again`);
   }
   const newest = maximum([...surveys.values()].map(({ roster }) => roster.number));
   const begin = { kind: 'begin-recovery', attempt, before: newest + LOST_MAPS } as const;

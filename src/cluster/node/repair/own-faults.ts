@@ -1,5 +1,5 @@
 import type { NodeName } from '../../../state/controller/index.ts';
-import type { Hello, Peers, Progress, Refusal } from '../../wire/index.ts';
+import type { Hello, PeerRejection, Peers, Progress } from '../../wire/index.ts';
 import type { Leaders } from '../hosting/leaders.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { Formation } from '../members/formation.ts';
@@ -52,7 +52,7 @@ export class OwnFaults {
   }
 
   /** A peer refuses this node. */
-  onRefusal(name: NodeName, refusal: Refusal): void {
+  onRefusal(name: NodeName, refusal: PeerRejection): void {
     const { node, self, formation, replicas } = this.#options;
     const { forgot, reason } = refusal;
     if (forgot === undefined) {

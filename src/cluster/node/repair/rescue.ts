@@ -140,7 +140,7 @@ export function surveyHere(replicas: Replicas, own: Pick<Survey, 'levels' | 'cac
     const mayVote = raft.quarantine === 0;
     return { group, id, term, index, config: raft.config, mayVote, isWhole: mayBeSoleVoter };
   });
-  const isRecovering = replicas.controller?.machine.isRecovering ?? false;
+  const isRecovering = replicas.controller?.machine.isRebuilding ?? false;
   return { roster: replicas.roster, replicas: survivors, ...own, isRecovering };
 }
 
@@ -160,7 +160,7 @@ export async function rescueHere(
   if (isAlone()) return true;
   if (!replica.becomeSoleVoter()) return false;
   if (first) {
-    replicas.controller?.machine.awaitRecovery();
+    replicas.controller?.machine.awaitRebuild();
     replica.propose(encodeControllerCommand(first), () => {}, true);
   }
   for (let waitedMs = 0; waitedMs < PATIENCE_MS && !replica.isClosed; waitedMs += POLL_MS) {

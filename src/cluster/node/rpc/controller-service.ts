@@ -7,10 +7,10 @@ import {
   type ControllerRequest,
   decodeControllerOutcome,
   encodeControllerCommand,
-  isRecoveryCommand,
+  isRebuildCommand,
   type MapChanges,
   type MapVersion,
-  RECOVERING,
+  REBUILDING,
   RecentMaps,
 } from '../../../state/controller/index.ts';
 import type { ProposalResult } from '../../group/index.ts';
@@ -82,7 +82,7 @@ export class ControllerService {
         // During a recovery, the controller is unavailable to everything else (C10).
         if (
           machine.map.number === 0 ||
-          (machine.isRecovering && !isRecoveryCommand(request.command))
+          (machine.isRebuilding && !isRebuildCommand(request.command))
         ) {
           reply({ kind: 'unavailable' });
           return;
@@ -103,7 +103,7 @@ export class ControllerService {
         const settle = (result: ProposalResult) => {
           if (result.kind === 'applied') {
             const outcome = decodeControllerOutcome(result.result);
-            const isEarly = outcome.kind === 'refused' && outcome.reason === RECOVERING;
+            const isEarly = outcome.kind === 'refused' && outcome.reason === REBUILDING;
             reply(isEarly ? { kind: 'unavailable' } : { kind: 'outcome', outcome });
           } else {
             reply(result.kind === 'not-leader' ? notLeader() : { kind: 'unavailable' });
@@ -120,7 +120,7 @@ export class ControllerService {
         }
         replica.confirmRead((confirmed) =>
           reply(
-            confirmed && machine.map.number > 0 && !machine.isRecovering
+            confirmed && machine.map.number > 0 && !machine.isRebuilding
               ? { kind: 'map', map: machine.map }
               : notLeader(),
           ),

@@ -249,7 +249,7 @@ export function nodeStatus(
       bytes: Object.fromEntries(replicas.snapshots.arriving),
       withoutRoom: replicas.snapshots.withoutRoom,
     },
-    recovering: replicas.controller?.machine.isRecovering ?? false,
+    recovering: replicas.controller?.machine.isRebuilding ?? false,
     ...(unreached.length > 0 && { unreached }),
   };
 }

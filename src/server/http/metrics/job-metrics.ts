@@ -2,16 +2,21 @@ import type { JobReport } from '../../../base/monitor/index.ts';
 import type { Node } from '../../../cluster/node/index.ts';
 import { counter, gauge, type Metric } from './metric.ts';
 
+/** Released builds call catching up `recovery`. */
+const labelsOf = (priority: string) => ({
+  priority: priority === 'catchUp' ? 'recovery' : priority,
+});
+
 /** The metrics of background work. */
 export function jobMetrics({ monitor, background, replicas }: Node): readonly Metric[] {
   const byJob = (count: (job: JobReport) => number) =>
     monitor.jobs.map((job) => ({ labels: { task: job.name }, value: count(job) }));
   const spent = Object.entries(background.spent).map(([priority, value]) => ({
-    labels: { priority },
+    labels: labelsOf(priority),
     value,
   }));
-  const rates = (['recovery', 'bulk'] as const).map((priority) => ({
-    labels: { priority },
+  const rates = (['catchUp', 'bulk'] as const).map((priority) => ({
+    labels: labelsOf(priority),
     value: background.rateOf(priority),
   }));
   return [

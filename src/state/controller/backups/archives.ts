@@ -21,7 +21,7 @@ export function newArchive(id: number, days: number, { shards }: Table): TableAr
   };
 }
 
-export function setRecovery(
+export function setPointInTime(
   { map, nextShard }: ControllerState,
   { table: id, days }: Command<'set-recovery'>,
 ): Change {

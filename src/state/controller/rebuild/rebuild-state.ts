@@ -96,7 +96,7 @@ export function rebuildState(remains: Remains): RebuiltState {
     { ...ids, map: { ...map, ...members } },
     { holdings, groups, lastKnownTable: lastKnownTable(remains), isOutdated, now },
   );
-  const level = Math.max(map.level, controller.map.level, remains.level, levelFor('recovery'));
+  const level = Math.max(map.level, controller.map.level, remains.level, levelFor('rebuild'));
   const number = newest + LOST_MAPS + 1;
   let state = { ...ids, ...next, map: { ...map, ...members, number, level, tables } };
   state = stateAfter(state, forgetNodes(state, { kind: 'forget-nodes', nodes: lost }));

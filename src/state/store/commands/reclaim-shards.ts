@@ -19,7 +19,7 @@ export interface ReclaimShardsCommand {
 export const reclaimShards: CommandKind<ReclaimShardsCommand> = {
   kind: 'reclaim-shards',
   code: 24,
-  level: levelFor('recovery'),
+  level: levelFor('rebuild'),
   usesReserve: () => true,
 
   write(writer, { shards }) {

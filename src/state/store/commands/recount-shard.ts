@@ -19,7 +19,7 @@ export interface RecountShardCommand extends ShardEpoch {
 export const recountShard: CommandKind<RecountShardCommand> = {
   kind: 'recount-shard',
   code: 25,
-  level: levelFor('recovery'),
+  level: levelFor('rebuild'),
   usesReserve: () => true,
 
   write(writer, command) {

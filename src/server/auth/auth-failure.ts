@@ -1,7 +1,7 @@
 import type { ErrorName } from '../../api/dynamodb/index.ts';
 
 /** The reason why a request has no caller. SDKs depend on the names, and on the words about the time, to correct their clocks. */
-export class Refusal {
+export class AuthFailure {
   readonly error: ErrorName;
   readonly message: string;
 
@@ -11,18 +11,19 @@ export class Refusal {
   }
 }
 
-export const incomplete = (message: string) => new Refusal('IncompleteSignatureException', message);
-export const invalid = (message: string) => new Refusal('InvalidSignatureException', message);
+export const incomplete = (message: string) =>
+  new AuthFailure('IncompleteSignatureException', message);
+export const invalid = (message: string) => new AuthFailure('InvalidSignatureException', message);
 
-export const UNSIGNED = new Refusal(
+export const UNSIGNED = new AuthFailure(
   'MissingAuthenticationTokenException',
   'Request is missing Authentication Token',
 );
-export const UNKNOWN_KEY = new Refusal(
+export const UNKNOWN_KEY = new AuthFailure(
   'UnrecognizedClientException',
   'The security token included in the request is invalid.',
 );
-export const EXPIRED = new Refusal(
+export const EXPIRED = new AuthFailure(
   'ExpiredTokenException',
   'The security token included in the request is expired',
 );
@@ -30,13 +31,13 @@ export const MISMATCH = invalid(
   'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access Key and signing method.',
 );
 /** The key may be valid, and another node may know it. */
-export const UNDECIDED = new Refusal(
+export const UNDECIDED = new AuthFailure(
   'InternalServerError',
   'This node cannot check the access key now: try again',
 );
 /** It can be retried, since another node may have the master key. */
 export const lacksMaster = (id: string) =>
-  new Refusal(
+  new AuthFailure(
     'InternalServerError',
     `This node cannot check the access key, because it lacks the master key ${id}: its operator should run flotilla doctor`,
   );

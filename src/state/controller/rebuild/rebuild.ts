@@ -11,9 +11,9 @@ const KINDS = ['begin-recovery', 'recovery-part', 'end-recovery'] as const;
 export type RecoveryCommand = Command<(typeof KINDS)[number]>;
 
 /** The reason with which all other commands are refused during a recovery. Their senders are told to try again. */
-export const RECOVERING = 'the controller waits for the end of nodes forget';
+export const REBUILDING = 'the controller waits for the end of nodes forget';
 
-export function isRecoveryCommand(command: ControllerCommand): command is RecoveryCommand {
+export function isRebuildCommand(command: ControllerCommand): command is RecoveryCommand {
   return (KINDS as readonly string[]).includes(command.kind);
 }
 
@@ -39,7 +39,7 @@ export function commandsFor(
  * gives out no ids and makes no plans, also after a restart. The new state may be larger than an entry of the log. It therefore arrives
  * in parts, and takes effect with the last command.
  */
-export class Recovery {
+export class Rebuild {
   /** The token of the attempt, followed by the parts. Empty unless a recovery is in progress. */
   #records: readonly string[] = [];
 

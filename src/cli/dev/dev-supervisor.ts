@@ -20,7 +20,7 @@ export interface FamilyOptions {
 const RESTART_MS = 1_000;
 
 /** The processes of a local cluster. It starts a node again that ends, unless the console has killed it. */
-export class Family implements DevNodes {
+export class DevSupervisor implements DevNodes {
   readonly isInMemory = false;
   readonly all: readonly LocalNode[];
   readonly #options: FamilyOptions;

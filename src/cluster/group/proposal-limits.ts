@@ -27,7 +27,7 @@ export interface AdmissionOptions {
  * Decides which proposals and entries a replica accepts: no more than it can write, keep in memory and apply (S4), also while its
  * disk is full (L4). Everything else is refused before anything is done.
  */
-export class Admission {
+export class ProposalLimits {
   readonly #options: AdmissionOptions;
   #commit = 0;
   #stalledTicks = 0;

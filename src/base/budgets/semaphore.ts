@@ -7,7 +7,7 @@ interface Waiter {
 }
 
 /** Lets a few tasks run at a time, in the order in which they came, and urgent ones first. A task that asks again goes to the end. */
-export class Turns {
+export class Semaphore {
   readonly #waiting: Waiter[] = [];
   /** Negative while more tasks run than there are turns. */
   #free: number;

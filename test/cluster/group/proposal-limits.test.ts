@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Admission } from '../../../src/cluster/group/admission.ts';
 import { Backlog } from '../../../src/cluster/group/backlog.ts';
+import { ProposalLimits } from '../../../src/cluster/group/proposal-limits.ts';
 import type { AppendRequest, Entry } from '../../../src/raft/index.ts';
 
 const OVERHEAD = 128;
@@ -23,7 +23,7 @@ function admission() {
   };
   const state = { mayPropose: true, mayAppend: true, isBacklogFull: false };
   const backlog = { bytes: 0 };
-  const made = new Admission({ log, state, backlog, unappliedBytesMax: 1000 });
+  const made = new ProposalLimits({ log, state, backlog, unappliedBytesMax: 1000 });
   return { log, state, backlog, admission: made };
 }
 
