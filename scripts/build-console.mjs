@@ -1,16 +1,16 @@
-// A part of `npm run build`: console/ to dist/console/, with a compressed copy beside each file. It does nothing if the sources are
+// A part of every build: console/ to dist/console/, with a compressed copy beside each file. It does nothing if the sources are
 // those of the last build.
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { digestOf, filesIn } from './digest.mjs';
 
 const OUTPUT = 'dist/console';
 const STAMP = 'node_modules/.cache/console-sources.json';
 /** The console shares code with the server, such as that for values and file formats. The stamp lists the files that the last build used. */
 const last = existsSync(STAMP) ? JSON.parse(readFileSync(STAMP, 'utf8')) : { shared: [] };
 
-if (!existsSync(join(OUTPUT, 'index.html.gz')) || last.digest !== digestOf(last.shared)) {
+if (!existsSync(join(OUTPUT, 'index.html.gz')) || last.digest !== digestWith(last.shared)) {
   rmSync(STAMP, { force: true });
   // Vitest sets another value, and what the tests run must be what ships.
   process.env.NODE_ENV = 'production';
@@ -32,19 +32,9 @@ if (!existsSync(join(OUTPUT, 'index.html.gz')) || last.digest !== digestOf(last.
     writeFileSync(`${file}.gz`, gzipSync(readFileSync(file), { level: 9 }));
   }
   mkdirSync(dirname(STAMP), { recursive: true });
-  writeFileSync(STAMP, JSON.stringify({ shared, digest: digestOf(shared) }));
+  writeFileSync(STAMP, JSON.stringify({ shared, digest: digestWith(shared) }));
 }
 
-function digestOf(shared) {
-  const hash = createHash('sha256');
-  const files = [...filesIn('console'), ...shared, 'package-lock.json', import.meta.filename];
-  for (const file of files.filter(existsSync)) hash.update(`${file}\0`).update(readFileSync(file));
-  return hash.digest('hex');
-}
-
-function filesIn(folder) {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name))
-    .sort();
+function digestWith(shared) {
+  return digestOf([...filesIn('console'), ...shared, 'package-lock.json', import.meta.filename]);
 }

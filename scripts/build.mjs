@@ -1,31 +1,21 @@
-// `npm run build`: the source to dist/, and there the command line, with all that a command needs, to a file or two a command. To load
-// three hundred modules takes half of the time in which a node starts, and of one processor. The library is bundled for the same reason.
+// `npm run build`: all that ships. That is the modules with their type declarations, what build-command.mjs makes, and the library, which is
+// bundled so that it starts quickly.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { build, transformSync } from 'esbuild';
+import { transformSync } from 'esbuild';
+import { bundle } from './bundle.mjs';
 
-const consoleBuilt = once(
-  spawn(process.execPath, ['scripts/build-console.mjs'], { stdio: 'inherit' }),
-  'exit',
-);
+const run = (...args) => once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
 
+// The console takes as long as the compiler.
+const consoleBuilt = run('scripts/build-console.mjs');
 rmSync('dist/cli', { recursive: true, force: true });
 const { status } = spawnSync('tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inherit' });
 if (status !== 0) process.exit(status ?? 1);
-
-await bundle({
-  entryPoints: [
-    'dist/cli/main.js',
-    'dist/cli/process-main.js',
-    { in: 'dist/tools/triggers/handler-process.js', out: 'handler-process' },
-  ],
-  entryNames: '[name]',
-  outdir: 'dist/cli',
-  format: 'esm',
-  splitting: true,
-});
+await consoleBuilt;
+const commandBuilt = run('scripts/build-command.mjs', '--keep');
 
 // The library has no options for TLS, authentication and the audit log, so it never loads what the server imports for them on demand.
 const withoutProtection = {
@@ -78,27 +68,9 @@ writeFileSync(
   declarations.join('').replace(/^.* from '\.\/public-types.*\n/gm, ''),
 );
 
-const [consoleStatus] = await consoleBuilt;
-if (consoleStatus !== 0) {
+const [commandStatus] = await commandBuilt;
+if (commandStatus !== 0) {
   // The tests take this file as the sign of a finished build.
   rmSync('dist/index.js');
-  process.exit(consoleStatus ?? 1);
-}
-
-async function bundle(options) {
-  const { outputFiles } = await build({
-    allowOverwrite: true,
-    write: false,
-    bundle: true,
-    packages: 'external',
-    platform: 'node',
-    target: 'node20',
-    logLevel: 'warning',
-    ...options,
-  });
-  // esbuild turns the constants and classes of a module into variables, which V8 cannot fold into the code that uses them. Only constants
-  // and classes begin with a capital.
-  for (const { path, text } of outputFiles) {
-    writeFileSync(path, text.replace(/^var (?=\[?[A-Z][\w, \]]* = )/gm, 'const '));
-  }
+  process.exit(commandStatus ?? 1);
 }
