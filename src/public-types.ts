@@ -149,7 +149,6 @@ export interface TriggerOptions {
   /** The table for the checkpoints, which is created if it is missing. The default is `flotilla-triggers`. */
   readonly checkpointTable?: string | undefined;
   /** Where a trigger without checkpoints begins. The default is `oldest`. */
-  // biome-ignore lint/style/noRestrictedGlobals: this is only a type, and reads no clock
   readonly from?: 'oldest' | 'latest' | Date | undefined;
   /** Patterns as in Lambda's FilterCriteria, as objects or JSON. A record is delivered if one of them matches. */
   readonly filters?: readonly (object | string)[] | undefined;
