@@ -51,7 +51,7 @@ export function worldsTable(summary: WorldsSummary): string {
     '',
     'This page counts what happened in one long run of the simulator. Each world is a cluster of three or five nodes with',
     'clients. It runs for one simulated minute under all faults, then everything is repaired and the cluster must come to',
-    'rest. The simulator checks the [rules](rules.md) after every event, and [testing.md](../testing.md#the-simulator) explains',
+    'rest. The simulator checks the [rules](rules.md) after every event, and [testing.md](testing.md#the-simulator) explains',
     'how. A large number shows that a path is well tested.',
     '',
     '`npm run soak -- --seeds 2000 --write` writes this page.',
