@@ -1,3 +1,4 @@
+import { TokenBucket } from '../../base/budgets/index.ts';
 import type { Clock } from '../../base/ports/index.ts';
 import { ApiError } from './errors.ts';
 import { type ApiRequest, type ApiResponse, errorResponse, operationOf } from './handle.ts';
@@ -14,7 +15,7 @@ const EXCEEDED = new ApiError(
  * count goes by the key's name, so that its sessions and both secrets of a rotation share it.
  */
 export function withKeyRates(handle: Handle, clock: Pick<Clock, 'monotonic'>): Handle {
-  const buckets = new Map<string, { requests: number; at: number }>();
+  const buckets = new Map<string, TokenBucket>();
   return (request) => {
     const { caller } = request;
     if (caller?.rate === undefined) return handle(request);
@@ -22,14 +23,12 @@ export function withKeyRates(handle: Handle, clock: Pick<Clock, 'monotonic'>): H
     const most = Math.max(1, caller.rate);
     let bucket = buckets.get(caller.name);
     if (!bucket) {
-      bucket = { requests: most, at: now };
+      bucket = new TokenBucket(most, now);
       buckets.set(caller.name, bucket);
     }
-    bucket.requests = Math.min(most, bucket.requests + ((now - bucket.at) * caller.rate) / 1000);
-    bucket.at = now;
-    if (bucket.requests < 1)
+    if (bucket.refill(now, caller.rate, most) < 1)
       return Promise.resolve(errorResponse(EXCEEDED, operationOf(request.target).name));
-    bucket.requests--;
+    bucket.tokens--;
     return handle(request);
   };
 }

@@ -1,6 +1,7 @@
 import { invariant } from '../invariant/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { ClientLatency, type Tolerance } from './client-latency.ts';
+import { TokenBucket } from './token-bucket.ts';
 
 /**
  * - `catchUp` gives replicas what they lack: snapshots and entries from the log.
@@ -68,11 +69,9 @@ interface Waiter {
   readonly resolve: () => void;
 }
 
-/** A token bucket with its queue. */
 interface Lane {
   waiting: Waiter[];
-  tokens: number;
-  filledAt: number;
+  readonly bucket: TokenBucket;
   spentAt: number;
   isDue: boolean;
 }
@@ -133,7 +132,7 @@ export class BackgroundBudget {
     return new Promise((resolve) => {
       if (lane.waiting.length === 0) {
         const rate = this.rateOf(priority);
-        lane.tokens = Math.min(this.#filled(lane, rate, now), (rate * BURST_MS) / 1000);
+        lane.bucket.refill(now, rate, (rate * BURST_MS) / 1000);
       }
       lane.waiting.push({ bytes, isDeferrable, isUrgent, resolve });
       if (lane.isDue) return;
@@ -191,26 +190,21 @@ export class BackgroundBudget {
     return waiting.length > 0 || now - spentAt < withinMs;
   }
 
-  #filled(lane: Lane, rate: number, now: number): number {
-    const tokens = lane.tokens + (rate * (now - lane.filledAt)) / 1000;
-    lane.filledAt = now;
-    return tokens;
-  }
-
   #release(priority: Paced): void {
     const lane = this.#lanes[priority];
     const now = this.#clock.monotonic();
     this.#adjust(now);
     const rate = this.rateOf(priority);
-    lane.tokens = this.#filled(lane, rate, now);
+    const { bucket } = lane;
+    bucket.refill(now, rate);
     const left: Waiter[] = [];
     for (const waiter of lane.waiting) {
-      const isPaid = left.length === 0 && waiter.bytes <= lane.tokens;
+      const isPaid = left.length === 0 && waiter.bytes <= bucket.tokens;
       if (!isPaid && !waiter.isUrgent?.()) {
         left.push(waiter);
         continue;
       }
-      if (isPaid) lane.tokens -= waiter.bytes;
+      if (isPaid) bucket.tokens -= waiter.bytes;
       lane.spentAt = now;
       const isPressing = !waiter.isDeferrable && this.#pressingBytes === undefined;
       if (priority === 'bulk' && isPressing) this.#pressedAt = now;
@@ -221,7 +215,7 @@ export class BackgroundBudget {
     const [first] = left;
     lane.isDue = first !== undefined;
     if (!first) return;
-    const waitMs = Math.ceil((1000 * (first.bytes - lane.tokens)) / rate);
+    const waitMs = Math.ceil((1000 * (first.bytes - bucket.tokens)) / rate);
     this.#clock.after(Math.min(waitMs, LOOK_MS), () => this.#release(priority));
   }
 
@@ -260,7 +254,7 @@ export class BackgroundBudget {
 
 function newLane(): Lane {
   const never = Number.NEGATIVE_INFINITY;
-  return { waiting: [], tokens: 0, filledAt: never, spentAt: never, isDue: false };
+  return { waiting: [], bucket: new TokenBucket(0, never), spentAt: never, isDue: false };
 }
 
 function noTraffic() {

@@ -1,4 +1,5 @@
 import type { BackgroundBudget, Priority } from '../../base/budgets/index.ts';
+import { backoffMs } from '../../base/budgets/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { JobReport } from '../../base/monitor/index.ts';
 import {
@@ -50,7 +51,7 @@ export class JobRunner {
   readonly #options: RunnerOptions;
   readonly #report: JobReport;
   readonly #inFlight = new Set<string | number>();
-  #backoffMs = BACKOFF_MS;
+  #failuresInRow = 0;
 
   constructor(report: JobReport, options: RunnerOptions) {
     this.#report = report;
@@ -67,15 +68,17 @@ export class JobRunner {
       () => {
         this.#report.running--;
         this.#report.done++;
-        this.#backoffMs = BACKOFF_MS;
+        this.#failuresInRow = 0;
         end();
       },
       (error: unknown) => {
         this.#report.running--;
         if (error instanceof CancelledError) return;
         this.failed(error);
-        this.#options.clock.after(this.#backoffMs, end);
-        this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX);
+        this.#options.clock.after(
+          backoffMs(this.#failuresInRow++, BACKOFF_MS, BACKOFF_MS_MAX),
+          end,
+        );
       },
     );
   }

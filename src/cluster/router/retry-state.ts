@@ -1,3 +1,4 @@
+import { backoffMs } from '../../base/budgets/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { NodeName } from '../../state/controller/index.ts';
 import type { RequestTime } from './request-time.ts';
@@ -134,7 +135,7 @@ export class RetryState {
    */
   pause(): Promise<void> {
     this.#hurries = 0;
-    const ceiling = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#pauses++);
+    const ceiling = backoffMs(this.#pauses++, PAUSE_MIN_MS, PAUSE_MAX_MS);
     const delay = ceiling / 2 + (ceiling / 2) * (this.#random.uint32() / 0x1_0000_0000);
     return new Promise((resolve) => {
       this.#time.after(Math.min(delay, Math.max(0, this.remainingMs)), resolve);

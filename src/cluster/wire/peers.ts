@@ -1,3 +1,4 @@
+import { backoffMs } from '../../base/budgets/index.ts';
 import type { ByteReader, ByteWriter } from '../../base/bytes/index.ts';
 import type {
   Buggify,
@@ -288,7 +289,7 @@ export class Peers {
     if (this.#closed) return;
     const failures = this.#redials.get(name) ?? 0;
     this.#redials.set(name, failures + 1);
-    const ceiling = Math.min(REDIAL_MAX_MS, REDIAL_MIN_MS * 2 ** failures);
+    const ceiling = backoffMs(failures, REDIAL_MIN_MS, REDIAL_MAX_MS);
     const delay = ceiling * (0.5 + this.#options.random.uint32() / 0x2_0000_0000);
     this.#options.clock.after(delay, () => {
       if (!this.#links.has(name)) this.#dial(name);
