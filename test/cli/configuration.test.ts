@@ -13,14 +13,14 @@ const LIMITS: Readonly<Record<keyof HttpLimits, readonly [what: string, beyond: 
   bodyBytes: ['request body, as sent and after gzip', '`RequestEntityTooLargeException` (413)'],
   headerBytes: ['request line and headers', '`MalformedHttpRequestException` (400)'],
   inFlightBytes: [
-    'memory for all requests and answers of a node',
+    'memory for all requests and responses of a node',
     '`ThrottlingException`; nothing was done',
   ],
   pipelineRequests: [
     'unanswered requests on one connection',
     'the node reads on when some are answered',
   ],
-  pipelineBytes: ['bytes of these requests and answers', 'likewise'],
+  pipelineBytes: ['bytes of these requests and responses', 'likewise'],
   connections: ['client connections of a node', 'further ones are closed at once'],
   connectionsPerAddress: ['those of one IP address, with `--connections-per-address`', 'likewise'],
   headersTimeoutMs: [
@@ -33,7 +33,7 @@ const LIMITS: Readonly<Record<keyof HttpLimits, readonly [what: string, beyond: 
     'the connection is closed',
   ],
   stallTimeoutMs: [
-    'time in which a client reads nothing of its answer',
+    'time in which a client reads nothing of its response',
     'the connection is closed',
   ],
   tightStallTimeoutMs: [
@@ -49,7 +49,7 @@ const LIMITS: Readonly<Record<keyof HttpLimits, readonly [what: string, beyond: 
     'they are closed',
   ],
   closeTimeoutMs: [
-    'time that a stopping node gives to requests under way',
+    'time that a stopping node gives to requests in flight',
     'their connections are closed',
   ],
 };
@@ -97,14 +97,12 @@ function commandsTable(): string {
   return table(['command', 'meaning', 'options'], rows);
 }
 
+/** Only the names: `--help` and the page of each command explain them. */
 function optionList(command: Command): string {
   return optionsOf(command)
     .filter(({ long }) => !SHARED_OPTIONS.includes(long ?? ''))
-    .map((option) => {
-      const { meaning, usual } = described(option);
-      return `\`${option.flags}\`: ${meaning}${usual === '' ? '' : ` (default: ${usual})`}`;
-    })
-    .join('<br>');
+    .map(({ long }) => `\`${long}\``)
+    .join(', ');
 }
 
 function optionsOf(command: Command | undefined): readonly Option[] {

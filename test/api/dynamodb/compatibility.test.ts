@@ -14,33 +14,46 @@ const STREAMS = OPERATIONS.filter(({ service }) => service.includes('Streams')).
 
 const SORTED = [...OPERATIONS].sort((a, b) => (a.name < b.name ? -1 : 1));
 
-const operations = SORTED.map(({ name, state, notes }) => [name, state, notes]);
+/** The page's words for the states of operations. */
+const WORDS: Readonly<Record<string, string>> = {
+  built: 'supported',
+  empty: 'not supported, and answered as if unused',
+  later: 'not supported, and refused',
+};
 
-/** An operation that comes later is refused with all its parameters. */
-const parameters = SORTED.flatMap(({ name, operation }) => {
-  if (!operation) return [];
+/** One row for all operations with the same state and notes. */
+const operations = ['built', 'empty', 'later'].flatMap((wanted) => {
+  const inState = SORTED.filter(({ state }) => state === wanted);
+  return [...new Set(inState.map(({ notes }) => notes))].map((text) => [
+    inState
+      .filter(({ notes }) => notes === text)
+      .map(({ name }) => name)
+      .join(', '),
+    `**${WORDS[wanted]}**${text && `. ${text}`}`,
+  ]);
+});
+
+/** The parameters of supported operations that are not supported themselves. */
+const parameters = SORTED.flatMap(({ name, state, operation }) => {
+  if (state !== 'built' || !operation) return [];
   const inState = (wanted: string) =>
     Array.from(operation.parameters, ([parameter, state]) => (state === wanted ? parameter : ''))
       .filter(Boolean)
       .sort()
       .join(', ');
-  const others = ['kept', 'later', 'ignored']
-    .map((state) => [state, inState(state)])
-    .filter(([, names]) => names)
-    .map(([state, names]) => `**${state}:** ${names}`);
-  return [[name, inState('built'), others.join('. ')]];
+  const cells = [
+    [inState('kept'), inState('ignored')].filter(Boolean).join(', '),
+    inState('later'),
+  ];
+  return cells.some(Boolean) ? [[name, ...cells]] : [];
 });
 
 test('docs/compatibility.md has the tables of the code', () => {
   const text = readFileSync(DOCUMENT, 'utf8');
   const generated = withTable(
-    withTable(text, 'operations', [
-      ['operation', 'state', 'notes'],
-      ['---', '---', '---'],
-      ...operations,
-    ]),
+    withTable(text, 'operations', [['operations', 'state'], ['---', '---'], ...operations]),
     'parameters',
-    [['operation', 'built', 'others'], ['---', '---', '---'], ...parameters],
+    [['operation', 'without effect', 'refused'], ['---', '---', '---'], ...parameters],
   );
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(DOCUMENT, generated);
   else expect(text).toBe(generated);
