@@ -19,7 +19,7 @@ const LAG_MAX = 50;
 const POLL_MS = 100;
 
 /**
- * Upgrades a cluster of the released build as docs/operating.md describes it, while clients send requests as applications do. The nodes
+ * Upgrades a cluster of the released build as docs/upgrading.md describes it, while clients send requests as applications do. The nodes
  * change to the present build one by one, then back, and then for good. At the end, authentication and TLS are switched on node by node.
  */
 export async function upgrade(stage: Stage): Promise<void> {

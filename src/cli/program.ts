@@ -219,12 +219,12 @@ const start = program
   )
   .option(
     '--max-level <n>',
-    'keep the cluster at this level or below, so that an older build can be put back (docs/operating.md)',
+    'keep the cluster at this level or below, so that an older build can be put back (docs/upgrading.md)',
     wholeNumber(1, 255),
   )
   .option(
     '--skip-entry <list>',
-    'skip a log entry that no replica can apply: GROUP:INDEX:TERM as the node has logged it; may be repeated (docs/operating.md)',
+    'skip a log entry that no replica can apply: GROUP:INDEX:TERM as the node has logged it; may be repeated (docs/repair.md)',
     entries,
   )
   .action(lazily(async () => (await import('./start.ts')).start));

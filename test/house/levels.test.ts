@@ -3,19 +3,24 @@ import { expect, test } from 'vitest';
 import { FEATURES, NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import { withTable } from '../support/generated.ts';
 
-const DOCUMENT = 'docs/operating.md';
+const DOCUMENT = 'docs/upgrading.md';
 /** The first release that knows each level, beginning with level 1. */
-const RELEASES = ['every build', '0.1.0', '0.1.0', '0.2.0', '0.3.0'];
+const RELEASES = ['the first released build', '0.1.0', '0.1.0', '0.2.0', '0.3.0'];
 
-test('docs/operating.md has the table of levels', () => {
+test('docs/upgrading.md has the table of levels', () => {
   expect(RELEASES).toHaveLength(NEWEST_LEVEL);
-  const rows = RELEASES.map((release, i) => {
-    const features = Object.values(FEATURES).filter(([level]) => level === i + 1);
-    return [String(i + 1), release, features.map(([, text]) => text).join('; ')];
-  });
-  const head = ['level', 'known since', 'what it brings'];
+  const releases = [...new Set(RELEASES)].map((name) => [
+    name,
+    `${RELEASES.lastIndexOf(name) + 1}`,
+  ]);
+  const features = Object.values(FEATURES).map(([level, what]) => [`${level}`, what]);
+  const rule = ['---', '---'];
   const text = readFileSync(DOCUMENT, 'utf8');
-  const generated = withTable(text, 'levels', [head, head.map(() => '---'), ...rows]);
+  const generated = withTable(
+    withTable(text, 'releases', [['release', 'highest level'], rule, ...releases]),
+    'levels',
+    [['level', 'what it brings'], rule, ...features],
+  );
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(DOCUMENT, generated);
   else expect(text).toBe(generated);
 });

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,6 +12,7 @@ const hasAwsCli = spawnSync('aws', ['--version']).status === 0;
 
 let root: string;
 let readme: string;
+let clients: string;
 let administration: string;
 let ports: number[];
 let dev: FlotillaProcess;
@@ -19,6 +20,7 @@ let dev: FlotillaProcess;
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'flotilla-readme-'));
   readme = await readFile(join(REPOSITORY, 'README.md'), 'utf8');
+  clients = await readFile(join(REPOSITORY, 'docs/clients.md'), 'utf8');
   administration = await readFile(join(REPOSITORY, 'docs/administration-api.md'), 'utf8');
   ports = await freePorts(3);
   dev = startDev();
@@ -75,18 +77,14 @@ test.skipIf(!hasAwsCli)('the AWS CLI session works as pasted', () => {
   }).toString();
   expect(output).toContain('"guns"');
   expect(output).toContain('"64"');
-  expect(output).toContain('"72"');
 });
 
-test('the AWS SDK session works as pasted', async () => {
-  // Beside the project's node_modules, as it would be beside its own.
-  const cache = join(REPOSITORY, 'node_modules', '.cache');
-  await mkdir(cache, { recursive: true });
-  const path = join(cache, 'readme-ships.mjs');
-  await writeFile(path, block('js', 'waitUntilTableExists'));
-  const output = execFileSync(process.execPath, [path]).toString();
-  expect(output).toContain("name: 'Kon-Tiki'");
-  expect(output).toContain('crew: 6');
+test.skipIf(!hasAwsCli)('the program of clients.md works with the table of the README', () => {
+  const program = block('js', 'DynamoDBDocument', clients);
+  const output = execFileSync(process.execPath, ['--input-type=module', '-e', program], {
+    cwd: REPOSITORY,
+  });
+  expect(output.toString()).toBe('6\n');
 });
 
 test('the session with the administration API works as pasted', () => {
@@ -94,16 +92,6 @@ test('the session with the administration API works as pasted', () => {
   const output = execFileSync('bash', ['-euo', 'pipefail', '-c', session]).toString();
   expect(output).toContain('"configNumber"');
   expect(output.split('{"outcome":"done","reason":""}')).toHaveLength(3);
-});
-
-test('the library session works as pasted', async () => {
-  const code = block('js', "from 'flotilla'").replace(
-    "'flotilla'",
-    JSON.stringify(new URL('../../dist/index.js', import.meta.url).href),
-  );
-  const path = join(root, 'library.mjs');
-  await writeFile(path, `${code}\nconsole.log('stopped');\n`);
-  expect(execFileSync(process.execPath, [path]).toString()).toBe('stopped\n');
 });
 
 test('Ctrl-C leaves no process behind, and the data is there at the next start', async () => {

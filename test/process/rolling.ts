@@ -102,7 +102,7 @@ export async function statusOf(node: ClusterNode): Promise<Said> {
   return (await answer.json()) as Said;
 }
 
-/** As docs/operating.md says it: stop, start the other build, wait until it has caught up. */
+/** As docs/upgrading.md says it: stop, start the other build, wait until it has caught up. */
 export async function replace(
   cluster: ProcessCluster,
   node: ClusterNode,

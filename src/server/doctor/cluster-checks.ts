@@ -23,7 +23,7 @@ export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
     return state === 'down'
       ? problem(
           `${subject} does not answer`,
-          `Start it, or check the network to ${peer}. If it is lost, replace it (docs/operating.md).`,
+          `Start it, or check the network to ${peer}. If it is lost, replace it (docs/repair.md).`,
         )
       : warning(
           `${subject} is being drained`,
@@ -61,7 +61,7 @@ function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undef
   if (broken) {
     return problem(
       `the replica on ${broken.join(' has stopped: ')}`,
-      'See "A replica has stopped" in docs/operating.md.',
+      'See "A replica has stopped" in docs/repair.md.',
     );
   }
   const missing = missingVoters(group);

@@ -57,7 +57,7 @@ export function checkDisks(status: ClusterStatus): readonly Finding[] {
     ...damage.map((cause) =>
       warning(
         `${name} has found damage: ${cause}`,
-        'Consider replacing its disk (docs/operating.md).',
+        'Consider replacing its disk (docs/repair.md).',
       ),
     ),
   ]);
