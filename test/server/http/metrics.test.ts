@@ -115,11 +115,16 @@ test('the page on monitoring has every metric, and no other', async () => {
   const text = await (await fetch(`http://${server.address}/metrics`)).text();
   const rows = Array.from(
     text.matchAll(/^# HELP (\w+) (.*)\n# TYPE \1 (\w+)$/gm),
-    ([, name, help = '', type = '']) => [`\`${name}\``, type, help],
+    ([, name = '', help = '', type]) => {
+      // The page gives this rule instead of a column.
+      const other = name.endsWith('_duration_seconds') ? 'histogram' : 'gauge';
+      expect(type, name).toBe(name.endsWith('_total') ? 'counter' : other);
+      return [`\`${name}\``, help];
+    },
   );
   expect(rows).toHaveLength(text.split('# TYPE ').length - 1);
   const page = readFileSync('docs/monitoring.md', 'utf8');
-  const head = ['metric', 'type', 'meaning'];
+  const head = ['metric', 'meaning'];
   const generated = withTable(page, 'metrics', [head, head.map(() => '---'), ...rows]);
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync('docs/monitoring.md', generated);
   else expect(page).toBe(generated);
