@@ -1,5 +1,3 @@
-import { hash } from 'node:crypto';
-
 /** The parts of a request that a signature covers, as they were sent. */
 export interface SignedRequest {
   readonly method: string;
@@ -37,11 +35,18 @@ export class HeaderList {
   }
 }
 
-/** The text that is signed (A1). The hash is always that of the body, whatever X-Amz-Content-Sha256 claims (A3). */
-export function canonicalRequest(request: SignedRequest, { lines, end }: HeaderList): string {
-  let text = `${request.method}\n${canonicalPath(request.path)}\n${canonicalQuery(request.query)}`;
+/** The text that is signed (A1). `bodyHash` is in hexadecimal digits. */
+export function canonicalRequest(
+  request: Omit<SignedRequest, 'sentBody'>,
+  { lines, end }: HeaderList,
+  bodyHash: string,
+  service?: string,
+): string {
+  // S3 alone signs a path as it is sent.
+  const path = service === 's3' ? request.path : canonicalPath(request.path);
+  let text = `${request.method}\n${path}\n${canonicalQuery(request.query)}`;
   for (const { name, start } of lines) text = text + start + (request.headerValues(name) ?? '');
-  text = text + end + hash('sha256', request.sentBody);
+  text = text + end + bodyHash;
   // Only the values of headers can have spaces.
   return text.includes('  ') ? text.replace(/ +/g, ' ') : text;
 }
@@ -52,7 +57,7 @@ function canonicalPath(path: string): string {
   const segments: string[] = [];
   for (const segment of path.split('/')) {
     if (segment === '..') segments.pop();
-    else if (segment !== '' && segment !== '.') segments.push(encoded(segment));
+    else if (segment !== '' && segment !== '.') segments.push(uriEncoded(segment));
   }
   return `/${segments.join('/')}${segments.length > 0 && path.endsWith('/') ? '/' : ''}`;
 }
@@ -63,14 +68,14 @@ function canonicalQuery(query: string): string {
   const order = (a: string, b: string) => Number(a > b) - Number(a < b);
   return [...new URLSearchParams(query)]
     .filter(([name]) => name !== 'X-Amz-Signature')
-    .map(([name, value]) => [encoded(name), encoded(value)] as const)
+    .map(([name, value]) => [uriEncoded(name), uriEncoded(value)] as const)
     .sort((a, b) => order(a[0], b[0]) || order(a[1], b[1]))
     .map((pair) => pair.join('='))
     .join('&');
 }
 
 /** Encodes everything but the unreserved characters of RFC 3986. */
-function encoded(text: string): string {
+export function uriEncoded(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,
     (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,

@@ -1,5 +1,5 @@
 /**
- * AWS Signature Version 4, for those who sign requests and for the server that checks them.
+ * AWS Signature Version 4, for the clients of DynamoDB's API and of S3, for the console, and for the server that checks requests.
  *
  * In: the parts of a request as they are sent, credentials and a time. Out: the canonical request, and its signature.
  * Promised: nothing here reads a clock or knows of access keys.
@@ -9,15 +9,10 @@ export {
   HeaderList,
   type PlainHead,
   type SignedRequest,
+  uriEncoded,
 } from './canonical-request.ts';
 export { digestOf, HEX_DIGITS, isHexOf, writeHex } from './digest.ts';
-export { signedHeaders } from './sign.ts';
-export {
-  ALGORITHM,
-  type Credentials,
-  isSame,
-  SERVICE,
-  SigningKey,
-  TERMINATOR,
-} from './signing-key.ts';
+export { signedHeaders } from './node-signer.ts';
+export { ALGORITHM, type Credentials, SERVICE, TERMINATOR } from './sign.ts';
+export { isSame, SigningKey } from './signing-key.ts';
 export { TIME_LENGTH, timeOf, timeOfDate, timeText } from './signing-time.ts';

@@ -1,4 +1,3 @@
-import { createHmac } from 'node:crypto';
 import { dataViewOf } from '../../base/bytes/index.ts';
 import {
   DIGEST_BYTES,
@@ -9,18 +8,9 @@ import {
   writeBytes,
   writeHex,
 } from './digest.ts';
+import { NODE_HASHES } from './node-signer.ts';
+import { ALGORITHM, derivedKey } from './sign.ts';
 import { TIME_LENGTH } from './signing-time.ts';
-
-export const ALGORITHM = 'AWS4-HMAC-SHA256';
-export const SERVICE = 'dynamodb';
-export const TERMINATOR = 'aws4_request';
-
-/** The members have the names that the AWS SDK for JavaScript gives them. */
-export interface Credentials {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string | undefined;
-}
 
 const BLOCK_BYTES = 64;
 const TIME_AT = BLOCK_BYTES + ALGORITHM.length + 1;
@@ -36,8 +26,7 @@ export class SigningKey {
   readonly #outerView: DataView;
 
   constructor(secret: string, scope: string) {
-    let key: Uint8Array = Buffer.from(`AWS4${secret}`);
-    for (const part of scope.split('/')) key = createHmac('sha256', key).update(part).digest();
+    const key = derivedKey(NODE_HASHES, secret, scope);
     const padded = (pad: number) => new Uint8Array(BLOCK_BYTES).map((_, i) => (key[i] ?? 0) ^ pad);
     const head = Buffer.from(`${ALGORITHM}\n${' '.repeat(TIME_LENGTH)}\n${scope}\n`);
     this.#inner = Buffer.concat([padded(0x36), head, new Uint8Array(HEX_DIGITS)]);

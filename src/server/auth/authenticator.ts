@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { Caller } from '../../api/policy/index.ts';
 import type { Clock } from '../../base/ports/index.ts';
 import {
@@ -167,7 +168,9 @@ export class Authenticator {
     const refusal =
       timeRefusal(timeOf(time), claim.lifeMs, now) ?? claimRefusal(request, claim, time);
     if (refusal) return refusal;
-    const expected = key.sign(time, canonicalRequest(request, claim.headers));
+    // The hash is always that of the body, whatever X-Amz-Content-Sha256 claims (A3).
+    const bodyHash = hash('sha256', request.sentBody);
+    const expected = key.sign(time, canonicalRequest(request, claim.headers, bodyHash));
     return verdictOn(identity, isSame(expected, signature), now);
   }
 

@@ -1,5 +1,6 @@
 // The check on bytes against the general one: each request is judged with and without its plain head.
 
+import { hash } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Admission } from '../../../src/api/admission/index.ts';
 import { budgetsOf } from '../../../src/base/budgets/index.ts';
@@ -208,10 +209,10 @@ test.each([
       method: 'POST',
       path: '/',
       query: '',
-      sentBody: Buffer.from('{}'),
       headerValues: (name) => headers[name],
     },
     new HeaderList(Object.keys(headers).sort()),
+    hash('sha256', '{}'),
   );
   const key = new SigningKey(KEY.secretAccessKey, '20260102/eu-west-1/dynamodb/aws4_request');
   const changed = { ...headers, authorization: authorization.slice(0, -64) + key.sign(time, text) };

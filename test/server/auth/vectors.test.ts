@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { canonicalRequest, HeaderList, SigningKey } from '../../../src/platform/sigv4/index.ts';
 import { isSame } from '../../../src/platform/sigv4/signing-key.ts';
@@ -102,7 +103,8 @@ test.each(Object.entries(VECTORS))(
       sentBody: Buffer.from(body),
       headerValues: (name: string) => headers[name],
     };
-    expect(KEY.sign(TIME, canonicalRequest(request, new HeaderList(names)))).toBe(signature);
+    const text = canonicalRequest(request, new HeaderList(names), hash('sha256', request.sentBody));
+    expect(KEY.sign(TIME, text)).toBe(signature);
   },
 );
 
