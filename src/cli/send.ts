@@ -1,8 +1,7 @@
-// Commands use node:http, since `fetch` cannot be given a certificate authority. Towards a proxy, they behave like `fetch`.
-import http from 'node:http';
-import https from 'node:https';
-import { buffer } from 'node:stream/consumers';
+// The requests of the commands that administer a cluster. Towards a proxy, they behave like `fetch`.
+
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
+import { exchange, type Head, type Response } from '../platform/exchange/index.ts';
 import type { Credentials } from '../platform/sigv4/index.ts';
 import { credentialsOf } from './credentials.ts';
 import { readText } from './user-files.ts';
@@ -52,13 +51,11 @@ export async function send(named: URL, document?: object): Promise<Answer> {
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
   let url = named;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-    const response = await exchange(url, document, { credentials, ca }, signal);
-    const { statusCode: status = 0, headers } = response;
-    if (!REDIRECTS.includes(status) || headers.location === undefined) {
-      return { status, text: await textOf(response), origin: url.origin };
-    }
-    response.destroy();
-    url = destination(headers.location, url);
+    const response = await sendOnce(url, document, { credentials, ca }, signal);
+    const { status } = response;
+    const location = redirectOf(response);
+    if (location === undefined) return { status, text: textOf(response), origin: url.origin };
+    url = destination(location, url);
     // These redirects ask for a GET, whose response could be taken for the success of the change.
     if (document && !REDIRECTS_WITH_BODY.includes(status)) {
       throw new Error(`a POST cannot follow the redirect ${status} to ${url}`);
@@ -74,12 +71,12 @@ async function trustOf({ masterKey, tlsCa }: Sender): Promise<Trust> {
   return { credentials, ca: tlsCa === undefined ? undefined : readText(tlsCa) };
 }
 
-async function exchange(
+async function sendOnce(
   url: URL,
   document: object | undefined,
   { credentials, ca }: Trust,
   signal: AbortSignal,
-): Promise<http.IncomingMessage> {
+): Promise<Response> {
   const method = document ? 'POST' : 'GET';
   const body = Buffer.from(document ? JSON.stringify(document) : '');
   let headers: Record<string, string> = document ? { 'content-type': 'application/json' } : {};
@@ -87,13 +84,13 @@ async function exchange(
     const { signedHeaders } = await import('../platform/sigv4/index.ts');
     headers = signedHeaders({ method, url, headers, body }, credentials, Date.now());
   }
-  const options = { method, headers: { ...USUAL_HEADERS, ...headers }, ca, signal };
-  return new Promise((resolve, reject) => {
-    (url.protocol === 'https:' ? https : http)
-      .request(url, options, resolve)
-      .on('error', reject)
-      .end(body);
-  });
+  headers = { ...USUAL_HEADERS, ...headers };
+  const bytesMax = (head: Head) => (redirectOf(head) === undefined ? Number.POSITIVE_INFINITY : 0);
+  return exchange({ method, url, headers, body, ca, signal, bytesMax });
+}
+
+function redirectOf({ status, headers }: Head): string | undefined {
+  return REDIRECTS.includes(status) ? headers.location : undefined;
 }
 
 function destination(location: string, from: URL): URL {
@@ -102,8 +99,8 @@ function destination(location: string, from: URL): URL {
   throw new Error(`a redirect leads to ${location}, which is no HTTP address`);
 }
 
-async function textOf(response: http.IncomingMessage): Promise<string> {
-  let body = await buffer(response);
+function textOf(response: Response): string {
+  let { body } = response;
   if (body.length === 0) return '';
   const encodings = response.headers['content-encoding']?.toLowerCase().split(/[ ,]+/) ?? [];
   for (const encoding of encodings.reverse()) {

@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ApiError } from '../../console/src/api/errors.ts';
 import { type Language, type Request, snippetOf } from '../../console/src/data/code/snippets.ts';
 import { NEW_FILTER, queryOf, requestOf, searchIn } from '../../console/src/data/items/search.ts';
 import { deleteRequest, updateRequest } from '../../console/src/data/items/writes.ts';
@@ -213,7 +212,7 @@ test('the reader of a stream follows a split, and has each change once and in or
       headers,
       body: JSON.stringify(input),
     });
-    if (!response.ok) throw new ApiError('Refused', await response.text());
+    if (!response.ok) throw new Error(await response.text());
     return (await response.json()) as T;
   };
   const StreamArn = (await describeTable(TableName)).LatestStreamArn ?? '';

@@ -29,7 +29,7 @@ test.each([
     { signingDate: new Date(SIGN_IN_MS + laterMs) },
   );
   const ours = signedHeaders({ method, url, headers, body }, signer, SIGN_IN_MS + laterMs);
-  expect({ ...ours, host: url.host }).toEqual(theirs.headers);
+  expect(ours).toEqual(theirs.headers);
 });
 
 test('a signer does not have the secret, and expires after the next day', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ApiClient } from '../../src/tools/client/index.ts';
+import { clientOn } from '../../src/tools/client/index.ts';
 import { END, type Position } from '../../src/tools/triggers/checkpoints.ts';
 import { ShardReader, startPosition } from '../../src/tools/triggers/shard-reader.ts';
 import { describeStream, type ListedShard } from '../../src/tools/triggers/streams.ts';
@@ -19,7 +19,7 @@ async function smallStream() {
     const isError = typeof body === 'string';
     return { status: isError ? 400 : 200, text: JSON.stringify(isError ? { __type: body } : body) };
   };
-  const client = new ApiClient({ send }, { pauseMsFirst: 0, pauseMsMax: 0, attemptsMax: 1 });
+  const client = clientOn({ send }, { pauseMsFirst: 0, pauseMsMax: 0, attemptsMax: 1 });
   const shard = async () =>
     (await world.settle(describeStream(client, arn)))?.shards[0] as ListedShard;
   return {

@@ -1,13 +1,24 @@
-import { bytesToHex } from '@noble/hashes/utils';
-import { ApiError, hasCode } from './errors.ts';
+import {
+  ApiClient,
+  ApiRefusal,
+  apiHeaders,
+  jsonIn,
+  type Send,
+  Unreachable,
+} from '../../../src/tools/client/portable.ts';
+import { hasCode } from './errors.ts';
+import { BROWSER } from './host.ts';
 import { beginSession, endSession, session } from './session.ts';
-import { type Credentials, type Signer, signedHeaders, signerOf } from './sign.ts';
+import { type Signer, type SignIn, signedHeaders, signerOf } from './sign.ts';
 
 const BASE = '/_flotilla/console';
 /** A node answers within 8 s, if only with an error. */
 const TIMEOUT_MS = 30_000;
 const CLOCK_TOLERANCE_MS = 60_000;
 const BAD_KEY = ['UnrecognizedClientException', 'ExpiredTokenException'];
+const EXPIRED = { __type: 'ExpiredTokenException', message: 'The session has expired.' };
+/** Together, the pauses last about a minute. */
+const PATIENT = { pauseMsFirst: 100, pauseMsMax: 3_000, attemptsMax: 25 };
 
 export interface Settings {
   readonly node: string;
@@ -21,8 +32,10 @@ export interface Settings {
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
-  /** The same write with the same id takes effect once. The default is a {@link newInvocationId}. */
+  /** The same write with the same id takes effect once. By default, each call has a new one. */
   readonly invocationId?: string;
+  /** Whether a call of the DynamoDB API is repeated while the cluster is busy or away. */
+  readonly isPatient?: boolean;
 }
 
 interface Call extends CallOptions {
@@ -32,13 +45,15 @@ interface Call extends CallOptions {
   readonly body: string;
 }
 
+type Reply = Awaited<ReturnType<Send>>;
+
 let loaded: Settings | undefined;
 /** The node's clock is so far ahead of the browser's. Signatures use the node's. */
 let clockOffsetMs = 0;
 
 export async function loadSettings(): Promise<void> {
   const call = { method: 'GET', path: `${BASE}/settings`, headers: {}, body: '' };
-  loaded = await send<Settings>(call, undefined);
+  loaded = outputOf<Settings>(call.path, await send(call, undefined));
 }
 
 /** The shell loads the settings before it shows any screen. */
@@ -47,44 +62,45 @@ export function settings(): Settings {
   return loaded;
 }
 
-export function newInvocationId(): string {
-  return bytesToHex(crypto.getRandomValues(new Uint8Array(16)));
+/** A client of the DynamoDB API and the Streams API. Without a signer, it uses that of the session. */
+export function clientFor(options: CallOptions, signer?: Signer): ApiClient {
+  const { signal, invocationId, isPatient } = options;
+  const post: Send = (target, body, id) => {
+    const headers = apiHeaders(target, id);
+    const call = { ...options, method: 'POST', path: `${BASE}/api`, headers, body };
+    return signer ? send(call, signer) : inSession(call);
+  };
+  const retries = { ...PATIENT, ...(!isPatient && { attemptsMax: 1 }), stopping: signal };
+  const newId = () => invocationId ?? BROWSER.newId();
+  return new ApiClient({ send: post }, retries, { ...BROWSER, newId });
 }
 
-/** Calls an operation of the DynamoDB API. Throws an {@link ApiError}. */
+/** Calls an operation of the DynamoDB API or the Streams API. Throws {@link ApiRefusal} or {@link Unreachable}. */
 export function dynamodb<T = unknown>(
   operation: string,
   input: object,
   options: CallOptions = {},
 ): Promise<T> {
-  return inSession(apiCall(`DynamoDB_20120810.${operation}`, input, options));
+  return clientFor(options).call<T>(operation, input);
 }
 
-/** Calls an operation of the Streams API. Throws an {@link ApiError}. */
-export function streams<T = unknown>(
-  operation: string,
-  input: object,
-  options: CallOptions = {},
-): Promise<T> {
-  return inSession(apiCall(`DynamoDBStreams_20120810.${operation}`, input, options));
-}
-
-/** Calls a path of the administration API, such as `/_flotilla/status?limit=0`. Throws an {@link ApiError} unless the status is 2xx. */
-export function admin<T = unknown>(
+/** Calls a path of the administration API, such as `/_flotilla/status?limit=0`. Throws unless the status is 2xx. */
+export async function admin<T = unknown>(
   method: 'GET' | 'POST',
   path: string,
   body?: object,
   options: CallOptions = {},
 ): Promise<T> {
   const headers = body ? { 'content-type': 'application/json' } : {};
-  return inSession({ ...options, method, path, headers, body: body ? JSON.stringify(body) : '' });
+  const call = { ...options, method, path, headers, body: body ? JSON.stringify(body) : '' };
+  return outputOf<T>(path, await inSession(call));
 }
 
-/** Begins a session if the node knows the key. Throws an {@link ApiError} otherwise. */
-export async function signIn(credentials: Credentials): Promise<void> {
+/** Begins a session if the node knows the key. Throws otherwise. */
+export async function signIn(credentials: SignIn): Promise<void> {
   const signer = signerOf(credentials, Date.now() + clockOffsetMs);
   try {
-    await send(apiCall('DynamoDB_20120810.DescribeLimits', {}, {}), signer);
+    await clientFor({}, signer).call('DescribeLimits', {});
   } catch (error) {
     // Only a valid key gets as far as its policy.
     if (!hasCode(error, 'AccessDeniedException')) throw error;
@@ -92,29 +108,17 @@ export async function signIn(credentials: Credentials): Promise<void> {
   beginSession(signer);
 }
 
-function apiCall(target: string, input: object, options: CallOptions): Call {
-  const headers = {
-    'content-type': 'application/x-amz-json-1.0',
-    'x-amz-target': target,
-    // A browser sends a POST again by itself if a connection breaks, so no attempt may be marked as the first one.
-    'amz-sdk-invocation-id': options.invocationId ?? newInvocationId(),
-  };
-  return { ...options, method: 'POST', path: `${BASE}/api`, headers, body: JSON.stringify(input) };
-}
-
-async function inSession<T>(call: Call): Promise<T> {
+async function inSession(call: Call): Promise<Reply> {
   const { signer } = session.value;
-  try {
-    return await send<T>(call, signer);
-  } catch (error) {
-    if (signer && signer === session.value.signer && hasCode(error, ...BAD_KEY)) {
-      endSession('Your session has expired, or its access key was revoked. Sign in again.');
-    }
-    throw error;
+  const response = await send(call, signer);
+  const isRefused = response.status >= 400 && signer && signer === session.value.signer;
+  if (isRefused && hasCode(refusalOf(call.path, response), ...BAD_KEY)) {
+    endSession('Your session has expired, or its access key was revoked. Sign in again.');
   }
+  return response;
 }
 
-async function send<T>(call: Call, signer: Signer | undefined): Promise<T> {
+async function send(call: Call, signer: Signer | undefined): Promise<Reply> {
   const { method, body, signal, timeoutMs = TIMEOUT_MS } = call;
   const url = new URL(call.path, location.origin);
   // A plus sign would be ambiguous in the signature.
@@ -122,7 +126,7 @@ async function send<T>(call: Call, signer: Signer | undefined): Promise<T> {
   const headers = signer
     ? signedHeaders({ ...call, url }, signer, Date.now() + clockOffsetMs)
     : call.headers;
-  if (!headers) throw new ApiError('ExpiredTokenException', 'The session has expired.');
+  if (!headers) return { status: 400, text: JSON.stringify(EXPIRED) };
   let response: Response;
   let text: string;
   try {
@@ -136,24 +140,23 @@ async function send<T>(call: Call, signer: Signer | undefined): Promise<T> {
     text = await response.text();
   } catch {
     signal?.throwIfAborted();
-    throw new ApiError('Unreachable', `There was no response from ${location.host}.`);
+    throw new Unreachable(`There was no response from ${location.host}.`);
   }
   const offsetMs = Date.parse(response.headers.get('date') ?? '') - Date.now();
   if (!Number.isNaN(offsetMs))
     clockOffsetMs = Math.abs(offsetMs) > CLOCK_TOLERANCE_MS ? offsetMs : 0;
-  const parsed = objectIn(text);
-  if (response.ok && parsed) return parsed as T;
-  const { __type, outcome, message, Message, reason } = parsed ?? {};
-  const code = String(__type ?? outcome ?? 'UnknownError').replace(/^.*#/, '');
-  const said = message ?? Message ?? reason ?? `The response has the status ${response.status}.`;
-  throw new ApiError(code, String(said), response.status, parsed);
+  return { status: response.status, text };
 }
 
-function objectIn(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value ? (value as Record<string, unknown>) : undefined;
-  } catch {
-    return undefined;
-  }
+function outputOf<T>(path: string, response: Reply): T {
+  const output = jsonIn(response.text);
+  if (response.status < 300 && output instanceof Object) return output as T;
+  throw refusalOf(path, response);
+}
+
+/** The administration API says `outcome` and `reason` where DynamoDB has a name and a message. */
+function refusalOf(path: string, { status, text }: Reply): ApiRefusal {
+  const body: Record<string, unknown> = Object(jsonIn(text));
+  const { outcome = 'UnknownError', reason = `The response has the status ${status}.` } = body;
+  return new ApiRefusal(path, status, { __type: outcome, message: reason, ...body }, false);
 }

@@ -1,28 +1,8 @@
-/** A request has failed. */
-export class ApiError extends Error {
-  /** DynamoDB's name of the error, the `outcome` of a command, or `Unreachable` if there was no response. */
-  readonly code: string;
-  /** The HTTP status, or 0 without a response. */
-  readonly status: number;
-  readonly body: Readonly<Record<string, unknown>>;
+import { ApiRefusal, Unreachable } from '../../../src/tools/client/portable.ts';
 
-  constructor(code: string, message: string, status = 0, body: Record<string, unknown> = {}) {
-    super(message);
-    this.code = code;
-    this.status = status;
-    this.body = body;
-  }
-}
-
-export function hasCode(error: unknown, ...codes: readonly string[]): error is ApiError {
-  return error instanceof ApiError && codes.includes(error.code);
-}
-
-/** Whether the same request may succeed a little later. */
-export function isTransient(error: unknown): boolean {
-  const throttled = ['ThrottlingException', 'ProvisionedThroughputExceededException'];
-  const status = error instanceof ApiError ? error.status : 0;
-  return status >= 500 || hasCode(error, 'Unreachable', 'RequestLimitExceeded', ...throttled);
+/** Whether the API has responded with one of these names of DynamoDB's errors, or with this `outcome` of a command. */
+export function hasCode(error: unknown, ...codes: readonly string[]): error is ApiRefusal {
+  return error instanceof ApiRefusal && codes.includes(error.name);
 }
 
 const TITLES: Readonly<Record<string, string>> = {
@@ -40,7 +20,10 @@ const TITLES: Readonly<Record<string, string>> = {
 
 /** An error in words for a person. */
 export function explain(error: unknown): { title: string; detail: string } {
-  const detail = error instanceof Error ? error.message : String(error);
-  const title = error instanceof ApiError ? TITLES[error.code] : undefined;
+  let detail = error instanceof Error ? error.message : String(error);
+  // Only the whole message has the status of a response that is not from the API.
+  if (error instanceof ApiRefusal && '__type' in error.body) detail = error.reason;
+  const isKnown = error instanceof ApiRefusal || error instanceof Unreachable;
+  const title = isKnown ? TITLES[error.name] : undefined;
   return { title: title ?? 'That did not work', detail };
 }

@@ -1,13 +1,14 @@
 /** Requests to the node that served the page. They are signed while a user is signed in. */
 export {
   admin,
+  type CallOptions,
+  clientFor,
   dynamodb,
   loadSettings,
-  newInvocationId,
   type Settings,
   settings,
   signIn,
-  streams,
 } from './client.ts';
-export { ApiError, explain, hasCode, isTransient } from './errors.ts';
+export { explain, hasCode } from './errors.ts';
+export { CALLS_IN_FLIGHT, newInvocationId, pause } from './host.ts';
 export { endSession, session } from './session.ts';

@@ -1,5 +1,6 @@
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
-import { ApiError, endSession, loadSettings, session, settings } from '../api/index.ts';
+import { Unreachable } from '../../../src/tools/client/portable.ts';
+import { endSession, loadSettings, session, settings } from '../api/index.ts';
 import { href, navigate, useRoute } from '../router.ts';
 import { useStore } from '../store.ts';
 import { chooseTheme, useTheme } from '../theme.ts';
@@ -110,7 +111,7 @@ function LazyScreen({ screen }: { screen: Screen }) {
   const [crash] = useErrorBoundary((thrown) => reportError(thrown)) as [unknown, unknown];
   if (data && !crash) return <data.Content />;
   // A browser does not try a failed module again, and an upgraded node has other files.
-  const missing = new ApiError('Unreachable', 'This part of the console could not be loaded.');
+  const missing = new Unreachable('This part of the console could not be loaded.');
   return (
     <Page title={screen.label}>
       <Card flush>

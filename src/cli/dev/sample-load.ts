@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { LoadState } from '../../server/http/index.ts';
 import {
-  ApiClient,
+  type ApiClient,
+  clientOn,
   connect,
   isRefusal,
   pause,
@@ -152,14 +153,14 @@ export class SampleLoad {
   /** A client that goes to the next node when one does not respond. */
   #client(): ApiClient {
     let node = 0;
-    const send: Transport['send'] = (target, text) =>
+    const send: Transport['send'] = (...request) =>
       this.#transport(node)
-        .send(target, text)
+        .send(...request)
         .catch((error: unknown) => {
           node++;
           throw error;
         });
-    return new ApiClient({ send }, RETRIES);
+    return clientOn({ send }, RETRIES);
   }
 
   #transport(node: number): Transport {

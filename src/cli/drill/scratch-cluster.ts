@@ -31,8 +31,12 @@ export class ScratchCluster {
 
   private constructor(server: Server) {
     this.#server = server;
-    this.#api = localClient(async (target, text) => {
-      const { status, body } = await server.handle({ target, body: Buffer.from(text) });
+    this.#api = localClient(async (target, text, invocationId) => {
+      const { status, body } = await server.handle({
+        target,
+        body: Buffer.from(text),
+        invocationId,
+      });
       return { status, text: Buffer.from(body).toString() };
     });
   }

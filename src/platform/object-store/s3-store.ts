@@ -1,9 +1,8 @@
-import http from 'node:http';
-import https from 'node:https';
+import type { Agent } from 'node:http';
 import type { BackupStore, BucketObject, StoreFailure } from '../../base/ports/index.ts';
 import { StoreError } from '../../base/ports/index.ts';
-import type { Credentials } from '../sigv4/index.ts';
-import { SigningKey, timeText } from '../sigv4/index.ts';
+import { agentFor, exchange, type Response } from '../exchange/index.ts';
+import { type Credentials, signedHeaders, uriEncoded } from '../sigv4/index.ts';
 import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
 import { NODE_CODEC, plain } from './codec.ts';
 
@@ -47,18 +46,12 @@ export class S3Store implements BackupStore {
   readonly location: string;
   readonly codec = NODE_CODEC;
   readonly #options: S3Options;
-  readonly #transport: typeof http | typeof https;
-  readonly #agent: http.Agent;
+  readonly #agent: Agent;
 
   constructor(options: S3Options) {
     this.location = options.location;
     this.#options = options;
-    this.#transport = options.bucket.protocol === 'https:' ? https : http;
-    this.#agent = new this.#transport.Agent({
-      keepAlive: true,
-      maxSockets: CONNECTIONS_MAX,
-      timeout: 5_000,
-    });
+    this.#agent = agentFor(options.bucket, { maxSockets: CONNECTIONS_MAX, timeout: 5_000 });
   }
 
   async put(name: string, body: Uint8Array): Promise<void> {
@@ -137,12 +130,8 @@ export class S3Store implements BackupStore {
       `${verb} ${this.location}/${name}`,
       this.#options.limitMs ?? CALL_MS_MAX,
       async (signal) => {
-        const response = await this.#send(request, signal);
-        const { statusCode: status = 0 } = response;
-        // A service that ignores the range answers 200, with the beginning of the object.
-        const isDone = request.part?.offset ? status === 206 : [200, 204, 206].includes(status);
-        const body = await bodyOf(response, (isDone && request.bytesMax) || ANSWER_BYTES_MAX);
-        if (isDone) return body;
+        const { status, body } = await this.#send(request, signal);
+        if (isDone(request, status)) return plain(body);
         const text = new TextDecoder().decode(body);
         const [code] = textsOf(text, 'Code');
         if (code === 'NoSuchKey' && request.method !== 'PUT') return undefined;
@@ -159,79 +148,39 @@ export class S3Store implements BackupStore {
     );
   }
 
-  async #send(
-    { method, key, query = {}, body = new Uint8Array(0), bytesMax = 0, part }: S3Request,
-    signal: AbortSignal,
-  ): Promise<http.IncomingMessage> {
+  async #send(request: S3Request, signal: AbortSignal): Promise<Response> {
+    const { method, key, query = {}, body = new Uint8Array(0), bytesMax = 0, part } = request;
     const { bucket, region, credentials } = this.#options;
-    const { accessKeyId, secretAccessKey, sessionToken } = await credentials();
-    const path = `${bucket.pathname.replace(/\/$/, '')}/${key.split('/').map(escaped).join('/')}`;
-    const search = Object.keys(query)
+    const url = new URL(bucket.origin);
+    url.pathname = `${bucket.pathname.replace(/\/$/, '')}/${key.split('/').map(uriEncoded).join('/')}`;
+    url.search = Object.keys(query)
       .sort()
-      .map((name) => `${name}=${escaped(query[name] ?? '')}`)
+      .map((name) => `${name}=${uriEncoded(query[name] ?? '')}`)
       .join('&');
-    const time = timeText(Date.now());
-    // In the order of their names. The service checks the hash, so that it never keeps a file that was damaged on its way.
-    const hash = await this.codec.sha256(body);
-    const signed = {
-      host: bucket.host,
-      'x-amz-content-sha256': hash,
-      'x-amz-date': time,
-      ...(sessionToken && { 'x-amz-security-token': sessionToken }),
-    };
-    const names = Object.keys(signed).join(';');
-    const canonical = [
-      method,
-      path,
-      search,
-      ...Object.entries(signed).map(([name, value]) => `${name}:${value}`),
-      '',
-      names,
-      hash,
-    ].join('\n');
-    const scope = `${time.slice(0, 8)}/${region}/s3/aws4_request`;
-    const signature = new SigningKey(secretAccessKey, scope).sign(time, canonical);
-    const authorization = `AWS4-HMAC-SHA256 Credential=${accessKeyId}/${scope}, SignedHeaders=${names}, Signature=${signature}`;
+    // The service checks the hash, so that it never keeps a file that was damaged on its way.
+    const hashed = { 'x-amz-content-sha256': await this.codec.sha256(body) };
+    const unsigned = { method, url, headers: hashed, body };
     const headers = {
-      ...signed,
-      authorization,
+      ...signedHeaders(unsigned, await credentials(), Date.now(), region, 's3'),
       ...(method === 'PUT' && { 'content-length': body.length }),
       ...(part && {
         range: `bytes=${part.offset}-${part.offset + bytesMax - 1}`,
         'if-match': part.version,
       }),
     };
-    const options = {
-      method,
-      path: search ? `${path}?${search}` : path,
+    return exchange({
+      ...unsigned,
       headers,
       agent: this.#agent,
       signal,
-    };
-    return new Promise((resolve, reject) => {
-      this.#transport.request(bucket, options, resolve).on('error', reject).end(body);
+      bytesMax: ({ status }) => (isDone(request, status) && bytesMax) || ANSWER_BYTES_MAX,
     });
   }
 }
 
-/** Rejects if the connection ends before the body does. */
-async function bodyOf(response: http.IncomingMessage, bytesMax: number): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes > bytesMax) break;
-  }
-  return plain(Buffer.concat(chunks, Math.min(bytes, bytesMax)));
-}
-
-/** As Signature Version 4 wants it: everything but the unreserved characters of RFC 3986. */
-function escaped(text: string): string {
-  return encodeURIComponent(text).replace(
-    /[!'()*]/g,
-    (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
+/** A service that ignores the range answers 200, with the beginning of the object. */
+function isDone({ part }: S3Request, status: number): boolean {
+  return part?.offset ? status === 206 : [200, 204, 206].includes(status);
 }
 
 const ENTITIES: Readonly<Record<string, string>> = {

@@ -110,8 +110,8 @@ export class Member {
   }
 
   /** Calls the node's API without a connection. */
-  readonly send: Send = async (target, text) => {
-    const request = { target, body: Buffer.from(text) };
+  readonly send: Send = async (target, text, invocationId) => {
+    const request = { target, body: Buffer.from(text), invocationId };
     const { status, body } = await this.#running().server.handle(request);
     return { status, text: Buffer.from(body).toString() };
   };

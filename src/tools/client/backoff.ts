@@ -1,6 +1,12 @@
-import { randomInt } from 'node:crypto';
-import { performance } from '../../platform/timers/index.ts';
-import { pause } from './waiting.ts';
+/** What a client needs of Node.js or of a browser. */
+export interface Host {
+  /** A monotonic time in milliseconds. */
+  now(): number;
+  /** Ends early, or rejects, if the signal is aborted. */
+  pause(ms: number, signal?: AbortSignal): Promise<void>;
+  /** Returns 16 random bytes in hexadecimal digits. */
+  newId(): string;
+}
 
 /** How often, and after which pauses, something is tried again. */
 export interface Retries {
@@ -11,7 +17,7 @@ export interface Retries {
   readonly attemptsMax?: number;
   readonly waitMsMax?: number;
   /** Once it is aborted, nothing is tried again. */
-  readonly stopping?: AbortSignal;
+  readonly stopping?: AbortSignal | undefined;
   /** Gets each error after which a call is repeated. */
   readonly onRetry?: (error: Error) => void;
 }
@@ -19,21 +25,24 @@ export interface Retries {
 /** The pauses between the attempts at one thing. */
 export class Backoff {
   readonly #retries: Retries;
-  readonly #began = performance.now();
+  readonly #host: Host;
+  readonly #began: number;
   #attempts = 0;
 
-  constructor(retries: Retries) {
+  constructor(retries: Retries, host: Host) {
     this.#retries = retries;
+    this.#host = host;
+    this.#began = host.now();
   }
 
   /** Call it after a failed attempt. Resolves with false, without a pause, if that was the last one. */
   async pause(): Promise<boolean> {
     const { pauseMsFirst, pauseMsMax, attemptsMax, waitMsMax, stopping } = this.#retries;
-    const isLate = waitMsMax !== undefined && performance.now() - this.#began >= waitMsMax;
+    const isLate = waitMsMax !== undefined && this.#host.now() - this.#began >= waitMsMax;
     if (++this.#attempts === attemptsMax || isLate || stopping?.aborted) return false;
     const ms = Math.min(pauseMsFirst * 2 ** (this.#attempts - 1), pauseMsMax);
     // Calls that were throttled together must not come back together.
-    await pause((ms * randomInt(75, 126)) / 100, stopping);
+    await this.#host.pause(ms * (0.75 + Math.random() / 2), stopping);
     return true;
   }
 }

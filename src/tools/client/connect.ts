@@ -1,10 +1,11 @@
-import http from 'node:http';
-import https from 'node:https';
+import { randomBytes } from 'node:crypto';
+import { agentFor, exchange } from '../../platform/exchange/index.ts';
 import { type Credentials, signedHeaders } from '../../platform/sigv4/index.ts';
-import { RealDate } from '../../platform/timers/index.ts';
-import { type Transport, Unreachable } from './api-client.ts';
-import { exchange } from './exchange.ts';
-import { reasonOf } from './waiting.ts';
+import { performance, RealDate } from '../../platform/timers/index.ts';
+import { ApiClient, apiHeaders, type Transport } from './api-client.ts';
+import type { Host, Retries } from './backoff.ts';
+import { Unreachable } from './errors.ts';
+import { pause, reasonOf } from './waiting.ts';
 
 /** A node gives up a request after 8 s. */
 const TIMEOUT_MS = 12_000;
@@ -25,6 +26,13 @@ export interface Endpoint {
   readonly timeoutMs?: number | undefined;
 }
 
+const NODE: Host = { now: performance.now, pause, newId: () => randomBytes(16).toString('hex') };
+
+/** A client that runs on Node.js. */
+export function clientOn(transport: Transport, retries: Retries): ApiClient {
+  return new ApiClient(transport, retries, NODE);
+}
+
 /** Sends signed requests over connections that are kept open. */
 export function connect(options: Endpoint): Required<Transport> {
   const { endpoint, streamsEndpoint, region, ca } = options;
@@ -32,15 +40,21 @@ export function connect(options: Endpoint): Required<Transport> {
   const tables = connectionsTo(endpoint, ca);
   const streams = streamsEndpoint === undefined ? tables : connectionsTo(streamsEndpoint, ca);
   return {
-    async send(target, text) {
+    async send(target, text, invocationId) {
       const { url, agent } = target.startsWith('DynamoDBStreams') ? streams : tables;
-      const body = Buffer.from(text);
-      const unsigned = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': target };
-      const request = { method: 'POST', url, headers: unsigned, body };
-      const headers = signedHeaders(request, credentials, RealDate.now(), region);
-      return exchange({ url, headers, body, timeoutMs, agent }).catch((error: unknown) => {
+      const unsigned = {
+        method: 'POST',
+        url,
+        headers: apiHeaders(target, invocationId),
+        body: Buffer.from(text),
+      };
+      const headers = signedHeaders(unsigned, credentials, RealDate.now(), region);
+      try {
+        const { status, body } = await exchange({ ...unsigned, headers, timeoutMs, agent });
+        return { status, text: new TextDecoder().decode(body) };
+      } catch (error) {
         throw new Unreachable(`no node answers at ${url.origin}: ${reasonOf(error)}`);
-      });
+      }
     },
     close() {
       tables.agent.destroy();
@@ -51,6 +65,5 @@ export function connect(options: Endpoint): Required<Transport> {
 
 function connectionsTo(endpoint: string, ca: string | undefined) {
   const url = new URL(endpoint);
-  const options: https.AgentOptions = { keepAlive: true, ca };
-  return { url, agent: new (url.protocol === 'https:' ? https : http).Agent(options) };
+  return { url, agent: agentFor(url, { ca }) };
 }

@@ -1,9 +1,9 @@
-import { ApiClient, type Retries, type Send } from '../client/index.ts';
+import { type ApiClient, clientOn, type Retries, type Send } from '../client/index.ts';
 
 /** Errors of a local cluster pass soon, for example when an election is over. */
 const RETRIES: Retries = { pauseMsFirst: 2, pauseMsMax: 200, waitMsMax: 30_000 };
 
 /** A client of one node of a cluster on this machine. */
 export function localClient(send: Send): ApiClient {
-  return new ApiClient({ send }, RETRIES);
+  return clientOn({ send }, RETRIES);
 }

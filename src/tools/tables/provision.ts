@@ -1,4 +1,4 @@
-import { type ApiClient, type ApiRefusal, Backoff, forEach, isRefusal } from '../client/index.ts';
+import { type ApiClient, type ApiRefusal, forEach, isRefusal } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
@@ -114,7 +114,7 @@ async function remove(api: ApiClient, TableName: string): Promise<void> {
 
 /** Resolves with the description of the table. */
 async function whenActive(api: ApiClient, TableName: string): Promise<Members> {
-  const backoff = new Backoff(api.retries);
+  const backoff = api.backoff();
   for (;;) {
     const table = membersOf((await api.call('DescribeTable', { TableName }))['Table']);
     if (table['TableStatus'] !== 'CREATING') return table;
@@ -152,7 +152,7 @@ async function whenIndexed(
   const { IndexName, KeySchema } = index;
   const keys = objectsOf(KeySchema).map(({ AttributeName }) => String(AttributeName));
   const entries = items.filter((item) => keys.every((key) => item[key] !== undefined)).length;
-  const backoff = new Backoff(api.retries);
+  const backoff = api.backoff();
   while ((await count(api, { TableName: name, IndexName })) < entries) {
     if (!(await backoff.pause())) throw new Error(`the index ${IndexName} of ${name} lacks items`);
   }

@@ -1,5 +1,5 @@
 import { performance } from '../../platform/timers/index.ts';
-import { ApiClient, ApiRefusal, connect, type Endpoint } from '../client/index.ts';
+import { type ApiClient, ApiRefusal, clientOn, connect, type Endpoint } from '../client/index.ts';
 
 /** A batch of 16 MB may have to cross an ocean. */
 const TIMEOUT_MS = 60_000;
@@ -18,7 +18,7 @@ export async function patientClient(
   { patienceMs, stopping, notice }: Patience,
 ): Promise<ApiClient> {
   const transport = connect({ ...endpoint, timeoutMs: TIMEOUT_MS });
-  const hasty = new ApiClient(transport, {
+  const hasty = clientOn(transport, {
     pauseMsFirst: 100,
     pauseMsMax: 400,
     attemptsMax: 3,
@@ -33,7 +33,7 @@ export async function patientClient(
     noticedAt = performance.now();
     notice(`${error.message}; trying again`);
   };
-  return new ApiClient(transport, {
+  return clientOn(transport, {
     pauseMsFirst: 25,
     pauseMsMax: 5_000,
     waitMsMax: patienceMs,

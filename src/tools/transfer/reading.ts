@@ -1,4 +1,4 @@
-import { Backoff, forEach } from '../client/index.ts';
+import { forEach } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 import type { Table } from './table.ts';
 
@@ -69,7 +69,7 @@ export async function readEach(
     keys.slice(i * BATCH_KEYS_MAX, (i + 1) * BATCH_KEYS_MAX),
   );
   await forEach(batches, BATCHES_IN_FLIGHT, async (batch) => {
-    let backoff = new Backoff(table.client.retries);
+    let backoff = table.client.backoff();
     for (let left = batch; left.length > 0; ) {
       const Keys = left.map((key): unknown => JSON.parse(key));
       const RequestItems = { [table.name]: { ...input, Keys, ConsistentRead: true } };
@@ -84,7 +84,7 @@ export async function readEach(
       );
       for (const key of left) found.delete(key);
       await take(found);
-      if (found.size > 0) backoff = new Backoff(table.client.retries);
+      if (found.size > 0) backoff = table.client.backoff();
       else if (!(await backoff.pause()))
         throw new Error(`the table ${table.name} throttles all reads`);
     }

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { performance } from '../../platform/timers/index.ts';
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
-import { ApiClient, backoffMs, connect, pause, reasonOf } from '../client/index.ts';
+import { type ApiClient, backoffMs, clientOn, connect, pause, reasonOf } from '../client/index.ts';
 import { CheckpointTable } from './checkpoint-table.ts';
 import { type Checkpoints, checkpointsInMemory } from './checkpoints.ts';
 import { firstStart, newestStream } from './first-start.ts';
@@ -28,7 +28,7 @@ export async function startTrigger(options: TriggerOptions, onLoss?: () => void)
   const { table, name, checkpointTable } = settings;
   return started(
     new RunningTrigger(settings, (stopping) => {
-      const client = new ApiClient(connect({ endpoint, credentials, ca }), {
+      const client = clientOn(connect({ endpoint, credentials, ca }), {
         ...RETRIES,
         stopping,
       });

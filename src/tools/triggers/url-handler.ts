@@ -1,17 +1,19 @@
-import { exchange, jsonIn } from '../client/index.ts';
+import { exchange } from '../../platform/exchange/index.ts';
+import { jsonIn } from '../client/index.ts';
 import type { Handler } from './invoke.ts';
 
 /** Posts a document as JSON, and resolves with the JSON of the response, if it has any. Rejects unless the status is 2xx. */
 export async function post(url: URL, document: object, timeoutMs: number): Promise<unknown> {
-  const body = JSON.stringify(document);
-  const { status, headers, text } = await exchange({
+  const { status, headers, body } = await exchange({
+    method: 'POST',
     url,
     headers: { 'content-type': 'application/json' },
-    body,
+    body: JSON.stringify(document),
     timeoutMs,
+    agent: false,
   });
   if (status < 200 || status > 299) throw new Error(`${url.origin} answered ${status}`);
-  const result = jsonIn(text);
+  const result = jsonIn(new TextDecoder().decode(body));
   // Lambda's Invoke and its emulators report an error of the function with the status 200.
   const { errorType, errorMessage } = Object(result) as Record<string, unknown>;
   const failure =

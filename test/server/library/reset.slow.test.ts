@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../../src/index.ts';
-import { ApiClient, connect } from '../../../src/tools/client/index.ts';
+import { clientOn, connect } from '../../../src/tools/client/index.ts';
 import { streamsOf } from '../../../src/tools/triggers/streams.ts';
 import { definitionOf, POLL } from '../../tools/triggers/scene.ts';
 
@@ -18,7 +18,7 @@ test('[Y5] reset leaves no stream, record, backup or export of earlier tests', a
   const cluster = await startCluster({ nodes: 1, tables, buckets: { bucket } });
   onTestFinished(cluster.stop);
   const client = new DynamoDB(cluster.clientConfig);
-  const api = new ApiClient(connect(cluster.clientConfig), ONCE);
+  const api = clientOn(connect(cluster.clientConfig), ONCE);
   onTestFinished(() => {
     client.destroy();
     api.close();

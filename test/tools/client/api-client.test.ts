@@ -3,10 +3,13 @@ import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import {
-  ApiClient,
+  type ApiClient,
+  BatchWriter,
+  clientOn,
   connect,
   type Endpoint,
   isRefusal,
+  putOf,
   Unreachable,
 } from '../../../src/tools/client/index.ts';
 
@@ -25,7 +28,7 @@ async function serving(...responses: readonly (readonly [number, string])[]) {
 }
 
 function clientOf(endpoint: Endpoint): ApiClient {
-  const client = new ApiClient(connect(endpoint), {
+  const client = clientOn(connect(endpoint), {
     pauseMsFirst: 1,
     pauseMsMax: 1,
     attemptsMax: 5,
@@ -77,4 +80,13 @@ test('a call is given up after its last attempt, and no redirect is followed', a
   const moved = await serving([307, '']);
   await expect(clientOf(moved).call('Scan', {})).rejects.toThrow('Scan: status 307');
   expect(moved.requests).toHaveLength(1);
+});
+
+test('[S1] the attempts of a call share an invocation id, and unprocessed writes get a new one', async () => {
+  const left = JSON.stringify({ UnprocessedItems: { table: [JSON.parse(putOf('{}'))] } });
+  const server = await serving([0, ''], error('ThrottlingException'), [200, left], [200, left]);
+  await new BatchWriter(clientOf(server), 'table').write([putOf('{}'), putOf('{}')]);
+  const ids = server.requests.map((headers) => headers['amz-sdk-invocation-id']);
+  expect(ids.map((id) => ids.indexOf(id))).toEqual([0, 0, 0, 3, 4]);
+  expect(server.requests[0]?.authorization).toContain('SignedHeaders=amz-sdk-invocation-id;');
 });

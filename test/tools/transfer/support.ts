@@ -6,13 +6,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { ApiClient, connect, type Endpoint } from '../../../src/tools/client/index.ts';
+import {
+  type ApiClient,
+  clientOn,
+  connect,
+  type Endpoint,
+} from '../../../src/tools/client/index.ts';
 import { FlotillaProcess, PROGRAM } from '../../process/processes.ts';
 
 export type Typed = Record<string, unknown>;
 
 export function clientOf(endpoint: Endpoint): ApiClient {
-  return new ApiClient(connect(endpoint), { pauseMsFirst: 10, pauseMsMax: 200, waitMsMax: 30_000 });
+  return clientOn(connect(endpoint), { pauseMsFirst: 10, pauseMsMax: 200, waitMsMax: 30_000 });
 }
 
 /** All items of a table by their `id`. */
@@ -64,6 +69,8 @@ export class Shell {
 /** What a proxy does with a request: pass it or another one on, respond itself, close the connection, or never respond. */
 export type Handling =
   | { readonly input: object; readonly adding?: object }
+  /** The request is passed on. Then this function runs, and the connection is closed in place of the response. */
+  | { readonly input: object; readonly beforeLoss: () => Promise<unknown> }
   | { readonly error: string }
   | 'pass'
   | 'close'
@@ -86,11 +93,16 @@ export async function proxyTo(
         response.writeHead(400).end(JSON.stringify({ __type: handling.error, message: 'no' }));
         return;
       }
-      const { input, adding = {} } = handling === 'pass' ? { input: given } : handling;
-      const passed = await transport.send(target, JSON.stringify(input));
+      const passing = handling === 'pass' ? { input: given } : handling;
+      const id = request.headers['amz-sdk-invocation-id']?.toString();
+      const passed = await transport.send(target, JSON.stringify(passing.input), id);
+      if ('beforeLoss' in passing) {
+        await passing.beforeLoss();
+        throw new Error('lost');
+      }
       response
         .writeHead(passed.status)
-        .end(JSON.stringify({ ...JSON.parse(passed.text), ...adding }));
+        .end(JSON.stringify({ ...JSON.parse(passed.text), ...passing.adding }));
     };
     respond().catch(() => response.destroy());
   }).listen(0, '127.0.0.1');

@@ -5,7 +5,7 @@ import {
   startCluster,
   type TriggerFailure,
 } from '../../../src/index.ts';
-import { ApiClient, connect } from '../../../src/tools/client/index.ts';
+import { clientOn, connect } from '../../../src/tools/client/index.ts';
 import { type Checkpoints, checkpointsInMemory } from '../../../src/tools/triggers/checkpoints.ts';
 import { startTriggerWith } from '../../../src/tools/triggers/index.ts';
 import { definitionOf, numberIn, POLL, Scene } from './scene.ts';
@@ -169,7 +169,7 @@ test('[X5] caughtUp() waits for the children of a shard that has ended, while th
   const scene = await Scene.on(cluster);
   const ids = Array.from({ length: 12 }, (_, i) => `item ${i}`);
   const seen = new Set<number>();
-  const client = new ApiClient(connect(cluster.clientConfig), ONCE);
+  const client = clientOn(connect(cluster.clientConfig), ONCE);
   onTestFinished(() => client.close());
   const inMemory = checkpointsInMemory();
   const known = new Set<string>();

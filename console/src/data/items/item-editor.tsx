@@ -1,6 +1,7 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { MAX_ITEM_BYTES, sizeOfItem } from '../../../../src/state/item/index.ts';
-import { dynamodb, hasCode, isTransient, newInvocationId } from '../../api/index.ts';
+import { isTransient } from '../../../../src/tools/client/portable.ts';
+import { dynamodb, hasCode, newInvocationId } from '../../api/index.ts';
 import { formatBytes } from '../../format.ts';
 import { recall, remember } from '../../store.ts';
 import {

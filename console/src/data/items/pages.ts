@@ -1,6 +1,6 @@
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import { sizeOfItem } from '../../../../src/state/item/index.ts';
-import { dynamodb } from '../../api/index.ts';
+import { type CallOptions, dynamodb } from '../../api/index.ts';
 import { Store, useStore } from '../../store.ts';
 import type { Request } from '../code/snippets.ts';
 import { fromWire, type Item, type WireItem } from '../values/wire.ts';
@@ -27,14 +27,14 @@ export interface PageOfItems {
 export async function readPage(
   { operation, input }: Request,
   more: object,
-  signal: AbortSignal,
+  options: CallOptions,
 ): Promise<PageOfItems> {
   const output = await dynamodb<{
     Items?: WireItem[];
     ScannedCount?: number;
     LastEvaluatedKey?: WireItem;
     NextToken?: string;
-  }>(operation, { ...input, ...more }, { signal });
+  }>(operation, { ...input, ...more }, options);
   const { Items = [], LastEvaluatedKey: ExclusiveStartKey, NextToken } = output;
   const byKey = operation !== 'ExecuteStatement' && ExclusiveStartKey;
   return {
@@ -109,7 +109,7 @@ export class Pager {
       if (!next || found >= STEP_ITEMS || bytes - first.bytes >= STEP_BYTES) return;
       const isSparse = requests > 0 && scanned !== (first.scanned ?? 0) + found;
       const limit = this.#isLimited ? { Limit: isSparse ? SPARSE_LIMIT : STEP_ITEMS - found } : {};
-      const page = await readPage(request, { ...next, ...limit }, this.#ended.signal);
+      const page = await readPage(request, { ...next, ...limit }, { signal: this.#ended.signal });
       const held = this.results.value;
       this.#update({
         items: [...held.items, ...page.items],

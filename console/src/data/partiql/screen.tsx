@@ -1,4 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { pause } from '../../api/index.ts';
 import { counted, formatBytes } from '../../format.ts';
 import { setQuery, useRoute } from '../../router.ts';
 import {
@@ -13,7 +14,7 @@ import {
   Page,
   useLoad,
 } from '../../ui/index.ts';
-import { describeTable, listTables, pause } from '../calls.ts';
+import { describeTable, listTables } from '../calls.ts';
 import { CodeButton } from '../code/code-button.tsx';
 import { Editor } from '../editor/editor.tsx';
 import { PagedGrid } from '../items/grid.tsx';

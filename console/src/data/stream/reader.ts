@@ -1,5 +1,6 @@
+import { forEach } from '../../../../src/tools/client/portable.ts';
 import { hasCode } from '../../api/errors.ts';
-import { inParallel } from '../in-parallel.ts';
+import { CALLS_IN_FLIGHT } from '../../api/host.ts';
 import type { WireItem } from '../values/wire.ts';
 
 const PAGE_RECORDS = 250;
@@ -63,7 +64,7 @@ export class StreamReader {
       ({ isDone, shard }) =>
         !isDone && this.#cursors.get(shard.ParentShardId ?? '')?.isDone !== false,
     );
-    await inParallel(due, (cursor) => this.#read(cursor, take));
+    await forEach(due, CALLS_IN_FLIGHT, (cursor) => this.#read(cursor, take));
   }
 
   async #list(): Promise<void> {
@@ -107,7 +108,7 @@ export class StreamReader {
       take(Records);
     } catch (error) {
       if (!hasCode(error, 'ExpiredIteratorException', 'TrimmedDataAccessException')) throw error;
-      const isTrimmed = error.code === 'TrimmedDataAccessException';
+      const isTrimmed = error.name === 'TrimmedDataAccessException';
       this.hasGap ||= isTrimmed || cursor.position.ShardIteratorType === 'LATEST';
       if (isTrimmed) cursor.position = { ShardIteratorType: 'TRIM_HORIZON' };
       cursor.iterator = undefined;

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
-import { streams } from '../../api/index.ts';
+import { dynamodb } from '../../api/index.ts';
 import { counted, formatTime } from '../../format.ts';
 import { setQuery, useRoute } from '../../router.ts';
 import {
@@ -67,7 +67,7 @@ export function StreamTab(props: TableProps) {
 }
 
 function Live({ arn, start, keyNames }: { arn: string; start: Start; keyNames: string[] }) {
-  const feed = useMemo(() => new Feed(new StreamReader(streams, arn, start), keyNames), [start]);
+  const feed = useMemo(() => new Feed(new StreamReader(dynamodb, arn, start), keyNames), [start]);
   const [frozen, setFrozen] = useState<readonly Change[]>();
   const [opened, setOpened] = useState<Change>();
   const waitMs = Math.max(POLL_MS, POLL_MS_PER_SHARD * feed.reader.openShards);

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { hasCode } from '../../api/index.ts';
+import { forEach } from '../../../../src/tools/client/portable.ts';
+import { CALLS_IN_FLIGHT, hasCode, pause } from '../../api/index.ts';
 import { counted, formatBytes, formatCount } from '../../format.ts';
 import { href, navigate } from '../../router.ts';
 import {
@@ -14,8 +15,7 @@ import {
   useAction,
   useLoad,
 } from '../../ui/index.ts';
-import { describeTable, listTables, pause } from '../calls.ts';
-import { inParallel } from '../in-parallel.ts';
+import { describeTable, listTables } from '../calls.ts';
 import { type SizedColumn, VirtualTable } from '../virtual-table.tsx';
 import { KeyNames, StatusBadge } from './badges.tsx';
 import { indexesOf, isChanging, keysOf, type TableDescription } from './description.ts';
@@ -137,7 +137,7 @@ function useDetails(listing: readonly string[], visible: readonly string[]) {
     });
   const describe = async (signal: AbortSignal) => {
     await pause(SETTLE_MS, signal);
-    await inParallel(stale(), async (name) => {
+    await forEach(stale(), CALLS_IN_FLIGHT, async (name) => {
       const details = await describeTable(name, signal).catch((error: unknown): Details => {
         signal.throwIfAborted();
         if (hasCode(error, 'ResourceNotFoundException')) return 'Deleted';

@@ -1,6 +1,6 @@
 import { attributesOf } from '../../../../src/tools/formats/portable.ts';
-import { dynamodb } from '../../api/index.ts';
-import { describeTable, pause, writeAll } from '../calls.ts';
+import { dynamodb, pause } from '../../api/index.ts';
+import { describeTable, writeAll } from '../calls.ts';
 import { createTableInput, NEW_INDEX, NEW_TABLE } from './definition.ts';
 
 export const SAMPLE_TABLE = 'Voyages';

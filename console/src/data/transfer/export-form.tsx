@@ -2,7 +2,6 @@ import { useState } from 'preact/hooks';
 import { type WriteOptions, writeItems } from '../../../../src/tools/formats/portable.ts';
 import { counted } from '../../format.ts';
 import { Button, ErrorNotice, Notice, SelectField } from '../../ui/index.ts';
-import { patiently } from '../calls.ts';
 import type { Request } from '../code/snippets.ts';
 import { type PageOfItems, readPage } from '../items/pages.ts';
 import { keyNamesOf, type TableDescription } from '../tables/description.ts';
@@ -72,8 +71,7 @@ export function ExportForm(props: { table: TableDescription; request(): Request 
 async function* allItems(request: Request, signal: AbortSignal, onCount: (count: number) => void) {
   let count = 0;
   for (let next: object | undefined = {}; next; ) {
-    const from: object = next;
-    const page: PageOfItems = await patiently(() => readPage(request, from, signal), signal);
+    const page: PageOfItems = await readPage(request, next, { signal, isPatient: true });
     yield* page.items;
     count += page.items.length;
     onCount(count);

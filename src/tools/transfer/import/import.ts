@@ -1,10 +1,9 @@
 import { resolve } from 'node:path';
 import { attributeMapText } from '../../../state/item/index.ts';
-import type { ApiClient } from '../../client/index.ts';
+import { type ApiClient, BatchWriter, putOf, type RefusedWrite } from '../../client/index.ts';
 import { type KeyAttribute, keysOfTable, keyText } from '../../formats/index.ts';
 import type { DeclaredTable } from '../../tables/index.ts';
 import { Table } from '../table.ts';
-import { putOf, type RefusedWrite, Writer } from '../writer.ts';
 import { Duplicates, type Place, RowSet } from './duplicates.ts';
 import { Input, type InputOptions } from './input.ts';
 import { Progress } from './progress.ts';
@@ -135,10 +134,12 @@ export class Import {
     const progress = new Progress(options.progressFile, job, notice);
     await progress.load();
     const resumedAfter = progress.rows;
-    await this.#write(input, new Writer(table), skipped, progress).catch(async (error: unknown) => {
-      if (progress.rows > 0) await progress.save();
-      throw error;
-    });
+    await this.#write(input, new BatchWriter(table.client, table.name), skipped, progress).catch(
+      async (error: unknown) => {
+        if (progress.rows > 0) await progress.save();
+        throw error;
+      },
+    );
     await progress.remove();
     if (this.#versions() !== versions)
       throw new Error('a file has changed while it was imported: import it again');
@@ -202,7 +203,12 @@ export class Import {
     }
   }
 
-  async #write(input: Input, writer: Writer, skipped: RowSet, progress: Progress): Promise<void> {
+  async #write(
+    input: Input,
+    writer: BatchWriter,
+    skipped: RowSet,
+    progress: Progress,
+  ): Promise<void> {
     const groups: Group[] = [];
     let [writes, places]: [string[], Place[]] = [[], []];
     let [rows, length] = [0, 0];
@@ -214,8 +220,8 @@ export class Import {
       [writes, places, length] = [[], [], 0];
     };
     const settle = async (group: Group) => {
-      for (const { at, reason } of await group.written) {
-        this.#report('bad', group.places[at] as Place, reason);
+      for (const { at, refusal } of await group.written) {
+        this.#report('bad', group.places[at] as Place, refusal.reason);
         progress.refused++;
       }
       progress.rows = group.end;

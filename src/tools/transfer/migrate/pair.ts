@@ -1,8 +1,8 @@
 import { equalValues } from '../../../state/item/index.ts';
+import { BatchWriter, deleteOf, putOf } from '../../client/index.ts';
 import type { Members } from '../../formats/index.ts';
 import { onlyKeys, readEach } from '../reading.ts';
 import { itemOf, type Table } from '../table.ts';
-import { deleteOf, putOf, Writer } from '../writer.ts';
 
 /** Items by their keys, as `Table.keyOf` gives them. Undefined: there is no item. */
 export type Items = ReadonlyMap<string, Members | undefined>;
@@ -11,12 +11,12 @@ export type Items = ReadonlyMap<string, Members | undefined>;
 export class Pair {
   readonly source: Table;
   readonly target: Table;
-  readonly #writer: Writer;
+  readonly #writer: BatchWriter;
 
   constructor(source: Table, target: Table) {
     this.source = source;
     this.target = target;
-    this.#writer = new Writer(target);
+    this.#writer = new BatchWriter(target.client, target.name);
   }
 
   byKey(items: readonly Members[]): Items {
@@ -31,7 +31,7 @@ export class Pair {
     const [refused] = await this.#writer.write(writes);
     if (refused)
       throw new Error(
-        `the target refuses the item ${[...items.keys()][refused.at]}: ${refused.reason}`,
+        `the target refuses the item ${[...items.keys()][refused.at]}: ${refused.refusal.reason}`,
       );
   }
 

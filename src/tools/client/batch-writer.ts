@@ -1,6 +1,6 @@
-import { type ApiRefusal, Backoff, isRefusal } from '../client/index.ts';
-import { membersOf, objectsOf } from '../formats/index.ts';
-import type { Table } from './table.ts';
+import { Semaphore } from '../../base/budgets/index.ts';
+import type { ApiClient } from './api-client.ts';
+import { type ApiRefusal, isRefusal } from './errors.ts';
 
 const BATCH_WRITES_MAX = 25;
 /** In characters, each of which has at most three bytes. A request may have 16 MB. */
@@ -15,18 +15,20 @@ export const deleteOf = (key: string): string => `{"DeleteRequest":{"Key":${key}
 /** The table does not take the write at this position. */
 export interface RefusedWrite {
   readonly at: number;
-  readonly reason: string;
+  readonly refusal: ApiRefusal;
 }
 
 /** Writes to a table in batches. A batch that is throttled keeps its place while it backs off, so that the rate falls to what the table takes. */
-export class Writer {
-  readonly #table: Table;
-  readonly #waiting: (() => void)[] = [];
-  #free = BATCHES_IN_FLIGHT;
+export class BatchWriter {
+  readonly #client: ApiClient;
+  readonly #name: string;
+  readonly #inFlight: Semaphore;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(table: Table) {
-    this.#table = table;
+  constructor(client: ApiClient, table: string, inFlightMax = BATCHES_IN_FLIGHT) {
+    this.#client = client;
+    this.#name = table;
+    this.#inFlight = new Semaphore(inFlightMax);
   }
 
   /** The writes of all calls that are in flight must have different keys, since they take effect in any order. */
@@ -39,49 +41,42 @@ export class Writer {
         to++
       )
         length += (writes[to] as string).length;
-      batches.push(this.#inTurn(writes.slice(from, to), from));
+      const [batch, at] = [writes.slice(from, to), from];
+      batches.push(this.#inFlight.run(() => this.#bisecting(batch, at)));
     }
     return (await Promise.all(batches)).flat();
   }
 
-  async #inTurn(batch: readonly string[], at: number): Promise<RefusedWrite[]> {
-    if (--this.#free < 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      if (this.#failure) throw this.#failure.error;
-      return await this.#bisecting(batch, at);
-    } catch (error) {
-      this.#failure ??= { error };
-      throw error;
-    } finally {
-      this.#free++;
-      this.#waiting.shift()?.();
-    }
-  }
-
-  /** One bad write refuses its whole batch. */
+  /** One bad write refuses its whole batch. After any other failure, nothing more is sent. */
   async #bisecting(batch: readonly string[], at: number): Promise<RefusedWrite[]> {
+    if (this.#failure) throw this.#failure.error;
     try {
       await this.#send(batch);
       return [];
     } catch (error) {
-      if (!isRefusal(error, 'Validation', 'ItemCollectionSizeLimitExceeded')) throw error;
-      if (batch.length === 1) return [{ at, reason: (error as ApiRefusal).reason }];
+      if (!isRefusal(error, 'Validation', 'ItemCollectionSizeLimitExceeded')) {
+        this.#failure ??= { error };
+        throw error;
+      }
+      if (batch.length === 1) return [{ at, refusal: error as ApiRefusal }];
       const half = batch.length >> 1;
       const first = await this.#bisecting(batch.slice(0, half), at);
       return [...first, ...(await this.#bisecting(batch.slice(half), at + half))];
     }
   }
 
+  /** What is left unprocessed is another request, and goes into a new call with a new invocation id. */
   async #send(batch: readonly string[]): Promise<void> {
-    const { client, name } = this.#table;
-    let backoff = new Backoff(client.retries);
+    type Output = { UnprocessedItems?: Record<string, object[]> };
+    const [client, name] = [this.#client, this.#name];
+    let backoff = client.backoff();
     for (let left = batch; ; ) {
       client.retries.stopping?.throwIfAborted();
       const input = `{"RequestItems":{${JSON.stringify(name)}:[${left.join(',')}]}}`;
-      const { UnprocessedItems } = await client.call('BatchWriteItem', input, ...CONFLICTS);
-      const unprocessed = objectsOf(membersOf(UnprocessedItems)[name]);
+      const { UnprocessedItems } = await client.call<Output>('BatchWriteItem', input, ...CONFLICTS);
+      const unprocessed = Object.values(UnprocessedItems ?? {}).flat();
       if (unprocessed.length === 0) return;
-      if (unprocessed.length < left.length) backoff = new Backoff(client.retries);
+      if (unprocessed.length < left.length) backoff = client.backoff();
       left = unprocessed.map((write) => JSON.stringify(write));
       if (!(await backoff.pause())) throw new Error(`the table ${name} throttles all writes`);
     }

@@ -1,0 +1,6 @@
+// The part of this folder that needs no Node.js, so that the console can use it in a browser. The contract is that of index.ts.
+export { ApiClient, apiHeaders, jsonIn, type Send, type Transport } from './api-client.ts';
+export type { Host, Retries } from './backoff.ts';
+export { BatchWriter, deleteOf, putOf, type RefusedWrite } from './batch-writer.ts';
+export { ApiRefusal, isRefusal, isTransient, Unreachable } from './errors.ts';
+export { forEach } from './for-each.ts';
