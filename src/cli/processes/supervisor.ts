@@ -1,3 +1,4 @@
+import { backoffMs } from '../../base/budgets/index.ts';
 import type { ProcessReport } from '../../server/http/index.ts';
 import {
   cannotListen,
@@ -263,8 +264,7 @@ class Supervisor {
   }
 
   #restart(slot: Slot, what: string): void {
-    const [first, longest] = BACKOFF_MS;
-    const ms = Math.min(longest, first * 2 ** slot.failures++);
+    const ms = backoffMs(slot.failures++, ...BACKOFF_MS);
     this.#log.warn(`process ${slot.name} ${what}; it is started again in ${ms} ms`);
     setTimeout(() => this.#launch(slot), ms);
   }

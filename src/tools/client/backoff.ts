@@ -1,3 +1,5 @@
+import { backoffMs } from '../../base/budgets/index.ts';
+
 /** What a client needs of Node.js or of a browser. */
 export interface Host {
   /** A monotonic time in milliseconds. */
@@ -40,7 +42,7 @@ export class Backoff {
     const { pauseMsFirst, pauseMsMax, attemptsMax, waitMsMax, stopping } = this.#retries;
     const isLate = waitMsMax !== undefined && this.#host.now() - this.#began >= waitMsMax;
     if (++this.#attempts === attemptsMax || isLate || stopping?.aborted) return false;
-    const ms = Math.min(pauseMsFirst * 2 ** (this.#attempts - 1), pauseMsMax);
+    const ms = backoffMs(this.#attempts - 1, pauseMsFirst, pauseMsMax);
     // Calls that were throttled together must not come back together.
     await this.#host.pause(ms * (0.75 + Math.random() / 2), stopping);
     return true;

@@ -1,3 +1,5 @@
+import { Semaphore } from '../../base/budgets/index.ts';
+
 /** Works on a bounded number of values at a time. After a failure it begins nothing more, and rejects when nothing is in flight. */
 export async function forEach<T>(
   values: readonly T[],
@@ -5,13 +7,14 @@ export async function forEach<T>(
   work: (value: T, index: number) => Promise<void>,
 ): Promise<void> {
   const errors: unknown[] = [];
-  let next = 0;
-  const worker = async () => {
-    while (next < values.length && errors.length === 0) {
-      const index = next++;
-      await work(values[index] as T, index).catch((error: unknown) => errors.push(error));
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(inFlightMax, values.length) }, worker));
+  const inFlight = new Semaphore(inFlightMax);
+  const begun: Promise<unknown>[] = [];
+  for (const [index, value] of values.entries()) {
+    const end = await inFlight.take();
+    if (errors.length > 0) break;
+    const done = work(value, index).catch((error: unknown) => errors.push(error));
+    begun.push(done.then(end));
+  }
+  await Promise.all(begun);
   if (errors.length > 0) throw errors[0];
 }

@@ -8,4 +8,4 @@
  */
 export { clientOn, connect, type Endpoint } from './connect.ts';
 export * from './portable.ts';
-export { backoffMs, pause, reasonOf, within } from './waiting.ts';
+export { pause, reasonOf, within } from './waiting.ts';

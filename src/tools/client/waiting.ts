@@ -13,11 +13,6 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** The pause after so many failures in a row: it doubles from 100 ms up to 30 s. */
-export function backoffMs(failures: number): number {
-  return Math.min(50 * 2 ** failures, 30_000);
-}
-
 /** Rejects if the work has not settled in time. The work itself goes on. */
 export async function within<T>(ms: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;

@@ -1,9 +1,13 @@
+import { backoffMs } from '../../base/budgets/index.ts';
 import { RealDate } from '../../platform/timers/index.ts';
 import type { StreamRecord, TriggerFailure } from '../../public-types.ts';
-import { backoffMs, pause, reasonOf, within } from '../client/index.ts';
+import { pause, reasonOf, within } from '../client/index.ts';
 import { contextOf, invoke } from './invoke.ts';
 import type { Settings } from './settings.ts';
 import type { ShardOfStream } from './shard-reader.ts';
+
+/** The pause after a failure doubles from the first value to the second one. */
+const BACKOFF_MS = [100, 30_000] as const;
 
 type Records = readonly StreamRecord[];
 
@@ -65,7 +69,7 @@ export async function deliver(batch: Records, host: DeliveryHost): Promise<void>
       const count = failed.isNamed ? 1 : records.length;
       await giveUp(records.slice(0, count), 'RetryAttemptsExhausted', attempts, reason, host);
       await pass(count);
-    } else await pause(backoffMs(attempts), signal);
+    } else await pause(backoffMs(attempts - 1, ...BACKOFF_MS), signal);
   }
 }
 
@@ -123,7 +127,7 @@ async function giveUp(
     },
     payload: JSON.stringify({ Records: records }),
   };
-  for (let failures = 1; ; failures++) {
+  for (let failures = 0; ; failures++) {
     try {
       await within(settings.timeoutMs, Promise.resolve(settings.onFailure?.(failure)));
       settings.notice(`gave up ${describe(records, host)}: ${condition}`);
@@ -133,7 +137,7 @@ async function giveUp(
         `the destination for failures did not take ${describe(records, host)}: ${reasonOf(error)}`,
       );
     }
-    await pause(backoffMs(failures), signal);
+    await pause(backoffMs(failures, ...BACKOFF_MS), signal);
     signal.throwIfAborted();
   }
 }

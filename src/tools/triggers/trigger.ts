@@ -1,7 +1,8 @@
 import { setMaxListeners } from 'node:events';
+import { backoffMs } from '../../base/budgets/index.ts';
 import { performance } from '../../platform/timers/index.ts';
 import type { Trigger, TriggerOptions } from '../../public-types.ts';
-import { type ApiClient, backoffMs, clientOn, connect, pause, reasonOf } from '../client/index.ts';
+import { type ApiClient, clientOn, connect, pause, reasonOf } from '../client/index.ts';
 import { CheckpointTable } from './checkpoint-table.ts';
 import { type Checkpoints, checkpointsInMemory } from './checkpoints.ts';
 import { firstStart, newestStream } from './first-start.ts';
@@ -128,7 +129,7 @@ class RunningTrigger {
         if (signal.aborted) break;
         failures = performance.now() - began > 4 * PAUSE_MS_MAX ? 1 : failures + 1;
         this.#settings.notice(`${reasonOf(error)}; trying again`);
-        await pause(Math.min(backoffMs(failures), PAUSE_MS_MAX), signal);
+        await pause(backoffMs(failures - 1, RETRIES.pauseMsFirst, PAUSE_MS_MAX), signal);
       }
     }
     await this.#close();
