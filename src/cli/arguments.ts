@@ -30,7 +30,7 @@ export function asking(command: Command): Command {
       '--master-key <file>',
       'sign as root (default: with the key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)',
     )
-    .option('--tls-ca <file>', 'certificate authority to trust for an https endpoint')
+    .option('--tls-ca <file>', 'CA to trust for an https endpoint')
     .hook('preAction', () => setSender(command.opts()));
 }
 

@@ -16,7 +16,7 @@ export function addTlsFlags(command: Command): void {
   command
     .option('--tls-cert <file>', 'certificate of this node, which turns TLS on (docs/tls.md)')
     .option('--tls-key <file>', 'private key of --tls-cert')
-    .option('--tls-ca <file>', 'authorities that sign the certificates of the nodes')
+    .option('--tls-ca <file>', 'CAs that sign the certificates of the nodes')
     .option('--tls-api-cert <file>', 'another certificate for --http (default: --tls-cert)')
     .option('--tls-api-key <file>', 'private key of --tls-api-cert')
     .addOption(

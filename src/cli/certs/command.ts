@@ -12,7 +12,7 @@ export function addCertsCommand(program: Command): void {
     .command('certs')
     .description('certificates for TLS')
     .command('create')
-    .description('make or renew certificates of nodes, and their authority if there is none')
+    .description('make or renew certificates of nodes, and their CA if there is none')
     .argument('<nodes...>', 'NAME=HOST,HOST,… with the hosts that clients use, or NAME', eachNode)
     .option('--dir <dir>', 'directory of the certificates and keys', './flotilla-certs')
     .option(

@@ -117,7 +117,7 @@ export function addTransferCommands(program: Command): void {
         `--${side}-master-key <file>`,
         `sign as root of the ${role} (default: with the key in ${variables})`,
       )
-      .option(`--${side}-tls-ca <file>`, `certificate authority to trust for the ${role}`);
+      .option(`--${side}-tls-ca <file>`, `CA to trust for the ${role}`);
   }
   common(
     migrate
