@@ -25,7 +25,15 @@ const digest = digestOf([
   'tsconfig.json',
 ]);
 if (!existsSync(STAMP) || readFileSync(STAMP, 'utf8') !== digest) {
-  const { bundle } = await import('./bundle.mjs');
+  const { bundle, threadSourcesModule } = await import('./bundle.mjs');
+  const withThreads = {
+    name: 'with-threads',
+    setup(bundler) {
+      bundler.onLoad({ filter: /lmdb[\\/]thread-sources\.ts$/ }, async () => ({
+        contents: await threadSourcesModule(),
+      }));
+    },
+  };
   // `npm run build` has just compiled the modules of the command line into the same folder.
   if (!process.argv.includes('--keep')) rmSync(OUTPUT, { recursive: true, force: true });
   mkdirSync(OUTPUT, { recursive: true });
@@ -35,6 +43,7 @@ if (!existsSync(STAMP) || readFileSync(STAMP, 'utf8') !== digest) {
     outdir: OUTPUT,
     format: 'esm',
     splitting: true,
+    plugins: [withThreads],
   });
   writeFileSync(STAMP, digest);
 }

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { transformSync } from 'esbuild';
-import { bundle } from './bundle.mjs';
+import { bundle, threadSourcesModule } from './bundle.mjs';
 
 const run = (...args) => once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
 
@@ -14,6 +14,8 @@ const consoleBuilt = run('scripts/build-console.mjs');
 rmSync('dist/cli', { recursive: true, force: true });
 const { status } = spawnSync('tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inherit' });
 if (status !== 0) process.exit(status ?? 1);
+// The compiler has left the module that bundles the engine's threads at run time. What ships has their finished texts.
+writeFileSync('dist/platform/lmdb/thread-sources.js', await threadSourcesModule());
 await consoleBuilt;
 const commandBuilt = run('scripts/build-command.mjs', '--keep');
 

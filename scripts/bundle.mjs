@@ -1,8 +1,15 @@
 import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { build } from 'esbuild';
+
+const LMDB = join(import.meta.dirname, '../src/platform/lmdb');
 
 /** Bundles for Node.js with esbuild, leaving packages out. */
 export async function bundle(options) {
+  for (const { path, text } of await bundled(options)) writeFileSync(path, text);
+}
+
+async function bundled(options) {
   const { outputFiles } = await build({
     allowOverwrite: true,
     write: false,
@@ -15,7 +22,40 @@ export async function bundle(options) {
   });
   // esbuild turns the constants and classes of a module into variables, which V8 cannot fold into the code that uses them. Only constants
   // and classes begin with a capital.
-  for (const { path, text } of outputFiles) {
-    writeFileSync(path, text.replace(/^var (?=\[?[A-Z][\w, \]]* = )/gm, 'const '));
-  }
+  return outputFiles.map(({ path, text }) => ({
+    path,
+    text: text.replace(/^var (?=\[?[A-Z][\w, \]]* = )/gm, 'const '),
+  }));
+}
+
+/** A thread gets only the modules whose exports it uses, and not all that their `index.ts` names. */
+const onlyUsed = {
+  name: 'only-used',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\./ }, ({ path, resolveDir }) => ({
+      path: join(resolveDir, path),
+      sideEffects: false,
+    }));
+  },
+};
+
+/** The programs of the engine's threads, each as one text. */
+export async function bundleThreads() {
+  const textOf = async (name) => {
+    const [{ text }] = await bundled({
+      entryPoints: [join(LMDB, `${name}-main.ts`)],
+      absWorkingDir: LMDB,
+      format: 'cjs',
+      plugins: [onlyUsed],
+    });
+    // Node.js runs the text as a script, whose declarations would be global.
+    return `(() => {\n${text}})();`;
+  };
+  const [writer, reader] = await Promise.all(['writer', 'reader'].map(textOf));
+  return { writer, reader };
+}
+
+/** What a build has in place of src/platform/lmdb/thread-sources.ts. */
+export async function threadSourcesModule() {
+  return `export const threadSources = () => (${JSON.stringify(await bundleThreads())});\n`;
 }

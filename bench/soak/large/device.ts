@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { directFile } from '../../../src/platform/lmdb/direct-file.ts';
 
 const SECTOR_BYTES = 512;
 export const PAGE_BYTES = 8192;
@@ -55,10 +54,10 @@ function dd(...operands: readonly string[]): void {
 
 /** Measures how many random pages of a file the device reads in a second, with so many reads in flight. */
 export async function randomReadRate(path: string, depth: number, ms: number): Promise<number> {
-  const source = `
-    const __name = (f) => f;
+  const built = new URL('../../../dist/platform/lmdb/direct-file.js', import.meta.url);
+  const source = `import(${JSON.stringify(built)}).then(({ DirectFile }) => {
     const { parentPort, workerData: { path, pages, ms } } = require('node:worker_threads');
-    const file = (${directFile})(require('node:fs'), path);
+    const file = new DirectFile(path);
     parentPort.once('message', () => {
       let reads = 0;
       for (const until = performance.now() + ms; performance.now() < until; reads++) {
@@ -66,7 +65,8 @@ export async function randomReadRate(path: string, depth: number, ms: number): P
       }
       parentPort.postMessage(reads);
     });
-    parentPort.postMessage('ready');`;
+    parentPort.postMessage('ready');
+  })`;
   const workerData = { path, pages: Math.floor(statSync(path).size / PAGE_BYTES), ms };
   const options = { eval: true, workerData, execArgv: [] };
   const threads = Array.from({ length: depth }, () => new Worker(source, options));

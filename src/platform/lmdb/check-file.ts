@@ -1,8 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { ENVIRONMENT } from './options.ts';
-import { type FileHead, pageFormat } from './page-format.ts';
-
-export const FORMAT = pageFormat(ENVIRONMENT.pageSize);
+import type { FileHead } from './page-format.ts';
+import * as format from './page-format.ts';
 
 // The fields of a meta page that never change (page-format.ts).
 const FLAGS = 18;
@@ -43,13 +42,13 @@ export async function readHead(file: OpenFile): Promise<FileHead | undefined> {
   if (size < 2 * pageSize) throw new DamagedFileError(`it ends after ${size} bytes`);
   const metas: Buffer[] = [];
   for (const page of [0, 1]) {
-    const meta = Buffer.alloc(FORMAT.metaBytes);
+    const meta = Buffer.alloc(format.META_BYTES);
     await readAt(file, meta, page * pageSize);
     checkKind(meta, page);
     metas.push(meta);
   }
   const [first, second] = metas as [Buffer, Buffer];
-  const head = FORMAT.head(first, second);
+  const head = format.head(first, second);
   const last = head.fullBytes / pageSize - 1;
   for (const { root } of [head.free, head.main]) {
     if (root === undefined) continue;

@@ -1,8 +1,8 @@
-import { DamagedFileError, FORMAT, type OpenFile, readAt } from './check-file.ts';
+import { DamagedFileError, type OpenFile, readAt } from './check-file.ts';
 import { ENVIRONMENT } from './options.ts';
-import type { FileHead, Tree } from './page-format.ts';
+import * as format from './page-format.ts';
+import { BRANCH, type FileHead, LEAF, OVERFLOW, type Tree } from './page-format.ts';
 
-const { BRANCH, LEAF, OVERFLOW } = FORMAT;
 /** Only such leaves are read a second time. */
 const LEAF_WITH_OVERFLOW = 3;
 /** The kind of an overflow page includes the length of its run modulo this prime, so that a page needs one byte of memory. */
@@ -42,8 +42,8 @@ async function kindsOfPages(file: OpenFile, head: FileHead): Promise<Uint8Array>
 }
 
 function kindOf(page: Buffer, number: number, head: FileHead): number {
-  const kind = FORMAT.kindOf(page, number, head);
-  if (kind === OVERFLOW) return kindOfRun(FORMAT.runPages(page));
+  const kind = format.kindOf(page, number, head);
+  if (kind === OVERFLOW) return kindOfRun(format.runPages(page));
   return kind === LEAF && runsIn(page).length > 0 ? LEAF_WITH_OVERFLOW : kind;
 }
 
@@ -80,7 +80,7 @@ async function checkTree(
     if (kinds[number] !== BRANCH) throw damaged(number, name);
     await readAt(file, page, number * page.length);
     // LMDB asserts this.
-    if (which !== 'free' && FORMAT.count(page) < 2) throw damaged(number, name);
+    if (which !== 'free' && format.count(page) < 2) throw damaged(number, name);
     for (const child of childrenIn(page)) await visit(child, level + 1);
   };
   await visit(root, 1);
@@ -88,18 +88,18 @@ async function checkTree(
 }
 
 function childrenIn(page: Buffer): number[] {
-  return Array.from({ length: FORMAT.count(page) }, (_, i) => FORMAT.child(page, i));
+  return Array.from({ length: format.count(page) }, (_, i) => format.child(page, i));
 }
 
 function runsIn(leaf: Buffer): { readonly first: number; readonly pages: number }[] {
   const runs = [];
-  for (let i = 0; i < FORMAT.count(leaf); i++) {
-    const first = FORMAT.overflow(leaf, i);
-    if (first !== undefined) runs.push({ first, pages: FORMAT.overflowPages(leaf, i) });
+  for (let i = 0; i < format.count(leaf); i++) {
+    const first = format.overflow(leaf, i);
+    if (first !== undefined) runs.push({ first, pages: format.overflowPages(leaf, i) });
   }
   return runs;
 }
 
 function treesIn(page: Buffer): Tree[] {
-  return Array.from({ length: FORMAT.count(page) }, (_, i) => FORMAT.tree(page, i) ?? []).flat();
+  return Array.from({ length: format.count(page) }, (_, i) => format.tree(page, i) ?? []).flat();
 }

@@ -2,8 +2,6 @@
  * The checksum of a record in LMDB. It covers the key and then the value, so that a record in the wrong place fails as well. It is
  * MurmurHash3 x86_32 (Austin Appleby, public domain) over `bytes[start, end)`, continued from `previous`. Every step can be
  * inverted. Therefore, a change within four bytes is always found, and any other change is missed once in 2^32 cases.
- *
- * The function must not refer to anything outside, since the writer thread gets its source text.
  */
 export function checksum(previous: number, bytes: Uint8Array, start: number, end: number): number {
   let h = previous;

@@ -22,7 +22,28 @@ export interface FetchResult {
   readonly leavesLeft: number;
 }
 
-export type FetchSlots = ReturnType<typeof fetchSlots>;
+export const SLOTS = 256;
+/** Each thread has a bit of one word. */
+const THREADS = 31;
+/** If so many jobs wait, one thread does not keep up. */
+const BACKLOG = 64;
+/** The disk counts as slow for a multiple of each long read, up to a limit in milliseconds. */
+const SLOW_PER_LONG_READ = 4;
+const SLOW_MS_MAX = 1_000;
+/** Longer than any key of a record. A bound of a range is cut to this. */
+const KEY_BYTES = 4_000;
+// The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
+const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING] = [0, 1, 2, 3, 4, 5];
+const [ATTENDING, SLOW_UNTIL, BELLS] = [6, 7, 8];
+const RING = BELLS + THREADS;
+// The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
+const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
+const [LEAVES, FIRST, STRIDE, READ_US, LEAVES_READ, SLOT_WORDS] = [6, 7, 8, 9, 10, 11];
+const WORD_MAX = 2 ** 29 - 1;
+const WORDS = RING + SLOTS + SLOTS * SLOT_WORDS;
+
+const wordsOf = (slot: number) => RING + SLOTS + slot * SLOT_WORDS;
+const inRing = (count: number) => RING + ((count >>> 0) % SLOTS);
 
 /**
  * The shared memory through which the main thread hands jobs to the reader threads. Whichever thread is free takes the next job, without
@@ -30,171 +51,169 @@ export type FetchSlots = ReturnType<typeof fetchSlots>;
  *
  * The sleeping thread with the lowest number is woken first. A few threads then do most of the work, and only these need their code
  * compiled and in the processor's caches.
- *
- * Threads get the source text of this function, so that it must not refer to anything outside. Without `shared`, it allocates the memory.
  */
-export function fetchSlots(shared?: SharedArrayBuffer) {
-  const SLOTS = 256;
-  /** Each thread has a bit of one word. */
-  const THREADS = 31;
-  /** If so many jobs wait, one thread does not keep up. */
-  const BACKLOG = 64;
-  /** The disk counts as slow for a multiple of each long read, up to a limit in milliseconds. */
-  const SLOW_PER_LONG_READ = 4;
-  const SLOW_MS_MAX = 1_000;
-  /** Longer than any key of a record. A bound of a range is cut to this. */
-  const KEY_BYTES = 4_000;
-  // The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
-  const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING] = [0, 1, 2, 3, 4, 5];
-  const [ATTENDING, SLOW_UNTIL, BELLS] = [6, 7, 8];
-  const RING = BELLS + THREADS;
-  // The words of each slot. TO_LENGTH is -1 for a single key. RESULT is 0 until the job is done.
-  const [RESULT, FROM_LENGTH, TO_LENGTH, REVERSE, KEYS, BYTES] = [0, 1, 2, 3, 4, 5];
-  const [LEAVES, FIRST, STRIDE, READ_US, LEAVES_READ, SLOT_WORDS] = [6, 7, 8, 9, 10, 11];
-  const WORD_MAX = 2 ** 29 - 1;
-  const WORDS = RING + SLOTS + SLOTS * SLOT_WORDS;
+export class FetchSlots {
+  readonly memory: SharedArrayBuffer;
+  readonly #words: Int32Array;
+  readonly #keys: Uint8Array;
 
-  const memory = shared ?? new SharedArrayBuffer(4 * WORDS + 2 * SLOTS * KEY_BYTES);
-  const words = new Int32Array(memory, 0, WORDS);
-  const keys = new Uint8Array(memory, 4 * WORDS);
-  const wordsOf = (slot: number) => RING + SLOTS + slot * SLOT_WORDS;
-  const inRing = (count: number) => RING + ((count >>> 0) % SLOTS);
+  /** The main thread lets the memory be allocated, and the others are given it. */
+  constructor(memory = new SharedArrayBuffer(4 * WORDS + 2 * SLOTS * KEY_BYTES)) {
+    this.memory = memory;
+    this.#words = new Int32Array(memory, 0, WORDS);
+    this.#keys = new Uint8Array(memory, 4 * WORDS);
+  }
 
-  const writeKey = (place: number, key: Uint8Array): number => {
-    keys.set(key.length > KEY_BYTES ? key.subarray(0, KEY_BYTES) : key, place * KEY_BYTES);
+  #writeKey(place: number, key: Uint8Array): number {
+    this.#keys.set(key.length > KEY_BYTES ? key.subarray(0, KEY_BYTES) : key, place * KEY_BYTES);
     return Math.min(key.length, KEY_BYTES);
-  };
-  const keyAt = (place: number, length: number) =>
-    keys.subarray(place * KEY_BYTES, place * KEY_BYTES + length);
+  }
+
+  #keyAt(place: number, length: number): Uint8Array {
+    return this.#keys.subarray(place * KEY_BYTES, place * KEY_BYTES + length);
+  }
 
   /** The number of jobs that no thread has taken. */
-  const waiting = (): number => (Atomics.load(words, SUBMITTED) - Atomics.load(words, TAKEN)) | 0;
+  waiting(): number {
+    return (Atomics.load(this.#words, SUBMITTED) - Atomics.load(this.#words, TAKEN)) | 0;
+  }
 
   /** Says whether this thread will take further jobs in a moment, so that no other one needs to be woken. */
-  const attend = (thread: number, does: boolean): void => {
-    if (does) Atomics.or(words, ATTENDING, 1 << thread);
-    else Atomics.and(words, ATTENDING, ~(1 << thread));
-  };
-  const isAttended = () => (Atomics.load(words, ATTENDING) & ~Atomics.load(words, SLEEPING)) !== 0;
+  attend(thread: number, does: boolean): void {
+    if (does) Atomics.or(this.#words, ATTENDING, 1 << thread);
+    else Atomics.and(this.#words, ATTENDING, ~(1 << thread));
+  }
+
+  #isAttended(): boolean {
+    return (Atomics.load(this.#words, ATTENDING) & ~Atomics.load(this.#words, SLEEPING)) !== 0;
+  }
 
   /** The word wraps around, so a time far ahead is one that has long passed. */
-  const slowMsLeft = (now: number): number => {
-    const ms = (Atomics.load(words, SLOW_UNTIL) - Math.floor(now)) >>> 0;
+  #slowMsLeft(now: number): number {
+    const ms = (Atomics.load(this.#words, SLOW_UNTIL) - Math.floor(now)) >>> 0;
     return ms > 2 * SLOW_MS_MAX ? 0 : ms;
-  };
+  }
 
-  return {
-    memory,
-    SLOTS,
-    waiting,
+  /** Tells the threads that the trees have new roots. */
+  committed(): void {
+    Atomics.add(this.#words, COMMITS, 1);
+  }
 
-    /** Tells the threads that the trees have new roots. */
-    committed: (): void => void Atomics.add(words, COMMITS, 1),
-    commits: (): number => Atomics.load(words, COMMITS),
+  commits(): number {
+    return Atomics.load(this.#words, COMMITS);
+  }
 
-    submit: (slot: number, { wanted, leaves, first, stride }: FetchJob): void => {
-      const at = wordsOf(slot);
-      words[at + RESULT] = 0;
-      if (wanted instanceof Uint8Array) {
-        words[at + FROM_LENGTH] = writeKey(2 * slot, wanted);
-        words[at + TO_LENGTH] = -1;
-      } else {
-        words[at + FROM_LENGTH] = writeKey(2 * slot, wanted.from);
-        words[at + TO_LENGTH] = writeKey(2 * slot + 1, wanted.to);
-        words[at + REVERSE] = wanted.reverse ? 1 : 0;
-        words[at + KEYS] = Math.min(wanted.keys, WORD_MAX);
-        words[at + BYTES] = Math.min(wanted.bytes, WORD_MAX);
-        words[at + LEAVES] = Math.min(leaves, WORD_MAX);
-        words[at + FIRST] = first;
-        words[at + STRIDE] = stride;
-      }
-      Atomics.store(words, inRing(Atomics.load(words, SUBMITTED)), slot);
-      Atomics.add(words, SUBMITTED, 1);
-    },
+  submit(slot: number, { wanted, leaves, first, stride }: FetchJob): void {
+    const at = wordsOf(slot);
+    this.#words[at + RESULT] = 0;
+    if (wanted instanceof Uint8Array) {
+      this.#words[at + FROM_LENGTH] = this.#writeKey(2 * slot, wanted);
+      this.#words[at + TO_LENGTH] = -1;
+    } else {
+      this.#words[at + FROM_LENGTH] = this.#writeKey(2 * slot, wanted.from);
+      this.#words[at + TO_LENGTH] = this.#writeKey(2 * slot + 1, wanted.to);
+      this.#words[at + REVERSE] = wanted.reverse ? 1 : 0;
+      this.#words[at + KEYS] = Math.min(wanted.keys, WORD_MAX);
+      this.#words[at + BYTES] = Math.min(wanted.bytes, WORD_MAX);
+      this.#words[at + LEAVES] = Math.min(leaves, WORD_MAX);
+      this.#words[at + FIRST] = first;
+      this.#words[at + STRIDE] = stride;
+    }
+    Atomics.store(this.#words, inRing(Atomics.load(this.#words, SUBMITTED)), slot);
+    Atomics.add(this.#words, SUBMITTED, 1);
+  }
 
-    /** Must be called once by each thread when it starts. */
-    join: (): void => {
-      Atomics.add(words, JOINED, 1);
-      Atomics.notify(words, JOINED);
-    },
-    /** Blocks until the thread with this number has joined, for at most so many milliseconds. Threads start one after the other. */
-    awaitJoin: (thread: number, ms: number): void => void Atomics.wait(words, JOINED, thread, ms),
+  /** Must be called once by each thread when it starts. */
+  join(): void {
+    Atomics.add(this.#words, JOINED, 1);
+    Atomics.notify(this.#words, JOINED);
+  }
 
-    /** All threads must take `now` from the same clock. */
-    countLongRead: (ms: number, now: number): void => {
-      const slowMs = Math.min(slowMsLeft(now) + SLOW_PER_LONG_READ * ms, SLOW_MS_MAX);
-      Atomics.store(words, SLOW_UNTIL, now + slowMs);
-    },
-    isDiskSlow: (now: number): boolean => slowMsLeft(now) > 0,
+  /** Blocks until the thread with this number has joined, for at most so many milliseconds. Threads start one after the other. */
+  awaitJoin(thread: number, ms: number): void {
+    Atomics.wait(this.#words, JOINED, thread, ms);
+  }
 
-    attend,
+  /** All threads must take `now` from the same clock. */
+  countLongRead(ms: number, now: number): void {
+    const slowMs = Math.min(this.#slowMsLeft(now) + SLOW_PER_LONG_READ * ms, SLOW_MS_MAX);
+    Atomics.store(this.#words, SLOW_UNTIL, now + slowMs);
+  }
 
-    /** Wakes one thread if jobs wait to which none attends. It must be called after jobs were submitted, and before a thread blocks. */
-    wake: (): void => {
-      const jobs = waiting();
-      if (jobs === 0 || (jobs < BACKLOG && isAttended())) return;
-      for (;;) {
-        const sleeping = Atomics.load(words, SLEEPING);
-        if (sleeping === 0) return;
-        const bit = sleeping & -sleeping;
-        if (Atomics.compareExchange(words, SLEEPING, sleeping, sleeping ^ bit) !== sleeping)
-          continue;
-        const bell = BELLS + 31 - Math.clz32(bit);
-        Atomics.add(words, bell, 1);
-        Atomics.notify(words, bell);
-        return;
-      }
-    },
+  isDiskSlow(now: number): boolean {
+    return this.#slowMsLeft(now) > 0;
+  }
 
-    /** Blocks the thread with this number until it is woken, unless there is a job. It attends from the moment at which it is woken. */
-    sleep: (thread: number): void => {
-      const rung = Atomics.load(words, BELLS + thread);
-      Atomics.or(words, SLEEPING, 1 << thread);
-      attend(thread, true);
-      if (waiting() === 0) Atomics.wait(words, BELLS + thread, rung);
-      Atomics.and(words, SLEEPING, ~(1 << thread));
-    },
+  /** Wakes one thread if jobs wait to which none attends. It must be called after jobs were submitted, and before a thread blocks. */
+  wake(): void {
+    const jobs = this.waiting();
+    if (jobs === 0 || (jobs < BACKLOG && this.#isAttended())) return;
+    for (;;) {
+      const sleeping = Atomics.load(this.#words, SLEEPING);
+      if (sleeping === 0) return;
+      const bit = sleeping & -sleeping;
+      if (Atomics.compareExchange(this.#words, SLEEPING, sleeping, sleeping ^ bit) !== sleeping)
+        continue;
+      const bell = BELLS + 31 - Math.clz32(bit);
+      Atomics.add(this.#words, bell, 1);
+      Atomics.notify(this.#words, bell);
+      return;
+    }
+  }
 
-    /** Returns the slot of the next job, if there is one. */
-    take: (): number | undefined => {
-      for (;;) {
-        const taken = Atomics.load(words, TAKEN);
-        if (Atomics.load(words, SUBMITTED) === taken) return undefined;
-        const slot = Atomics.load(words, inRing(taken));
-        if (Atomics.compareExchange(words, TAKEN, taken, (taken + 1) | 0) === taken) return slot;
-      }
-    },
+  /** Blocks the thread with this number until it is woken, unless there is a job. It attends from the moment at which it is woken. */
+  sleep(thread: number): void {
+    const rung = Atomics.load(this.#words, BELLS + thread);
+    Atomics.or(this.#words, SLEEPING, 1 << thread);
+    this.attend(thread, true);
+    if (this.waiting() === 0) Atomics.wait(this.#words, BELLS + thread, rung);
+    Atomics.and(this.#words, SLEEPING, ~(1 << thread));
+  }
 
-    job: (slot: number): FetchJob => {
-      const word = (name: number) => words[wordsOf(slot) + name] as number;
-      const from = keyAt(2 * slot, word(FROM_LENGTH));
-      if (word(TO_LENGTH) < 0) return { wanted: from, leaves: 1, first: 0, stride: 0 };
-      const to = keyAt(2 * slot + 1, word(TO_LENGTH));
-      const reverse = word(REVERSE) === 1;
-      const wanted: WantedRange = { from, to, reverse, keys: word(KEYS), bytes: word(BYTES) };
-      return { wanted, leaves: word(LEAVES), first: word(FIRST), stride: word(STRIDE) };
-    },
+  /** Returns the slot of the next job, if there is one. */
+  take(): number | undefined {
+    for (;;) {
+      const taken = Atomics.load(this.#words, TAKEN);
+      if (Atomics.load(this.#words, SUBMITTED) === taken) return undefined;
+      const slot = Atomics.load(this.#words, inRing(taken));
+      if (Atomics.compareExchange(this.#words, TAKEN, taken, (taken + 1) | 0) === taken)
+        return slot;
+    }
+  }
 
-    finish: (slot: number, { wasSlow, readUs, leavesRead, leavesLeft }: FetchResult): void => {
-      words[wordsOf(slot) + READ_US] = Math.min(readUs, WORD_MAX);
-      words[wordsOf(slot) + LEAVES_READ] = leavesRead;
-      const result = 1 + (wasSlow ? 2 : 0) + 4 * Math.min(leavesLeft, WORD_MAX);
-      Atomics.store(words, wordsOf(slot) + RESULT, result);
-    },
+  job(slot: number): FetchJob {
+    const word = (name: number) => this.#words[wordsOf(slot) + name] as number;
+    const from = this.#keyAt(2 * slot, word(FROM_LENGTH));
+    if (word(TO_LENGTH) < 0) return { wanted: from, leaves: 1, first: 0, stride: 0 };
+    const to = this.#keyAt(2 * slot + 1, word(TO_LENGTH));
+    const reverse = word(REVERSE) === 1;
+    const wanted: WantedRange = { from, to, reverse, keys: word(KEYS), bytes: word(BYTES) };
+    return { wanted, leaves: word(LEAVES), first: word(FIRST), stride: word(STRIDE) };
+  }
 
-    /** Returns whether the main thread must be told of results. One message covers all of them until it calls `listen`. */
-    signal: (): boolean => Atomics.exchange(words, IS_SIGNALLED, 1) === 0,
+  finish(slot: number, { wasSlow, readUs, leavesRead, leavesLeft }: FetchResult): void {
+    this.#words[wordsOf(slot) + READ_US] = Math.min(readUs, WORD_MAX);
+    this.#words[wordsOf(slot) + LEAVES_READ] = leavesRead;
+    const result = 1 + (wasSlow ? 2 : 0) + 4 * Math.min(leavesLeft, WORD_MAX);
+    Atomics.store(this.#words, wordsOf(slot) + RESULT, result);
+  }
 
-    /** Must be called before the results are collected. */
-    listen: (): void => void Atomics.store(words, IS_SIGNALLED, 0),
+  /** Returns whether the main thread must be told of results. One message covers all of them until it calls `listen`. */
+  signal(): boolean {
+    return Atomics.exchange(this.#words, IS_SIGNALLED, 1) === 0;
+  }
 
-    /** Undefined: the job is not done. */
-    result: (slot: number): FetchResult | undefined => {
-      const result = Atomics.load(words, wordsOf(slot) + RESULT);
-      if (result === 0) return undefined;
-      const readUs = words[wordsOf(slot) + READ_US] as number;
-      const leavesRead = words[wordsOf(slot) + LEAVES_READ] as number;
-      return { wasSlow: (result & 2) !== 0, readUs, leavesRead, leavesLeft: result >> 2 };
-    },
-  };
+  /** Must be called before the results are collected. */
+  listen(): void {
+    Atomics.store(this.#words, IS_SIGNALLED, 0);
+  }
+
+  /** Undefined: the job is not done. */
+  result(slot: number): FetchResult | undefined {
+    const result = Atomics.load(this.#words, wordsOf(slot) + RESULT);
+    if (result === 0) return undefined;
+    const readUs = this.#words[wordsOf(slot) + READ_US] as number;
+    const leavesRead = this.#words[wordsOf(slot) + LEAVES_READ] as number;
+    return { wasSlow: (result & 2) !== 0, readUs, leavesRead, leavesLeft: result >> 2 };
+  }
 }

@@ -1,5 +1,6 @@
-import type { PageFormat, Tree } from './page-format.ts';
-import type { TreeReader } from './tree-reader.ts';
+import type { Tree } from './page-format.ts';
+import * as format from './page-format.ts';
+import { childFor, indexOf } from './tree-reader.ts';
 
 /** Without `waits`, a read gives up if it would have to wait for the disk. Reads throw if a page is not what it should be. */
 export interface LookupFile {
@@ -19,33 +20,28 @@ export interface Lookup {
   end: number;
 }
 
-/**
- * Returns a function that continues a lookup until it needs a page that is not in memory, and returns whether it is complete. With `waits`,
- * it waits for the first page. It runs in threads, so that it must not refer to anything outside.
- */
-export function keyLookups(format: PageFormat, reader: TreeReader, file: LookupFile) {
-  const findValue = (lookup: Lookup, leaf: Buffer): void => {
-    const i = reader.indexOf(leaf, lookup.key);
-    const isThere = i < format.count(leaf) && format.compare(leaf, i, lookup.key) === 0;
-    const run = isThere ? format.valueRun(leaf, i) : undefined;
-    lookup.number = run?.from ?? 0;
-    lookup.end = run?.to ?? 0;
-  };
+/** Continues a lookup until it needs a page that is not in memory, and returns whether it is complete. It may wait for the first page. */
+export function advance(file: LookupFile, lookup: Lookup, waitsOnce: boolean): boolean {
+  const { key, tree } = lookup;
+  let waits = waitsOnce;
+  for (; lookup.level <= tree.depth; lookup.level++, waits = false) {
+    const page = file.page(lookup.number, lookup.level, tree, waits);
+    if (!page) return false;
+    if (lookup.level === tree.depth) findValue(lookup, page);
+    else lookup.number = format.child(page, childFor(page, key));
+  }
+  for (; lookup.number < lookup.end; waits = false) {
+    const count = file.pages(lookup.number, lookup.end, waits);
+    if (count === 0) return false;
+    lookup.number += count;
+  }
+  return true;
+}
 
-  return (lookup: Lookup, waitsOnce: boolean): boolean => {
-    const { key, tree } = lookup;
-    let waits = waitsOnce;
-    for (; lookup.level <= tree.depth; lookup.level++, waits = false) {
-      const page = file.page(lookup.number, lookup.level, tree, waits);
-      if (!page) return false;
-      if (lookup.level === tree.depth) findValue(lookup, page);
-      else lookup.number = format.child(page, reader.childFor(page, key));
-    }
-    for (; lookup.number < lookup.end; waits = false) {
-      const count = file.pages(lookup.number, lookup.end, waits);
-      if (count === 0) return false;
-      lookup.number += count;
-    }
-    return true;
-  };
+function findValue(lookup: Lookup, leaf: Buffer): void {
+  const i = indexOf(leaf, lookup.key);
+  const isThere = i < format.count(leaf) && format.compare(leaf, i, lookup.key) === 0;
+  const run = isThere ? format.valueRun(leaf, i) : undefined;
+  lookup.number = run?.from ?? 0;
+  lookup.end = run?.to ?? 0;
 }

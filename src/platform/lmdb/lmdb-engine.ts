@@ -21,11 +21,12 @@ import {
 import { endCleanly } from './check-directory.ts';
 import { checksum } from './checksum.ts';
 import { writeDamageNote } from './damage-note.ts';
-import { openDigests } from './digests.ts';
+import { Digests } from './digests.ts';
 import { FreePages, type PageStats } from './free-pages.ts';
 import { freeBytes, isFull } from './free-space.ts';
 import { codeOf, isDamageCode, reasonOf } from './lmdb-error.ts';
-import { packWrites, SMALL_COMMIT_BYTES, WriteBuffers } from './packed-writes.ts';
+import { SMALL_COMMIT_BYTES } from './options.ts';
+import { packWrites, WriteBuffers } from './packed-writes.ts';
 import { RangeCheck } from './range-check.ts';
 import type { ReaderPool } from './reader-pool.ts';
 import type { RecordCopies } from './record-copies.ts';
@@ -322,14 +323,13 @@ export class LmdbEngine implements Engine {
     const readOnly = () => {
       throw new InvariantError('a read changes a digest');
     };
-    const digests = openDigests(
+    const digests = new Digests(
       {
         getBinaryFast: (key) => this.#digests.getBinaryFast(key, options),
         getKeys: (range) => this.#digests.getKeys({ start: whole.from, ...range, ...options }),
         put: readOnly,
         remove: readOnly,
       },
-      checksum,
       (key, reason) => {
         throw this.#damaged(key, reason);
       },

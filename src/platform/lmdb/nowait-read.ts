@@ -1,27 +1,23 @@
-import type * as Os from 'node:os';
+import { createRequire } from 'node:module';
+import * as os from 'node:os';
 import type * as Koffi from 'koffi';
-import type { Require } from './start-thread.ts';
+
+const RWF_NOWAIT = 8;
 
 /** Returns whether all these bytes were in the page cache, and are in `into` now. If not, the system has begun to read them. */
 export type NowaitRead = (into: Buffer, length: number, position: number) => boolean;
 
 /**
  * Lets one thread have many reads in flight, by `RWF_NOWAIT` of preadv2(2), which Node.js does not offer. Returns undefined if the system,
- * the file system or the library at the path `koffi` cannot do that. It runs in threads, so that it must not refer to anything outside.
+ * the file system or the library at the path `koffi` cannot do that.
  */
-export function nowaitRead(
-  require: Require,
-  koffi: string | undefined,
-  fd: number,
-): NowaitRead | undefined {
-  const RWF_NOWAIT = 8;
-  const os = require('node:os') as typeof Os;
+export function nowaitRead(koffi: string | undefined, fd: number): NowaitRead | undefined {
   // Before Linux 5.9, such a read does not start the disk.
   const [major = 0, minor = 0] = os.release().split(/\D/).map(Number);
   const isLinux = os.platform() === 'linux' && 1000 * major + minor >= 5009;
   if (!koffi || !isLinux || !['x64', 'arm64'].includes(os.arch())) return undefined;
   try {
-    const { address, errno, load } = require(koffi) as typeof Koffi;
+    const { address, errno, load } = createRequire(koffi)(koffi) as typeof Koffi;
     const preadv2 = load(null).func('long preadv2(int, const void *, int, int64_t, int)');
     /** A `struct iovec` has an address and a length of 64 bits each, with the low word first. */
     const vectors = new WeakMap<Buffer, Uint32Array>();

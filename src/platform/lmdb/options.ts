@@ -31,5 +31,11 @@ export const DIGESTS = { name: 'digests', encoding: 'binary', keyEncoding: 'bina
 
 export const CHECKSUM_BYTES = 4;
 
+/** The number of buffers in which writes travel to the writer thread. It lets many small commits wait while one is written. */
+export const BUFFERS_MAX = 16;
+
+/** Commits below this size, in bytes, may use the last free space on the disk, which deletions need. They are also combined. */
+export const SMALL_COMMIT_BYTES = 64 * 1024;
+
 /** LMDB's name for the file in the directory of an environment. */
 export const DATA_FILE = 'data.mdb';

@@ -7,15 +7,10 @@ import {
   packedBytes,
 } from '../../storage/engine/index.ts';
 import { performance, setImmediate } from '../timers/index.ts';
+import { BUFFERS_MAX } from './options.ts';
 
 /** The size of a buffer, in bytes. A longer write gets one of its own. */
 const BUFFER_BYTES = 256 * 1024;
-/** The number of buffers. It lets many small commits wait while one is written. */
-export const BUFFERS_MAX = 16;
-
-/** Commits below this size, in bytes, may use the last free space on the disk, which deletions need. They are also combined. */
-export const SMALL_COMMIT_BYTES = 64 * 1024;
-
 /** The clock is read after this many writes or bytes. */
 const WRITES_BETWEEN_LOOKS = 32;
 const BYTES_BETWEEN_LOOKS = 128 * 1024;

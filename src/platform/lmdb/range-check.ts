@@ -1,6 +1,6 @@
 import { compareBytes } from '../../base/bytes/index.ts';
 import type { Range } from '../../storage/engine/index.ts';
-import type { Digest, Digests } from './digests.ts';
+import { changeDigest, covers, type Digest, type Digests, emptyDigest } from './digests.ts';
 
 /** Compares the records of a range with their digests as they are read (E13). Both must come from the same transaction. */
 export class RangeCheck {
@@ -22,13 +22,12 @@ export class RangeCheck {
   }
 
   add(key: Uint8Array, checksum: number): void {
-    const digests = this.#digests;
-    if (!this.#found || !digests.covers(this.#found, key)) {
-      const next = digests.empty(key);
-      digests.compareBelow(next.prefix, this.#from, this.#found);
+    if (!this.#found || !covers(this.#found, key)) {
+      const next = emptyDigest(key);
+      this.#digests.compareBelow(next.prefix, this.#from, this.#found);
       this.#found = next;
     }
-    digests.change(this.#found, undefined, checksum);
+    changeDigest(this.#found, undefined, checksum);
     this.#last = key;
   }
 

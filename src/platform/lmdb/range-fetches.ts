@@ -1,8 +1,9 @@
 import type { WantedRange } from '../../storage/engine/index.ts';
 import type { FetchJob, FetchResult } from './fetch-slots.ts';
 import type { LookupFile } from './key-lookups.ts';
-import type { PageFormat, PageRun, Tree } from './page-format.ts';
-import type { PageAt, TreeReader } from './tree-reader.ts';
+import type { PageRun, Tree } from './page-format.ts';
+import * as format from './page-format.ts';
+import { indexOf, type PageAt, TreeReader } from './tree-reader.ts';
 
 export interface RangeFile extends Pick<LookupFile, 'pages'> {
   readonly pageAt: PageAt;
@@ -12,35 +13,47 @@ export interface RangeFile extends Pick<LookupFile, 'pages'> {
 
 type Leaves = Pick<FetchResult, 'leavesRead' | 'leavesLeft'>;
 
-/** Returns a function that reads the pages of a range, as a job says. It runs in threads, so that it must not refer to anything outside. */
-export function rangeFetches(format: PageFormat, reader: TreeReader, file: RangeFile) {
-  const { pageAt, isSlow } = file;
+/** Reads the pages of ranges, as their jobs say. */
+export class RangeFetches {
+  readonly #file: RangeFile;
+  readonly #reader: TreeReader;
+
+  constructor(file: RangeFile) {
+    this.#file = file;
+    this.#reader = new TreeReader(file.pageAt);
+  }
+
+  fetch(tree: Tree, range: WantedRange, job: FetchJob): Leaves {
+    if (job.stride === 0) return this.#fetchRange(tree, range, job.leaves);
+    this.#fetchStripe(tree, range, job);
+    return { leavesRead: 0, leavesLeft: 0 };
+  }
 
   /** Values that were written together are mostly adjacent in the file, though not in the order of their keys. They share their reads. */
-  const fetchValues = (runs: PageRun[]): void => {
+  #fetchValues(runs: PageRun[]): void {
     if (runs.length === 0) return;
     const sorted = runs.sort((a, b) => a.from - b.from);
     let first: number | undefined;
     for (const [i, { from, to }] of sorted.entries()) {
       first ??= from;
       if (sorted[i + 1]?.from === to) continue;
-      while (first < to) first += file.pages(first, to, true);
+      while (first < to) first += this.#file.pages(first, to, true);
       first = undefined;
     }
-  };
+  }
 
   /** Like a cursor, it reads one record more than is asked for. */
-  const fetchRange = (tree: Tree, range: WantedRange, leavesMin: number): Leaves => {
+  #fetchRange(tree: Tree, range: WantedRange, leavesMin: number): Leaves {
     const { from, to, reverse = false } = range;
     let { keys, bytes } = range;
     let leavesRead = 0;
     let leavesLeft = 0;
     const runs: PageRun[] = [];
-    reader.eachLeaf(tree, { start: reverse ? to : from, reverse }, (number) => {
-      const leaf = pageAt(number, tree.depth, tree);
+    this.#reader.eachLeaf(tree, { start: reverse ? to : from, reverse }, (number) => {
+      const leaf = this.#file.pageAt(number, tree.depth, tree);
       const count = format.count(leaf);
-      const low = reader.indexOf(leaf, from);
-      const high = reader.indexOf(leaf, to);
+      const low = indexOf(leaf, from);
+      const high = indexOf(leaf, to);
       for (let n = 0; n < high - low; n++) {
         const i = reverse ? high - 1 - n : low + n;
         const run = format.valueRun(leaf, i);
@@ -48,36 +61,26 @@ export function rangeFetches(format: PageFormat, reader: TreeReader, file: Range
         if (keys-- <= 0 || bytes <= 0) return false;
         bytes -= format.valueBytes(leaf, i);
       }
-      fetchValues(runs.splice(0));
+      this.#fetchValues(runs.splice(0));
       if (reverse ? low > 0 : high < count) return false;
-      if (++leavesRead < leavesMin || !isSlow()) return true;
+      if (++leavesRead < leavesMin || !this.#file.isSlow()) return true;
       let leafBytes = 1;
       for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
       leavesLeft = Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
       return false;
     });
-    fetchValues(runs);
+    this.#fetchValues(runs);
     return { leavesRead, leavesLeft };
-  };
+  }
 
-  const fetchStripe = (
-    tree: Tree,
-    { from, to, reverse = false }: WantedRange,
-    job: FetchJob,
-  ): void => {
+  #fetchStripe(tree: Tree, { from, to, reverse = false }: WantedRange, job: FetchJob): void {
     let index = 0;
     const span = reverse ? { start: to, end: from, reverse } : { start: from, end: to, reverse };
-    reader.eachLeaf(tree, span, (number) => {
+    this.#reader.eachLeaf(tree, span, (number) => {
       if (index >= job.first && (index - job.first) % job.stride === 0) {
-        pageAt(number, tree.depth, tree);
+        this.#file.pageAt(number, tree.depth, tree);
       }
       return ++index < job.leaves;
     });
-  };
-
-  return (tree: Tree, range: WantedRange, job: FetchJob): Leaves => {
-    if (job.stride === 0) return fetchRange(tree, range, job.leaves);
-    fetchStripe(tree, range, job);
-    return { leavesRead: 0, leavesLeft: 0 };
-  };
+  }
 }

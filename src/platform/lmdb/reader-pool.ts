@@ -3,7 +3,7 @@ import { InvariantError } from '../../base/invariant/index.ts';
 import { FETCHES_MAX, type Wanted, type WantedRange } from '../../storage/engine/index.ts';
 import { clearInterval, performance, setImmediate, setInterval } from '../timers/index.ts';
 import { ColdDetector } from './cold-detector.ts';
-import { type FetchJob, type FetchResult, type FetchSlots, fetchSlots } from './fetch-slots.ts';
+import { type FetchJob, type FetchResult, FetchSlots, SLOTS } from './fetch-slots.ts';
 import { reasonOf } from './lmdb-error.ts';
 import { ReaderDemand } from './reader-demand.ts';
 import { startReaderThread } from './reader-thread.ts';
@@ -107,7 +107,7 @@ export class ReaderPool {
       this.#detector.fetched(wasSlow);
       done();
     });
-    const spare = (this.#crew?.slots.SLOTS ?? 0) - FETCHES_MAX - this.#stripes;
+    const spare = SLOTS - FETCHES_MAX - this.#stripes;
     // Each stripe walks all branches. One more job than there are threads is enough to show that another thread would help.
     const threads = this.#crew?.threads.length ?? 0;
     const stride = Math.min(STRIPES_MAX, threads, leavesLeft - 1, spare);
@@ -145,7 +145,7 @@ export class ReaderPool {
   }
 
   #newCrew(): Crew {
-    const slots = fetchSlots();
+    const slots = new FetchSlots();
     const idleTimer = setInterval(() => {
       if (!crew.wasUsed && crew.jobs.length === 0) this.#dismiss();
       crew.wasUsed = false;
@@ -154,7 +154,7 @@ export class ReaderPool {
     const crew: Crew = {
       slots,
       threads: [],
-      free: Array.from({ length: slots.SLOTS }, (_, i) => slots.SLOTS - 1 - i),
+      free: Array.from({ length: SLOTS }, (_, i) => SLOTS - 1 - i),
       jobs: [],
       idleTimer,
       demand: new ReaderDemand(),

@@ -1,4 +1,5 @@
-import type { PageFormat, Tree } from './page-format.ts';
+import type { Tree } from './page-format.ts';
+import * as format from './page-format.ts';
 
 /** Returns a page of a tree. The root has level 1. The memory may be used again for the next page of the same level. */
 export type PageAt = (number: number, level: number, tree: Tree) => Buffer;
@@ -23,41 +24,23 @@ export interface LeafPlace {
   readonly high: Uint8Array | undefined;
 }
 
-export type TreeReader = ReturnType<typeof treeReader>;
-
 /**
  * Finds its way in LMDB's trees with ordinary reads. Unlike an access to the memory map, these can bypass the page cache, take a whole
- * page at once, and fail with an error instead of a signal. It runs in threads, so that it must not refer to anything outside.
+ * page at once, and fail with an error instead of a signal.
  */
-export function treeReader(format: PageFormat, pageAt: PageAt) {
-  /** The number of nodes from `first` on whose keys are below `key`, or below or equal to it, plus `first`. */
-  const search = (
-    page: Buffer,
-    first: number,
-    key: Uint8Array,
-    passesEqual: boolean,
-    hasNumbers: boolean,
-  ): number => {
-    let low = first;
-    let high = format.count(page);
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const order = format.compare(page, middle, key, hasNumbers);
-      if (order < 0 || (passesEqual && order === 0)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
+export class TreeReader {
+  readonly #pageAt: PageAt;
 
-  const childFor = (branch: Buffer, key: Uint8Array, hasNumbers = false) =>
-    search(branch, 1, key, true, hasNumbers) - 1;
+  constructor(pageAt: PageAt) {
+    this.#pageAt = pageAt;
+  }
 
-  function* below(tree: Tree, place: LeafPlace, level: number, walk: Walk): Generator<LeafPlace> {
+  *#below(tree: Tree, place: LeafPlace, level: number, walk: Walk): Generator<LeafPlace> {
     if (level >= tree.depth) {
       yield place;
       return;
     }
-    const branch = pageAt(place.number, level, tree);
+    const branch = this.#pageAt(place.number, level, tree);
     const last = format.count(branch) - 1;
     const { start, hasNumbers } = walk;
     const first = start ? childFor(branch, start, hasNumbers) : 0;
@@ -67,25 +50,26 @@ export function treeReader(format: PageFormat, pageAt: PageAt) {
         low: i > 0 ? format.key(branch, i) : place.low,
         high: i < last ? format.key(branch, i + 1) : place.high,
       };
-      yield* below(tree, child, level + 1, i === first ? walk : { ...walk, start: undefined });
+      yield* this.#below(
+        tree,
+        child,
+        level + 1,
+        i === first ? walk : { ...walk, start: undefined },
+      );
     }
   }
 
   /** Yields the leaves in the order of their keys. Only branches are read. */
-  function* leaves(tree: Tree, walk: Walk): Generator<LeafPlace> {
+  *leaves(tree: Tree, walk: Walk): Generator<LeafPlace> {
     if (tree.root === undefined) return;
-    yield* below(tree, { number: tree.root, low: undefined, high: undefined }, 1, walk);
+    yield* this.#below(tree, { number: tree.root, low: undefined, high: undefined }, 1, walk);
   }
 
   /** The same for the numbers alone, which is several times faster. It ends at the leaf of `end`, or when `visit` returns false. */
-  const eachLeaf = (
-    tree: Tree,
-    { start, end, reverse }: Span,
-    visit: (number: number) => boolean,
-  ): void => {
+  eachLeaf(tree: Tree, { start, end, reverse }: Span, visit: (number: number) => boolean): void {
     const descend = (number: number, level: number): boolean => {
       if (level >= tree.depth) return visit(number);
-      const branch = pageAt(number, level, tree);
+      const branch = this.#pageAt(number, level, tree);
       const step = reverse ? -1 : 1;
       const last = end ? childFor(branch, end) : reverse ? 0 : format.count(branch) - 1;
       for (let i = childFor(branch, start); step * i <= step * last; i += step) {
@@ -94,31 +78,48 @@ export function treeReader(format: PageFormat, pageAt: PageAt) {
       return true;
     };
     if (tree.root !== undefined) descend(tree.root, 1);
-  };
+  }
 
-  return {
-    leaves,
-    eachLeaf,
-
-    /** The index of the node of a branch below which the key belongs. */
-    childFor,
-
-    /** The index of the first node of a leaf whose key is not below `key`. */
-    indexOf: (leaf: Buffer, key: Uint8Array, hasNumbers = false): number =>
-      search(leaf, 0, key, false, hasNumbers),
-
-    /** The tree of a named database. It is empty if there is none. */
-    named: (main: Tree, name: string): Tree => {
-      for (const { number } of leaves(main, { start: undefined })) {
-        const leaf = pageAt(number, main.depth, main);
-        for (let i = 0; i < format.count(leaf); i++) {
-          // The key may end with a zero byte.
-          const isNamed = format.key(leaf, i).toString('latin1', 0, name.length) === name;
-          const tree = isNamed ? format.tree(leaf, i) : undefined;
-          if (tree) return tree;
-        }
+  /** The tree of a named database. It is empty if there is none. */
+  named(main: Tree, name: string): Tree {
+    for (const { number } of this.leaves(main, { start: undefined })) {
+      const leaf = this.#pageAt(number, main.depth, main);
+      for (let i = 0; i < format.count(leaf); i++) {
+        // The key may end with a zero byte.
+        const isNamed = format.key(leaf, i).toString('latin1', 0, name.length) === name;
+        const tree = isNamed ? format.tree(leaf, i) : undefined;
+        if (tree) return tree;
       }
-      return { root: undefined, depth: 0 };
-    },
-  };
+    }
+    return { root: undefined, depth: 0 };
+  }
+}
+
+/** The number of nodes from `first` on whose keys are below `key`, or below or equal to it, plus `first`. */
+function search(
+  page: Buffer,
+  first: number,
+  key: Uint8Array,
+  passesEqual: boolean,
+  hasNumbers: boolean,
+): number {
+  let low = first;
+  let high = format.count(page);
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const order = format.compare(page, middle, key, hasNumbers);
+    if (order < 0 || (passesEqual && order === 0)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** The index of the node of a branch below which the key belongs. */
+export function childFor(branch: Buffer, key: Uint8Array, hasNumbers = false): number {
+  return search(branch, 1, key, true, hasNumbers) - 1;
+}
+
+/** The index of the first node of a leaf whose key is not below `key`. */
+export function indexOf(leaf: Buffer, key: Uint8Array, hasNumbers = false): number {
+  return search(leaf, 0, key, false, hasNumbers);
 }

@@ -1,22 +1,18 @@
 import { once } from 'node:events';
-import type { MessagePort } from 'node:worker_threads';
+import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
-import { fetchSlots } from '../../../src/platform/lmdb/fetch-slots.ts';
-import { type Require, startThread } from '../../../src/platform/lmdb/start-thread.ts';
+import { FetchSlots } from '../../../src/platform/lmdb/fetch-slots.ts';
 import { Prng } from '../../support/prng.ts';
 
 const STALLS = 255;
 
 /** Finishes each job with the first byte of its key. It expects to be back soon from those below 128, and never returns from 255. */
-function runThread(require: Require, parts: { fetchSlots: typeof fetchSlots }): void {
-  const { parentPort, workerData } = require('node:worker_threads') as {
-    parentPort: MessagePort;
-    workerData: { memory: SharedArrayBuffer; thread: number };
-  };
-  const slots = parts.fetchSlots(workerData.memory);
+const THREAD = `import('${new URL('../../../dist/platform/lmdb/fetch-slots.js', import.meta.url)}').then(({ FetchSlots }) => {
+  const { parentPort, workerData } = require('node:worker_threads');
+  const slots = new FetchSlots(workerData.memory);
   for (;;) {
     for (let slot = slots.take(); slot !== undefined; slot = slots.take()) {
-      const [readUs = 0] = slots.job(slot).wanted as Uint8Array;
+      const [readUs = 0] = slots.job(slot).wanted;
       slots.attend(workerData.thread, readUs < 128);
       slots.wake();
       if (readUs === 255) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
@@ -25,14 +21,14 @@ function runThread(require: Require, parts: { fetchSlots: typeof fetchSlots }): 
     }
     slots.sleep(workerData.thread);
   }
-}
+})`;
 
 test('[E12] every job is done, and none waits behind a read that stalls while another thread is free', async () => {
-  const slots = fetchSlots();
+  const slots = new FetchSlots();
   const results = new EventTarget();
   for (const thread of [0, 1, 2]) {
     const workerData = { memory: slots.memory, thread };
-    const worker = startThread(runThread, { fetchSlots }, { workerData, execArgv: [] }, 0);
+    const worker = new Worker(THREAD, { eval: true, workerData, execArgv: [] });
     worker.on('message', () => results.dispatchEvent(new Event('done')));
     onTestFinished(async () => void (await worker.terminate()));
   }
@@ -54,8 +50,8 @@ test('[E12] every job is done, and none waits behind a read that stalls while an
 test.each([5_000.5, 2 ** 31 - 3, 2 ** 32 - 3])(
   '[E12] a long read of one thread makes the disk slow for all, and only for a moment, at %d ms',
   (now) => {
-    const one = fetchSlots();
-    const other = fetchSlots(one.memory);
+    const one = new FetchSlots();
+    const other = new FetchSlots(one.memory);
     const slowAfter = (...times: number[]) => times.map((ms) => other.isDiskSlow(now + ms));
     one.countLongRead(2, now);
     expect(slowAfter(0, 7, 12)).toEqual([true, true, false]);

@@ -117,7 +117,7 @@ describe.runIf(hasDisk)('an engine whose file is not in memory', () => {
     const file = join(directory, 'data.mdb');
     const fd = openSync(file, 'r');
     onTestFinished(() => closeSync(fd));
-    const read = nowaitRead(createRequire(import.meta.url), 'koffi', fd);
+    const read = nowaitRead(createRequire(import.meta.url).resolve('koffi'), fd);
     if (!read) {
       const isSupported = type === EXT4 && Number.parseInt(release(), 10) > 5;
       expect(isSupported, 'this system offers such reads').toBe(false);

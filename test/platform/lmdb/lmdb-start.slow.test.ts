@@ -15,10 +15,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
-import { DamagedFileError, FORMAT } from '../../../src/platform/lmdb/check-file.ts';
+import { DamagedFileError } from '../../../src/platform/lmdb/check-file.ts';
 import { checkPages } from '../../../src/platform/lmdb/check-pages.ts';
 import { openLmdb } from '../../../src/platform/lmdb/index.ts';
-import { treeReader } from '../../../src/platform/lmdb/tree-reader.ts';
+import * as format from '../../../src/platform/lmdb/page-format.ts';
+import { TreeReader } from '../../../src/platform/lmdb/tree-reader.ts';
 import { type Engine, EngineDamagedError } from '../../../src/storage/engine/index.ts';
 import { makeSmallFileSystem } from './small-file-system.ts';
 
@@ -124,13 +125,13 @@ describe('the file of LMDB at a start', () => {
     await engine.close();
     const intact = await readFile(join(directory, 'data.mdb'));
     const pageAt = (number: number) => intact.subarray(number * 8192, (number + 1) * 8192);
-    const head = FORMAT.head(pageAt(0), pageAt(1));
-    const reader = treeReader(FORMAT, pageAt);
+    const head = format.head(pageAt(0), pageAt(1));
+    const reader = new TreeReader(pageAt);
     const tree = reader.named(head.main, 'records');
     const [first] = reader.leaves(tree, { start: undefined });
     const leaf = (first?.number as number) * 8192;
     const nodeAt = (i: number) => leaf + 24 + intact.readUInt16LE(leaf + 24 + 2 * i);
-    const run = (FORMAT.overflow(pageAt(leaf / 8192), 0) as number) * 8192;
+    const run = (format.overflow(pageAt(leaf / 8192), 0) as number) * 8192;
     const reference = nodeAt(0) + 8 + 'a'.length;
     const flips = {
       nothing: [0, 0],
@@ -192,7 +193,7 @@ describe('the file of LMDB at a start', () => {
     ['the records', (bytes: Buffer) => bytes.length / 8192 - 20],
     [
       'the free pages',
-      (bytes: Buffer) => FORMAT.head(bytes, bytes.subarray(8192)).free.root as number,
+      (bytes: Buffer) => format.head(bytes, bytes.subarray(8192)).free.root as number,
     ],
   ])('[F4] [E10] the scrub finds a bad page among %s, without a signal', async (_, pageIn) => {
     const file = join(directory, 'data.mdb');
@@ -218,7 +219,7 @@ describe('the file of LMDB at a start', () => {
       engine.commit(keys.map((i) => ({ key: keyOf(i), value: undefined }))).durable,
     ]);
     const bytes = await readFile(join(other, 'data.mdb'));
-    expect(bytes.length).toBe(FORMAT.head(bytes, bytes.subarray(8192)).fullBytes);
+    expect(bytes.length).toBe(format.head(bytes, bytes.subarray(8192)).fullBytes);
     await engine.close();
   });
 

@@ -6,12 +6,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes/index.ts';
 import { openLmdb } from '../../../src/platform/lmdb/index.ts';
-import { keyLookups } from '../../../src/platform/lmdb/key-lookups.ts';
+import { advance, type LookupFile } from '../../../src/platform/lmdb/key-lookups.ts';
 import { nowaitRead } from '../../../src/platform/lmdb/nowait-read.ts';
 import { DATA_FILE, ENVIRONMENT, RECORDS } from '../../../src/platform/lmdb/options.ts';
-import { pageFormat, type Tree } from '../../../src/platform/lmdb/page-format.ts';
-import { rangeFetches } from '../../../src/platform/lmdb/range-fetches.ts';
-import { treeReader } from '../../../src/platform/lmdb/tree-reader.ts';
+import type { Tree } from '../../../src/platform/lmdb/page-format.ts';
+import * as format from '../../../src/platform/lmdb/page-format.ts';
+import { RangeFetches } from '../../../src/platform/lmdb/range-fetches.ts';
+import { TreeReader } from '../../../src/platform/lmdb/tree-reader.ts';
 import { Prng } from '../../support/prng.ts';
 
 const { pageSize } = ENVIRONMENT;
@@ -24,9 +25,8 @@ const pieceOf = (i: number) => utf8(`0000u${1e6 + i}`);
 let directory = '';
 let file: Buffer;
 let tree: Tree;
-const format = pageFormat(pageSize);
 const pageAt = (number: number) => file.subarray(number * pageSize, (number + 1) * pageSize);
-const reader = treeReader(format, pageAt);
+const reader = new TreeReader(pageAt);
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
@@ -50,13 +50,13 @@ function pagesOf(key: Uint8Array, isCached: () => boolean): number[] {
     if (waits) waited++;
     return (waits || isCached()) && read.push(number) > 0;
   };
-  const advance = keyLookups(format, reader, {
+  const source: LookupFile = {
     page: (number, _level, _tree, waits) => (has(number, waits) ? pageAt(number) : undefined),
     pages: (from, _to, waits) => Number(has(from, waits)),
-  });
+  };
   const lookup = { key, tree, number: tree.root ?? 0, level: 1, end: 0 };
   let calls = 0;
-  while (!advance(lookup, calls > 0)) calls++;
+  while (!advance(source, lookup, calls > 0)) calls++;
   expect(waited).toBe(calls);
   return read;
 }
@@ -80,9 +80,9 @@ test('[E12] the adjacent values of a range share their reads', () => {
     lengths.push(to - from);
     return to - from;
   };
-  const fetch = rangeFetches(format, reader, { pageAt, pages, isSlow: () => false });
+  const ranges = new RangeFetches({ pageAt, pages, isSlow: () => false });
   const wanted = { from: pieceOf(100), to: pieceOf(900), keys: COUNT, bytes: 1e9 };
-  fetch(tree, wanted, { wanted, leaves: 1, first: 0, stride: 0 });
+  ranges.fetch(tree, wanted, { wanted, leaves: 1, first: 0, stride: 0 });
   expect(lengths.reduce((sum, length) => sum + length)).toBe(800);
   expect(lengths.length).toBeLessThan(80);
 });
@@ -91,7 +91,7 @@ test('[E12] reads that do not wait are not offered if the library or the system 
   const require = createRequire(import.meta.url);
   const fd = openSync(join(directory, DATA_FILE), 'r');
   onTestFinished(() => closeSync(fd));
-  expect(nowaitRead(require, undefined, fd)).toBeUndefined();
-  expect(nowaitRead(require, join(directory, 'absent'), fd)).toBeUndefined();
-  expect(nowaitRead(require, 'koffi', -1)).toBeUndefined();
+  expect(nowaitRead(undefined, fd)).toBeUndefined();
+  expect(nowaitRead(join(directory, 'absent'), fd)).toBeUndefined();
+  expect(nowaitRead(require.resolve('koffi'), -1)).toBeUndefined();
 });

@@ -1,0 +1,162 @@
+// The program of the writer thread. It is bundled into a text (thread-sources.ts), and no module imports it.
+import { createRequire } from 'node:module';
+import {
+  type MessagePort,
+  parentPort,
+  receiveMessageOnPort,
+  workerData,
+} from 'node:worker_threads';
+import type { OnDamage } from './digests.ts';
+import { BUFFERS_MAX, ENVIRONMENT, SMALL_COMMIT_BYTES } from './options.ts';
+import type { ThreadDatabase } from './thread-database.ts';
+import { yieldToMainThread } from './thread-priority.ts';
+import type { Answer, Order, Part, WriterData } from './writer-thread.ts';
+import { WrittenDatabase } from './written-database.ts';
+
+const NICENESS = 5;
+const PORT = parentPort as MessagePort;
+
+/**
+ * Carries out the orders of the main thread, which thus neither inserts into the tree nor waits for the disk. Each commit is a synchronous
+ * transaction, which is durable when it returns. Small commits that arrive during another one share a transaction.
+ */
+class Writer {
+  readonly #database: WrittenDatabase;
+  readonly #sent: Int32Array;
+  /** The number of orders that were received. */
+  #received = 0;
+
+  constructor({ lmdb, directory, sent }: WriterData) {
+    const { open } = createRequire(lmdb)(lmdb) as { open(options: object): ThreadDatabase };
+    const root = open({ ...ENVIRONMENT, path: directory });
+    const onDamage: OnDamage = (key, reason) =>
+      tell({ kind: 'damaged', key: Uint8Array.from(key), reason });
+    const isAwaited = () => ((Atomics.load(sent, 0) - this.#received) | 0) > 0;
+    this.#database = new WrittenDatabase(root, directory, onDamage, isAwaited);
+    this.#sent = sent;
+  }
+
+  onOrder(first: Order): void {
+    this.#received++;
+    const together: Part[] = [];
+    let order: Order | undefined = first;
+    while (order && isSmall(order)) {
+      together.push(order);
+      order = together.length === BUFFERS_MAX ? undefined : this.#receive();
+    }
+    if (together.length > 0) this.#commitTogether(together);
+    if (order) this.#take(order);
+  }
+
+  #take(order: Order): void {
+    const database = this.#database;
+    if (order.kind === 'part') {
+      tell(this.#commit(order));
+    } else if (order.kind === 'stored') {
+      tell(this.#transaction(() => database.writeStored(order.keys)));
+    } else if (order.kind === 'scrub') {
+      tell(
+        orFailed(() => ({ kind: 'scrubbed', step: database.scrub(order.from, order.bytesMax) })),
+      );
+    } else {
+      void database.close().then(() => {
+        tell({ kind: 'closed' });
+        PORT.close();
+      });
+    }
+  }
+
+  #receive(): Order | undefined {
+    const order = receiveMessageOnPort(PORT)?.message as Order | undefined;
+    if (order) this.#received++;
+    return order;
+  }
+
+  /** Returns the next part of the commit in progress. */
+  #nextPart(): Part {
+    for (;;) {
+      const seen = Atomics.load(this.#sent, 0);
+      const order = this.#receive();
+      if (!order) Atomics.wait(this.#sent, 0, seen);
+      else if (order.kind === 'part') return order;
+      else throw new Error(`${order.kind} in the middle of a commit`);
+    }
+  }
+
+  /**
+   * Commits several orders in one transaction, with one wait for the disk. All get the same response, since nothing is tried again
+   * after an error of the disk.
+   */
+  #commitTogether(orders: readonly Part[]): void {
+    const chunks = orders.flatMap(({ chunk }) => chunk ?? []);
+    const answer = this.#transaction(() => {
+      for (const chunk of chunks) this.#database.writeChunk(chunk);
+    });
+    for (const _ of orders) tell(answer);
+    for (const { buffer } of chunks) tell({ kind: 'free', buffer }, [buffer]);
+  }
+
+  #commit(first: Part): Answer {
+    let part = first;
+    /** Takes every part of the commit before it is answered, also if there is an error. */
+    const each = (use: (chunk: Uint8Array) => void) => {
+      for (;;) {
+        const { chunk } = part;
+        if (chunk) {
+          try {
+            use(chunk);
+          } finally {
+            part = { ...part, chunk: undefined };
+            tell({ kind: 'free', buffer: chunk.buffer }, [chunk.buffer]);
+          }
+        }
+        if (part.isLast) return;
+        part = this.#nextPart();
+      }
+    };
+    const answer = this.#transaction(() => {
+      each((chunk) => this.#database.writeChunk(chunk));
+      if (part.isAborted) throw new Error('aborted');
+    });
+    if (answer.kind === 'failed') each(() => {});
+    return answer;
+  }
+
+  #transaction(write: () => void): Answer {
+    return orFailed(() => {
+      this.#database.transaction(write);
+      return { kind: 'done' };
+    });
+  }
+}
+
+/**
+ * Whether the order is a complete small commit. Large commits are not combined, so that they do not make others fail if the disk
+ * is full.
+ */
+function isSmall(order: Order): order is Part {
+  return (
+    order.kind === 'part' &&
+    order.isLast &&
+    !order.isAborted &&
+    (order.chunk?.length ?? 0) <= SMALL_COMMIT_BYTES
+  );
+}
+
+function orFailed(work: () => Answer): Answer {
+  try {
+    return work();
+  } catch (error) {
+    const code = error instanceof Error && 'code' in error ? Number(error.code) : undefined;
+    return { kind: 'failed', code, message: String(error) };
+  }
+}
+
+function tell(answer: Answer, transfer: ArrayBuffer[] = []): void {
+  PORT.postMessage(answer, transfer);
+}
+
+yieldToMainThread(NICENESS);
+const writer = new Writer(workerData as WriterData);
+PORT.on('message', (order: Order) => writer.onOrder(order));
+tell({ kind: 'ready' });

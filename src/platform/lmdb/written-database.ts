@@ -1,0 +1,172 @@
+import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  PACKED_DELETE,
+  PACKED_HEADER_BYTES,
+  PACKED_ROOM_BYTES,
+} from '../../storage/engine/index.ts';
+import { checksum } from './checksum.ts';
+import { Digests, type OnDamage } from './digests.ts';
+import { DirectFile } from './direct-file.ts';
+import { CHECKSUM_BYTES, DATA_FILE, DIGESTS, RECORDS } from './options.ts';
+import { type FileHead, head, META_BYTES, PAGE_BYTES } from './page-format.ts';
+import { Scrubber, type ScrubStep } from './scrubber.ts';
+import type { ThreadDatabase } from './thread-database.ts';
+
+/** LMDB writes the meta page of a commit with O_DSYNC. On macOS, this leaves the data in the memory of the drive. */
+const SYNCS = process.platform === 'darwin';
+
+/** The environment as the writer thread has it. It changes the records together with their checksums and digests. */
+export class WrittenDatabase {
+  readonly #root: ThreadDatabase;
+  readonly #records: ThreadDatabase;
+  readonly #digests: Digests;
+  readonly #fd: number;
+  readonly #direct: DirectFile;
+  readonly #scrubber: Scrubber;
+  readonly #onDamage: OnDamage;
+  readonly #metas = Buffer.alloc(PAGE_BYTES + META_BYTES);
+
+  /** See `ScrubberOptions` for `isAwaited`. */
+  constructor(
+    root: ThreadDatabase,
+    directory: string,
+    onDamage: OnDamage,
+    isAwaited: () => boolean,
+  ) {
+    const path = join(directory, DATA_FILE);
+    this.#root = root;
+    this.#records = root.openDB(RECORDS);
+    this.#digests = new Digests(root.openDB(DIGESTS), onDamage);
+    this.#fd = openSync(path, 'r+');
+    this.#direct = new DirectFile(path);
+    this.#scrubber = new Scrubber({
+      file: this.#direct,
+      digests: this.#digests,
+      onDamage,
+      isAwaited,
+    });
+    this.#onDamage = onDamage;
+  }
+
+  /** Runs a transaction. It is durable when this returns. If this throws, it had no effect at all. */
+  transaction(write: () => void): void {
+    try {
+      this.#root.transactionSync(() => {
+        write();
+        this.#digests.flush();
+      });
+      this.#scrubber.end(true);
+      if (SYNCS) fsyncSync(this.#fd);
+      this.#extend();
+    } catch (error) {
+      this.#digests.forget();
+      this.#scrubber.end(false);
+      throw error;
+    }
+  }
+
+  /** See `Scrubber.step`. */
+  scrub(from: Uint8Array, bytesMax: number): ScrubStep {
+    return this.#scrubber.step(this.#head(), from, bytesMax);
+  }
+
+  close(): Promise<void> {
+    this.#direct.close();
+    closeSync(this.#fd);
+    return this.#root.close();
+  }
+
+  /** Makes the writes that are stored in the values of these keys. */
+  writeStored(keys: readonly Uint8Array[]): void {
+    const pieces = keys.map((key) => this.#storedPiece(key));
+    const writes = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const piece of pieces) {
+      writes.set(piece, at);
+      at += piece.length;
+    }
+    this.writeChunk(writes);
+  }
+
+  /**
+   * Adjacent new records that are inserted in their order, as those of a snapshot are, can leave every page half empty behind its split. So
+   * four of nine are inserted after the others, and fill these pages. The keys of a chunk differ, so the order has no other effect.
+   */
+  writeChunk(chunk: Uint8Array): void {
+    const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
+    const later: [key: Uint8Array, value: Uint8Array][] = [];
+    let added = 0;
+    for (let at = 0; at < chunk.length; ) {
+      const keyAt = at + PACKED_HEADER_BYTES;
+      const valueAt = keyAt + view.getUint16(at, true);
+      const valueLength = view.getUint32(at + 2, true);
+      const key = chunk.subarray(keyAt, valueAt);
+      const old = this.#oldChecksum(key);
+      if (valueLength === PACKED_DELETE) {
+        at = valueAt;
+        if (old === undefined) continue;
+        this.#count(key, old, undefined);
+        this.#records.remove(key);
+      } else {
+        const end = valueAt + valueLength;
+        at = end + PACKED_ROOM_BYTES;
+        const seed = checksum(0, chunk, keyAt, valueAt);
+        const sum = checksum(seed, chunk, valueAt, end);
+        view.setUint32(end, sum);
+        this.#count(key, old, sum);
+        const value = chunk.subarray(valueAt, at);
+        if (old === undefined && (added++ % 9) % 2 === 1) later.push([key, value]);
+        else this.#records.put(key, value);
+      }
+    }
+    for (const [key, value] of later) this.#records.put(key, value);
+  }
+
+  #count(key: Uint8Array, old: number | undefined, now: number | undefined): void {
+    this.#digests.count(key, old, now);
+    this.#scrubber.count(key, old, now);
+  }
+
+  /** LMDB does not write pages that it takes and frees in one transaction. After a crash, a file without its last pages looks cut. */
+  #extend(): void {
+    try {
+      const { fullBytes } = this.#head();
+      if (fstatSync(this.#fd).size < fullBytes) ftruncateSync(this.#fd, fullBytes);
+    } catch {
+      // The commit is durable, and a start checks more than it has to.
+    }
+  }
+
+  #oldChecksum(key: Uint8Array): number | undefined {
+    const old = this.#records.getBinaryFast(key);
+    if (!old) return undefined;
+    const { length } = old;
+    if (length < CHECKSUM_BYTES) {
+      this.#onDamage(key, `${length} bytes`);
+      return undefined;
+    }
+    return new DataView(old.buffer, old.byteOffset).getUint32(length - CHECKSUM_BYTES);
+  }
+
+  /** Returns a stored piece of writes that are to be committed now. */
+  #storedPiece(key: Uint8Array): Uint8Array {
+    const stored = this.#records.getBinaryFast(key);
+    if (!stored) throw new Error('there is nothing under the key of a stored commit');
+    // The value is copied, since its memory belongs to the database and is longer than `length`.
+    const value = new Uint8Array(stored.length);
+    value.set(stored.subarray(0, value.length));
+    const end = value.length - CHECKSUM_BYTES;
+    const sum = checksum(checksum(0, key, 0, key.length), value, 0, end);
+    if (new DataView(value.buffer).getUint32(end) !== sum) {
+      this.#onDamage(key, `a record of ${end} bytes fails its checksum`);
+      throw new Error('what was to be committed is damaged');
+    }
+    return value.subarray(0, end);
+  }
+
+  #head(): FileHead {
+    readSync(this.#fd, this.#metas, 0, this.#metas.length, 0);
+    return head(this.#metas, this.#metas.subarray(PAGE_BYTES));
+  }
+}
