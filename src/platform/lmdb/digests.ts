@@ -17,7 +17,8 @@ export interface Digest {
 }
 
 type Database = Pick<ThreadDatabase, 'getBinaryFast' | 'getKeys' | 'put' | 'remove'>;
-export type OnDamage = (key: Uint8Array, reason: string) => void;
+/** `isOneRecord`: the record fails its checksum, which says nothing about the others. */
+export type OnDamage = (key: Uint8Array, reason: string, isOneRecord?: boolean) => void;
 
 const PREFIX_BYTES = 10;
 const MODULUS = 2 ** 48;

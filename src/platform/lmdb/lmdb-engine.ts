@@ -53,8 +53,6 @@ interface ReadOptions {
 const NO_VALUE = new Uint8Array(0);
 /** The key that is reported if a commit finds damage in the tree itself. */
 const NO_KEY = new Uint8Array(0);
-/** How reads and the scrub describe damage that concerns only one record. */
-const BAD_RECORD = /^a record of \d+ bytes fails its checksum$/;
 const ANY_KEY = Uint8Array.of(0);
 /** If the file system has this much free space, that within the file is not worth asking for. */
 const PLENTY_BYTES = 4 * 1024 ** 3;
@@ -381,7 +379,7 @@ export class LmdbEngine implements Engine {
   #verify(key: Uint8Array, value: Uint8Array): void {
     const keySum = checksum(0, key, 0, key.length);
     if (checksum(keySum, value, 0, value.length) === this.#copies.lastChecksum) return;
-    throw this.#damaged(key, `a record of ${value.length} bytes fails its checksum`);
+    throw this.#damaged(key, `a record of ${value.length} bytes fails its checksum`, true);
   }
 
   /** Handles a failed read. The caller throws the result. */
@@ -389,10 +387,10 @@ export class LmdbEngine implements Engine {
     return isDamageCode(code) ? this.#damaged(key, reason) : this.#fail(reason);
   }
 
-  /** Reports damage. The caller throws the result. */
-  #damaged(key: Uint8Array, reason: string): EngineDamagedError {
+  /** Reports damage; see `OnDamage`. The caller throws the result. */
+  #damaged(key: Uint8Array, reason: string, isOneRecord = false): EngineDamagedError {
     const damage = { file: this.#file, key: key.slice(), reason };
-    if (BAD_RECORD.test(reason) && this.isGarbage(key)) return new EngineDamagedError(damage);
+    if (isOneRecord && this.isGarbage(key)) return new EngineDamagedError(damage);
     this.#isDamaged = true;
     writeDamageNote(dirname(this.#file), damageText(damage));
     this.#onDamage?.(damage);
@@ -463,7 +461,7 @@ export class LmdbEngine implements Engine {
         this.#buffers.give(answer.buffer);
         return;
       case 'damaged':
-        this.#damaged(answer.key, answer.reason);
+        this.#damaged(answer.key, answer.reason, answer.isOneRecord);
         return;
       case 'scrubbed':
       case 'closed':

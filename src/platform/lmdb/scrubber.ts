@@ -157,7 +157,7 @@ export class Scrubber {
     const length = value.length - CHECKSUM_BYTES;
     const stored = length < 0 ? 0 : value.readUInt32BE(length);
     if (length < 0 || stored !== checksum(checksum(0, key, 0, key.length), value, 0, length)) {
-      this.#options.onDamage(key, `a record of ${value.length} bytes fails its checksum`);
+      this.#options.onDamage(key, `a record of ${value.length} bytes fails its checksum`, true);
     }
     changeDigest(now.found, undefined, stored);
     this.#records++;

@@ -29,8 +29,8 @@ class Writer {
   constructor({ lmdb, directory, sent }: WriterData) {
     const { open } = createRequire(lmdb)(lmdb) as { open(options: object): ThreadDatabase };
     const root = open({ ...ENVIRONMENT, path: directory });
-    const onDamage: OnDamage = (key, reason) =>
-      tell({ kind: 'damaged', key: Uint8Array.from(key), reason });
+    const onDamage: OnDamage = (key, reason, isOneRecord = false) =>
+      tell({ kind: 'damaged', key: Uint8Array.from(key), reason, isOneRecord });
     const isAwaited = () => ((Atomics.load(sent, 0) - this.#received) | 0) > 0;
     this.#database = new WrittenDatabase(root, directory, onDamage, isAwaited);
     this.#sent = sent;

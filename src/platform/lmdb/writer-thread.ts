@@ -28,7 +28,12 @@ export type Answer =
   | { readonly kind: 'ready' | 'done' | 'closed' }
   | Failed
   | { readonly kind: 'free'; readonly buffer: ArrayBuffer }
-  | { readonly kind: 'damaged'; readonly key: Uint8Array; readonly reason: string }
+  | {
+      readonly kind: 'damaged';
+      readonly key: Uint8Array;
+      readonly reason: string;
+      readonly isOneRecord: boolean;
+    }
   | { readonly kind: 'scrubbed'; readonly step: ScrubStep };
 
 export interface Failed {

@@ -159,7 +159,7 @@ export class WrittenDatabase {
     const end = value.length - CHECKSUM_BYTES;
     const sum = checksum(checksum(0, key, 0, key.length), value, 0, end);
     if (new DataView(value.buffer).getUint32(end) !== sum) {
-      this.#onDamage(key, `a record of ${end} bytes fails its checksum`);
+      this.#onDamage(key, `a record of ${end} bytes fails its checksum`, true);
       throw new Error('what was to be committed is damaged');
     }
     return value.subarray(0, end);
