@@ -1,4 +1,4 @@
-import { type Endpoint, reasonOf } from '../../tools/client/index.ts';
+import { type ApiRefusal, type Endpoint, isRefusal, reasonOf } from '../../tools/client/index.ts';
 import { Migration, type TableStatus } from '../../tools/transfer/index.ts';
 import { credentialsIn, credentialsOf } from '../credentials.ts';
 import { sizeText, timeText } from '../progress.ts';
@@ -25,7 +25,9 @@ export async function migrate(flags: MigrateFlags): Promise<void> {
   const session = new Session(flags);
   const { finish: finishes = false } = flags;
   const explain = (error: unknown) => {
-    const lacksStreams = /ListStreams: UnknownOperation/.test(reasonOf(error));
+    const cause = error instanceof Error ? error.cause : undefined;
+    const lacksStreams =
+      isRefusal(cause, 'UnknownOperation') && (cause as ApiRefusal).operation === 'ListStreams';
     return `${reasonOf(error)}${lacksStreams ? ': name the endpoint of its streams with --from-streams' : ''}`;
   };
   await session.run(async () => {

@@ -14,6 +14,7 @@ export class Unreachable extends Error {
 
 /** An error with which the API has responded. Its name is DynamoDB's. */
 export class ApiRefusal extends Error {
+  readonly operation: string;
   /** The message of the API alone. */
   readonly reason: string;
   readonly body: Readonly<Record<string, unknown>>;
@@ -28,6 +29,7 @@ export class ApiRefusal extends Error {
     const reason = String(message ?? Message ?? 'this is no response of the DynamoDB API');
     super(`${operation}: ${name}: ${reason}`);
     this.name = name;
+    this.operation = operation;
     this.reason = reason;
     this.body = Object(body);
     this.isThrottled = THROTTLED.includes(name);

@@ -343,3 +343,13 @@ test('the commands of the manual work as pasted', async () => {
   });
   await expectEqual('orders');
 });
+
+test('a source whose streams have another endpoint is told which flag names it', async () => {
+  const { table } = await Scene.on(cluster);
+  const at = await proxyTo(from, (operation) =>
+    operation === 'ListStreams' ? { error: 'UnknownOperationException' } : 'pass',
+  );
+  const { code, stderr } = await shellOf().run(migrate(table, at));
+  expect(stderr).toContain('name the endpoint of its streams with --from-streams');
+  expect(code).toBe(1);
+});

@@ -56,7 +56,7 @@ export class Migration {
     const names = new Set(options.tables ?? (await tablesOf(options.from)));
     if (names.size === 0) throw new Error('the source has no tables');
     const failIn = (name: string) => (error: unknown) =>
-      stop.abort(new Error(`${name}: ${reasonOf(error)}`));
+      stop.abort(new Error(`${name}: ${reasonOf(error)}`, { cause: error }));
     for (const name of names) {
       const table = await TableMigration.prepare(name, {
         ...options,
