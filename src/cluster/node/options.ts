@@ -98,9 +98,9 @@ export interface NodeOptions {
   readonly warn?: (message: string) => void;
   /**
    * Called if the node cannot go on because of its options, or because the directory does not belong here. The reason has one line, and no
-   * data was changed.
+   * data was changed. `isRemoved` says that an operator has removed the node, so that a new start is of no use.
    */
-  readonly refuse: (reason: string) => void;
+  readonly refuse: (reason: string, isRemoved?: boolean) => void;
   /**
    * Called when a replica has met a broken invariant and has stopped alone (V7), or a job has failed. The node goes on and tells the operator in any case. A
    * simulation can end the run here.

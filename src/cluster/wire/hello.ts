@@ -63,9 +63,14 @@ export interface PeerRejection {
   readonly reason: string;
   /** Whether the other node was removed from the cluster, so that it must not try again. */
   readonly isFinal: boolean;
+  /** Whether the refusing node has dialed the address of another node. Released builds do not send this. */
+  readonly isMisdialed?: true;
   /** Defined if the other node's directory is an older copy of itself. It is the progress that the node had reached before (F28). */
   readonly forgot?: Progress;
 }
+
+/** Released builds say only in these words that they have dialed another node. They look for them, too, so `peers.ts` must keep them. */
+const MISDIALED = / was expected here, not /;
 
 function parseJson(bytes: Uint8Array): unknown {
   try {
@@ -78,12 +83,14 @@ function parseJson(bytes: Uint8Array): unknown {
 /** Decodes a refusal. Throws {@link MalformedError}. */
 export function readRefusal(bytes: Uint8Array): PeerRejection {
   const content = parseJson(bytes);
-  const { reason, isFinal, forgot } = (content ?? {}) as Partial<
+  const { reason, isFinal, isMisdialed, forgot } = (content ?? {}) as Partial<
     Record<keyof PeerRejection, unknown>
   >;
+  const text = typeof reason === 'string' ? reason : 'no reason given';
   return {
-    reason: typeof reason === 'string' ? reason : 'no reason given',
+    reason: text,
     isFinal: isFinal === true,
+    ...((isMisdialed === true || MISDIALED.test(text)) && { isMisdialed: true }),
     ...(isProgress(forgot) && { forgot }),
   };
 }

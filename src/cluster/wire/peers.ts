@@ -473,5 +473,5 @@ export class Peers {
 
 function notExpected(dialed: string, { name }: Hello): PeerRejection | undefined {
   if (name === dialed) return undefined;
-  return { reason: `${dialed} was expected here, not ${name}`, isFinal: false };
+  return { reason: `${dialed} was expected here, not ${name}`, isFinal: false, isMisdialed: true };
 }

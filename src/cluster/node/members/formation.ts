@@ -35,8 +35,8 @@ export interface FormationOptions {
   readonly send: (name: string, record: ClusterRecord) => void;
   /** Tells the operator something, in one line. */
   readonly notice: (message: string) => void;
-  /** Called if the node cannot go on, with the reason in one line (C7). */
-  readonly refuse: (reason: string) => void;
+  /** Called if the node cannot go on, with the reason in one line (C7). See `NodeOptions`. */
+  readonly refuse: (reason: string, isRemoved?: boolean) => void;
 }
 
 /**
@@ -117,11 +117,11 @@ export class Formation {
     return true;
   }
 
-  onRefusal(name: string, { reason, isFinal }: PeerRejection): void {
+  onRefusal(name: string, { reason, isFinal, isMisdialed }: PeerRejection): void {
     // The peer expected another node at this address, which may have been there before. This says nothing about a node that wants to join.
-    if (MISDIALED.test(reason) && this.#options.list.length === 0) return;
+    if (isMisdialed && this.#options.list.length === 0) return;
     const text = `${name} refuses this node: ${reason}`;
-    if (isFinal || !this.#record) this.#options.refuse(text);
+    if (isFinal || !this.#record) this.#options.refuse(text, isFinal);
     else if (!this.#refusedBy.has(name)) {
       // The node tries to connect again and again. The operator is told once for each peer.
       this.#refusedBy.add(name);
@@ -208,9 +208,6 @@ export class Formation {
     }
   }
 }
-
-/** Matches the text of `wire/peers.ts`, which must stay the same in every build. */
-const MISDIALED = / was expected here, not /;
 
 function hashOfList(list: readonly PeerAddress[]): string {
   if (list.length === 0) return '';

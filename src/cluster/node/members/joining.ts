@@ -34,7 +34,7 @@ export interface JoiningOptions {
   /** Whether the log is ready. A node that joins gets replicas and shards at once, and has to write megabytes. */
   readonly isPrepared: () => boolean;
   /** Called if the cluster does not accept this node, with the reason in one line. */
-  readonly refuse: (reason: string) => void;
+  readonly refuse: (reason: string, isRemoved?: boolean) => void;
   readonly notice: (message: string) => void;
   /** The default is `notice`. */
   readonly warn?: ((message: string) => void) | undefined;
@@ -89,7 +89,8 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
           break;
         case 'outcome':
           if (reply.outcome.kind === 'refused') {
-            refuse(reply.outcome.reason);
+            const isRemoved = map?.removed.some((gone) => gone.incarnation === self.incarnation);
+            refuse(reply.outcome.reason, isRemoved);
             return undefined;
           }
           isAdded = true;

@@ -39,7 +39,7 @@ export class Membership {
     const { self, peers, formation, node, replicas } = this.#options;
     const { nodes, removed } = replicas.roster;
     if (removed.some(({ incarnation }) => incarnation === self.incarnation)) {
-      node.refuse(removedText(self.name, formation.record?.clusterId ?? NO_CLUSTER));
+      node.refuse(removedText(self.name, formation.record?.clusterId ?? NO_CLUSTER), true);
     }
     peers.follow(nodes.map(({ name, peer }) => ({ name, address: peer })));
   }
