@@ -1,19 +1,14 @@
-// The program of each process that `flotilla start --processes N` runs.
+// The program of each process that `flotilla start --processes N` or `flotilla dev` runs.
 
 import type { Socket } from 'node:net';
 import type { ToProcess } from './processes/messages.ts';
 import { Supervised } from './processes/supervised.ts';
 
-/** A supervisor that is gone has been killed. Its processes end in the same way, so that the next start finds their directories free. */
-function endOrphan(): void {
-  process.kill(process.pid, 'SIGKILL');
-}
-
-if (!process.connected) endOrphan();
-process.on('disconnect', endOrphan);
+const supervised = new Supervised();
+if (!process.connected) supervised.onOrphaned();
+process.on('disconnect', () => supervised.onOrphaned());
 // The supervisor decides what this signal means.
 process.on('SIGHUP', () => {});
-const supervised = new Supervised();
 process.on('message', (message: ToProcess, socket) =>
   supervised.onMessage(message, socket as Socket | undefined),
 );

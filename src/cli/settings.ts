@@ -97,13 +97,6 @@ export class ConfigurableCommand extends Command {
   }
 }
 
-/** The environment for a node that is to have only the options of its command line. */
-export function withoutSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return Object.fromEntries(
-    Object.entries(environment).filter(([name]) => !name.startsWith(PREFIX)),
-  );
-}
-
 function parseValue(option: Option, text: string): unknown {
   if (!option.isBoolean()) return option.parseArg ? option.parseArg(text, undefined) : text;
   const isOn = SWITCHES.get(text.toLowerCase());

@@ -8,8 +8,8 @@ export interface Running {
   readonly reloadTls: (() => void) | undefined;
 }
 
-/** Handles the signals of `flotilla start`. Returns a function that acts like SIGTERM, and logs the reason that it is given. */
-export function handleSignals({ log }: NodeLog, running: Running): (reason: string) => void {
+/** Handles the signals of `flotilla start`. */
+export function handleSignals({ log }: NodeLog, running: Running): void {
   let stopping = false;
   const stop = (signal: string) => {
     if (stopping) {
@@ -32,5 +32,4 @@ export function handleSignals({ log }: NodeLog, running: Running): (reason: stri
       else reloadTls();
     });
   }
-  return stop;
 }

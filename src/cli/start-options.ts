@@ -1,5 +1,5 @@
 import type { EntryName } from '../cluster/group/index.ts';
-import { CONSOLE_PATH } from '../server/http/index.ts';
+import { CONSOLE_PATH, isLoopback } from '../server/http/index.ts';
 import type { ServerOptions } from '../server/startup/index.ts';
 import { withGroupBytes } from '../state/controller/index.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
@@ -92,10 +92,25 @@ export function settingsOf(options: StartOptions): NodeSettings {
   };
 }
 
+export function warnOfOpenPorts({ auth, http, peer, tls }: NodeSettings, { warn }: NodeLog): void {
+  if (!auth && !isLoopback(http)) {
+    warn(
+      `the API on ${http} is open to everybody who reaches it: there is no authentication without --auth`,
+    );
+  }
+  if (auth && tls?.mode !== 'require' && !isLoopback(peer)) {
+    warn(`everybody who reaches ${peer} can act as a node, until TLS is required`);
+  }
+}
+
 /** Logs where the node serves. A program that waits for the first line may send a signal at once. */
-export function announce({ http, admin, tls }: NodeSettings, { notice }: NodeLog): void {
-  const scheme = tls ? 'https' : 'http';
-  notice(`the DynamoDB API is on ${scheme}://${http}`);
-  // `flotilla dev` prints one URL for all its nodes.
-  if (!process.send) notice(`the console is on ${scheme}://${admin ?? http}${CONSOLE_PATH}`);
+export function announce(settings: NodeSettings, log: NodeLog): void {
+  const { http, admin, tls } = settings;
+  announceApi(settings, log);
+  log.notice(`the console is on ${tls ? 'https' : 'http'}://${admin ?? http}${CONSOLE_PATH}`);
+}
+
+/** The nodes of `flotilla dev` log only this, since it prints one URL of the console for all of them. */
+export function announceApi({ http, tls }: NodeSettings, { notice }: NodeLog): void {
+  notice(`the DynamoDB API is on ${tls ? 'https' : 'http'}://${http}`);
 }

@@ -86,7 +86,7 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
     const args = ['--nodes', '1', '--data', directory, '--console-port', String(consolePort)];
     const { dev, origin, get, send } = await startDev(port, ...args);
     expect(origin).toBe(`http://127.0.0.1:${consolePort}`);
-    // The state follows the node's log, which dev may read later than the node's first response.
+    // The state follows a message of the node, which dev may read later than the node's first response.
     const runs = async () => (await get<DevState>('dev')).nodes[0]?.state === 'running';
     await until('n1 runs', runs, WAIT_MS);
     expect(await send({ kind: 'pause-node', node: 'n1' })).toBe('');

@@ -1,15 +1,14 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { spawn } from 'node:child_process';
 import type { DevNodeState, NodeAction } from '../../server/http/index.ts';
 import { LOCAL_ARCHIVE_MS, type LocalNode, localStoreIn } from '../../server/library/index.ts';
-import { withoutSettings } from '../settings.ts';
+import { TABLES_PENDING } from '../../tools/tables/index.ts';
+import { Child } from '../processes/child.ts';
+import type { NodeSettings } from '../start-options.ts';
 import { styled } from '../style.ts';
-import { AWAITS_TABLES } from './child.ts';
 import type { DevNodes } from './nodes.ts';
 import { say } from './say.ts';
 
-export interface FamilyOptions {
+export interface DevSupervisorOptions {
   readonly data: string;
   readonly corsOrigins?: readonly string[];
   readonly consoleHosts?: readonly string[];
@@ -23,17 +22,18 @@ const RESTART_MS = 1_000;
 export class DevSupervisor implements DevNodes {
   readonly isInMemory = false;
   readonly all: readonly LocalNode[];
-  readonly #options: FamilyOptions;
-  readonly #children = new Map<string, ChildProcess>();
+  readonly #options: DevSupervisorOptions;
+  readonly #children = new Map<string, Child>();
   readonly #wasReady = new Set<string>();
   readonly #states = new Map<string, DevNodeState>();
   /** For each paused node, the function that lets it continue. */
   readonly #paused = new Map<string, () => void>();
   #stopping = false;
+  #onAllEnded = () => {};
   #hasTables = false;
   failed = false;
 
-  constructor(nodes: readonly LocalNode[], options: FamilyOptions) {
+  constructor(nodes: readonly LocalNode[], options: DevSupervisorOptions) {
     this.all = nodes;
     this.#options = options;
   }
@@ -85,86 +85,65 @@ export class DevSupervisor implements DevNodes {
   /** Tells the nodes that the tables are there. Resolves when they report that they are ready. */
   async release(): Promise<void> {
     this.#hasTables = true;
-    const confirmations = [...this.#children.values()].map(
-      (child) =>
-        new Promise((done) => {
-          child.once('message', done).once('exit', done);
-          // If the node has just ended, its successor does not wait.
-          child.send(AWAITS_TABLES, () => {});
-        }),
-    );
-    await Promise.all(confirmations);
+    // If a node has just ended, its successor does not wait.
+    await Promise.all([...this.#children.values()].map((child) => child.tellOfTables()));
   }
 
   async stop(): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
     say('stopping');
-    const ends = [...this.#children.values()].map(
-      (child) => new Promise<void>((resolve) => child.once('exit', () => resolve())),
-    );
     for (const child of this.#children.values()) child.kill('SIGTERM');
     for (const name of this.#paused.keys()) this.#resume(name);
-    await Promise.all(ends);
+    if (this.#children.size === 0) return;
+    await new Promise<void>((resolve) => {
+      this.#onAllEnded = resolve;
+    });
   }
 
   #spawn(node: LocalNode): void {
-    const list = this.all.map(({ name, peer }) => `${name}=${peer}`).join(',');
-    const program = fileURLToPath(new URL('./main.js', import.meta.url));
-    const args = ['start', '--node', node.name, '--data', node.directory ?? ''];
-    args.push('--http', node.http);
-    if (node.httpAlso) args.push('--http-also', node.httpAlso);
-    args.push('--peer', node.peer, '--initial-cluster', list, '--stop-delay', '0s');
-    const { corsOrigins, consoleHosts, enforceThroughput } = this.#options;
-    args.push(
-      '--backup-store',
-      localStoreIn(this.#options.data),
-      '--archive-interval',
-      `${LOCAL_ARCHIVE_MS / 1000}s`,
-    );
-    if (corsOrigins) args.push('--cors-origins', corsOrigins.join(','));
-    if (consoleHosts) args.push('--console-hosts', consoleHosts.join(','));
-    if (enforceThroughput) args.push('--enforce-throughput');
-    if (this.#options.waitForIndexes) args.push('--wait-for-indexes');
-    // Each node is in a process group of its own. Ctrl-C in the terminal therefore reaches only this process, which stops the nodes.
-    const child = spawn(process.execPath, [program, ...args], {
-      stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
-      detached: true,
-      env: { ...withoutSettings(process.env), ...(!this.#hasTables && { [AWAITS_TABLES]: '1' }) },
+    const role = { kind: 'dev', notReady: this.#hasTables ? undefined : TABLES_PENDING } as const;
+    const child: Child = new Child(this.#settingsOf(node), role, {
+      onLog: (line) => show(node, textOf(line)),
+      onMessage: ({ kind }) => {
+        if (kind === 'state') this.#onReady(node, child);
+        else if (kind === 'refused') show(node, `flotilla: ${child.refusal?.reason}`);
+      },
+      onExit: (how) => this.#onExit(node, how),
     });
     this.#children.set(node.name, child);
-    if (child.stderr) {
-      createInterface({ input: child.stderr }).on('line', (line) => this.#show(node, child, line));
-    }
-    child.once('exit', (code, signal) => this.#onExit(node, code, signal));
   }
 
-  #show(node: LocalNode, child: ChildProcess, line: string): void {
-    let message = line;
-    try {
-      const { level, msg, err } = JSON.parse(line) as {
-        level: number;
-        msg: string;
-        err?: { message: string };
-      };
-      if (msg.startsWith('the DynamoDB API is on')) this.#onReady(node, child);
-      message = level > 30 && err ? `${msg}: ${err.message}` : msg;
-    } catch {
-      // This is not a log line, but the reason why a node cannot start.
-    }
-    say(`${styled('cyan', node.name)} ${message}`);
+  #settingsOf({ name, directory = '', http, httpAlso, peer }: LocalNode): NodeSettings {
+    const { data, corsOrigins, consoleHosts, enforceThroughput, waitForIndexes } = this.#options;
+    return {
+      name,
+      directory,
+      http,
+      httpAlso,
+      peer,
+      zone: 'default',
+      admin: undefined,
+      initialCluster: this.all.map((one) => ({ name: one.name, address: one.peer })),
+      backupStore: { location: localStoreIn(data) },
+      resharding: { archiveMs: LOCAL_ARCHIVE_MS },
+      corsOrigins,
+      consoleHosts,
+      enforceThroughput,
+      waitForIndexes,
+    };
   }
 
-  #onReady({ name }: LocalNode, child: ChildProcess): void {
+  #onReady({ name }: LocalNode, child: Child): void {
     this.#wasReady.add(name);
-    // The line may be read after its process has ended.
-    const isCurrent = this.#children.get(name) === child && !child.killed;
-    if (isCurrent && this.stateOf(name) === 'starting') this.#states.set(name, 'running');
+    // A process that is being restarted goes on sending its state.
+    if (!child.wasSignalled && this.stateOf(name) === 'starting') this.#states.set(name, 'running');
   }
 
-  #onExit(node: LocalNode, code: number | null, signal: NodeJS.Signals | null): void {
+  #onExit(node: LocalNode, how: string): void {
     this.#children.delete(node.name);
     this.#resume(node.name);
+    if (this.#children.size === 0) this.#onAllEnded();
     if (this.#stopping || this.stateOf(node.name) === 'killed') return;
     this.#states.set(node.name, 'starting');
     if (!this.#wasReady.has(node.name)) {
@@ -172,7 +151,7 @@ export class DevSupervisor implements DevNodes {
       void this.stop().then(() => process.exit(1));
       return;
     }
-    say(`${styled('cyan', node.name)} ended with ${signal ?? code}; it is started again`);
+    show(node, `ended with ${how}; it is started again`);
     setTimeout(() => {
       const isWanted = this.stateOf(node.name) === 'starting' && !this.#children.has(node.name);
       if (isWanted && !this.#stopping) this.#spawn(node);
@@ -180,11 +159,27 @@ export class DevSupervisor implements DevNodes {
   }
 }
 
+function show({ name }: LocalNode, text: string): void {
+  say(`${styled('cyan', name)} ${text}`);
+}
+
+/** What a person needs of a line of the log. */
+function textOf(line: string): string {
+  type Logged = { level: number; msg?: string; err?: { message: string } };
+  try {
+    const { level, msg = line, err } = JSON.parse(line) as Logged;
+    return level > 30 && err ? `${msg}: ${err.message}` : msg;
+  } catch {
+    // This line is not from the log, but from Node.js or a library.
+    return line;
+  }
+}
+
 /**
  * Stops a process until the returned function is called. A stopped node could not notice that this process has been killed, and would
  * keep its ports for ever. A shell therefore waits for the end of a pipe from here, and then lets it continue.
  */
-function suspend(child: ChildProcess): () => void {
+function suspend(child: Child): () => void {
   const script = `read _; kill -CONT ${child.pid}`;
   const guard = spawn('sh', ['-c', script], {
     stdio: ['pipe', 'ignore', 'ignore'],

@@ -4,11 +4,11 @@ import { createTables, declareTables, localClient } from '../../tools/tables/ind
 import { fail } from '../fail.ts';
 import { styled } from '../style.ts';
 import { type ConsoleOptions, serveConsole } from './console-server.ts';
-import { DevSupervisor, type FamilyOptions } from './dev-supervisor.ts';
+import { DevSupervisor, type DevSupervisorOptions } from './dev-supervisor.ts';
 import { nodesInMemory } from './nodes.ts';
 import { say } from './say.ts';
 
-export interface DevOptions extends FamilyOptions, ConsoleOptions {
+export interface DevOptions extends DevSupervisorOptions, ConsoleOptions {
   readonly nodes: number;
   readonly port: number;
   readonly tables?: string;

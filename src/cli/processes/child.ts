@@ -1,10 +1,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Metric } from '../../server/http/index.ts';
 import type { ServerState } from '../../server/startup/index.ts';
 import type { NodeSettings } from '../start-options.ts';
-import type { FromProcess, ToProcess } from './messages.ts';
+import type { FromProcess, Refusal, Role, ToProcess } from './messages.ts';
 
 /** All bundles of the command line are in one folder. */
 const PROGRAM = fileURLToPath(new URL('./process-main.js', import.meta.url));
@@ -19,6 +20,8 @@ export interface ChildEvents {
   onMessage(message: FromProcess): void;
   /** Called once, after the last message. `how` is the exit code, the signal, or the reason why it could not be started. */
   onExit(how: string): void;
+  /** Gets each line of the log. Without it, the log goes where that of this process does. */
+  readonly onLog?: (line: string) => void;
 }
 
 /** One run of one process, as its supervisor sees it. */
@@ -26,20 +29,25 @@ export class Child {
   /** Undefined until its node has started. */
   state: ServerState | undefined;
   /** The reason with which it has ended itself. */
-  refusal: string | undefined;
+  refusal: Refusal | undefined;
   /** Whether it is stopping and has answered its last request. */
   #isDrained = false;
   readonly #process: ChildProcess;
   readonly #measuring = new Map<number, (metrics?: readonly Metric[]) => void>();
   #measurements = 0;
   #silentTicks = 0;
+  #onTablesNoted = () => {};
 
-  constructor(settings: NodeSettings, processes: number, { onMessage, onExit }: ChildEvents) {
-    // The name is only for lists of processes.
-    this.#process = fork(PROGRAM, [settings.name], {
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  constructor(settings: NodeSettings, role: Role, { onMessage, onExit, onLog }: ChildEvents) {
+    // The arguments are only for lists of processes.
+    this.#process = fork(PROGRAM, [settings.name, settings.directory], {
+      stdio: ['ignore', 'inherit', onLog ? 'pipe' : 'inherit', 'ipc'],
       serialization: 'advanced',
+      // In a process group of its own, a node is not reached by Ctrl-C in the terminal, and is stopped only by `flotilla dev`.
+      detached: role.kind === 'dev',
     });
+    const { stderr } = this.#process;
+    if (stderr && onLog) createInterface({ input: stderr }).on('line', onLog);
     let failure: string | undefined;
     this.#process.on('error', ({ message }) => {
       failure ??= message;
@@ -50,9 +58,10 @@ export class Child {
     });
     this.#process.once('close', (code, signal) => {
       for (const settle of this.#measuring.values()) settle();
+      this.#onTablesNoted();
       onExit(this.pid === undefined ? `${failure}` : `${signal ?? code}`);
     });
-    this.send({ kind: 'start', settings, processes });
+    this.send({ kind: 'start', settings, role });
   }
 
   get pid(): number | undefined {
@@ -87,8 +96,20 @@ export class Child {
     else this.#process.kill('SIGTERM');
   }
 
-  kill(): void {
-    this.#process.kill('SIGKILL');
+  kill(signal: NodeJS.Signals = 'SIGKILL'): void {
+    this.#process.kill(signal);
+  }
+
+  get wasSignalled(): boolean {
+    return this.#process.killed;
+  }
+
+  /** Says that the tables of `flotilla dev` are there. Resolves when the process knows it, or has ended. */
+  tellOfTables(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onTablesNoted = resolve;
+      this.send({ kind: 'tables-created' });
+    });
   }
 
   /** Must be called once for each heartbeat. Returns true when the process is found to hang. A stall of the caller counts as one tick. */
@@ -116,7 +137,8 @@ export class Child {
     this.#silentTicks = 0;
     if (message.kind === 'state') this.state = message.state;
     else if (message.kind === 'drained') this.#isDrained = true;
-    else if (message.kind === 'refused') this.refusal = message.reason;
+    else if (message.kind === 'tables-noted') this.#onTablesNoted();
+    else if (message.kind === 'refused') this.refusal = message.refusal;
     else if (message.kind === 'measured') this.#measuring.get(message.id)?.(message.metrics);
   }
 }

@@ -2,7 +2,7 @@ import type { Metric, ProcessReport } from '../../server/http/index.ts';
 import type { ServerState } from '../../server/startup/index.ts';
 import type { NodeSettings } from '../start-options.ts';
 
-// The messages between the supervisor and its processes, which are always of the same build.
+// The messages between a supervisor and its processes, which are always of the same build.
 
 /** The listeners that the processes share. */
 export type PortName = 'api' | 'admin';
@@ -10,9 +10,24 @@ export type PortName = 'api' | 'admin';
 /** A process that runs sends its state at least this often, in milliseconds. */
 export const HEARTBEAT_MS = 1_000;
 
+export type Role =
+  /** One of so many processes of a host, whose supervisor listens for all of them. */
+  | { readonly kind: 'host'; readonly processes: number }
+  /** A node of `flotilla dev`, which has ports of its own. Until `tables-created`, it gives this reason for not being ready. */
+  | { readonly kind: 'dev'; readonly notReady: string | undefined };
+
+export interface Refusal {
+  /** The line that a node alone would print. */
+  readonly reason: string;
+  /** Whether an operator has removed the node. */
+  readonly isRemoved: boolean;
+}
+
 export type ToProcess =
-  /** The first message. `processes` is their number on this host. */
-  | { readonly kind: 'start'; readonly settings: NodeSettings; readonly processes: number }
+  /** The first message. */
+  | { readonly kind: 'start'; readonly settings: NodeSettings; readonly role: Role }
+  /** Is answered with `tables-noted`. */
+  | { readonly kind: 'tables-created' }
   /** Comes with a socket, and is answered with `taken`. `hasMore`: the next connection will follow that answer at once. */
   | {
       readonly kind: 'connection';
@@ -38,8 +53,9 @@ export type FromProcess =
   | { readonly kind: 'withdraw'; readonly port: PortName }
   /** The process is stopping, and has closed all connections of its clients. */
   | { readonly kind: 'drained' }
-  /** The process exits, for a reason that a node alone would print. */
-  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'tables-noted' }
+  /** The process exits, since its node cannot go on. */
+  | { readonly kind: 'refused'; readonly refusal: Refusal }
   /** Asks for the metrics of all processes, and is answered with `gathered`. */
   | { readonly kind: 'gather'; readonly id: number }
   | { readonly kind: 'measured'; readonly id: number; readonly metrics: readonly Metric[] };

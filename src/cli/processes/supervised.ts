@@ -3,8 +3,14 @@ import { prepareRuntime, tuneRuntime } from '../../platform/system/index.ts';
 import type { AcceptShared, ProcessReport, SharedPort } from '../../server/http/index.ts';
 import { type Server, StartError, startServer } from '../../server/startup/index.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
-import type { NodeSettings } from '../start-options.ts';
-import { type FromProcess, HEARTBEAT_MS, type PortName, type ToProcess } from './messages.ts';
+import { announceApi, type NodeSettings, warnOfOpenPorts } from '../start-options.ts';
+import {
+  type FromProcess,
+  HEARTBEAT_MS,
+  type PortName,
+  type Role,
+  type ToProcess,
+} from './messages.ts';
 
 /** The interval at which a process looks whether its state has changed, in milliseconds. */
 const LOOK_MS = 200;
@@ -31,12 +37,13 @@ class Port implements SharedPort {
   }
 }
 
-/** One node of a host with several processes. Its supervisor gives it its settings and its connections. */
+/** One node of a host with several processes, or of `flotilla dev`. Its supervisor gives it its settings, and on a host its connections. */
 export class Supervised {
   readonly #ports = { api: new Port('api'), admin: new Port('admin') };
   readonly #gathering = new Map<number, (reports: readonly ProcessReport[]) => void>();
   #gatherings = 0;
-  #running: { readonly server: Server; readonly log: NodeLog } | undefined;
+  #running: { readonly server: Server; readonly log: NodeLog; readonly role: Role } | undefined;
+  #notReady: string | undefined;
   #isStopping = false;
   #onReleased: () => void = () => {};
 
@@ -44,7 +51,11 @@ export class Supervised {
     const server = this.#running?.server;
     switch (message.kind) {
       case 'start':
-        void this.#start(message.settings, message.processes);
+        void this.#start(message.settings, message.role);
+        break;
+      case 'tables-created':
+        this.#notReady = undefined;
+        tell({ kind: 'tables-noted' });
         break;
       case 'connection':
         tell({ kind: 'taken', port: message.port, id: message.id });
@@ -73,24 +84,39 @@ export class Supervised {
     }
   }
 
-  async #start(settings: NodeSettings, processes: number): Promise<void> {
+  /**
+   * A supervisor that is gone has been killed. The processes of a host end in the same way, so that the next start finds their directories
+   * free. A node of `flotilla dev` that has started stops in good order.
+   */
+  onOrphaned(): void {
+    if (this.#running?.role.kind === 'dev') this.#stop(false);
+    else process.kill(process.pid, 'SIGKILL');
+  }
+
+  async #start(settings: NodeSettings, role: Role): Promise<void> {
     const log = openLog({ node: settings.name });
     const { notice, warn, fatal } = log;
-    const shared = {
-      ...this.#ports,
-      processes,
-      reports: () => this.#gather(),
-      drained: () => this.#drained(),
-    };
+    const isDev = role.kind === 'dev';
+    if (isDev) warnOfOpenPorts(settings, log);
+    this.#notReady = isDev ? role.notReady : undefined;
+    const notReady = () => this.#notReady;
+    const shared = isDev ? undefined : this.#host(role.processes);
     prepareRuntime();
-    const server = await startServer({ ...settings, shared, notice, warn, refuse, fatal }).catch(
-      (error: unknown) => (error instanceof StartError ? refuse(error.message) : fatal(error)),
+    const options = { ...settings, shared, notReady, notice, warn, refuse, fatal };
+    const server = await startServer(options).catch((error: unknown) =>
+      error instanceof StartError ? refuse(error.message) : fatal(error),
     );
     tuneRuntime(server.node);
-    this.#running = { server, log };
+    this.#running = { server, log, role };
     // Ctrl-C and some service managers signal all processes. Only the supervisor counts signals.
     for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => this.#stop(false));
+    if (isDev) announceApi(settings, log);
     reportState(server);
+  }
+
+  #host(processes: number) {
+    const reports = () => this.#gather();
+    return { ...this.#ports, processes, reports, drained: () => this.#drained() };
   }
 
   #gather(): Promise<readonly ProcessReport[]> {
@@ -136,7 +162,7 @@ function tell(message: FromProcess): void {
   process.send?.(message, undefined, undefined, () => {});
 }
 
-function refuse(reason: string): never {
-  tell({ kind: 'refused', reason });
+function refuse(reason: string, isRemoved = false): never {
+  tell({ kind: 'refused', refusal: { reason, isRemoved } });
   process.exit(1);
 }

@@ -17,15 +17,13 @@ import { handleSignals } from '../signals.ts';
 import { announce, type NodeSettings } from '../start-options.ts';
 import { Child } from './child.ts';
 import { Distributor } from './distributor.ts';
-import { type FromProcess, HEARTBEAT_MS, type PortName } from './messages.ts';
+import { type FromProcess, HEARTBEAT_MS, type PortName, type Refusal } from './messages.ts';
 import { namesakeText, type Plan, peersOf, settingsOfProcess } from './plan.ts';
 
 /** The pause before a restart doubles from the first value to the second one, in milliseconds. */
 const BACKOFF_MS = [100, 10_000] as const;
 /** After a run of this length, the next pause is the shortest one again. Milliseconds. */
 const STABLE_MS = 30_000;
-/** Matches the refusals of a node that an operator has removed, whichever build has worded them. */
-const REMOVED = /was removed from (the )?cluster/;
 
 /** One process of the host, through all its restarts. */
 interface Slot {
@@ -131,7 +129,7 @@ class Supervisor {
       (directories) => this.#spawn(slot, directories),
       (error: unknown) => {
         if (!(error instanceof StartError)) throw error;
-        if (!this.#isStopping) this.#onRefusal(slot, error.message);
+        if (!this.#isStopping) this.#onRefusal(slot, { reason: error.message, isRemoved: false });
       },
     );
   }
@@ -146,7 +144,8 @@ class Supervisor {
       return;
     }
     const beganAt = performance.now();
-    const child: Child = new Child(settings, this.#plan.count, {
+    const role = { kind: 'host', processes: this.#plan.count } as const;
+    const child: Child = new Child(settings, role, {
       onMessage: (message) => this.#onMessage(slot, child, message),
       onExit: (how) => {
         if (performance.now() - beganAt >= STABLE_MS) slot.failures = 0;
@@ -182,6 +181,7 @@ class Supervisor {
         break;
       case 'refused':
       case 'measured':
+      case 'tables-noted':
         break;
     }
   }
@@ -238,7 +238,7 @@ class Supervisor {
     for (const port of Object.values(this.#ports)) port.onExit(child);
     if (this.#isStopping) {
       // A node that was still starting has ended by the signal, and one that was removed as its operator wanted.
-      const isExcused = child.state === undefined || REMOVED.test(child.refusal ?? '');
+      const isExcused = child.state === undefined || child.refusal?.isRemoved;
       this.#hasFailed ||= how !== '0' && !isExcused;
       this.#release();
       this.#exitIfStopped();
@@ -250,8 +250,8 @@ class Supervisor {
   }
 
   /** A mistake that shows at the start ends the host. A later refusal concerns one node, as long as another one serves the cluster. */
-  #onRefusal(slot: Slot, reason: string): void {
-    slot.isRemoved = REMOVED.test(reason);
+  #onRefusal(slot: Slot, { reason, isRemoved }: Refusal): void {
+    slot.isRemoved = isRemoved;
     const isAlone = !this.#slots.some(({ child, isMember }) => child && isMember);
     if (isAlone || !(slot.hasStarted || slot.isRemoved)) {
       this.#refuse(slot.number === 1 ? reason : `process ${slot.name}: ${reason}`);
