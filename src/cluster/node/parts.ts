@@ -5,6 +5,7 @@ import { damageText, type ReplicaStates } from '../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../storage/log/index.ts';
 import { Priorities, type Replica } from '../group/index.ts';
 import { Peers, PROTOCOL_VERSION, type Progress } from '../wire/index.ts';
+import { ControllerService } from './controller/controller-service.ts';
 import { DataService } from './data/data-service.ts';
 import { giveUp } from './give-up.ts';
 import { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
@@ -26,7 +27,6 @@ import type { RollbackDetector } from './records/rollback-detector.ts';
 import { persistCluster } from './records/roster.ts';
 import { Repair } from './repair/repair.ts';
 import { replicaHost } from './replica-host.ts';
-import { ControllerService } from './rpc/controller-service.ts';
 import { Services } from './rpc/services.ts';
 
 /** The side of `Node` that its parts call. */

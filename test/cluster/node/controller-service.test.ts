@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import {
   ControllerService,
   type HeldController,
-} from '../../../src/cluster/node/rpc/controller-service.ts';
+} from '../../../src/cluster/node/controller/controller-service.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';
 import { VirtualTime } from '../../../src/sim/index.ts';
 import type { ControllerReply } from '../../../src/state/controller/index.ts';

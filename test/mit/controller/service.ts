@@ -1,6 +1,6 @@
 import type { Clock } from '../../../src/base/ports/index.ts';
 import type { Replica } from '../../../src/cluster/group/index.ts';
-import { ControllerService } from '../../../src/cluster/node/rpc/controller-service.ts';
+import { ControllerService } from '../../../src/cluster/node/controller/controller-service.ts';
 import {
   ControllerMachine,
   type ControllerReply,

@@ -21,7 +21,7 @@ import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import type { RangeScan } from '../range-scan.ts';
 import { ScanVerifier, scanRange } from '../range-scan.ts';
-import { servedHere, shardsServedHere } from './served-shard.ts';
+import { servedHere, shardsServedHere } from '../served-shard.ts';
 
 /** A node copies so many shards at a time. Each has up to three files in memory. */
 const SHARDS_MAX = 2;

@@ -8,8 +8,8 @@ import type { KeyVersion } from '../../backup/index.ts';
 import { DamagedError, hashOf, itemsFrom, withoutTable, withTable } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
+import { servedHere, shardsServedHere } from '../served-shard.ts';
 import { isConfigured } from '../shard-steps.ts';
-import { servedHere, shardsServedHere } from './served-shard.ts';
 
 /** A node loads so many shards at a time. Each has one file of the base in memory, and a bounded part of the runs. */
 const SHARDS_MAX = 2;

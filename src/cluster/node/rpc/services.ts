@@ -38,9 +38,16 @@ import {
   Relay,
   type Responder,
 } from '../../wire/index.ts';
+import type { ControllerService } from '../controller/controller-service.ts';
 import type { DataService } from '../data/data-service.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { Replicas } from '../hosting/replicas.ts';
+import {
+  readPiece,
+  readPieceRequest,
+  writePiece,
+  writePieceRequest,
+} from '../hosting/snapshot-transfer.ts';
 import { ClusterClock, type ShownTime } from '../members/cluster-clock.ts';
 import type { ClusterRecord } from '../records/identity.ts';
 import type { RescueHost } from '../repair/forget.ts';
@@ -48,8 +55,6 @@ import { type Inventory, type InventoryRequest, inventoryHere } from '../repair/
 import { type Survey, surveyHere } from '../repair/rescue.ts';
 import type { Difference, StateComparison } from '../repair/state-comparison.ts';
 import { type NodeStatus, nodeStatus } from '../status/status.ts';
-import type { ControllerService } from './controller-service.ts';
-import { readPiece, readPieceRequest, writePiece, writePieceRequest } from './snapshot-transfer.ts';
 
 // The numbers of the services on the wire.
 const GROUP = 1;

@@ -1,6 +1,6 @@
-import type { ShardId, TableId } from '../../../state/controller/index.ts';
-import type { Shard } from '../../../state/store/index.ts';
-import type { LedGroup, LocalNode } from '../local-node.ts';
+import type { ShardId, TableId } from '../../state/controller/index.ts';
+import type { Shard } from '../../state/store/index.ts';
+import type { LedGroup, LocalNode } from './local-node.ts';
 
 /** The shard with its group, if this node leads a group that serves it. */
 export function servedHere(
