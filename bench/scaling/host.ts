@@ -48,7 +48,7 @@ export const COSTS = {
 export type Costs = typeof COSTS;
 
 const SENDER_SHARE = 2 / 3;
-/** The first bytes of a message that asks a data group (`wire/link.ts`, `node/rpc/services.ts`). */
+/** The first bytes of a message that asks a data group (`wire/link.ts`, `node/data/group-requests.ts`). */
 const [REQUEST, GROUP_SERVICE] = [6, 1];
 
 export class Host {

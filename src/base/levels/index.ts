@@ -31,6 +31,10 @@ export const FEATURES = {
   'moves-of-deleted-tables': [2, 'both groups of a move clean up when its table is deleted'],
   'partial-merges': [2, 'shards merge while some groups have not reported their sizes'],
   'address-swaps': [2, 'nodes may swap their addresses'],
+  'disk-full-replies': [2, 'a write that a full disk refuses names the node'],
+  'capacity-units': [2, 'the nodes share the provisioned throughput of a table'],
+  'copy-purges': [2, 'giving up the copy of a moving shard never deletes a complete shard'],
+  'prepared-levels': [2, 'each node records a level before the cluster takes it'],
   undrain: [2, '`nodes undrain`'],
 
   'access-keys': [3, 'access keys'],

@@ -8,9 +8,10 @@
  * Promised: a directory that does not belong to the cluster is refused in one line and harms nothing (C7). Replicas exist only where the
  * controller's records have them (C6). Memory for unsent messages is bounded.
  *
- * Begin with `node.ts`, which runs the parts that `parts.ts` puts together. `records/` has the small files of the data directory, `hosting/` runs the replicas,
- * `data/` serves reads and proposals, `status/` reports, `repair/` finds and mends bad replicas, `rpc/` connects these to other nodes, and
- * `cluster/` forms and joins the cluster and moves replicas.
+ * Begin with `node.ts`, which runs the parts that `parts.ts` puts together. `records/` has the small files of the data directory, `hosting/`
+ * runs the replicas, `data/` serves reads and proposals, `controller/` serves the map, `status/` reports, `repair/` finds and mends bad
+ * replicas, and `members/` forms and joins the cluster and moves replicas. Each has the records of the requests that it answers, and `rpc/`
+ * carries them between nodes.
  */
 
 export type { PeerAddress } from '../wire/index.ts';

@@ -24,6 +24,7 @@ import type { Replicas } from './hosting/replicas.ts';
 import { Ticker } from './hosting/ticker.ts';
 import { Listeners } from './listeners.ts';
 import type { ClusterClock } from './members/cluster-clock.ts';
+import { PREPARE_LEVEL } from './members/levels.ts';
 import { newestMap } from './members/newest-map.ts';
 import { watchMap } from './members/watch-map.ts';
 import { type OpenedDirectory, openDirectory } from './opening.ts';
@@ -34,7 +35,6 @@ import type { ClusterRecord } from './records/identity.ts';
 import { clearWrongStates, type QuarantineRecord } from './records/quarantine.ts';
 import { firstRoster } from './records/roster.ts';
 import type { RescueHost } from './repair/forget.ts';
-import { rescueHere } from './repair/rescue.ts';
 import { collectHistory } from './status/history.ts';
 import { collectStatus, collectWeights, type StatusPage } from './status/reports.ts';
 import type { ClusterStatus } from './status/status.ts';
@@ -108,7 +108,8 @@ export class Node {
   }
 
   async #begin(isMember: boolean): Promise<void> {
-    const { peers, membership, formation } = this.#parts;
+    const { peers } = this.#parts;
+    const { membership, formation } = this.#parts.members;
     const { peer, initialCluster } = this.#options;
     await peers.start(peer);
     if (isMember) {
@@ -136,13 +137,14 @@ export class Node {
     this.#parts = new Parts(options, states, opened, {
       map: () => this.#map,
       watcher: () => this.watcher,
+      isServing: () => this.#serving,
       isStopped: () => this.#stopped,
       onFormed: (record) => this.#onFormed(record),
       onLeading: () => this.#onLeading(),
       afterApply: (replicas) => this.#afterApply(replicas),
     });
     this.diskSpace = this.#parts.diskSpace;
-    this.clusterClock = this.#parts.services.clusterClock;
+    this.clusterClock = this.#parts.members.clusterClock;
   }
 
   /** The newest map that this node has seen. */
@@ -171,7 +173,8 @@ export class Node {
   }
 
   #takeMap(map: ClusterMap): void {
-    const { levels, replicas, membership, controller } = this.#parts;
+    const { replicas, controller } = this.#parts;
+    const { levels, membership } = this.#parts.members;
     if (map.number <= this.#map.number) return;
     this.#map = map;
     this.background.limit = map.backgroundLimit ?? Number.POSITIVE_INFINITY;
@@ -213,7 +216,7 @@ export class Node {
   }
 
   askGroup(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply> {
-    return this.#parts.services.askGroup(node, request, timeoutMs);
+    return this.#parts.groupRequests.ask(node, request, timeoutMs);
   }
 
   askController(
@@ -221,7 +224,7 @@ export class Node {
     request: ControllerRequest,
     timeoutMs: number,
   ): Promise<ControllerReply> {
-    return this.#parts.services.askController(node, request, timeoutMs);
+    return this.#parts.controllerRequests.ask(node, request, timeoutMs);
   }
 
   /** Resolves when the node can serve: it has a map, and every group with a replica on this node has a leader. */
@@ -267,39 +270,33 @@ export class Node {
   }
 
   levelOf(node: NodeName): FeatureLevel | undefined {
-    if (node === this.self) return this.#parts.levels.supported[1];
+    if (node === this.self) return this.#parts.members.levels.supported[1];
     const hello = this.#parts.peers.hello(node);
     return hello && newestLevelOf(hello);
   }
 
-  prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean> {
-    return this.#parts.services.askForLevel(node, level);
+  async prepareLevel(node: NodeName, level: FeatureLevel): Promise<boolean> {
+    return (await this.#parts.rpc.ask(node, PREPARE_LEVEL, level)) ?? false;
   }
 
   status(page: StatusPage = {}): Promise<ClusterStatus> {
-    return collectStatus(this.#map, this.#parts.services, page, this.#options.clock);
+    return collectStatus(this.#map, this.#parts.rpc, page, this.#options.clock);
   }
 
-  history = (ms: number) => collectHistory(this, this.#parts.services, ms);
+  history = (ms: number) => collectHistory(this, this.#parts.rpc, ms);
 
-  weights = (thresholds: Thresholds) => collectWeights(this.#map, this.#parts.services, thresholds);
+  weights = (thresholds: Thresholds) => collectWeights(this.#map, this.#parts.rpc, thresholds);
 
   /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
   rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {
-    const { services, replicas, log } = this.#parts;
-    return {
-      ...own,
-      ...services.rescuing(),
-      clock: this.#options.clock,
-      startedAt: this.#startedAt,
-      roster: replicas.roster,
-      commandBytesMax: log.segmentBytes / COMMANDS_PER_SEGMENT,
-    };
+    const commandBytesMax = this.#parts.log.segmentBytes / COMMANDS_PER_SEGMENT;
+    return this.#parts.repair.rescueHost({ ...own, startedAt: this.#startedAt, commandBytesMax });
   }
 
   /** Hands over the leadership of all groups, makes everything durable, and ends (R8). */
   async stop(): Promise<void> {
-    const { membership, replicas, peers, rollbacks, log } = this.#parts;
+    const { replicas, peers, rollbacks, log } = this.#parts;
+    const { membership } = this.#parts.members;
     if (this.#stopping) return;
     this.#stopping = true;
     membership.stop();
@@ -325,7 +322,8 @@ export class Node {
   }
 
   #onFormed(record: ClusterRecord): void {
-    const { peers, replicas, membership } = this.#parts;
+    const { peers, replicas } = this.#parts;
+    const { membership } = this.#parts.members;
     peers.joinCluster(record.clusterId);
     this.#options.notice(`cluster ${record.clusterId} is formed`);
     if (replicas.roster.nodes.length === 0) membership.know(firstRoster(record));
@@ -333,19 +331,11 @@ export class Node {
   }
 
   async #serve(): Promise<void> {
-    const { states, log, replicas, services, data, controller, repair, peers } = this.#parts;
+    const { states, log, replicas, peers } = this.#parts;
     const { clock, disk } = this.#options;
     this.#quarantine = await clearWrongStates(this.#quarantine, states, log, disk);
     await replicas.open();
-    services.serve({
-      replicas,
-      data,
-      diskSpace: this.diskSpace,
-      controller,
-      comparison: repair.comparison,
-      rescue: (group, first) => rescueHere(replicas, group, clock, first),
-      onDifference: (difference) => repair.faults.onDifference(difference),
-    });
+    this.#parts.serve();
     this.#serving = true;
     if (replicas.isUnsettled) this.#settle().catch(this.#options.fatal);
     this.#afterApply([]);
@@ -359,7 +349,8 @@ export class Node {
 
   /** The roster here may not be the newest. Some decisions about replicas wait until the controller has sent the newest map. */
   async #settle(): Promise<void> {
-    const { peers, replicas, membership } = this.#parts;
+    const { peers, replicas } = this.#parts;
+    const { membership } = this.#parts.members;
     const map = await newestMap({
       self: this.self,
       clock: this.#options.clock,
@@ -375,7 +366,7 @@ export class Node {
   }
 
   #onLeading(): void {
-    const cluster = this.#parts.formation.record;
+    const cluster = this.#parts.members.formation.record;
     if (cluster) this.#parts.controller.tick(cluster);
     this.#listeners.tell();
   }
@@ -398,8 +389,10 @@ export class Node {
   }
 
   #onTick(lateMs: number): void {
-    const { leaders, wakes, replicas, formation, controller, data } = this.#parts;
-    const { readiness, repair, placer, rollbacks } = this.#parts;
+    const { leaders, wakes, replicas, controller, data } = this.#parts;
+    const { formation } = this.#parts.members;
+    const { readiness, repair, rollbacks } = this.#parts;
+    const { placer } = this.#parts.members;
     this.#ticks++;
     leaders.tick(this.#ticker.at, lateMs);
     this.diskSpace.tick();

@@ -5,34 +5,35 @@ import { damageText, type ReplicaStates } from '../../storage/engine/index.ts';
 import type { WriteAheadLog } from '../../storage/log/index.ts';
 import { Priorities, type Replica } from '../group/index.ts';
 import { Peers, PROTOCOL_VERSION, type Progress } from '../wire/index.ts';
+import { ControllerRequests } from './controller/controller-requests.ts';
 import { ControllerService } from './controller/controller-service.ts';
 import { DataService } from './data/data-service.ts';
+import { GroupRequests } from './data/group-requests.ts';
 import { giveUp } from './give-up.ts';
 import { DiskSpaceMonitor } from './hosting/disk-space-monitor.ts';
 import { Leaders } from './hosting/leaders.ts';
 import { Replicas } from './hosting/replicas.ts';
+import { serveSnapshots, snapshotRequests } from './hosting/snapshot-transfer.ts';
 import { Turn } from './hosting/turn.ts';
 import { Wakes } from './hosting/wakes.ts';
-import { Formation } from './members/formation.ts';
-import { Levels } from './members/levels.ts';
-import { Membership } from './members/membership.ts';
-import { Placer } from './members/placer.ts';
+import { assembleMembers, type Members } from './members/members.ts';
 import type { OpenedDirectory } from './opening.ts';
 import { type NodeOptions, type NodeWatcher, replicaLimits } from './options.ts';
-import { recordOf } from './own-record.ts';
 import { Readiness } from './readiness.ts';
 import type { ClusterRecord } from './records/identity.ts';
 import { withoutWrong } from './records/quarantine.ts';
 import type { RollbackDetector } from './records/rollback-detector.ts';
-import { persistCluster } from './records/roster.ts';
 import { Repair } from './repair/repair.ts';
 import { replicaHost } from './replica-host.ts';
-import { Services } from './rpc/services.ts';
+import { Rpc } from './rpc/rpc.ts';
+import { HISTORY } from './status/history.ts';
+import { nodeStatus, STATUS } from './status/status.ts';
 
 /** The side of `Node` that its parts call. */
 export interface Owner {
   readonly map: () => ClusterMap;
   readonly watcher: () => NodeWatcher | undefined;
+  readonly isServing: () => boolean;
   readonly isStopped: () => boolean;
   readonly onFormed: (record: ClusterRecord) => void;
   readonly onLeading: () => void;
@@ -42,11 +43,11 @@ export interface Owner {
 /** Makes the parts of a node and connects them to each other. `Node` starts, ticks and stops them. */
 export class Parts {
   readonly peers: Peers;
-  readonly levels: Levels;
   readonly rollbacks: RollbackDetector;
-  readonly services: Services;
-  readonly formation: Formation;
-  readonly membership: Membership;
+  readonly rpc: Rpc;
+  readonly groupRequests: GroupRequests;
+  readonly controllerRequests: ControllerRequests;
+  readonly members: Members;
   readonly log: WriteAheadLog;
   readonly turn: Turn;
   readonly states: ReplicaStates;
@@ -57,42 +58,130 @@ export class Parts {
   readonly controller: ControllerService;
   readonly repair: Repair;
   readonly leaders: Leaders;
-  readonly placer: Placer;
   readonly diskSpace: DiskSpaceMonitor;
+  readonly #options: NodeOptions;
+  readonly #owner: Owner;
 
-  constructor(
-    options: NodeOptions,
-    states: ReplicaStates,
-    { cluster, log, recovered, inQuarantine, lineage, rollbacks }: OpenedDirectory,
-    owner: Owner,
-  ) {
-    const { identity, clock, random, network, engine, limits = {}, buggify = NEVER } = options;
+  constructor(options: NodeOptions, states: ReplicaStates, opened: OpenedDirectory, owner: Owner) {
+    const { identity, clock, engine, notice, background, buggify = NEVER } = options;
+    const { log, lineage, rollbacks } = opened;
+    const { map, isStopped, afterApply, onFormed } = owner;
     const self = identity.name;
-    const budgets = budgetsOf(options.memoryLimit);
+    const nodes = () => map().nodes.map(({ name }) => name);
     const progress = (): Progress => ({
       lineage: lineage.number,
       position: log.writes,
       replica: this.replicas.newest,
     });
+    this.#options = options;
+    this.#owner = owner;
     this.log = log;
     this.states = states;
     this.rollbacks = rollbacks;
-    this.levels = new Levels(options, (judge) => this.peers.dropRefused(judge));
-    this.peers = new Peers({
+    this.peers = this.#newPeers();
+    const { peers } = this;
+    this.rpc = new Rpc({ self, peers, nodes, buggify, fatal: (error) => giveUp(options, error) });
+    this.groupRequests = new GroupRequests(this.rpc, map);
+    this.controllerRequests = new ControllerRequests(this.rpc, map);
+    const priorities = new Priorities(states.budget, buggify);
+    this.turn = new Turn({ clock, log, priorities, afterApply, flushPeers: () => peers.flush() });
+    // A node that cannot trust its disk ends, so that it never serves damaged data. The other nodes go on (F4).
+    states.onDamage((replica, damage) => {
+      const whose = replica === undefined ? 'all replicas of this node' : `replica ${replica}`;
+      options.fatal(new Error(`the state of ${whose} is damaged: ${damageText(damage)}`));
+    });
+    engine.scrubPace = (bytes) => options.background.spend('deferrable', bytes);
+    engine.onFailure = options.fatal;
+    this.replicas = this.#newReplicas(opened, priorities);
+    const { replicas, rpc } = this;
+    const shared = {
+      rpc,
+      peers,
+      replicas,
+      map,
+      progress,
+      askController: this.controllerRequests.ask,
+    };
+    serveSnapshots(rpc, replicas, owner.isServing);
+    this.members = assembleMembers(options, opened, { ...shared, onFormed });
+    const { clusterClock, formation, levels } = this.members;
+    this.readiness = new Readiness(self, clock, peers, replicas);
+    this.wakes = new Wakes(replicas);
+    this.diskSpace = new DiskSpaceMonitor({
+      node: options,
+      log,
+      states,
+      replicas,
+      peers,
+      map,
+      isStopped,
+    });
+    const budgets = budgetsOf(options.memoryLimit);
+    this.data = new DataService(
+      replicas,
+      clock,
+      buggify,
+      this.diskSpace,
+      budgets,
+      background,
+      clusterClock,
+    );
+    this.controller = new ControllerService(replicas, clock, clusterClock);
+    this.leaders = new Leaders({
       self,
+      clock,
+      log,
+      states,
+      replicas,
+      peers,
+      nodes,
+      notice,
+      buggify,
+    });
+    this.repair = new Repair({
+      ...shared,
+      node: options,
+      self,
+      rollbacks,
+      formation,
+      levels,
+      leaders: this.leaders,
+    });
+  }
+
+  /** The replicas are open. From now on the node answers requests about them. */
+  serve(): void {
+    const { rpc, peers } = this;
+    const { monitor } = this.#options;
+    const level = this.members.levels.supported[1];
+    const reporter = { self: rpc.self, level, monitor, peers, map: this.#owner.map };
+    this.groupRequests.serve(this.data);
+    this.controllerRequests.serve(this.controller);
+    this.repair.serve();
+    rpc.serve(STATUS, (tables) => nodeStatus(this, reporter, tables));
+    rpc.serve(HISTORY, (ms) => monitor.history.last(ms));
+  }
+
+  #newPeers(): Peers {
+    const options = this.#options;
+    const { identity, clock, random, network, buggify = NEVER } = options;
+    return new Peers({
+      self: identity.name,
       clock,
       random,
       network,
-      hello: () => this.formation.hello(),
+      hello: () => this.members.formation.hello(),
       given: options.initialCluster,
       calls: options.join ?? [],
       onQueued: () => this.turn.arm(),
       buggify,
       handler: {
         onHello: (hello) =>
-          this.levels.judge(hello) ?? this.rollbacks.judge(hello) ?? this.formation.onHello(hello),
+          this.members.levels.judge(hello) ??
+          this.rollbacks.judge(hello) ??
+          this.members.formation.onHello(hello),
         onRefusal: (name, refusal) => this.repair.faults.onRefusal(name, refusal),
-        position: () => log.writes,
+        position: () => this.log.writes,
         newestReplica: () => this.replicas.newest,
         onPosition: (hello, position, newest) => this.rollbacks.note(hello, position, newest),
         onOtherProtocol: (name, version) =>
@@ -101,70 +190,30 @@ export class Parts {
               'they are of different builds, and do not talk to each other',
           ),
         onUp: (hello) => {
-          this.formation.onUp(hello);
+          this.members.formation.onUp(hello);
           this.repair.faults.onHello(hello);
           this.wakes.onChange(hello.name);
         },
         onSilent: (name) => this.wakes.onChange(name),
         onRaft: (group, message) => this.replicas.get(group)?.step(message),
         onRequest: (from, service, payload, respond) =>
-          this.services.onRequest(from, service, payload, respond),
+          this.rpc.onRequest(from, service, payload, respond),
         onDown: (name, refused) => this.wakes.onDown(name, refused),
       },
     });
-    this.services = new Services({
-      self,
-      peers: this.peers,
-      clock,
-      map: owner.map,
-      onRecord: (record) => this.formation.onRecord(record),
-      level: this.levels.supported[1],
-      recordedLevel: () => this.levels.known,
-      monitor: options.monitor,
-      prepareLevel: (level) => this.levels.prepare(level),
-      fatal: (error) => giveUp(options, error),
-      buggify,
-    });
-    this.formation = new Formation(
-      {
-        self: recordOf(options),
-        list: cluster ? [] : options.initialCluster,
-        groups: options.initialGroups,
-        levels: this.levels.supported,
-        progress,
-        witnessed: () => this.rollbacks.witnessed,
-        random,
-        roster: () => this.replicas.roster,
-        persist: (record) => persistCluster(options.disk, this.replicas.roster, record),
-        onFormed: owner.onFormed,
-        fatal: (error) => giveUp(options, error),
-        send: (name, record) => this.services.sendRecord(name, record),
-        notice: options.notice,
-        refuse: options.refuse,
-      },
-      cluster,
-    );
-    const priorities = new Priorities(states.budget, buggify);
-    this.turn = new Turn({
-      clock,
-      log,
-      priorities,
-      afterApply: owner.afterApply,
-      flushPeers: () => this.peers.flush(),
-    });
-    // A node that cannot trust its disk ends, so that it never serves damaged data. The other nodes go on (F4).
-    states.onDamage((replica, damage) => {
-      const whose = replica === undefined ? 'all replicas of this node' : `replica ${replica}`;
-      options.fatal(new Error(`the state of ${whose} is damaged: ${damageText(damage)}`));
-    });
-    engine.scrubPace = (bytes) => options.background.spend('deferrable', bytes);
-    engine.onFailure = options.fatal;
-    this.replicas = new Replicas({
+  }
+
+  #newReplicas(
+    { log, recovered, inQuarantine, lineage }: OpenedDirectory,
+    priorities: Priorities,
+  ): Replicas {
+    const [options, owner] = [this.#options, this.#owner];
+    const { identity, limits = {} } = options;
+    return new Replicas({
       host: replicaHost(options, {
         log,
         priorities,
-        askForPiece: (node, piece) => this.services.askForPiece(node, piece),
-        urgeSnapshot: (node, group) => this.services.urgeSnapshot(node, group),
+        ...snapshotRequests(this.rpc),
         nodeOf: (group, replica) => this.replicas.nodeOf(group, replica),
         send: (group, message) => {
           owner.watcher()?.onMessage(group, message);
@@ -179,73 +228,15 @@ export class Parts {
         this.turn.schedule(replica);
       },
       onBroken: (replica, error) => this.repair.onBroken(replica, error),
-      states,
+      states: this.states,
       recovered: withoutWrong(recovered, inQuarantine),
       quarantine: inQuarantine,
-      self,
+      self: identity.name,
       incarnation: identity.incarnation,
-      limits: replicaLimits(limits, budgets),
+      limits: replicaLimits(limits, budgetsOf(options.memoryLimit)),
       machine: limits.machine,
       lineage,
       skipped: options.skippedEntries ?? [],
-    });
-    this.readiness = new Readiness(self, clock, this.peers, this.replicas);
-    this.wakes = new Wakes(this.replicas);
-    this.membership = new Membership({
-      node: options,
-      self: recordOf(options),
-      peers: this.peers,
-      services: this.services,
-      formation: this.formation,
-      replicas: this.replicas,
-      log,
-    });
-    this.diskSpace = new DiskSpaceMonitor({
-      node: options,
-      log,
-      states,
-      replicas: this.replicas,
-      peers: this.peers,
-      map: owner.map,
-      isStopped: owner.isStopped,
-    });
-    this.data = new DataService(
-      this.replicas,
-      clock,
-      buggify,
-      this.diskSpace,
-      budgets,
-      options.background,
-      this.services.clusterClock,
-    );
-    this.controller = new ControllerService(this.replicas, clock, this.services.clusterClock);
-    this.leaders = new Leaders({
-      self,
-      clock,
-      log,
-      states,
-      replicas: this.replicas,
-      peers: this.peers,
-      nodes: () => owner.map().nodes.map(({ name }) => name),
-      notice: options.notice,
-      buggify,
-    });
-    this.placer = new Placer({
-      node: options,
-      replicas: this.replicas,
-      peers: this.peers,
-      isHeard: (node) => this.services.isHeard(node),
-    });
-    this.repair = new Repair({
-      node: options,
-      self,
-      rollbacks,
-      peers: this.peers,
-      formation: this.formation,
-      replicas: this.replicas,
-      leaders: this.leaders,
-      services: this.services,
-      progress,
     });
   }
 }

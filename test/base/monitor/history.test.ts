@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { History } from '../../../src/base/monitor/history.ts';
 import { HISTORY_MS, SAMPLE_MS } from '../../../src/base/monitor/index.ts';
+import type { Rpc } from '../../../src/cluster/node/rpc/rpc.ts';
 import { collectHistory } from '../../../src/cluster/node/status/history.ts';
 import { HttpCounters } from '../../../src/server/http/index.ts';
 import { EMPTY_MAP } from '../../../src/state/controller/index.ts';
@@ -79,12 +80,12 @@ test('[V2] during an upgrade, only nodes that know the history are asked for it'
   );
   const map = { ...EMPTY_MAP, level: 3, nodes };
   const asked: string[] = [];
-  const askForHistory = async (node: string) => {
+  const ask = async (node: string) => {
     asked.push(node);
     return node === 'silent' ? undefined : [{ time: 1, ms: 1 }];
   };
   const cluster = { self: 'self', map, levelOf: (node: string) => levels.get(node) };
-  const history = await collectHistory(cluster, { askForHistory }, HISTORY_MS);
+  const history = await collectHistory(cluster, { ask } as unknown as Rpc, HISTORY_MS);
   expect(asked).toEqual(['self', 'new', 'silent']);
   expect(history.nodes.map(({ state, samples }) => `${state} ${samples.length}`)).toEqual([
     'up 1',

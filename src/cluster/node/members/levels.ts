@@ -3,6 +3,18 @@ import type { Disk } from '../../../base/ports/index.ts';
 import { type Hello, newestLevelOf, type PeerRejection } from '../../wire/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { type Identity, levelOf, writeIdentity } from '../records/identity.ts';
+import { BOOLEAN, VARINT } from '../rpc/codecs.ts';
+import type { PeerService } from '../rpc/rpc.ts';
+
+/** Asks a node to record a level on its disk, so that older builds refuse its directory. The response says whether it did. */
+export const PREPARE_LEVEL: PeerService<FeatureLevel, boolean> = {
+  number: 12,
+  feature: 'prepared-levels',
+  route: 'relayed',
+  timeoutMs: 5_000,
+  request: VARINT,
+  response: BOOLEAN,
+};
 
 type LevelsOptions = Pick<NodeOptions, 'disk' | 'identity' | 'maxLevel'>;
 

@@ -1,11 +1,11 @@
 import type { NodeRecord } from '../../../state/controller/index.ts';
 import type { WriteAheadLog } from '../../../storage/log/index.ts';
 import { NO_CLUSTER, type Peers } from '../../wire/index.ts';
+import type { ControllerRequests } from '../controller/controller-requests.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
 import { whereThereIsRoom } from '../records/identity.ts';
 import { type Roster, rosterOf, writeRoster } from '../records/roster.ts';
-import type { Services } from '../rpc/services.ts';
 import { type Formation, removedText } from './formation.ts';
 import { joinCluster } from './joining.ts';
 
@@ -13,7 +13,7 @@ export interface MembershipOptions {
   readonly node: Pick<NodeOptions, 'join' | 'clock' | 'disk' | 'refuse' | 'notice' | 'warn'>;
   readonly self: NodeRecord;
   readonly peers: Peers;
-  readonly services: Services;
+  readonly askController: ControllerRequests['ask'];
   readonly formation: Formation;
   readonly replicas: Replicas;
   readonly log: Pick<WriteAheadLog, 'isPrepared'>;
@@ -46,13 +46,13 @@ export class Membership {
 
   /** Adds an empty node to a running cluster, however long that takes. */
   async join(): Promise<void> {
-    const { self, peers, services, formation, node, log } = this.#options;
+    const { self, peers, askController, formation, node, log } = this.#options;
     const map = await joinCluster({
       self,
       addresses: node.join ?? [],
       clock: node.clock,
       peers,
-      ask: (name, request, timeoutMs) => services.askController(name, request, timeoutMs),
+      ask: askController,
       isStopped: () => this.#stopped,
       isPrepared: () => log.isPrepared,
       refuse: node.refuse,

@@ -19,7 +19,7 @@ import { collectRemains, type InventoryHost, type Situation, sourcesOf } from '.
 import { nameOf, newestRoster, planRescue, type Survey, type Surveys } from './rescue.ts';
 
 // `nodes forget`, as the node that was asked carries it out (C10). `rescue.ts` continues single groups, `remains.ts` collects what is
-// left, and controller/recovery/ makes the new map of it.
+// left, and controller/rebuild/ makes the new map of it.
 
 /** How long a command looks for the leader of the controller, and the pause between two nodes. Milliseconds. */
 const CONTROLLER_MS = 10_000;

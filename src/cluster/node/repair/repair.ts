@@ -1,17 +1,41 @@
-import type { GroupId, NodeName } from '../../../state/controller/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import type { ClusterMap, GroupId } from '../../../state/controller/index.ts';
 import type { StateDigest } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
-import type { NodeStatus } from '../status/status.ts';
+import type { ControllerRequests } from '../controller/controller-requests.ts';
+import { type Levels, PREPARE_LEVEL } from '../members/levels.ts';
+import { json, NOTHING, VARINT } from '../rpc/codecs.ts';
+import type { PeerService, Rpc } from '../rpc/rpc.ts';
+import { STATUS } from '../status/status.ts';
 import { BrokenReplicas, brokenText } from './broken-replicas.ts';
+import type { RescueHost } from './forget.ts';
+import { INVENTORY, inventoryHere } from './inventory.ts';
 import { OwnFaults, type OwnFaultsOptions } from './own-faults.ts';
+import { RESCUE, rescueHere, SURVEY, surveyHere } from './rescue.ts';
 import { type Difference, StateComparison } from './state-comparison.ts';
 
+const DIGESTS: PeerService<GroupId, readonly StateDigest[]> = {
+  number: 6,
+  route: 'relayed',
+  timeoutMs: 2_000,
+  request: VARINT,
+  response: json(),
+};
+
+/** Tells a node that its replica differs from the majority (S3). Nobody waits for the response: a difference that remains is found again. */
+const DIFFERENCE: PeerService<Difference, undefined> = {
+  number: 7,
+  route: 'relayed',
+  timeoutMs: 2_000,
+  request: json(),
+  response: NOTHING,
+};
+
 export interface RepairOptions extends Omit<OwnFaultsOptions, 'comparison'> {
-  readonly services: {
-    askForStatus(node: NodeName, tables: []): Promise<NodeStatus | undefined>;
-    askForDigests(node: NodeName, group: GroupId): Promise<readonly StateDigest[] | undefined>;
-    tellDifference(node: NodeName, difference: Difference): void;
-  };
+  readonly rpc: Rpc;
+  readonly askController: ControllerRequests['ask'];
+  readonly levels: Levels;
+  readonly map: () => ClusterMap;
 }
 
 /** Assembles the parts that find replicas which cannot be trusted, on this node and on others. */
@@ -22,24 +46,58 @@ export class Repair {
   readonly #options: RepairOptions;
 
   constructor(options: RepairOptions) {
-    const { self, replicas, services } = options;
+    const { self, replicas, rpc, map } = options;
     const { clock, fatal } = options.node;
     this.#options = options;
     this.broken = new BrokenReplicas({
       self,
       replicas,
       clock,
-      ask: (node) => services.askForStatus(node, []),
+      ask: (node) =>
+        rpc.ask(node, STATUS, supports(map().level, 'status-by-table') ? [] : undefined),
       fatal,
     });
     this.comparison = new StateComparison({
       self,
       replicas,
       clock,
-      ask: (node, group) => services.askForDigests(node, group),
-      tell: (node, difference) => services.tellDifference(node, difference),
+      ask: (node, group) => rpc.ask(node, DIGESTS, group),
+      tell: (node, difference) => void rpc.ask(node, DIFFERENCE, difference),
     });
     this.faults = new OwnFaults({ ...options, comparison: this.comparison });
+  }
+
+  /** The replicas are open. From now on the node answers questions about them. */
+  serve(): void {
+    const { rpc, replicas, levels, map, node } = this.#options;
+    rpc.serve(DIGESTS, (group) => this.comparison.digestsOf(group));
+    rpc.serve(DIFFERENCE, (difference) => void this.faults.onDifference(difference));
+    rpc.serve(RESCUE, ({ group, first }) => rescueHere(replicas, group, node.clock, first));
+    rpc.serve(INVENTORY, (request) => inventoryHere(replicas, map(), request));
+    rpc.serve(SURVEY, () => {
+      const known = { supported: levels.supported[1], recorded: levels.known };
+      return surveyHere(replicas, { levels: known, cached: map().number });
+    });
+  }
+
+  rescueHost(
+    own: Pick<RescueHost, 'attempt' | 'forget' | 'startedAt' | 'commandBytesMax'>,
+  ): RescueHost {
+    const { rpc, askController, peers, replicas, node } = this.#options;
+    return {
+      ...own,
+      clock: node.clock,
+      roster: replicas.roster,
+      connected: () => peers.up(),
+      isHeard: (name) => rpc.isHeard(name),
+      survey: (name) => rpc.ask(name, SURVEY, undefined),
+      inventory: (name, request) => rpc.ask(name, INVENTORY, request),
+      rescue: async (name, group, first) =>
+        (await rpc.ask(name, RESCUE, { group, first })) ?? false,
+      prepareLevel: async (name, level) => (await rpc.ask(name, PREPARE_LEVEL, level)) ?? false,
+      command: (name, command) =>
+        askController(name, { kind: 'command', command }, RESCUE.timeoutMs),
+    };
   }
 
   tick(): void {

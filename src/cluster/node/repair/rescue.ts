@@ -17,6 +17,8 @@ import {
 } from '../../../state/controller/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { Roster } from '../records/roster.ts';
+import { BOOLEAN, json, NOTHING, trailing } from '../rpc/codecs.ts';
+import type { PeerService } from '../rpc/rpc.ts';
 
 // An operator can continue groups that have lost their majorities for good. The nodes that are left report their replicas, and each such
 // group goes on with the replica that has the most up-to-date log (Raft paper §5.4.1). That replica has every committed entry that is left
@@ -173,3 +175,29 @@ export async function rescueHere(
 export function nameOf(id: GroupId): string {
   return id === CONTROLLER_GROUP ? 'the controller' : `group ${id}`;
 }
+
+/** Asks a node which replicas it has, before lost nodes are given up. */
+export const SURVEY: PeerService<undefined, Survey> = {
+  number: 9,
+  route: 'relayed',
+  timeoutMs: 5_000,
+  request: NOTHING,
+  response: json(),
+};
+
+const FIRST_COMMAND = trailing(json<ControllerCommand>());
+
+/** Asks a node to run {@link rescueHere}. */
+export const RESCUE: PeerService<
+  { readonly group: GroupId; readonly first: ControllerCommand | undefined },
+  boolean
+> = {
+  number: 8,
+  route: 'relayed',
+  timeoutMs: 10_000,
+  request: {
+    write: (writer, { group, first }) => FIRST_COMMAND.write(writer.varint(group), first),
+    read: (reader) => ({ group: reader.varint(), first: FIRST_COMMAND.read(reader) }),
+  },
+  response: BOOLEAN,
+};

@@ -1,7 +1,18 @@
 import { type FeatureLevel, supports } from '../../../base/levels/index.ts';
 import { BUCKETS_MS, SAMPLE_MS, type Sample } from '../../../base/monitor/index.ts';
 import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
-import type { Services } from '../rpc/services.ts';
+import { json, VARINT } from '../rpc/codecs.ts';
+import type { PeerService, Rpc } from '../rpc/rpc.ts';
+
+/** Asks a node for the samples that it has taken in so many milliseconds. */
+export const HISTORY: PeerService<number, readonly Sample[]> = {
+  number: 15,
+  feature: 'history',
+  route: 'relayed',
+  timeoutMs: 1_000,
+  request: VARINT,
+  response: json(),
+};
 
 /** The response of `GET /_flotilla/history`. */
 export interface ClusterHistory {
@@ -26,7 +37,7 @@ interface Sources {
 /** Collects the samples of the last `ms` from all nodes. */
 export async function collectHistory(
   cluster: Sources,
-  services: Pick<Services, 'askForHistory'>,
+  rpc: Rpc,
   ms: number,
 ): Promise<ClusterHistory> {
   const { self, map } = cluster;
@@ -35,7 +46,7 @@ export async function collectHistory(
     if (name !== self && !supports(level ?? map.level, 'history')) {
       return { name, state: level === undefined ? 'down' : 'older', samples: [] };
     }
-    const samples = await services.askForHistory(name, ms);
+    const samples = await rpc.ask(name, HISTORY, ms);
     return { name, state: samples ? 'up' : 'down', samples: samples ?? [] };
   });
   return { sampleMs: SAMPLE_MS, bucketsMs: BUCKETS_MS, nodes: await Promise.all(asked) };

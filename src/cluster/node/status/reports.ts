@@ -1,3 +1,4 @@
+import { supports } from '../../../base/levels/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import {
   type ClusterMap,
@@ -8,12 +9,14 @@ import {
   tablesToWeigh,
   type Weighing,
 } from '../../../state/controller/index.ts';
-import type { Services } from '../rpc/services.ts';
+import { INVENTORY } from '../repair/inventory.ts';
+import type { Rpc } from '../rpc/rpc.ts';
 import { holesIn, type MissingShards } from './holes.ts';
 import {
   type ClusterStatus,
   clusterStatus,
   type NodeStatus,
+  STATUS,
   sumsIn,
   unmeasuredIn,
   weightsIn,
@@ -36,11 +39,9 @@ export interface StatusPage {
   readonly holes?: true | undefined;
 }
 
-type Asking = Pick<Services, 'askForStatus'>;
-
 export async function collectStatus(
   map: ClusterMap,
-  services: Asking & Pick<Services, 'askForInventory'>,
+  rpc: Rpc,
   page: StatusPage,
   clock: Clock,
 ): Promise<ClusterStatus> {
@@ -48,15 +49,10 @@ export async function collectStatus(
   const listed = found?.slice(0, page.limit);
   const next = found?.length === listed?.length ? undefined : listed?.at(-1)?.spec.name;
   const trips = new Map<NodeName, RoundTrip>();
-  const askForStatus: Asking['askForStatus'] = async (node, tables) => {
-    const askedAt = clock.wall();
-    const report = await services.askForStatus(node, tables);
-    trips.set(node, [askedAt, clock.wall()]);
-    return report;
-  };
-  const said = await reports(map, { askForStatus }, listed);
+  const askedAt = clock.wall();
+  const said = await reports(map, rpc, listed, (node) => trips.set(node, [askedAt, clock.wall()]));
   const status = clusterStatus(map, said, trips, listed);
-  const holes = page.holes && holesIn(map, await missingIn(status, said, services));
+  const holes = page.holes && holesIn(map, await missingIn(status, said, rpc));
   return { ...status, ...(holes && { holes }), ...(next !== undefined && { next }) };
 }
 
@@ -64,12 +60,12 @@ export async function collectStatus(
 async function missingIn(
   { groups }: ClusterStatus,
   said: ReadonlyMap<NodeName, NodeStatus | undefined>,
-  services: Pick<Services, 'askForInventory'>,
+  rpc: Rpc,
 ): Promise<readonly MissingShards[]> {
   const asked = [...said]
     .filter(([, report]) => report?.recovering !== undefined)
     .map(async ([name]) => {
-      const { missing = [] } = (await services.askForInventory(name, { missing: true })) ?? {};
+      const { missing = [] } = (await rpc.ask(name, INVENTORY, { missing: true })) ?? {};
       return missing.filter(({ group }) =>
         groups.some(({ id, leader }) => id === group && leader === name),
       );
@@ -90,27 +86,30 @@ function tablesFrom(
 
 export async function collectWeights(
   map: ClusterMap,
-  services: Asking,
+  rpc: Rpc,
   thresholds: Thresholds,
 ): Promise<Weighing> {
-  const sums = sumsIn(map, await reports(map, services, []));
+  const sums = sumsIn(map, await reports(map, rpc, []));
   const groupBytes = Array.from(sums.values(), ({ bytes }) => bytes);
   const tables = tablesToWeigh(map, sums, thresholds);
   if (tables?.length === 0) return { groupBytes, shards: new Map() };
-  const said = await reports(map, services, tables);
+  const said = await reports(map, rpc, tables);
   const shards = weightsIn(tables ?? map.tables, said);
   return { groupBytes, shards, unmeasured: unmeasuredIn(map, said) };
 }
 
 /** `undefined` stands for a node that did not answer. */
 async function reports(
-  { nodes }: ClusterMap,
-  services: Asking,
+  { nodes, level }: ClusterMap,
+  rpc: Rpc,
   tables: readonly Table[] | undefined,
+  onSettled?: (node: NodeName) => void,
 ): Promise<Map<NodeName, NodeStatus | undefined>> {
-  const ids = tables?.map(({ id }) => id);
-  const asked = nodes.map(
-    async ({ name }) => [name, await services.askForStatus(name, ids)] as const,
-  );
+  const ids = supports(level, 'status-by-table') ? tables?.map(({ id }) => id) : undefined;
+  const asked = nodes.map(async ({ name }) => {
+    const report = await rpc.ask(name, STATUS, ids);
+    onSettled?.(name);
+    return [name, report] as const;
+  });
   return new Map(await Promise.all(asked));
 }

@@ -23,6 +23,8 @@ import type { LockCounts } from '../data/lock-queue.ts';
 import type { DiskSpaceMonitor } from '../hosting/disk-space-monitor.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
 import { quarantineText } from '../records/quarantine.ts';
+import { json, trailing } from '../rpc/codecs.ts';
+import type { PeerService } from '../rpc/rpc.ts';
 import { type Arrivals, type CopyProgress, copiesIn } from './copies.ts';
 import type { Hole } from './holes.ts';
 import { type HotKey, hotKeysOf, type NodeVitals, nodeVitals, type RoundTrip } from './vitals.ts';
@@ -183,6 +185,15 @@ export interface ClusterStatus {
     }[];
   }[];
 }
+
+/** Asks a node for a report that has at least the shards of these tables; by default those of all. */
+export const STATUS: PeerService<readonly TableId[] | undefined, NodeStatus> = {
+  number: 5,
+  route: 'relayed',
+  timeoutMs: 1_000,
+  request: trailing(json()),
+  response: json(),
+};
 
 interface ReportedParts {
   readonly replicas: Replicas;

@@ -1,0 +1,65 @@
+import type { ByteWriter } from '../../../base/bytes/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
+import {
+  type GroupReply,
+  type GroupRequest,
+  readGroupReply,
+  readGroupRequest,
+  writeGroupReply,
+  writeGroupRequest,
+} from '../../../state/store/index.ts';
+import type { Endpoint, Rpc } from '../rpc/rpc.ts';
+import type { DataService } from './data-service.ts';
+
+const GROUP: Endpoint = { number: 1, route: 'relayed' };
+const PART_OF_SHARD: Endpoint = { ...GROUP, route: 'bulk' };
+const NO_LEADER: GroupReply = { kind: 'not-leader', leader: '' };
+
+/** Carries requests to the data groups of any node. A node that does not serve yet says so, so that nobody waits for a timeout. */
+export class GroupRequests {
+  readonly #rpc: Rpc;
+  readonly #map: () => ClusterMap;
+  #data: DataService | undefined;
+
+  constructor(rpc: Rpc, map: () => ClusterMap) {
+    this.#rpc = rpc;
+    this.#map = map;
+    rpc.receive(GROUP, (payload, respond) =>
+      this.#handle(readGroupRequest(payload), (reply) =>
+        respond((writer) => writeGroupReply(writer, this.#readable(reply))),
+      ),
+    );
+  }
+
+  serve(data: DataService): void {
+    this.#data = data;
+  }
+
+  ask(node: NodeName, request: GroupRequest, timeoutMs: number): Promise<GroupReply> {
+    return new Promise((resolve) => {
+      if (node === this.#rpc.self) {
+        this.#handle(request, resolve);
+        return;
+      }
+      const write = (writer: ByteWriter) => writeGroupRequest(writer, request);
+      const endpoint = request.kind === 'part' ? PART_OF_SHARD : GROUP;
+      this.#rpc.send(node, endpoint, write, timeoutMs, (reply) => {
+        if (reply === 'down') resolve(NO_LEADER);
+        else if (reply === 'congested') resolve({ kind: 'overloaded', reason: 'network' });
+        else resolve(reply ? readGroupReply(reply) : { kind: 'unknown' });
+      });
+    });
+  }
+
+  #handle(request: GroupRequest, reply: (reply: GroupReply) => void): void {
+    if (this.#data) this.#data.handle(request, reply);
+    else reply(NO_LEADER);
+  }
+
+  /** Leaves out what older builds do not know (V2). */
+  #readable(reply: GroupReply): GroupReply {
+    const isKnown = reply.kind !== 'overloaded' || supports(this.#map().level, 'overload-reasons');
+    return isKnown ? reply : { kind: 'overloaded' };
+  }
+}

@@ -1,0 +1,72 @@
+import type { ClusterMap } from '../../../state/controller/index.ts';
+import type { Progress } from '../../wire/index.ts';
+import { giveUp } from '../give-up.ts';
+import type { OpenedDirectory } from '../opening.ts';
+import type { NodeOptions } from '../options.ts';
+import { recordOf } from '../own-record.ts';
+import type { ClusterRecord } from '../records/identity.ts';
+import { persistCluster } from '../records/roster.ts';
+import { BOOLEAN, json } from '../rpc/codecs.ts';
+import type { PeerService, Rpc } from '../rpc/rpc.ts';
+import { Formation } from './formation.ts';
+import { Levels, PREPARE_LEVEL } from './levels.ts';
+import { Membership, type MembershipOptions } from './membership.ts';
+import { Placer } from './placer.ts';
+import { connectedClock } from './wall-time.ts';
+
+/** Nobody waits for the response, because a peer gets the record again when it is connected again. */
+const FORM: PeerService<ClusterRecord, boolean> = {
+  number: 4,
+  route: 'direct',
+  timeoutMs: 5_000,
+  request: json(),
+  response: BOOLEAN,
+};
+
+interface Others extends Pick<MembershipOptions, 'peers' | 'replicas' | 'askController'> {
+  readonly rpc: Rpc;
+  readonly map: () => ClusterMap;
+  readonly progress: () => Progress;
+  readonly onFormed: (record: ClusterRecord) => void;
+}
+
+export type Members = ReturnType<typeof assembleMembers>;
+
+/** Assembles the parts that make this node a member of its cluster. They answer other nodes from the start. */
+export function assembleMembers(
+  node: NodeOptions,
+  { cluster, rollbacks, log }: OpenedDirectory,
+  { rpc, peers, replicas, askController, map, progress, onFormed }: Others,
+) {
+  const self = recordOf(node);
+  const levels = new Levels(node, (judge) => peers.dropRefused(judge));
+  const formation = new Formation(
+    {
+      self,
+      list: cluster ? [] : node.initialCluster,
+      groups: node.initialGroups,
+      levels: levels.supported,
+      progress,
+      witnessed: () => rollbacks.witnessed,
+      random: node.random,
+      roster: () => replicas.roster,
+      persist: (record) => persistCluster(node.disk, replicas.roster, record),
+      onFormed,
+      fatal: (error) => giveUp(node, error),
+      send: (name, record) => void rpc.ask(name, FORM, record),
+      notice: node.notice,
+      refuse: node.refuse,
+    },
+    cluster,
+  );
+  rpc.serve(FORM, (record) => formation.onRecord(record));
+  // If the disk has no free space, the peer asks again.
+  rpc.serve(PREPARE_LEVEL, (level) => levels.prepare(level).catch(() => false));
+  return {
+    levels,
+    formation,
+    clusterClock: connectedClock(rpc, peers, node.clock, map),
+    membership: new Membership({ node, self, peers, askController, formation, replicas, log }),
+    placer: new Placer({ node, replicas, peers, isHeard: (name) => rpc.isHeard(name) }),
+  };
+}

@@ -1,0 +1,45 @@
+import { supports } from '../../../base/levels/index.ts';
+import type { Clock } from '../../../base/ports/index.ts';
+import { type ClusterMap, hostsIn } from '../../../state/controller/index.ts';
+import type { Peers } from '../../wire/index.ts';
+import { NOTHING } from '../rpc/codecs.ts';
+import type { PeerService, Rpc } from '../rpc/rpc.ts';
+import { ClusterClock, type ShownTime } from './cluster-clock.ts';
+
+const WALL_TIME: PeerService<undefined, ShownTime> = {
+  number: 14,
+  feature: 'cluster-clock',
+  route: 'direct',
+  timeoutMs: 3_000,
+  request: NOTHING,
+  response: {
+    write(writer, { wall, remembered }) {
+      writer.f64(wall);
+      // Older builds do not read beyond the first number.
+      if (remembered !== undefined) writer.f64(remembered);
+    },
+    read: (reader) => ({
+      wall: reader.f64(),
+      remembered: reader.remaining > 0 ? reader.f64() : undefined,
+    }),
+  },
+};
+
+/** Makes the cluster's clock on this node, which reads the clocks of other nodes and shows them its own. */
+export function connectedClock(
+  rpc: Rpc,
+  peers: Peers,
+  clock: Clock,
+  map: () => ClusterMap,
+): ClusterClock {
+  const cluster = new ClusterClock({
+    self: rpc.self,
+    clock,
+    members: () => map().nodes.map(({ name }) => name),
+    hosts: () => hostsIn(map().nodes),
+    canAsk: (node) => supports(map().level, 'cluster-clock') && peers.isUp(node),
+    ask: (node, settle) => void rpc.ask(node, WALL_TIME, undefined).then(settle),
+  });
+  rpc.serve(WALL_TIME, () => ({ wall: clock.wall(), remembered: cluster.remembered }));
+  return cluster;
+}

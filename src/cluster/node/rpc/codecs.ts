@@ -1,0 +1,48 @@
+import {
+  type ByteReader,
+  type ByteWriter,
+  MalformedError,
+  utf8,
+  utf8Text,
+} from '../../../base/bytes/index.ts';
+
+/** The form of a request or a response on the wire. Control messages are JSON, since they are few. Messages with items are binary. */
+export interface Codec<Value> {
+  write(writer: ByteWriter, value: Value): void;
+  /** Throws `MalformedError`. */
+  read(reader: ByteReader): Value;
+}
+
+export const NOTHING: Codec<undefined> = { write() {}, read: () => undefined };
+
+export const BOOLEAN: Codec<boolean> = {
+  write: (writer, value) => writer.boolean(value),
+  read: (reader) => reader.boolean(),
+};
+
+export const VARINT: Codec<number> = {
+  write: (writer, value) => writer.varint(value),
+  read: (reader) => reader.varint(),
+};
+
+/** It takes the rest of the message. */
+export function json<Value>(): Codec<Value> {
+  return {
+    write: (writer, value) => writer.raw(utf8(JSON.stringify(value))),
+    read(reader) {
+      try {
+        return JSON.parse(utf8Text(reader.raw(reader.remaining))) as Value;
+      } catch {
+        throw new MalformedError('not JSON');
+      }
+    },
+  };
+}
+
+/** A value at the end of a message, which may be left out. Builds that do not know it neither send nor read it. */
+export function trailing<Value>(codec: Codec<Value>): Codec<Value | undefined> {
+  return {
+    write: (writer, value) => value !== undefined && codec.write(writer, value),
+    read: (reader) => (reader.remaining > 0 ? codec.read(reader) : undefined),
+  };
+}
