@@ -1,7 +1,8 @@
 import { toHex } from '../../base/bytes/index.ts';
-import { type Feature, supports } from '../../base/levels/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import type { Random } from '../../base/ports/index.ts';
 import type { ControllerOutcome, NodeName, OperatorRequest } from '../../state/controller/index.ts';
+import { levelRefusal } from '../../state/controller/index.ts';
 import {
   type ClusterStatus,
   type Consent,
@@ -10,11 +11,6 @@ import {
   type StatusPage,
 } from '../node/index.ts';
 import type { ControllerClient } from '../router/index.ts';
-
-const NEEDED: Partial<Record<OperatorRequest['kind'], Feature>> = {
-  'undrain-node': 'undrain',
-  'limit-background': 'background-limit',
-};
 
 /**
  * The commands of operators, which any node takes. Each gets a token, so that the controller
@@ -37,12 +33,14 @@ export class Administration {
   }
 
   async request(request: OperatorRequest): Promise<ControllerOutcome | undefined> {
-    const feature = NEEDED[request.kind];
-    if (feature && !supports(this.#node.map.level, feature)) {
-      return { kind: 'refused', reason: 'some nodes of the cluster have a build without it' };
-    }
-    if (request.kind === 'reopen-shard' && !supports(this.#node.map.level, 'rebuild')) {
-      return { kind: 'refused', reason: `shard ${request.shard} is not lost` };
+    // The leader may have an older build, which does not know the command.
+    const reason = levelRefusal(this.#node.map.level, request);
+    if (reason !== undefined) {
+      const isReopening = request.kind === 'reopen-shard';
+      return {
+        kind: 'refused',
+        reason: isReopening ? `shard ${request.shard} is not lost` : reason,
+      };
     }
     return this.#controller.command({ ...this.#completed(request), request: this.#newToken() });
   }

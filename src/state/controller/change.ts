@@ -37,3 +37,5 @@ export const DONE: Change = { outcome: { kind: 'done' } };
 export function refused(reason: string): Change {
   return { outcome: { kind: 'refused', reason } };
 }
+
+export const LEVEL_TOO_LOW = 'some nodes of the cluster have a build without it';

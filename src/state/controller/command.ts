@@ -77,7 +77,7 @@ type UntimedCommand =
    * delete a new table with the same name.
    */
   | { readonly kind: 'delete-table'; readonly table: TableId; readonly deletion: string }
-  /** Sets tags of a table and removes others by their keys. Only in clusters of level 2 or higher. */
+  /** Sets tags of a table and removes others by their keys. */
   | {
       readonly kind: 'tag-table';
       readonly request: RequestToken;
@@ -85,7 +85,7 @@ type UntimedCommand =
       readonly set: readonly Tag[];
       readonly remove: readonly string[];
     }
-  /** Sets or removes the policy of a table, unless another revision than its own is expected. Only in clusters of level 3 or higher. */
+  /** Sets or removes the policy of a table, unless another revision than its own is expected. */
   | {
       readonly kind: 'set-table-policy';
       readonly request: RequestToken;
@@ -93,7 +93,7 @@ type UntimedCommand =
       readonly policy: TablePolicy | undefined;
       readonly expected: string | undefined;
     }
-  /** Changes settings of a table, and removes those that `clear` names. Only in clusters of level 2 or higher. */
+  /** Changes settings of a table, and removes those that `clear` names. */
   | {
       readonly kind: 'alter-table';
       readonly request: RequestToken;
@@ -103,7 +103,7 @@ type UntimedCommand =
       /** The new throughput of global indexes by their names. Undefined: none changes. */
       readonly indexes?: Readonly<Record<string, IndexThroughput>> | undefined;
     }
-  /** Adds a global index to a table. Its `table` is not used. This command and the next two: only in clusters of level 2 or higher. */
+  /** Adds a global index to a table. Its `table` is not used. */
   | {
       readonly kind: 'create-index';
       readonly request: RequestToken;
@@ -118,7 +118,7 @@ type UntimedCommand =
     }
   /** The global index with this table of entries has those of all items in a range of hashes. */
   | ({ readonly kind: 'index-filled'; readonly index: TableId } & HashRange)
-  /** Replaces the key of this name and revision, or creates it. This command and the next: only in clusters of level 3 or higher. */
+  /** Replaces the key of this name and revision, or creates it. */
   | {
       readonly kind: 'put-key';
       readonly request: RequestToken;
@@ -126,7 +126,7 @@ type UntimedCommand =
       readonly replaces: number | undefined;
     }
   | { readonly kind: 'delete-key'; readonly id: number }
-  /** These shards write to the stream, or have stopped to do so. This command and the next: only in clusters of level 4 or higher. */
+  /** These shards write to the stream, or have stopped to do so. */
   | {
       readonly kind: 'segments-settled';
       readonly stream: number;
@@ -223,7 +223,7 @@ type UntimedCommand =
       readonly node: NodeName;
       readonly request?: RequestToken;
     }
-  /** Ends the draining of a node. It keeps what it still has, and gets its share again. Only in clusters of level 2 or higher. */
+  /** Ends the draining of a node. It keeps what it still has, and gets its share again. */
   | {
       readonly kind: 'undrain-node';
       readonly node: NodeName;
@@ -278,9 +278,9 @@ type UntimedCommand =
       readonly down: readonly NodeName[];
       readonly dead: readonly NodeName[];
     }
-  /** Adds an empty data group, unless so many have joined. It gets no replica on a node that is `down`. Only at level 4 or higher. */
+  /** Adds an empty data group, unless so many have joined. It gets no replica on a node that is `down`. */
   | { readonly kind: 'add-group'; readonly upTo: number; readonly down: readonly NodeName[] }
-  /** Limits the background work of each node; null: no limit. Only at level 4 or higher. */
+  /** Limits the background work of each node; null: no limit. */
   | {
       readonly kind: 'limit-background';
       readonly request?: RequestToken;
@@ -296,7 +296,7 @@ type UntimedCommand =
       readonly incarnations: readonly string[];
     };
 
-/** Only in clusters of level 4 or higher. Times are in milliseconds since the Unix epoch. */
+/** Times are in milliseconds since the Unix epoch. */
 type BackupCommand =
   /** Begins an attempt to cut these tables. It replaces an earlier attempt of the same backup. */
   | {
@@ -354,7 +354,7 @@ type BackupCommand =
       /** From level 5 on: what the round has found to be lost. */
       readonly failures?: readonly BackupFailure[] | undefined;
     }
-  /** Adds a file to the cluster's claim in the backup store, unless `after` is not its last one. From level 5 on. */
+  /** Adds a file to the cluster's claim in the backup store, unless `after` is not its last one. */
   | {
       readonly kind: 'claim-store';
       readonly request: RequestToken;
@@ -365,7 +365,7 @@ type BackupCommand =
       readonly anew?: { readonly reason: string; readonly id?: string | undefined } | undefined;
       readonly time: number;
     }
-  /** Says where the data directory of a node lies. From level 5 on. */
+  /** Says where the data directory of a node lies. */
   | { readonly kind: 'place-directory'; readonly incarnation: string; readonly place: string }
   | ({ readonly kind: 'range-loaded'; readonly table: TableId; readonly time: number } & HashRange)
   /** Begins an export, or an import into a new table of this `spec`. `known` has the ids with the same ending that the sender has examined. */

@@ -1,24 +1,10 @@
 import { ByteWriter, crc32c, utf8, utf8Text } from '../../base/bytes/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
 import { type FeatureLevel, FIRST_LEVEL, supports } from '../../base/levels/index.ts';
 import type { Reader, Write } from '../../storage/engine/index.ts';
-import { deleteKey, putKey } from './access-keys.ts';
 import { Answers } from './answers.ts';
-import { archiveAdvanced, setPointInTime, withArchives } from './backups/archives.ts';
-import {
-  backupCut,
-  beginBackup,
-  endBackup,
-  partCopied,
-  scheduleBackups,
-} from './backups/backups.ts';
-import { rangeLoaded, restoreFailed, withRestores } from './backups/restores.ts';
-import { claimStore, placeDirectory } from './backups/store-claims.ts';
-import {
-  advanceTransfer,
-  beginTransfer,
-  transferRecorded,
-  withImports,
-} from './backups/transfers.ts';
+import { withArchives } from './backups/archives.ts';
+import { withImports } from './backups/transfers.ts';
 import { type Change, type ControllerState, refused } from './change.ts';
 import {
   type ControllerCommand,
@@ -27,36 +13,15 @@ import {
   encodeControllerCommand,
   encodeControllerOutcome,
 } from './command.ts';
+import { decide, levelRefusal } from './command-kinds.ts';
 import { History } from './history.ts';
 import { changesBetween, EMPTY_MAP, optionalsOf } from './map-changes.ts';
-import { join, leave, moveShard, shardMoved } from './placement/assignment.ts';
-import { form, membersSettled, moveReplica, renewReplicas } from './placement/members.ts';
-import {
-  addNode,
-  drainNode,
-  forgetNodes,
-  limitBackground,
-  raiseLevel,
-  removeNode,
-  undrainNode,
-} from './placement/nodes.ts';
-import { addGroup, place, stateAfter } from './placement/steps.ts';
+import { stateAfter } from './placement/steps.ts';
 import { isRebuildCommand, REBUILDING, Rebuild } from './rebuild/rebuild.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
-import {
-  alterTable,
-  createTable,
-  deleteTable,
-  reopenShard,
-  setTablePolicy,
-  shardGone,
-  shardServing,
-  tagTable,
-} from './tables/catalogue.ts';
-import { createIndex, deleteIndex, indexFilled } from './tables/indexes.ts';
-import { mergeShards, shardReshaped, splitShard } from './tables/resharding.ts';
-import { expireSegments, segmentsSettled, withStreams } from './tables/streams.ts';
+import { hasEveryHashOnce } from './tables/indexes.ts';
+import { withStreams } from './tables/streams.ts';
 import { lookupOf } from './tables/table-lookup.ts';
 import type {
   AccessKey,
@@ -166,7 +131,7 @@ export class ControllerMachine {
   mistakeIn(command: ControllerCommand): string | undefined {
     try {
       this.#decide(decodeControllerCommand(encodeControllerCommand(command)));
-      return undefined;
+      return levelRefusal(this.map.level, command);
     } catch (error) {
       return `this controller cannot apply ${command.kind}: ${error instanceof Error ? error.message : error}`;
     }
@@ -185,6 +150,13 @@ export class ControllerMachine {
     if (isRebuildCommand(command)) return this.#rebuild.decide(this.#state, command);
     if (this.#rebuild.isInProgress) return refused(REBUILDING);
     const decided = withImports(this.#state, decide(this.#state, command), command.time);
+    for (const { next } of decided.tables ?? []) {
+      const isWhole = !next || next.status === 'DELETING' || hasEveryHashOnce(next.shards);
+      invariant(
+        isWhole,
+        `[C5] after ${command.kind}, the shards of table ${next?.id} do not have every hash once`,
+      );
+    }
     const change = withArchives(this.#state, decided, command.time);
     return withStreams(this.#state, change, command.time);
   }
@@ -209,6 +181,10 @@ export class ControllerMachine {
     const before = this.map;
     const { map, ...ids } = stateAfter(this.#state, change);
     const number = before.number + 1 + (change.skips ?? 0);
+    invariant(
+      map.level >= before.level,
+      `[V4] the level falls from ${before.level} to ${map.level}`,
+    );
     const after = { ...map, number, digest: crc32c(command, before.digest) };
     this.#state = { ...ids, map: after };
     this.recent.remember(after);
@@ -229,111 +205,6 @@ export class ControllerMachine {
       ...(streams ? recordWrites(STREAM, streams) : []),
       ...this.#history.record(before, after),
     ];
-  }
-}
-
-function decide(state: ControllerState, command: ControllerCommand): Change {
-  switch (command.kind) {
-    case 'form':
-      return form(state, command);
-    case 'create-table':
-      return createTable(state, command);
-    case 'delete-table':
-      return deleteTable(state, command);
-    case 'alter-table':
-      return alterTable(state, command);
-    case 'set-table-policy':
-      return setTablePolicy(state, command);
-    case 'tag-table':
-      return tagTable(state, command);
-    case 'create-index':
-      return createIndex(state, command);
-    case 'delete-index':
-      return deleteIndex(state, command);
-    case 'index-filled':
-      return withRestores(state, indexFilled(state, command));
-    case 'put-key':
-      return putKey(state, command);
-    case 'delete-key':
-      return deleteKey(state, command);
-    case 'segments-settled':
-      return segmentsSettled(state, command);
-    case 'expire-segments':
-      return expireSegments(state, command);
-    case 'begin-backup':
-      return beginBackup(state, command);
-    case 'backup-cut':
-      return backupCut(state, command);
-    case 'part-copied':
-      return partCopied(state, command);
-    case 'end-backup':
-      return endBackup(state, command);
-    case 'schedule-backups':
-      return scheduleBackups(state, command);
-    case 'set-recovery':
-      return setPointInTime(state, command);
-    case 'archive-advanced':
-      return archiveAdvanced(state, command);
-    case 'claim-store':
-      return claimStore(state, command);
-    case 'place-directory':
-      return placeDirectory(state, command);
-    case 'range-loaded':
-      return rangeLoaded(state, command);
-    case 'restore-failed':
-      return restoreFailed(state, command);
-    case 'begin-transfer':
-      return beginTransfer(state, command);
-    case 'advance-transfer':
-      return advanceTransfer(state, command);
-    case 'transfer-recorded':
-      return transferRecorded(state, command);
-    case 'shard-serving':
-      return withRestores(state, shardServing(state, command));
-    case 'reopen-shard':
-      return reopenShard(state, command);
-    case 'shard-gone':
-      return shardGone(state, command);
-    case 'join':
-      return join(state, command);
-    case 'leave':
-      return leave(state, command);
-    case 'move-shard':
-      return moveShard(state, command);
-    case 'shard-moved':
-      return shardMoved(state, command);
-    case 'split-shard':
-      return splitShard(state, command);
-    case 'merge-shards':
-      return mergeShards(state, command);
-    case 'shard-reshaped':
-      return shardReshaped(state, command);
-    case 'move-replica':
-      return moveReplica(state, command);
-    case 'renew-replicas':
-      return renewReplicas(state, command);
-    case 'members-settled':
-      return membersSettled(state, command);
-    case 'add-node':
-      return addNode(state, command);
-    case 'drain-node':
-      return drainNode(state, command);
-    case 'undrain-node':
-      return undrainNode(state, command);
-    case 'remove-node':
-      return removeNode(state, command);
-    case 'forget-nodes':
-      return forgetNodes(state, command);
-    case 'place':
-      return place(state, command);
-    case 'add-group':
-      return addGroup(state, command);
-    case 'limit-background':
-      return limitBackground(state, command);
-    case 'raise-level':
-      return raiseLevel(state, command);
-    default:
-      return refused(`${(command as { kind: string }).kind} is not known to this controller`);
   }
 }
 

@@ -69,6 +69,7 @@ export {
   OPERATOR_KINDS,
   type OperatorRequest,
 } from './command.ts';
+export { levelRefusal } from './command-kinds.ts';
 export { ControllerMachine } from './controller-machine.ts';
 export {
   EMPTY_MAP,
@@ -136,7 +137,7 @@ export {
 export { RecentMaps } from './recent-maps.ts';
 export { firstNotBelow, recordChanges, recordWith } from './records.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';
-export { FIRST_HASH, missingIn, united } from './tables/indexes.ts';
+export { FIRST_HASH, hasEveryHashOnce, missingIn, united } from './tables/indexes.ts';
 export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';
 export type { AccessKey, KeySettings, SealedSecret, TableRestore } from './types.ts';

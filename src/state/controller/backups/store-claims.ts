@@ -1,4 +1,3 @@
-import { supports } from '../../../base/levels/index.ts';
 import type { Change, ControllerState } from '../change.ts';
 import { DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
@@ -12,7 +11,6 @@ import { backupsOf, headWith, withFailure, withoutCopies } from './backups.ts';
 
 /** A leader that was deposed may write its file late, so the map keeps some earlier names. */
 const FILES_KEPT = 8;
-const TOO_EARLY = refused('The cluster has not reached the level of claims');
 
 /** The id under which the cluster writes to the backup store. It deletes nothing of another id unless it is asked to. */
 export function storeIdOf({
@@ -30,7 +28,6 @@ export function claimStore(
   { map }: ControllerState,
   { after, file, found, anew, time }: Command<'claim-store'>,
 ): Change {
-  if (!supports(map.level, 'store-claims')) return TOO_EARLY;
   const old = claimOf(map);
   if (old.files.at(-1) !== after) return refused('The claim has another file');
   const files = [...old.files.slice(1 - FILES_KEPT), file];
@@ -60,7 +57,6 @@ export function placeDirectory(
   { map }: ControllerState,
   { incarnation, place }: Command<'place-directory'>,
 ): Change {
-  if (!supports(map.level, 'store-claims')) return TOO_EARLY;
   const claim = claimOf(map);
   const known = claim.places[incarnation];
   if (isSamePlace(known, place)) return DONE;

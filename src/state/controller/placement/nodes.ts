@@ -1,5 +1,5 @@
 import { supports } from '../../../base/levels/index.ts';
-import { type Change, type ControllerState, DONE, refused } from '../change.ts';
+import { type Change, type ControllerState, DONE, LEVEL_TOO_LOW, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import {
   type ClusterMap,
@@ -66,9 +66,8 @@ export function limitBackground(
   { map }: ControllerState,
   command: Command<'limit-background'>,
 ): Change {
-  if (!supports(map.level, 'background-limit')) {
-    return refused('some nodes of the cluster have a build without it');
-  }
+  // Leaders of 0.2.0 propose it at any level.
+  if (!supports(map.level, 'background-limit')) return refused(LEVEL_TOO_LOW);
   const backgroundLimit = command.bytesPerSecond ?? undefined;
   if (backgroundLimit === map.backgroundLimit) return DONE;
   return { ...DONE, head: { map: { ...map, backgroundLimit } } };

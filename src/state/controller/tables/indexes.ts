@@ -182,6 +182,13 @@ export function united(ranges: readonly HashRange[]): readonly HashRange[] {
   return all;
 }
 
+/** Whether the ranges follow each other from the first hash to the last one, and none is empty. */
+export function hasEveryHashOnce(ranges: readonly HashRange[]): boolean {
+  const follows = (range: HashRange, i: number) =>
+    range.hashStart === (ranges[i - 1]?.hashEnd ?? FIRST_HASH) && isBefore(range.hashStart, range);
+  return ranges.every(follows) && ranges.at(-1)?.hashEnd === '';
+}
+
 function isBefore(hash: string, { hashEnd }: Pick<HashRange, 'hashEnd'>): boolean {
   return hashEnd === '' || hash < hashEnd;
 }

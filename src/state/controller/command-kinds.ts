@@ -1,0 +1,123 @@
+import { type Feature, type FeatureLevel, supports } from '../../base/levels/index.ts';
+import { deleteKey, putKey } from './access-keys.ts';
+import { archiveAdvanced, setPointInTime } from './backups/archives.ts';
+import {
+  backupCut,
+  beginBackup,
+  endBackup,
+  partCopied,
+  scheduleBackups,
+} from './backups/backups.ts';
+import { rangeLoaded, restoreFailed, withRestores } from './backups/restores.ts';
+import { claimStore, placeDirectory } from './backups/store-claims.ts';
+import { advanceTransfer, beginTransfer, transferRecorded } from './backups/transfers.ts';
+import { type Change, type ControllerState, LEVEL_TOO_LOW, refused } from './change.ts';
+import type { Command, ControllerCommand } from './command.ts';
+import { join, leave, moveShard, shardMoved } from './placement/assignment.ts';
+import { form, membersSettled, moveReplica, renewReplicas } from './placement/members.ts';
+import {
+  addNode,
+  drainNode,
+  forgetNodes,
+  limitBackground,
+  raiseLevel,
+  removeNode,
+  undrainNode,
+} from './placement/nodes.ts';
+import { addGroup, place } from './placement/steps.ts';
+import {
+  alterTable,
+  createTable,
+  deleteTable,
+  reopenShard,
+  setTablePolicy,
+  shardGone,
+  shardServing,
+  tagTable,
+} from './tables/catalogue.ts';
+import { createIndex, deleteIndex, indexFilled } from './tables/indexes.ts';
+import { mergeShards, shardReshaped, splitShard } from './tables/resharding.ts';
+import { expireSegments, segmentsSettled } from './tables/streams.ts';
+
+/** The commands of a rebuild are decided by `Rebuild`, at any level: their sender has made sure that all remaining nodes know them. */
+type Kind = Exclude<ControllerCommand['kind'], 'begin-recovery' | 'recovery-part' | 'end-recovery'>;
+
+interface CommandKind<Of extends Kind> {
+  /** Depends on the state and the command alone, so that it does the same on each replica (S1). */
+  readonly decide: (state: ControllerState, command: Command<Of>) => Change;
+  /** Replicas of builds without this feature cannot apply the command, so the leader does not propose it at a lower level (V6). */
+  readonly feature?: Feature;
+}
+
+/** A new kind of command is a member of `ControllerCommand` and a row here. */
+const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
+  form: { decide: form },
+  'create-table': { decide: createTable },
+  'delete-table': { decide: deleteTable },
+  'alter-table': { decide: alterTable, feature: 'table-changes' },
+  'set-table-policy': { decide: setTablePolicy, feature: 'table-policies' },
+  'tag-table': { decide: tagTable, feature: 'table-changes' },
+  'create-index': { decide: createIndex, feature: 'indexes' },
+  'delete-index': { decide: deleteIndex, feature: 'indexes' },
+  'index-filled': {
+    decide: (state, command) => withRestores(state, indexFilled(state, command)),
+    feature: 'indexes',
+  },
+  'put-key': { decide: putKey, feature: 'access-keys' },
+  'delete-key': { decide: deleteKey, feature: 'access-keys' },
+  'segments-settled': { decide: segmentsSettled, feature: 'streams' },
+  'expire-segments': { decide: expireSegments, feature: 'streams' },
+  'begin-backup': { decide: beginBackup, feature: 'backups' },
+  'backup-cut': { decide: backupCut, feature: 'backups' },
+  'part-copied': { decide: partCopied, feature: 'backups' },
+  'end-backup': { decide: endBackup, feature: 'backups' },
+  'schedule-backups': { decide: scheduleBackups, feature: 'backups' },
+  'set-recovery': { decide: setPointInTime, feature: 'backups' },
+  'archive-advanced': { decide: archiveAdvanced, feature: 'backups' },
+  'claim-store': { decide: claimStore, feature: 'store-claims' },
+  'place-directory': { decide: placeDirectory, feature: 'store-claims' },
+  'range-loaded': { decide: rangeLoaded, feature: 'backups' },
+  'restore-failed': { decide: restoreFailed, feature: 'backups' },
+  'begin-transfer': { decide: beginTransfer, feature: 'backups' },
+  'advance-transfer': { decide: advanceTransfer, feature: 'backups' },
+  'transfer-recorded': { decide: transferRecorded, feature: 'backups' },
+  'shard-serving': {
+    decide: (state, command) => withRestores(state, shardServing(state, command)),
+  },
+  'reopen-shard': { decide: reopenShard, feature: 'rebuild' },
+  'shard-gone': { decide: shardGone },
+  join: { decide: join },
+  leave: { decide: leave },
+  'move-shard': { decide: moveShard },
+  'shard-moved': { decide: shardMoved },
+  'split-shard': { decide: splitShard },
+  'merge-shards': { decide: mergeShards },
+  'shard-reshaped': { decide: shardReshaped },
+  'move-replica': { decide: moveReplica },
+  'renew-replicas': { decide: renewReplicas },
+  'members-settled': { decide: membersSettled },
+  'add-node': { decide: addNode },
+  'drain-node': { decide: drainNode },
+  'undrain-node': { decide: undrainNode, feature: 'undrain' },
+  'remove-node': { decide: removeNode },
+  'forget-nodes': { decide: forgetNodes },
+  place: { decide: place },
+  'add-group': { decide: addGroup, feature: 'bounded-groups' },
+  'limit-background': { decide: limitBackground, feature: 'background-limit' },
+  'raise-level': { decide: raiseLevel },
+};
+
+/** Each row is given commands of its own kind only, which the type of a lookup cannot say. */
+const BY_NAME = new Map(Object.entries(KINDS) as unknown as [string, CommandKind<Kind>][]);
+
+export function decide(state: ControllerState, command: ControllerCommand): Change {
+  const kind = BY_NAME.get(command.kind);
+  if (!kind) return refused(`${command.kind} is not known to this controller`);
+  return kind.decide(state, command as Command<Kind>);
+}
+
+/** Returns the reason why a cluster of this level does not take the command, or undefined if it does. */
+export function levelRefusal(level: FeatureLevel, { kind }: ControllerCommand): string | undefined {
+  const feature = BY_NAME.get(kind)?.feature;
+  return feature && !supports(level, feature) ? LEVEL_TOO_LOW : undefined;
+}
