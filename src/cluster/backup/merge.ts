@@ -1,4 +1,5 @@
 import { equalBytes } from '../../base/bytes/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
 import type {
   CopiedPart,
   FileRef,
@@ -6,7 +7,7 @@ import type {
   RestoreSource,
   TableCopy,
 } from '../../state/controller/index.ts';
-import { FIRST_HASH, firstNotBelow } from '../../state/controller/index.ts';
+import { FIRST_HASH, firstNotBelow, hasEveryHashOnce } from '../../state/controller/index.ts';
 import type { StoreAccess } from './folder.ts';
 import { Folder } from './folder.ts';
 import type { ArchiveBase, ArchiveIndex, Base, Run } from './format.ts';
@@ -76,10 +77,7 @@ export function baseFor({ bases }: ArchiveIndex, stamp: number): ArchiveBase | u
 /** The parts of a base. They must have every hash once. */
 export async function partsOf(folder: Folder, file: FileRef): Promise<readonly CopiedPart[]> {
   const parts = await folder.getDocument<CopiedPart[]>(file);
-  const follows = ({ hashStart }: HashRange, i: number) =>
-    hashStart === (parts[i - 1]?.hashEnd ?? FIRST_HASH);
-  if (!parts.every(follows) || parts.at(-1)?.hashEnd !== '')
-    throw folder.damaged(file, 'does not have every hash once');
+  if (!hasEveryHashOnce(parts)) throw folder.damaged(file, 'does not have every hash once');
   return parts;
 }
 
@@ -147,6 +145,7 @@ export async function putBase(
   parts: readonly CopiedPart[],
   listed: ReadonlySet<string>,
 ): Promise<Base> {
+  invariant(hasEveryHashOnce(parts), `the parts of ${owner} do not have every hash once`);
   for (const { files } of parts) {
     for (const file of await filesOf(folder, files))
       if (!listed.has(file.name)) await folder.get(file);

@@ -1,3 +1,4 @@
+import { InvariantError } from '../../base/invariant/index.ts';
 import type { Entry, Index, Raft } from '../../raft/index.ts';
 import type { ReplicaState } from '../../storage/engine/index.ts';
 import type { ApplySlice } from './apply-slice.ts';
@@ -114,6 +115,9 @@ export class Applier {
 
   #applyEntry(entry: Entry): void {
     const { index, term } = entry;
+    // The machine changes its memory before the engine sees the entry.
+    if (index !== this.#state.appliedIndex + 1)
+      throw new InvariantError(`entry ${index} is to be applied after ${this.#state.appliedIndex}`);
     if (!this.#hasEffect(entry)) {
       this.#state.apply(index, term, []);
       return;

@@ -1,3 +1,4 @@
+import { InvariantError } from '../../base/invariant/index.ts';
 import { type Entry, entryBytes } from '../../raft/index.ts';
 import type { ReplicaState } from '../../storage/engine/index.ts';
 
@@ -41,7 +42,13 @@ export class Backlog {
       this.#at = 0;
     }
     let bytes = 0;
+    let last = this.#entries.at(-1);
     for (const entry of entries) {
+      if (last && (entry.index !== last.index + 1 || entry.term < last.term))
+        throw new InvariantError(
+          `entry ${entry.index} of term ${entry.term} is committed after ${last.index} of term ${last.term}`,
+        );
+      last = entry;
       this.#entries.push(entry);
       bytes += entryBytes(entry);
     }

@@ -1,4 +1,5 @@
 import { utf8Text } from '../../base/bytes/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
 import { DiskError } from '../../base/ports/index.ts';
 import {
   type Config,
@@ -496,7 +497,12 @@ export class Replica {
     let goesOn = false;
     if (!this.#applier.givesWay || !this.#reads.isEmpty) {
       this.#applier.apply(slice);
-      this.#reads.onApplied(this.#state.appliedIndex);
+      const { appliedIndex } = this.#state;
+      if (appliedIndex > this.#raft.commit)
+        throw new InvariantError(
+          `entry ${appliedIndex} is applied, and only ${this.#raft.commit} is committed`,
+        );
+      this.#reads.onApplied(appliedIndex);
       this.#compaction.afterApply();
       goesOn = !this.#backlog.isEmpty && !this.#state.isFull;
       if (!goesOn && !this.#admission.takesEntries) this.#reads.stopWaiting();

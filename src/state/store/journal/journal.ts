@@ -148,6 +148,7 @@ export class Journal {
     const bytes = segment.bytes - trim.bytes;
     const isPossible = through === segment.last ? bytes === 0 : through < segment.last && bytes > 0;
     if (!isPossible) return false;
+    invariant(through >= segment.trimmed, 'a trim would bring back positions of a segment');
     for (const last of trim.blocks)
       writes.push({ key: journalBlockKey(segment, last), value: undefined });
     if (trim.tail > 0) this.#takeTail(segment);
@@ -177,6 +178,10 @@ export class Journal {
     const segment = this.#find(id.stream, id.shard, id.epoch);
     if (!segment) return true;
     if (segment.bytes > 0) return false;
+    invariant(
+      segment.trimmed === segment.last && !segment.tail,
+      'a segment without bytes has records',
+    );
     const others = (this.#segments.get(id.shard) ?? []).filter((one) => one !== segment);
     if (others.length > 0) this.#segments.set(id.shard, others);
     else this.#segments.delete(id.shard);
@@ -222,6 +227,15 @@ export class Journal {
   }
 
   #hold(segment: Segment): Segment {
+    const { trimmed, archived, last, bytes } = segment;
+    invariant(
+      Math.max(trimmed, archived) <= last,
+      'a segment is trimmed or archived beyond its last position',
+    );
+    invariant(
+      (trimmed === last) === (bytes === 0),
+      'the positions of a segment contradict its size',
+    );
     this.#segments.set(segment.shard, [segment, ...(this.#segments.get(segment.shard) ?? [])]);
     this.#bytes += segment.bytes;
     this.#positions += segment.last;
