@@ -16,6 +16,9 @@ type Paced = Exclude<Counted, 'index'>;
 /** The most pressing work that a queue has. */
 type Pressing = Exclude<Priority, 'index'>;
 
+/** Work on an item costs as much as so many bytes, in addition to its size. */
+export const ITEM_COST_BYTES = 100;
+
 const MIB = 1024 * 1024;
 /** The rate with which work begins after a pause, in bytes per second. */
 const FIRST_RATE = 16 * MIB;

@@ -5,7 +5,7 @@
  * Promised: background work always gets a minimum rate, unless an operator sets a lower limit (Q2). No budget influences the replicated
  * state, so nodes may differ.
  */
-export { BackgroundBudget, type Priority } from './background.ts';
+export { BackgroundBudget, ITEM_COST_BYTES, type Priority } from './background.ts';
 export { backoffMs } from './backoff.ts';
 export { type Budgets, budgetsOf, DEFAULT_MEMORY_LIMIT, MEMORY_LIMIT_MIN } from './memory.ts';
 export { Semaphore } from './semaphore.ts';

@@ -4,7 +4,7 @@
  * from the state of the groups.
  *
  * A new job is a class in a file of its own, and a line in the table of start.ts. It gives its tasks to a `JobRunner`, which
- * owns pace, backoff, cancellation and progress. `scanRange` goes through the items of a shard resumably.
+ * owns pace, backoff, cancellation and progress. `RangeScanner` goes through the items of a table resumably.
  */
 export { IndexFeeder } from './index-feeder.ts';
 export type { JobContext } from './job-context.ts';

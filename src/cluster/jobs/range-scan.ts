@@ -1,89 +1,133 @@
-import type { Priority } from '../../base/budgets/index.ts';
-import { compareBytes } from '../../base/bytes/index.ts';
-import type { HashRange, ShardId, TableId } from '../../state/controller/index.ts';
+import { type Priority, Semaphore } from '../../base/budgets/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
+import {
+  type HashRange,
+  missingIn,
+  type ShardId,
+  type TableId,
+} from '../../state/controller/index.ts';
 import { hashBound, hashFromHex, hashToHex, storagePlace } from '../../state/item/index.ts';
-import { itemsBetween } from '../../state/store/index.ts';
+import type { Shard } from '../../state/store/index.ts';
 import type { JobContext } from './job-context.ts';
-import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
+import { servedHere, shardsServedHere } from './served-shard.ts';
 
-/** The time between two checkpoints, in milliseconds. */
+/** The time between two checkpoints, and the pause after a scan that could not go on, in milliseconds. */
 const CHECKPOINT_MS = 5_000;
+const PAUSE_MS = 100;
 
-/** Work on all items of a range of hashes, which any later leader can resume from its last checkpoint, also after a split or a move. */
-export interface RangeScan {
+/** Work on all items of a table. The controller keeps the ranges of hashes that are done, and any leader of any shard continues with the rest. */
+export interface RangeWork {
+  /** Tells this work from all other work of the same job. */
+  readonly id: number;
   readonly table: TableId;
-  /** It holds the whole range. */
-  readonly shard: ShardId;
-  readonly range: HashRange;
   readonly priority: Priority;
+  /** The ranges that are done, as the node's map has them now. Undefined if the work has ended, or does not concern the shard yet. */
+  done(shard: Readonly<Shard>): readonly HashRange[] | undefined;
+  /** Begins with a range that the shard holds whole. Undefined if it cannot begin now. */
+  open(shard: Readonly<Shard>, range: HashRange): Promise<RangeScan | undefined> | RangeScan;
+  /** Takes the error of a scan, and ends the work on its shard. It throws the error again to have the work repeated. */
+  failed?(error: unknown): Promise<void>;
+}
+
+export interface RangeScan {
   /**
-   * Does the work for some items, from a storage key on. Resolves with the key of the next item, which is undefined at the end of the shard,
-   * and with the size of the work. Resolves with undefined if the scan cannot go on now.
+   * Does the work for some items, from a storage key on. Resolves with the key below which all work is done, which is undefined at the end of
+   * the shard, and with the size of the work. Resolves with undefined if the scan cannot go on now.
    */
   step(
     group: LedGroup,
     first: Uint8Array,
   ): Promise<{ readonly next: Uint8Array | undefined; readonly bytes: number } | undefined>;
-  /** Records durably that the work is done for all items in this part of the range. */
-  checkpoint(done: HashRange): Promise<unknown>;
+  /** Records durably that the work is done for all items in this part of the range. `isInterrupted`: the scan ends before its range does. */
+  checkpoint(done: HashRange, isInterrupted: boolean): Promise<unknown>;
+  close?(): Promise<unknown>;
 }
 
-/** Runs a scan within the node's budget, as long as this node leads the shard's group. Resolves with true at the end of the range. */
-export async function scanRange(
-  node: LocalNode,
-  { clock, runner }: Pick<JobContext, 'clock' | 'runner'>,
-  scan: RangeScan,
-): Promise<boolean> {
-  const { hashStart, hashEnd } = scan.range;
-  let first = hashBound(scan.table, hashFromHex(hashStart));
-  let checkpointAt = clock.monotonic() + CHECKPOINT_MS;
-  for (;;) {
-    // The group that the shard has just left may still hold a copy.
-    const group = [...node.led()].find((one) => one.shard(scan.shard)?.state === 'serving');
-    const step = group && (await scan.step(group, first));
-    if (!step) return false;
-    const { next, bytes } = step;
-    const hash = next && hashToHex(storagePlace(next).hash);
-    if (!next || hash === undefined || (hashEnd !== '' && hash >= hashEnd)) {
-      await scan.checkpoint(scan.range);
-      return true;
+/** Runs the scans of one job within the node's budget, for the shards that this node leads, also after they have split or moved. */
+export class RangeScanner {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #scans: Semaphore;
+
+  /** At most `scansMax` shards are scanned at a time. */
+  constructor(node: LocalNode, context: JobContext, scansMax: number) {
+    this.#node = node;
+    this.#context = context;
+    this.#scans = new Semaphore(scansMax);
+  }
+
+  /** Starts a task for each shard that lacks the work and has no task yet. */
+  begin(work: RangeWork): void {
+    for (const shard of shardsServedHere(this.#node, work.table)) {
+      if (!missingOf(work, shard)) continue;
+      this.#context.runner.begin(`${work.id} ${shard.id}`, () => {
+        const task = this.#complete(work, shard.id);
+        return work.failed ? task.catch(work.failed) : task;
+      });
     }
-    if (clock.monotonic() >= checkpointAt && hash !== hashStart) {
-      await scan.checkpoint({ hashStart, hashEnd: hash });
-      checkpointAt = clock.monotonic() + CHECKPOINT_MS;
+  }
+
+  async #complete(work: RangeWork, id: ShardId): Promise<void> {
+    const { client, runner } = this.#context;
+    for (;;) {
+      const isDone = await this.#scans.run(() => this.#scanNext(work, id));
+      if (isDone === undefined) return;
+      // The next range is looked for in the map.
+      if (!isDone || !(await client.refreshMap())) await runner.pause(PAUSE_MS);
     }
-    first = next;
-    await runner.spend(scan.priority, bytes);
+  }
+
+  /** Resolves with true at the end of a range, and with undefined if there is nothing to do here. */
+  async #scanNext(work: RangeWork, id: ShardId): Promise<boolean | undefined> {
+    const shard = servedHere(this.#node, id)?.shard;
+    const range = shard && missingOf(work, shard);
+    if (!range) return undefined;
+    const scan = await work.open(shard, range);
+    try {
+      return scan !== undefined && (await this.#scan(work, id, range, scan));
+    } finally {
+      await scan?.close?.();
+    }
+  }
+
+  async #scan(work: RangeWork, id: ShardId, range: HashRange, scan: RangeScan): Promise<boolean> {
+    const { clock, runner } = this.#context;
+    const { hashStart, hashEnd } = range;
+    let first = hashBound(work.table, hashFromHex(hashStart));
+    let doneBelow = hashStart;
+    let checkpointAt = clock.monotonic() + CHECKPOINT_MS;
+    for (;;) {
+      // The group that the shard has just left may still hold a copy.
+      const group = servedHere(this.#node, id)?.group;
+      const step = group && (await scan.step(group, first));
+      if (!step) {
+        // Without this checkpoint, a scan that is interrupted every few seconds would begin again and again.
+        if (doneBelow !== hashStart) await scan.checkpoint({ hashStart, hashEnd: doneBelow }, true);
+        return false;
+      }
+      const { next, bytes } = step;
+      const hash = next && hashToHex(storagePlace(next).hash);
+      if (!next || hash === undefined || (hashEnd !== '' && hash >= hashEnd)) {
+        await scan.checkpoint(range, false);
+        return true;
+      }
+      invariant(
+        hash >= doneBelow,
+        `the scan of shard ${id} has gone back from ${doneBelow} to ${hash}`,
+      );
+      doneBelow = hash;
+      if (clock.monotonic() >= checkpointAt && doneBelow !== hashStart) {
+        await scan.checkpoint({ hashStart, hashEnd: doneBelow }, false);
+        checkpointAt = clock.monotonic() + CHECKPOINT_MS;
+      }
+      first = next;
+      await runner.spend(work.priority, bytes);
+    }
   }
 }
 
-/** Makes sure that no item which a scan should have read has vanished from this node's disk. It would be missing in the result for good (E13). */
-export class ScanVerifier {
-  readonly #runner: JobRunner;
-  readonly #priority: Priority;
-  /** How far the scan is verified, as a key of the state. */
-  #below: Uint8Array = new Uint8Array(0);
-
-  constructor(runner: JobRunner, priority: Priority) {
-    this.#priority = priority;
-    this.#runner = runner;
-  }
-
-  /** Verifies the items of a shard from the storage key `first` on and below `next`. Resolves with false if the shard is gone. */
-  async verify(
-    group: LedGroup,
-    shard: ShardId,
-    first: Uint8Array,
-    next: Uint8Array | undefined,
-  ): Promise<boolean> {
-    const read = group.query(itemsBetween(shard, first, next));
-    if (!read) return false;
-    if (compareBytes(read.to, this.#below) > 0) {
-      const from = compareBytes(read.from, this.#below) > 0 ? read.from : this.#below;
-      const pace = (bytes: number) => this.#runner.spend(this.#priority, bytes);
-      this.#below = await group.verify({ from, to: read.to }, pace);
-    }
-    return true;
-  }
+function missingOf(work: RangeWork, shard: Readonly<Shard>): HashRange | undefined {
+  const done = work.done(shard);
+  return done && missingIn(shard, done);
 }

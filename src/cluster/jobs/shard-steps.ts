@@ -1,4 +1,4 @@
-import { Semaphore } from '../../base/budgets/index.ts';
+import { ITEM_COST_BYTES, Semaphore } from '../../base/budgets/index.ts';
 import { levelFor, supports } from '../../base/levels/index.ts';
 import type { Buggify } from '../../base/ports/index.ts';
 import {
@@ -33,8 +33,6 @@ const MIB = 1024 * 1024;
  */
 const STEP_BYTES = MIB / 4;
 const STEP_KEYS = 500;
-/** Each item costs as much as so many bytes, in addition to its size. */
-const ITEM_BYTES = 100;
 /** So many steps of large shards are in the log of one group at a time, however many shards are deleted at once. */
 const STEPS_IN_FLIGHT = 2;
 
@@ -162,7 +160,7 @@ export class ShardSteps {
 
   /** Deletes a copy of a shard that is not complete. */
   async discard(group: LedGroup, shard: ShardId, epoch: number, config: number): Promise<boolean> {
-    const isCopy = supports(group.level, 'indexes') ? true : undefined;
+    const isCopy = supports(group.level, 'copy-purges') ? true : undefined;
     return this.#purge(group, { kind: 'purge-shard', shard, epoch, config, isCopy }, isIncomplete);
   }
 
@@ -190,7 +188,7 @@ export class ShardSteps {
     const slots = this.#slots.get(group.id) ?? new Semaphore(STEPS_IN_FLIGHT);
     this.#slots.set(group.id, slots);
     for (let shard = held(); shard; shard = held()) {
-      const itemBytes = ITEM_BYTES + shard.bytes / Math.max(shard.items, 1);
+      const itemBytes = ITEM_COST_BYTES + shard.bytes / Math.max(shard.items, 1);
       const keys = this.#keys(itemBytes);
       const bytes = Math.min(keys, Math.max(shard.items, 0)) * itemBytes;
       const propose = () => group.propose(encodeCommand(command(keys)));

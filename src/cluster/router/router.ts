@@ -381,7 +381,7 @@ export class Router implements Database {
     wanted: number,
   ): Promise<number> {
     const [first] = this.#client.routing.routes(id);
-    if (!first || !supports(this.#client.cluster.map.level, 'indexes')) return wanted;
+    if (!first || !supports(this.#client.cluster.map.level, 'capacity-units')) return wanted;
     const { group } = first.shard;
     const request = { kind: 'take-units', group, table: id, use, rate, wanted } as const;
     const attempts = this.#client.begin();

@@ -23,6 +23,7 @@ export {
   decodeCommand,
   encodeCommand,
   isApplicable,
+  isBulk,
   stampCommand,
   usesReserve,
   withWallTime,

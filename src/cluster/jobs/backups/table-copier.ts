@@ -1,4 +1,5 @@
-import { Semaphore } from '../../../base/budgets/index.ts';
+import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
+import { invariant } from '../../../base/invariant/index.ts';
 import type {
   HashRange,
   ShardId,
@@ -6,48 +7,29 @@ import type {
   TableCopy,
   TableId,
 } from '../../../state/controller/index.ts';
-import {
-  firstNotBelow,
-  lookupOf,
-  missingIn,
-  recordWith,
-  united,
-} from '../../../state/controller/index.ts';
+import { firstNotBelow, lookupOf, recordWith, united } from '../../../state/controller/index.ts';
 import type { CopiedSlice } from '../../../state/store/index.ts';
 import { copiedItems } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backup/index.ts';
 import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import type { RangeScan } from '../range-scan.ts';
-import { ScanVerifier, scanRange } from '../range-scan.ts';
-import { servedHere, shardsServedHere } from '../served-shard.ts';
+import { type RangeScan, RangeScanner } from '../range-scan.ts';
+import { ScanVerifier } from '../scan-verifier.ts';
 
 /** A node copies so many shards at a time. Each has up to three files in memory. */
 const SHARDS_MAX = 2;
-const PAUSE_MS = 50;
-/** Each item costs as much as so many bytes, in addition to its size. */
-const ITEM_BYTES = 100;
 
-interface Work {
-  readonly table: Table;
-  readonly copy: TableCopy;
-  readonly shard: ShardId;
-  readonly range: HashRange;
-}
-
-/**
- * Copies the shards that this node leads to the backup store, for backups and for the bases of archives. The controller keeps the parts
- * that are done, and any leader of any shard continues with the rest.
- */
+/** Copies the shards that this node leads to the backup store, for backups and for the bases of archives. */
 export class TableCopier {
   readonly #node: LocalNode;
   readonly #context: JobContext;
-  readonly #turns = new Semaphore(SHARDS_MAX);
+  readonly #scanner: RangeScanner;
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
+    this.#scanner = new RangeScanner(node, context, SHARDS_MAX);
   }
 
   run(changed?: readonly Table[]): void {
@@ -56,40 +38,25 @@ export class TableCopier {
     for (const table of changed ?? lookupOf(tables).changing()) {
       for (const copy of table.copies ?? []) {
         if (copy.kind === 'backup' && !copy.isCut) continue;
-        const done = united(copy.parts);
-        for (const shard of shardsServedHere(this.#node, table.id)) {
-          if (missingIn(shard, done))
-            this.#context.runner.begin(`${copy.id} ${shard.id}`, () =>
-              this.#copyShard(table.id, copy.id, shard.id),
-            );
-        }
+        this.#scanner.begin({
+          id: copy.id,
+          table: table.id,
+          priority: 'deferrable',
+          done: () => {
+            const parts = this.#present(table.id, copy.id)?.parts;
+            return parts && united(parts);
+          },
+          open: ({ id }, range) => this.#open(table, copy, id, range),
+        });
       }
     }
   }
 
-  async #copyShard(table: TableId, copy: number, shard: ShardId): Promise<void> {
-    for (;;) {
-      const isDone = await this.#turns.run(async () => {
-        const work = this.#workOf(table, copy, shard);
-        return work && this.#copyRange(work);
-      });
-      if (isDone === undefined) return;
-      // The next range is looked for in the map.
-      if (!isDone || !(await this.#context.client.refreshMap()))
-        await this.#context.runner.pause(PAUSE_MS);
-    }
+  #present(table: TableId, copy: number): TableCopy | undefined {
+    return recordWith(this.#node.map.tables, table)?.copies?.find(({ id }) => id === copy);
   }
 
-  #workOf(id: TableId, copyId: number, shard: ShardId): Work | undefined {
-    const table = recordWith(this.#node.map.tables, id);
-    const copy = table?.copies?.find((one) => one.id === copyId);
-    const served = servedHere(this.#node, shard);
-    const range = copy && served && missingIn(served.shard, united(copy.parts));
-    return table && copy && range && { table, copy, shard, range };
-  }
-
-  /** Resolves with false if it has not come to the end of the range. */
-  async #copyRange({ table, copy, shard, range }: Work): Promise<boolean> {
+  #open(table: Table, copy: TableCopy, shard: ShardId, range: HashRange): RangeScan {
     const { controller, backups, thresholds, runner } = this.#context;
     const folder = new DraftFolder(backups.catalogue.access, copy.folder);
     const writer = new RunWriter(folder, ownerOfCopy(copy), thresholds.backupFileBytes);
@@ -98,9 +65,7 @@ export class TableCopier {
     let [stamp, lastHash, isRefused] = [0, '', false];
 
     const step: RangeScan['step'] = async (group, first) => {
-      const isWanted = recordWith(this.#node.map.tables, table.id)?.copies?.some(
-        ({ id }) => id === copy.id,
-      );
+      const isWanted = this.#present(table.id, copy.id) !== undefined;
       // Another leader may have newer items.
       if (isRefused || !isWanted || !(await group.isCurrent())) return undefined;
       const slice = await group.inSlices(copiedItems(shard, view, first));
@@ -109,16 +74,26 @@ export class TableCopier {
       if (typeof slice !== 'object') return undefined;
       const { records, next } = wholePartitions(slice, range);
       if (!(await verifier.verify(group, shard, first, next))) return undefined;
+      const [head] = records;
+      invariant(
+        !head || hashOf(head) >= (lastHash || range.hashStart),
+        `the copy of shard ${shard} has gone back`,
+      );
       await writer.add(records);
       stamp = Math.max(stamp, slice.stamp);
       const last = records.at(-1);
       if (last) lastHash = hashOf(last);
       return {
         next,
-        bytes: records.reduce((sum, { json }) => sum + ITEM_BYTES + json.length, ITEM_BYTES),
+        bytes: records.reduce(
+          (sum, { json }) => sum + ITEM_COST_BYTES + json.length,
+          ITEM_COST_BYTES,
+        ),
       };
     };
-    const checkpoint: RangeScan['checkpoint'] = async ({ hashStart, hashEnd }) => {
+    const checkpoint: RangeScan['checkpoint'] = async ({ hashStart, hashEnd }, isInterrupted) => {
+      // The files of a scan that has lost its leadership or its copy would probably be refused.
+      if (isInterrupted) return;
       // The scan is in the middle of a large partition.
       if (hashEnd !== '' && lastHash >= hashEnd) return;
       const { records: items, size: bytes } = writer.totals;
@@ -132,19 +107,7 @@ export class TableCopier {
       });
       isRefused = outcome?.kind === 'refused';
     };
-    const scan = {
-      table: table.id,
-      shard,
-      range,
-      priority: 'deferrable',
-      step,
-      checkpoint,
-    } as const;
-    try {
-      return await scanRange(this.#node, this.#context, scan);
-    } finally {
-      await folder.discard();
-    }
+    return { step, checkpoint, close: () => folder.discard() };
   }
 
   #giveUp(cut: number, reason: string): Promise<unknown> {

@@ -1,3 +1,4 @@
+import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { compareBytes, utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { ClusterMap, RestoreSource } from '../../../state/controller/index.ts';
@@ -25,8 +26,6 @@ interface ExportState {
 
 /** A data file has as many bytes before its compression as so many files of the backup store. It is in memory until it is complete. */
 const FILES_IN_ONE = 8;
-/** Each item costs as much as so many bytes, in addition to its size. */
-const ITEM_BYTES = 100;
 
 /** The items of an export in the archive. Undefined: the archive has not reached its time yet. */
 export async function sourceOfExport(
@@ -144,7 +143,7 @@ async function* recordsFrom(
   for await (const records of itemsFrom(task.context.backups.catalogue.access, source, range)) {
     await task.pause();
     for (const record of records) {
-      if (task.isDue(ITEM_BYTES + record.json.length)) await task.pause();
+      if (task.isDue(ITEM_COST_BYTES + record.json.length)) await task.pause();
       if (compareBytes(record.key, first) >= 0) yield record;
     }
   }

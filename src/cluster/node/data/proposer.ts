@@ -5,6 +5,7 @@ import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import {
   type DataCommand,
   type GroupReply,
+  isBulk,
   stampCommand,
   usesReserve,
   WorkEstimator,
@@ -140,8 +141,7 @@ export class Proposer {
       return mayPass ? JOURNAL_FLUSH : overloaded(held, full);
     }
     if (full === undefined && items.length > 0 && replica.isLate) return overloaded(held, full);
-    // A restore would fill the memtables until applying pauses for all tables. It tries again after a pause.
-    if (command.kind === 'load-items' && replica.state.isNearlyFull) return overloaded(held, full);
+    if (isBulk(command) && replica.state.isNearlyFull) return overloaded(held, full);
     return backlogs.refusal(held, items);
   }
 
@@ -255,7 +255,7 @@ function crowdsOutTransactions(
 
 /** The reply to a proposal that the replica cannot take. `full` is the node whose full disk is the reason. */
 function overloaded({ machine }: DataReplica, full: NodeName | undefined): GroupReply {
-  if (full !== undefined && supports(machine.level, 'indexes'))
+  if (full !== undefined && supports(machine.level, 'disk-full-replies'))
     return { kind: 'disk-full', node: full };
   return { kind: 'overloaded', reason: 'replication' };
 }

@@ -36,6 +36,11 @@ export interface CommandKind<Command extends { readonly kind: string }> {
    */
   usesReserve?(command: Command): boolean;
   /**
+   * True for a command that brings many items for a job. It is refused while the memtables are nearly full, since it would fill them until
+   * applying pauses for all tables, and the job tries again after a pause. Without this method, no command of the kind is.
+   */
+  isBulk?(command: Command): boolean;
+  /**
    * Depends on the command and the state alone, so that it does the same on each replica (S1). It changes no other shards than the one that
    * `shard` of the command names, and those that it adds, removes or touches.
    */

@@ -115,3 +115,8 @@ export function applicable(data: Uint8Array, level: FeatureLevel): DataCommand |
     throw error;
   }
 }
+
+/** See `CommandKind.isBulk`. */
+export function isBulk(command: DataCommand): boolean {
+  return kindOf(command).isBulk?.(command) ?? false;
+}

@@ -26,6 +26,7 @@ export const loadItems: CommandKind<LoadItemsCommand> = {
   kind: 'load-items',
   code: 43,
   level: levelFor('backups'),
+  isBulk: () => true,
 
   write(writer, command) {
     writeShardEpoch(writer, command);

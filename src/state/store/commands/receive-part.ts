@@ -58,6 +58,9 @@ export const receivePart: CommandKind<ReceivePartCommand> = {
 
   items: ({ part }) => decodeShardPart(part).pieces.items.map(({ key }) => key),
 
+  // The parts after the items have what changed meanwhile. Clients may be waiting for those.
+  isBulk: ({ from }) => from.items.from !== undefined,
+
   isApplicable: ({ part }) =>
     decodeShardPart(part).pieces.items.every(({ key }) => isStorable(key)),
 
