@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import net from 'node:net';
 import {
   BatchWriteItemCommand,
@@ -18,7 +19,7 @@ type Where = 'answer' | 'request';
 
 interface Cut {
   readonly where: Where;
-  readonly between: () => Promise<unknown>;
+  readonly between: (() => Promise<unknown>) | undefined;
 }
 
 /** Passes connections on to the nodes in turn, and breaks the next request's when told. */
@@ -43,8 +44,8 @@ class CuttingProxy {
     return `http://127.0.0.1:${(this.#server.address() as net.AddressInfo).port}`;
   }
 
-  /** Of the next request. Whatever is to happen before its retry is let through happens in `between`. */
-  cutNext(where: Where, between: () => Promise<unknown> = () => Promise.resolve()): void {
+  /** Cuts off the next request. With `between`, the retry is let through only after the node has responded to the first attempt and that has run. */
+  cutNext(where: Where, between?: Cut['between']): void {
     this.used.length = 0;
     this.#cut = { where, between };
   }
@@ -67,8 +68,9 @@ class CuttingProxy {
     server.resume();
     let request = '';
     let cut: Cut | undefined;
-    const breakOff = ({ between }: Cut) => {
-      this.#gate = between();
+    const breakOff = ({ where, between }: Cut) => {
+      if (between)
+        this.#gate = (where === 'answer' ? Promise.resolve() : once(server, 'data')).then(between);
       client.destroy();
     };
     client.on('data', (chunk) => {
@@ -176,8 +178,6 @@ describe.each(['answer', 'request'] as const)('[S1] the connection breaks at the
   test('a condition that failed has failed, although it would hold now', async () => {
     await direct.send(new PutItemCommand({ TableName, Item: key(pk('there')) }));
     const free = async () => {
-      // By now it has been refused; with `request` it may be on its way, so it is waited for.
-      await new Promise((resolve) => setTimeout(resolve, 300));
       await direct.send(new DeleteItemCommand({ TableName, Key: key(pk('there')) }));
     };
     proxy.cutNext(where, free);
@@ -226,7 +226,6 @@ describe.each(['answer', 'request'] as const)('[S1] the connection breaks at the
     const theirs = { ...key(names[3] as string), v: { S: 'newer' } };
     await direct.send(new PutItemCommand({ TableName, Item: key(names[19] as string) }));
     proxy.cutNext(where, async () => {
-      await new Promise((resolve) => setTimeout(resolve, 300));
       await direct.send(new PutItemCommand({ TableName, Item: theirs }));
       await direct.send(new PutItemCommand({ TableName, Item: key(names[19] as string) }));
     });
