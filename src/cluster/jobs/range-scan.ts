@@ -32,8 +32,8 @@ export interface RangeWork {
 
 export interface RangeScan {
   /**
-   * Does the work for some items, from a storage key on. Resolves with the key below which all work is done, which is undefined at the end of
-   * the shard, and with the size of the work. Resolves with undefined if the scan cannot go on now.
+   * Does the work for some items, from a storage key on. Resolves with the key below which all work is done, which may be `first` itself and is undefined
+   * at the end of the shard, and with the size of the work. Resolves with undefined if the scan cannot go on now.
    */
   step(
     group: LedGroup,
@@ -107,7 +107,7 @@ export class RangeScanner {
         return false;
       }
       const { next, bytes } = step;
-      const hash = next && hashToHex(storagePlace(next).hash);
+      const hash = next === first ? doneBelow : next && hashToHex(storagePlace(next).hash);
       if (!next || hash === undefined || (hashEnd !== '' && hash >= hashEnd)) {
         await scan.checkpoint(range, false);
         return true;
