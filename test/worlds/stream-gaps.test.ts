@@ -32,6 +32,7 @@ async function versionedItem(options: Partial<WorldOptions> = {}) {
   return {
     world,
     api,
+    StreamArn,
     write,
     beginMove,
     group: () => (shard() as ShardRecord).group,
@@ -76,6 +77,25 @@ describe('a stream whose newest shard is trimmed by size', () => {
     resharding: { journalBytes: 12_000 },
     limits: { machine: { journalBlockBytes: 600 } },
   };
+
+  test('[Y5] tells a reader that begins at a time whether records since then are gone', async () => {
+    const { world, api, write, family, StreamArn } = await versionedItem(SMALL);
+    const [ShardId] = await family();
+    const early = world.time.wall;
+    await write(40);
+    await world.run(2_100);
+    const late = world.time.wall;
+    await write(1);
+    const from = (time: number) =>
+      api.ok('GetShardIterator', {
+        StreamArn,
+        ShardId,
+        ShardIteratorType: 'AT_TIMESTAMP',
+        Timestamp: time / 1000,
+      });
+    expect(await from(early - 1_000)).toHaveProperty('RecordsTrimmed', true);
+    expect(await from(late - 1_000)).not.toHaveProperty('RecordsTrimmed');
+  });
 
   test.each([
     ['a move', ['move']],

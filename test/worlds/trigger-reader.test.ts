@@ -26,7 +26,7 @@ async function smallStream() {
     world,
     api,
     start: async (from: 'oldest' | 'latest' | Date) =>
-      world.settle(startPosition(client, arn, await shard(), from)),
+      world.settle(startPosition(client, arn, await shard(), from, () => {})),
     /** Writes more than is kept. */
     async overflow() {
       await api.put(TableName, 'large', `${world.time.now}`.padEnd(3 * JOURNAL_BYTES));

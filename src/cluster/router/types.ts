@@ -174,6 +174,8 @@ export interface SegmentBounds extends Positions {
   readonly kind: 'position';
   /** The position of the newest record that is deleted, or older than the time that was asked for. */
   readonly before: number;
+  /** Set if records of that time or later may have been deleted. */
+  readonly hasGap?: true;
 }
 
 export interface RecordPage extends Positions {

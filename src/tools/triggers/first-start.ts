@@ -19,6 +19,7 @@ export async function firstStart(
   { table, from, notice }: Settings,
   checkpoints: Checkpoints,
   progress: Progress,
+  onLoss: (() => void) | undefined,
 ): Promise<Start> {
   const streamArn = await newestStream(client, table);
   const { shards = [], isDisabled } = (await describeStream(client, streamArn)) ?? {};
@@ -27,7 +28,10 @@ export async function firstStart(
   for (const shardId of progress.shards.keys()) await checkpoints.save(shardId, undefined);
   progress.shards.clear();
   for (const shard of shards) {
-    const position = await startPosition(client, streamArn, shard, from);
+    const position = await startPosition(client, streamArn, shard, from, () => {
+      notice(`records of ${shard.ShardId} may be lost: the stream was trimmed past the start`);
+      onLoss?.();
+    });
     await checkpoints.save(shard.ShardId, position);
     progress.shards.set(shard.ShardId, position);
   }

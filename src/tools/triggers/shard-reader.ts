@@ -67,7 +67,9 @@ export class ShardReader {
   }
 
   async #readPage(): Promise<StreamRecord[]> {
-    this.#iterator ??= await iteratorAt(this.#client, this.#shard, placeOf(this.position));
+    this.#iterator ??= (
+      await iteratorAt(this.#client, this.#shard, placeOf(this.position))
+    ).ShardIterator;
     const { Records, NextShardIterator } = await this.#client.call<Page>('GetRecords', {
       ShardIterator: this.#iterator,
     });
@@ -94,19 +96,22 @@ export function firstPosition({ SequenceNumberRange: range }: ListedShard): Posi
 
 /**
  * The position in a shard at which a trigger without checkpoints begins. It names a record, because only a reader that asks for a certain
- * record is told when that has been trimmed.
+ * record is told when that has been trimmed. `onLoss` is called if records from the time on are gone already.
  */
 export async function startPosition(
   client: ApiClient,
   streamArn: string,
   listed: ListedShard,
   from: 'oldest' | 'latest' | Date,
+  onLoss: () => void,
 ): Promise<Position> {
   const place =
     typeof from === 'string'
       ? { ShardIteratorType: from === 'latest' ? 'LATEST' : 'TRIM_HORIZON' }
       : { ShardIteratorType: 'AT_TIMESTAMP', Timestamp: from.getTime() / 1000 };
-  const ShardIterator = await iteratorAt(client, { streamArn, shardId: listed.ShardId }, place);
+  const shard = { streamArn, shardId: listed.ShardId };
+  const { ShardIterator, RecordsTrimmed } = await iteratorAt(client, shard, place);
+  if (RecordsTrimmed) onLoss();
   const known = positionOf(ShardIterator);
   if (known || from === 'latest') return known ?? firstPosition(listed);
   const { Records, NextShardIterator: next } = await client.call<Page>('GetRecords', {
@@ -122,7 +127,9 @@ export async function newestSequence(
   client: ApiClient,
   shard: ShardOfStream,
 ): Promise<string | undefined> {
-  return sequenceIn(await iteratorAt(client, shard, { ShardIteratorType: 'LATEST' }));
+  return sequenceIn(
+    (await iteratorAt(client, shard, { ShardIteratorType: 'LATEST' })).ShardIterator,
+  );
 }
 
 /** Flotilla's iterators name the record before them (dynamodb/streams/names.ts). The text is empty if there is none, or it is not decided yet. */
@@ -141,11 +148,10 @@ function placeOf(position: Position): object {
   return { ShardIteratorType, SequenceNumber: position.sequence };
 }
 
-async function iteratorAt(
+function iteratorAt(
   client: ApiClient,
   { streamArn, shardId }: ShardOfStream,
   place: object,
-): Promise<string> {
-  const input = { StreamArn: streamArn, ShardId: shardId, ...place };
-  return (await client.call<{ ShardIterator: string }>('GetShardIterator', input)).ShardIterator;
+): Promise<{ readonly ShardIterator: string; readonly RecordsTrimmed?: true }> {
+  return client.call('GetShardIterator', { StreamArn: streamArn, ShardId: shardId, ...place });
 }

@@ -148,7 +148,8 @@ class RunningTrigger {
     }
     this.#isStandby = !progress;
     if (!progress) return undefined;
-    const start = progress.start ?? (await firstStart(client, settings, checkpoints, progress));
+    const start =
+      progress.start ?? (await firstStart(client, settings, checkpoints, progress, onLoss));
     const onCaughtUp = (at: number) => {
       for (const waiter of this.#waiters) {
         if (waiter.at <= at && this.#waiters.delete(waiter)) waiter.resolve();

@@ -41,7 +41,7 @@ export const getShardIterator = operation('GetShardIterator', input, async (para
       'ResourceNotFoundException',
       'Requested resource not found: Shard does not exist',
     );
-  const after = await positionOf(parameters, stream, segment, call);
+  const { after, hasGap } = await positionOf(parameters, stream, segment, call);
   const { shard, epoch } = segment;
   const issuedAt = call.database.streams.now();
   return jsonBytes({
@@ -53,6 +53,8 @@ export const getShardIterator = operation('GetShardIterator', input, async (para
       after,
       issuedAt,
     }),
+    // No SDK knows this member. Triggers that begin at a time report the loss.
+    RecordsTrimmed: hasGap,
   });
 });
 
@@ -84,24 +86,24 @@ async function positionOf(
   stream: Stream,
   segment: SegmentRecord,
   { database }: Call,
-): Promise<number | undefined> {
-  if (type === 'TRIM_HORIZON') return undefined;
+): Promise<{ readonly after: number | undefined; readonly hasGap?: true | undefined }> {
+  if (type === 'TRIM_HORIZON') return { after: undefined };
   const time = Math.max(0, Math.round(seconds * 1000));
   const isComplete = sequence === undefined;
   const bounds = await database.streams.bounds(stream, segment, { time, isComplete });
   if (bounds.kind !== 'position') throw failureError(bounds);
   // A reader that wants no record of a closed shard is not told of a gap behind it.
   const end = bounds.isClosed ? END_POSITION : bounds.last;
-  if (type === 'LATEST') return end;
+  if (type === 'LATEST') return { after: end };
   if (sequence === undefined) {
-    if (bounds.before <= bounds.trimmed) return undefined;
-    return bounds.before === bounds.last ? end : bounds.before;
+    if (bounds.before <= bounds.trimmed) return { after: undefined, hasGap: bounds.hasGap };
+    return { after: bounds.before === bounds.last ? end : bounds.before };
   }
   const after = afterSequence(positionIn(sequence, segment), type === 'AT_SEQUENCE_NUMBER', bounds);
   if (after === undefined)
     throw validationError(`Invalid SequenceNumber: ${sequence} does not belong to the shard ${id}`);
   if (after < bounds.trimmed) throw trimmedError();
-  return after;
+  return { after };
 }
 
 /** Undefined: no response has had this position. */

@@ -21,7 +21,11 @@ export interface PositionReply {
   readonly last: number;
   /** The position of the newest record that is trimmed or older than the time. */
   readonly before: number;
+  /** Set if records of the time or later may have been trimmed. Builds below level 5 neither send nor read it. */
+  readonly hasGap?: true;
 }
+
+const HAS_GAP = 1;
 
 /** A binary search, which reads one block with each step. */
 export function positionBefore(id: SegmentId, time: number): Query<PositionReply | 'more'> {
@@ -34,7 +38,11 @@ export function positionBefore(id: SegmentId, time: number): Query<PositionReply
     const isFirstStep = high === Number.POSITIVE_INFINITY;
     low = time > lastTime ? last : Math.max(low, trimmed);
     high = time <= oldestTime ? low : Math.max(low, Math.min(high, last));
-    if (low === high) return { kind: 'position', trimmed, last, before: low };
+    if (low === high) {
+      const hasGap =
+        trimmed > 0 && low === trimmed && time <= Math.min(lastTime, journal.trimmedTime);
+      return { kind: 'position', trimmed, last, before: low, ...(hasGap && { hasGap }) };
+    }
     if (isFirstStep) return 'more';
     const [block] = blocksAfter(segment, middle(), state);
     for (const place of block?.places ?? []) {
@@ -72,13 +80,16 @@ export const findPosition: QueryKind<PositionRequest, PositionReply> = {
   reply: {
     kind: 'position',
     code: 19,
-    write: (writer, { trimmed, last, before }) =>
-      writer.varint(trimmed).varint(last).varint(before),
+    write(writer, { trimmed, last, before, hasGap }) {
+      writer.varint(trimmed).varint(last).varint(before);
+      if (hasGap) writer.u8(HAS_GAP);
+    },
     read: (reader) => ({
       kind: 'position',
       trimmed: reader.varint(),
       last: reader.varint(),
       before: reader.varint(),
+      ...(reader.skip(HAS_GAP) && { hasGap: true }),
     }),
   },
 };
