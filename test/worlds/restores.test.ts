@@ -148,6 +148,21 @@ describe('flotilla restore', () => {
     expect(await one.scan('orders')).toHaveLength(2);
   });
 
+  it('[P14] names the tables without an archive that the cluster had at the time', async () => {
+    const one = await single(31);
+    await archived(one, 'orders');
+    await one.create('then');
+    await one.world.run(3_000);
+    const time = 1000 * (await one.now());
+    await one.world.run(3_000);
+    await one.ok('DeleteTable', { TableName: 'then' });
+    await one.create('later');
+    await one.world.run(3_000);
+    expect(await planOf(one, { time, suffix: '-old' })).toMatchObject({
+      omissions: [expect.stringMatching(/^table then is left out/)],
+    });
+  });
+
   it("[P14] takes the cluster's own backup or archive, and another's only if there is no doubt", async () => {
     const ours = await single(26);
     await ours.create('orders', 1);
@@ -167,6 +182,11 @@ describe('flotilla restore', () => {
       expect(await planOf(ours, { ...asked, suffix })).toContain('another cluster');
     expect(await planOf(ours, { backup: other.slice(-23), suffix })).toHaveProperty('source');
     expect((await ours.ok('ListBackups', {})).BackupSummaries).toMatchObject([{ BackupArn: own }]);
+
+    await ours.ok('DeleteTable', { TableName: 'orders' });
+    await ours.world.run(3_000);
+    for (const asked of [{ backup: 'only-theirs' }, { time: 'latest' } as const])
+      expect(await planOf(ours, asked)).toContain('another cluster');
 
     const fresh = await single(28, ours.store);
     expect(await planOf(fresh, { backup: 'before-release' })).toMatch(

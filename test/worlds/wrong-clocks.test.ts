@@ -35,12 +35,12 @@ async function archived(seed: number, options: Parameters<typeof BackupWorld.sta
 }
 
 /** Restarts all nodes with this error of their clocks. */
-async function restartWith({ world }: BackupWorld, errorMs: number): Promise<void> {
+async function restartWith({ world }: BackupWorld, errorMs: number, stopMs = 1_000): Promise<void> {
   for (const machine of world.machines) {
     machine.kill();
     machine.wallErrorMs = errorMs;
   }
-  await world.run(1_000);
+  await world.run(stopMs);
   await world.start();
   await world.until(() => world.isReady);
   await world.run(3_000);
@@ -73,6 +73,28 @@ describe('a single host whose clock was wrong', () => {
       expect(await findingsOf(one)).toContainEqual(
         expect.stringMatching(/^warning: .* begins anew .*: the clock has gone back from/),
       );
+    },
+  );
+
+  it.each([
+    [40_000, 0],
+    [100_000, 62_000],
+  ])(
+    '[P17] by %i ms, with a stop of %i ms meanwhile, does not restore the times in which it was',
+    async (errorMs, stopMs) => {
+      const { one, world, trueTime, refusalOf, plan } = await archived(1, { nodes: 1 });
+      const before = await trueTime();
+      await world.run(2_000);
+      await restartWith(one, errorMs);
+      await one.fill('orders', 1, 'misdated');
+      const during = await trueTime();
+      await world.run(10_000);
+      if (stopMs > 0) await restartWith(one, errorMs, stopMs);
+      await restartWith(one, 0);
+      await world.run(45_000);
+      expect(await refusalOf(during)).toBe('InvalidRestoreTimeException');
+      await expect(plan(during)).rejects.toThrow(/ambiguous|no archive has/);
+      expect((await plan(before)).source).toMatchObject({ stamp: 1000 * before });
     },
   );
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../src/base/ports/index.ts';
 import type { RestorePlan } from '../../src/cluster/backup/index.ts';
+import { planDrill } from '../../src/cluster/backup/index.ts';
 import { type Backup, SimStore } from '../../src/sim/index.ts';
 import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
@@ -226,6 +227,9 @@ describe('copies of the data directories', () => {
     await world.run(30_000);
     expect(before.filter((name) => !files.has(name))).toEqual([]);
     expect(archive()).not.toBe(first);
+    // The original may go on, so that a drill must not take its archive for ended.
+    const { tables } = await world.settle(planDrill(one.backups, { masterKeys: [] }));
+    expect(tables.map(({ from }) => from)).toContain(`archive ${first}`);
   });
 
   it('[P19] of one node after the other change nothing', async () => {

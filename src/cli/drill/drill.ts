@@ -42,7 +42,8 @@ export async function drill(options: DrillOptions): Promise<void> {
   prepareRuntime();
   try {
     const cluster = await ScratchCluster.start(files, view);
-    const masterKeys = [...(keys?.all ?? []), ...(keys?.retired ?? [])].map(({ id }) => id);
+    // A retired key opens files, but no access keys.
+    const masterKeys = keys?.all.map(({ id }) => id) ?? [];
     const { tables, problems } = await planDrill(cluster.backups, { ...options, masterKeys });
     if (options.maxAge !== undefined) problems.push(...tooOld(tables, beganAt - options.maxAge));
     for (const problem of problems) console.log(`FAILED: ${problem}`);

@@ -176,7 +176,7 @@ export class ClusterRestore {
     if (lacked.length > 0)
       throw new BackupRefusal(
         'invalid',
-        `the access keys need the master key ${lacked.join(' and ')}: start the nodes with it, or give --no-keys`,
+        `the access keys need the master key ${lacked.join(' and ')}: start the nodes with it, without the word retired, or give --no-keys`,
       );
   }
 
@@ -218,7 +218,8 @@ export class ClusterRestore {
     const { catalogue } = this.#backups;
     const head = await catalogue.head({ name: archive, head: file });
     const folder = new Folder(catalogue.access, archiveFolder(archive));
-    const settings = settingsAt(await folder.getDocument<HeadSettings>(head.settings), stamp);
+    const newest = await folder.getDocument<HeadSettings>(head.settings);
+    const settings = settingsAt(newest, stamp);
     const tables = new Map(tablesAt(head.tables, stamp).map((table) => [table.name, table]));
     const time = stamp / 1000;
     // A deleted table can be asked for until the end of its last second, but is no part of the cluster then.
@@ -231,7 +232,8 @@ export class ClusterRestore {
       time,
       offered: [...tables.keys()],
       tables: present.length > 0 ? present.map(({ name }) => name) : [...tables.keys()],
-      omitted: (isLatest) => omittedFromArchive(head, settings, stamp, isLatest),
+      omitted: (isLatest) =>
+        omittedFromArchive(head, isLatest ? newest : settings, stamp, isLatest),
       heldBack: heldBack(head),
       settings,
       clusterId: head.clusterId,

@@ -86,7 +86,7 @@ class Planner {
       });
     }
     // An archive that has ended may have been dated by a clock that was ahead.
-    const ends = endsOf(heads);
+    const ends = endsOf(heads, true);
     const open = heads.filter(({ archive }) => !ends.has(archive)).sort((a, b) => a.time - b.time);
     const newest = new Map(open.map((head) => [head.clusterId, head]));
     for (const head of newest.values()) await this.#attempt(() => this.#addArchive(head));
@@ -140,7 +140,9 @@ class Planner {
     const needed =
       masterKeys.length > 0 ? mastersInUse(contents.settings?.keys ?? [], this.#backups.now()) : [];
     for (const id of needed.filter((one) => !masterKeys.includes(one)))
-      this.plan.problems.push(`the access keys in the ${from} need the master key ${id}`);
+      this.plan.problems.push(
+        `the access keys in the ${from} need the master key ${id}, which must not be retired`,
+      );
     return contents;
   }
 

@@ -202,6 +202,8 @@ export interface Head {
   readonly after?: readonly EndedArchive[] | undefined;
   /** The last times that no round has seen pass, since the cluster was down or its clock has jumped. */
   readonly leaps?: readonly Leap[] | undefined;
+  /** The times of the last hour at whose ends another process began to write heads. Its clock may have been set ahead meanwhile. */
+  readonly takeovers?: readonly Leap[] | undefined;
   /** Later times that the clock has shown before it went back. It may be behind now, which is proved if it leaps over one of them. */
   readonly passed?: readonly number[] | undefined;
 }
@@ -224,6 +226,8 @@ export interface EndedArchive {
 export interface HeadSettings extends ClusterSettings {
   /** The names of the tables that have no point-in-time recovery. */
   readonly unarchived: readonly string[];
+  /** The changes of `unarchived`, with a member for each name. */
+  readonly earlierUnarchived?: readonly Undo[] | undefined;
   /** The changes of the keys and the schedule, as `flatSettings` has them. */
   readonly earlier?: readonly Undo[] | undefined;
 }

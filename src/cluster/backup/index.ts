@@ -91,7 +91,7 @@ export {
   withTable,
 } from './runs.ts';
 export type { Dated, FlatSettings } from './settings-history.ts';
-export { flatSettings, undosFrom, withUndos } from './settings-history.ts';
+export { flatSettings, unarchivedUndos, undosFrom, withUndos } from './settings-history.ts';
 export type { TableSnapshot } from './snapshots.ts';
 export {
   isRestorableTo,
@@ -105,6 +105,6 @@ export {
   wholeSeconds,
 } from './snapshots.ts';
 export type { Timeline } from './timeline.ts';
-export { advanced, afterSetback, agedTo, wasBehind } from './timeline.ts';
+export { advanced, afterSetback, agedTo, aheadSince, wasBehind } from './timeline.ts';
 export type { Verification } from './verify.ts';
 export { verifyArchive, verifyBackup } from './verify.ts';

@@ -47,15 +47,20 @@ export async function findSource(
       };
 }
 
-/** A cluster that has no table but restored ones may be the successor of any cluster in the store. */
-function isNew({ tables }: ClusterMap): boolean {
-  return tables.every(({ origin, indexOf }) => origin !== undefined || indexOf !== undefined);
+/** A cluster that has no table but restored ones may be the successor of any cluster in the store, unless it has had tables and deleted them. */
+async function isNew(catalogue: Catalogue, map: ClusterMap): Promise<boolean> {
+  const { tables, backups } = map;
+  if (tables.length > 0)
+    return tables.every(({ origin, indexOf }) => origin !== undefined || indexOf !== undefined);
+  const { manifests } = await catalogue.backups();
+  const hasOwn = manifests.some((one) => one.clusterId === storeIdOf(map) && one.tables.length > 0);
+  return !hasOwn && !backups?.archive;
 }
 
 async function backupNamed(catalogue: Catalogue, map: ClusterMap, name: string): Promise<string> {
   const others = isId(name) ? [] : await catalogue.newestOfEachCluster(name);
   const isOwn = others.some(({ clusterId }) => clusterId === storeIdOf(map));
-  if (!isOwn && others.length > (isNew(map) ? 1 : 0))
+  if (!isOwn && others.length > ((await isNew(catalogue, map)) ? 1 : 0))
     throw new BackupRefusal(
       'no-backup',
       `this cluster has made no backup ${name}: to restore that of another cluster, give its id, ${others.map(({ id }) => id).join(' or ')}`,
@@ -128,7 +133,7 @@ async function inArchives(
   const earlier = exact.filter(({ head }) => isOwn(head));
   const found = earlier.length > 0 ? earlier : exact;
   const others = new Set(heads.flatMap((head) => (isOwn(head) ? [] : head.clusterId)));
-  const isOnlyCluster = isNew(map) && others.size + unreadable.length === 1;
+  const isOnlyCluster = others.size + unreadable.length === 1 && (await isNew(catalogue, map));
   const [only] = found;
   if (only && found.length === 1 && (earlier.length > 0 || isOnlyCluster))
     return sourceOf(only, endOf(only));
@@ -144,10 +149,21 @@ async function inArchives(
   );
 }
 
-/** Why archives have ended, by their names, as the heads of their successors say. */
-export function endsOf(heads: readonly NamedHead[]): ReadonlyMap<string, EndedArchive> {
+/**
+ * Why archives have ended, by their names, as the heads of their successors say. A clone has left the archive of its original, which may go
+ * on: with `isFinal`, only the word of the same cluster counts.
+ */
+export function endsOf(
+  heads: readonly NamedHead[],
+  isFinal = false,
+): ReadonlyMap<string, EndedArchive> {
+  const writers = new Map(heads.map(({ archive, clusterId }) => [archive, clusterId]));
   return new Map(
-    heads.flatMap(({ after = [] }) => after.map((one) => [one.archive, one] as const)),
+    heads.flatMap(({ after = [], clusterId }) =>
+      after
+        .filter(({ archive }) => !isFinal || writers.get(archive) === clusterId)
+        .map((one) => [one.archive, one] as const),
+    ),
   );
 }
 

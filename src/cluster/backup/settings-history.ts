@@ -70,8 +70,26 @@ export function settingsAt(settings: HeadSettings, stamp: number): HeadSettings 
   return {
     keys: (Object.values(keys) as AccessKey[]).sort((a, b) => a.id - b.id),
     schedule: schedule as BackupSchedule | undefined,
-    unarchived: settings.unarchived,
+    unarchived: Object.keys(
+      undone(namesOf(settings.unarchived), settings.earlierUnarchived, stamp),
+    ),
   };
+}
+
+/** The names have changed at some time between two stamps. Meanwhile both the old and the new ones count, so that no restore conceals a table. */
+export function unarchivedUndos(
+  { unarchived, earlierUnarchived }: HeadSettings,
+  present: readonly string[],
+  [from, until]: readonly [number, number],
+): readonly Undo[] | undefined {
+  return withUndos(earlierUnarchived, namesOf(unarchived), [
+    { stamp: from, value: namesOf([...unarchived, ...present]) },
+    { stamp: until, value: namesOf(present) },
+  ]);
+}
+
+function namesOf(names: readonly string[]): Record<string, true> {
+  return Object.fromEntries(names.map((name) => [name, true]));
 }
 
 function membersOf(value: object): Map<string, unknown> {

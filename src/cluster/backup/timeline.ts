@@ -5,25 +5,47 @@ import { DAY_MS } from './format.ts';
 // What the heads of an archive remember of the cluster's clock, and what follows from it (P17). A single host cannot tell a clock that is
 // wrong from a time in which it was down, until the clock is corrected. All functions are pure.
 
-export type Timeline = Pick<Head, 'time' | 'leaps' | 'passed'>;
+export type Timeline = Pick<Head, 'time' | 'leaps' | 'takeovers' | 'passed'>;
 
 const LEAPS_KEPT = 16;
+/**
+ * A clock that is a few seconds ahead may as well have drifted there. Blaming an older restart for that would cost weeks of an archive, so
+ * only those of the last hour count.
+ */
+const TAKEOVER_MS = 3_600_000;
 
-/** The timeline of the next head. `inherited` is for the first head of an archive. */
+/** The timeline of the next head. `inherited` is for the first head of an archive, and `isTakeover` for that of a process. */
 export function advanced(
   head: Head | undefined,
   time: number,
   inherited: Timeline['passed'],
+  isTakeover: boolean,
 ): Timeline {
   const passed = (head ? head.passed : inherited)?.filter((mark) => mark > time + CLOCK_SKEW_MS);
-  const isLeap = head && time - head.time > CLOCK_ERROR_MS;
-  const leaps = isLeap
-    ? [
-        ...(head.leaps ?? []).slice(1 - LEAPS_KEPT),
-        { from: head.time, to: time, head: head.number + 1 },
-      ]
-    : head?.leaps;
-  return { time, leaps, passed: passed?.length ? passed : undefined };
+  const step = head ? [{ from: head.time, to: time, head: head.number + 1 }] : [];
+  const longerThan = (ms: number) => step.filter(({ from, to }) => to - from > ms);
+  const leaps = [...(head?.leaps ?? []), ...longerThan(CLOCK_ERROR_MS)];
+  const takeovers = [...(head?.takeovers ?? []), ...(isTakeover ? longerThan(CLOCK_SKEW_MS) : [])];
+  return {
+    time,
+    leaps: kept(leaps),
+    takeovers: kept(takeovers.filter(({ to }) => to > time - TAKEOVER_MS)),
+    passed: kept(passed ?? []),
+  };
+}
+
+function kept<Item>(all: readonly Item[]): readonly Item[] | undefined {
+  return all.length > 0 ? all.slice(-LEAPS_KEPT) : undefined;
+}
+
+/** The first of the leaps that may have put the clock so far ahead. The later ones may be ordinary stops while it was wrong. */
+function suspectOf(leaps: readonly Leap[], aheadMs: number): Leap | undefined {
+  return leaps.find(({ from, to }) => 2 * (to - from) >= aheadMs);
+}
+
+/** The clock has gone back by less than a minute. Returns the time from which it may have been ahead, if it was set between two heads. */
+export function aheadSince({ takeovers = [] }: Timeline, aheadMs: number): number | undefined {
+  return suspectOf(takeovers, aheadMs)?.from;
 }
 
 /** Whether the clock has leapt over a time from which it had gone back. It was behind then, and all times of the archive are wrong. */
@@ -39,8 +61,7 @@ export function afterSetback(
   { time, leaps = [], passed = [] }: Timeline,
   now: number,
 ): { readonly ambiguousFrom: number; readonly passed: readonly number[] } {
-  const isLongEnough = ({ from, to }: Leap) => 2 * (to - from) >= time - now;
-  const suspects = [leaps.find(({ to }) => to > now), leaps.findLast(isLongEnough)];
+  const suspects = [leaps.find(({ to }) => to > now), suspectOf(leaps, time - now)];
   const starts = suspects.flatMap((leap) => leap?.from ?? []);
   return {
     ambiguousFrom: Math.min(now, ...starts),

@@ -43,6 +43,7 @@ import {
   randomHex,
   settingsOf,
   timeText,
+  unarchivedUndos,
   undosFrom,
   windowsOf,
   withAmbiguous,
@@ -75,6 +76,8 @@ export interface RoundInput {
   readonly changes: SettingsChanges;
   /** The time of day after the survey. Undefined: it is uncertain, and the survey has an obstacle. */
   readonly time: number | undefined;
+  /** Whether this process has not watched the clock since the last head. */
+  readonly isTakeover: boolean;
   /** A time that is safe for deleting. 0 if there is none. */
   readonly confirmed: number;
   /** The stamps that the cluster's time has skipped or repeated. */
@@ -118,7 +121,7 @@ export class ArchiveRound {
     this.#heads = new DraftFolder(backups.catalogue.access, headsFolder(name));
     this.#number = (head?.number ?? 0) + 1;
     const time = input.time ?? head?.time ?? backups.now();
-    this.#timeline = advanced(head, time, inherited?.passed);
+    this.#timeline = advanced(head, time, inherited?.passed, input.isTakeover);
     const heldHeads = thresholds.leapHoldMs / thresholds.archiveMs;
     this.#agedTo = agedTo(this.#timeline, this.#number, Math.min(time, input.confirmed), heldHeads);
   }
@@ -185,8 +188,17 @@ export class ArchiveRound {
     const all =
       before.settings && withUndos(before.settings.earlier, flatSettings(before.settings), steps);
     // A deleted table can be restored to the beginning of its period for as long again.
-    const earlier = undosFrom(all, 1000 * (this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS));
-    const settings = { ...present, unarchived, earlier };
+    const earliest = 1000 * (this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS);
+    const span = [this.#unseen(undefined).stamp, 1000 * this.#timeline.time] as const;
+    const settings = {
+      ...present,
+      unarchived,
+      earlier: undosFrom(all, earliest),
+      earlierUnarchived: undosFrom(
+        before.settings && unarchivedUndos(before.settings, unarchived, span),
+        earliest,
+      ),
+    };
     const known = this.#unlessDamaged(before.head?.settings);
     if (known && JSON.stringify(settings) === JSON.stringify(before.settings))
       return { settings, file: known };

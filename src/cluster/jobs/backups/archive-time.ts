@@ -2,7 +2,7 @@ import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
 import type { Window } from '../../backup/index.ts';
-import { afterSetback, timeText, wasBehind } from '../../backup/index.ts';
+import { afterSetback, aheadSince, timeText, wasBehind } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import { hasSealed, newArchive } from './archive-snapshot.ts';
@@ -48,7 +48,8 @@ export function judged(
     const reason = `the clock was behind, and has leapt from ${timeText(head.time)} to ${timeText(time)}`;
     next = newArchive(context, before, { archive, reason, ambiguousFrom: 0 }, head.passed);
   }
-  const from = 1000 * (time - context.thresholds.archiveMs - CLOCK_SKEW_MS);
+  const since = (head && aheadSince(head, highest - time)) ?? time;
+  const from = 1000 * Math.min(since, time - context.thresholds.archiveMs - CLOCK_SKEW_MS);
   const ahead: Window[] = highest > time + CLOCK_SKEW_MS ? [[from, survey.highestStamp + 1]] : [];
   return { before: next, survey, ahead };
 }

@@ -52,6 +52,8 @@ export class Archiver {
   #roundAt = 0;
   #quickRounds = 0;
   #hasRetried = false;
+  /** Whether the last head is not known to be of this process. */
+  #isTakeover = true;
   #wake: (() => void) | undefined;
   /** The owners of the files that the round in progress is writing. */
   #owners: string[] = [];
@@ -73,6 +75,7 @@ export class Archiver {
     if (!map.backups) return;
     if (!leadsController) {
       this.#committed = undefined;
+      this.#isTakeover = true;
       this.#sweeper.garbage.forget();
       this.#clockWatch.forget();
       monitor.backups.archives = [];
@@ -204,6 +207,7 @@ export class Archiver {
       findings: [...merges, ...damage],
       changes: this.#settings.between(before.head?.map ?? map.number, map.number),
       time,
+      isTakeover: this.#isTakeover,
       confirmed: clusterClock.confirmed() ?? 0,
       gaps: [...jumps, ...ahead],
       allowance,
@@ -218,6 +222,8 @@ export class Archiver {
     this.#allowance = Math.min(ALLOWANCE_MAX, 2 * this.#allowance);
     if (round.isCutShort) this.#hurry(0);
     this.#clockWatch.settle(jumps);
+    // A head without a certain time repeats that of the one before.
+    if (time !== undefined) this.#isTakeover = false;
     this.#scrubber.settle(damage);
     // A merge would take the space that the rounds need to catch up.
     if (!round.isCutShort) this.#merger.committed(next, merges);
