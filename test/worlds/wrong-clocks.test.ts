@@ -98,6 +98,29 @@ describe('a single host whose clock was wrong', () => {
     },
   );
 
+  it('[P17] and was corrected keeps its new archive through a long stop', async () => {
+    const { one, world } = await archived(1, { nodes: 1 });
+    await restartWith(one, HOUR_MS);
+    await restartWith(one, 0);
+    const second = mapOf(world).backups?.archive?.name;
+    await restartWith(one, 0, 14 * HOUR_MS);
+    expect(mapOf(world).backups?.archive?.name).toBe(second);
+  });
+
+  it('[Y5] keeps the records that it has dated two days back', async () => {
+    const one = await BackupWorld.start(4, { nodes: 1 });
+    const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' };
+    await one.create('orders', 0, { StreamSpecification });
+    await restartWith(one, -2 * DAY_MS);
+    await one.fill('orders', 5, 'misdated');
+    await restartWith(one, 0);
+    await one.world.run(10_000);
+    const segments = [...(one.world.machine('n1').node?.replicas.allData() ?? [])].flatMap(
+      ({ machine }) => [...machine.journal.segments()],
+    );
+    expect(segments.reduce((sum, { last, trimmed }) => sum + last - trimmed, 0)).toBe(5);
+  });
+
   it('[P17] leaves out the times that a setback of half a minute shows twice, and keeps its archive', async () => {
     const { one, world, trueTime, restoredTo, refusalOf } = await archived(2, { nodes: 1 });
     const first = mapOf(world).backups?.archive?.name;

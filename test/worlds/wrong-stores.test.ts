@@ -3,6 +3,7 @@ import { StoreError } from '../../src/base/ports/index.ts';
 import type { RestorePlan } from '../../src/cluster/backup/index.ts';
 import { planDrill } from '../../src/cluster/backup/index.ts';
 import { type Backup, SimStore } from '../../src/sim/index.ts';
+import { storeIdOf } from '../../src/state/controller/index.ts';
 import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 import { tableNamed } from '../support/streams.ts';
@@ -136,11 +137,36 @@ describe('a store that is wrong', () => {
     );
     await one.world.run(10_000);
     expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
-    files.delete(manifests().find((name) => name !== theirs) as string);
+    const id = manifests()
+      .find((name) => name !== theirs)
+      ?.slice(-23) as string;
+    for (const name of [...files.keys()]) if (name.includes(id)) files.delete(name);
     await one.world.run(6_000);
     expect(await findingsOf(one)).toEqual([
       expect.stringMatching(/^problem: the backup scheduled .* is not in the store/),
     ]);
+  });
+
+  it('[P20] is reported if it loses the manifest of any backup, whose files stay until that is deleted', async () => {
+    const { one, world, files, named } = await archived(14, {
+      nodes: 1,
+      resharding: { garbageMs: 2_000 },
+    });
+    await one.backUp('orders', 'nightly');
+    const id = (await one.backUp('orders', 'nightly')).slice(-23);
+    await world.run(1_000);
+    files.delete(`catalogue/${id}`);
+    const left = named(id);
+    await world.run(15_000);
+    expect(await findingsOf(one)).toEqual([
+      expect.stringMatching(`^problem: the backup ${id} .* is missing`),
+    ]);
+    await expect(world.settle(one.catalogue.named('nightly'))).rejects.toThrow(/may be the newest/);
+    expect(named(id)).toEqual(left);
+    await world.settle(one.administration.run({ kind: 'delete', id }));
+    await world.run(15_000);
+    expect(await findingsOf(one)).toEqual([expect.stringMatching(/^ok/)]);
+    expect(named(id)).toEqual([]);
   });
 
   it('[P8] takes small rounds while it is nearly full, and no garbage', async () => {
@@ -213,6 +239,22 @@ describe('copies of the data directories', () => {
     },
   );
 
+  it('[P19] that are put back are noticed when their store is mounted much later', async () => {
+    const { one, world, files } = await archived(15);
+    const copies = copiesOf(one);
+    await world.run(20_000);
+    world.machine('n1').kill();
+    await world.run(100);
+    const hidden = [...files];
+    files.clear();
+    await restart(one, copies);
+    await world.run(90_000);
+    files.clear();
+    for (const [name, bytes] of hidden) files.set(name, bytes);
+    await world.run(15_000);
+    expect(storeIdOf(mapOf(world))).not.toBe(mapOf(world).clusterId);
+  });
+
   it('[P19] never delete the files of their original, even if they run first', async () => {
     const { one, world, files, archive } = await archived(8, { resharding: { garbageMs: 2_000 } });
     await world.settle(
@@ -248,54 +290,64 @@ describe('copies of the data directories', () => {
 });
 
 describe('a restore of the cluster to a time', () => {
-  it('[P18] brings the keys and indexes of that time, also within one round and after a restart', async () => {
-    const { one, world } = await archived(10, { nodes: 1, resharding: { archiveMs: 10_000 } });
-    const command = (kind: object) =>
-      world.settle(one.backups.command({ request: one.backups.token(), ...kind } as never));
-    const putKey = (name: string) =>
-      command({
-        kind: 'put-key',
-        key: { name, policy: '{}', secrets: [], rotatedAt: 0 },
-        replaces: undefined,
-      });
-    const index = (IndexName: string) => ({
-      TableName: 'orders',
-      AttributeDefinitions: [{ AttributeName: 'v', AttributeType: 'S' }],
-      GlobalSecondaryIndexUpdates: [
-        {
-          Create: {
-            IndexName,
-            KeySchema: [{ AttributeName: 'v', KeyType: 'HASH' }],
-            Projection: { ProjectionType: 'ALL' },
+  it.each([
+    ['within one round', false, ['reader'], ['earlier']],
+    // No process has seen when these were changed.
+    ['while the store was away until a restart', true, [], ['earlier', 'later']],
+  ])(
+    '[P18] brings no later key and all indexes of that time, if they changed %s',
+    async (_, isAway, keys, indexes) => {
+      const { one, world } = await archived(10, { nodes: 1, resharding: { archiveMs: 10_000 } });
+      const command = (kind: object) =>
+        world.settle(one.backups.command({ request: one.backups.token(), ...kind } as never));
+      const putKey = (name: string) =>
+        command({
+          kind: 'put-key',
+          key: { name, policy: '{}', secrets: [], rotatedAt: 0 },
+          replaces: undefined,
+        });
+      const index = (IndexName: string) => ({
+        TableName: 'orders',
+        AttributeDefinitions: [{ AttributeName: 'v', AttributeType: 'S' }],
+        GlobalSecondaryIndexUpdates: [
+          {
+            Create: {
+              IndexName,
+              KeySchema: [{ AttributeName: 'v', KeyType: 'HASH' }],
+              Projection: { ProjectionType: 'ALL' },
+            },
           },
-        },
-      ],
-    });
-    await putKey('reader');
-    await one.ok('UpdateTable', index('earlier'));
-    await world.run(2_500);
-    const time = 1000 * (await one.now());
-    await putKey('intruder');
-    await command({ kind: 'delete-key', id: mapOf(world).keys?.[0]?.id });
-    await one.ok('UpdateTable', index('later'));
-    await world.run(2_000);
-    await restart(one);
+        ],
+      });
+      await putKey('reader');
+      await one.ok('UpdateTable', index('earlier'));
+      await world.run(2_500);
+      if (isAway) one.store.mood = 'away';
+      const time = 1000 * (await one.now());
+      await putKey('intruder');
+      await command({ kind: 'delete-key', id: mapOf(world).keys?.[0]?.id });
+      await one.ok('UpdateTable', index('later'));
+      await world.run(2_000);
+      world.machine('n1').kill();
+      one.store.mood = 'well';
+      await restart(one);
 
-    const next = await BackupWorld.start(11, { nodes: 1, store: one.store });
-    const run = (request: object) => next.world.settle(next.administration.run(request as never));
-    const { source } = (await run({
-      kind: 'plan',
-      time,
-      suffix: '',
-      withKeys: true,
-    })) as RestorePlan;
-    await run({ kind: 'restore-keys', source });
-    await run({ kind: 'restore-table', source, table: 'orders', suffix: '', withTtl: false });
-    await next.world.run(100);
-    await next.untilIdle();
-    expect(mapOf(next.world).keys?.map(({ name }) => name)).toEqual(['reader']);
-    expect(tableNamed(next.world, 'orders').spec.globalIndexes?.map(({ name }) => name)).toEqual([
-      'earlier',
-    ]);
-  });
+      const next = await BackupWorld.start(11, { nodes: 1, store: one.store });
+      const run = (request: object) => next.world.settle(next.administration.run(request as never));
+      const { source } = (await run({
+        kind: 'plan',
+        time,
+        suffix: '',
+        withKeys: true,
+      })) as RestorePlan;
+      await run({ kind: 'restore-keys', source });
+      await run({ kind: 'restore-table', source, table: 'orders', suffix: '', withTtl: false });
+      await next.world.run(100);
+      await next.untilIdle();
+      expect(mapOf(next.world).keys?.map(({ name }) => name) ?? []).toEqual(keys);
+      expect(tableNamed(next.world, 'orders').spec.globalIndexes?.map(({ name }) => name)).toEqual(
+        indexes,
+      );
+    },
+  );
 });

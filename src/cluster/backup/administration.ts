@@ -140,6 +140,8 @@ export class BackupAdministration {
       heads.set(id, head);
     }
     const ends = endsOf([...heads.values()].flatMap((head) => head ?? []));
+    // A clone has left the archive that this cluster still writes.
+    ends.delete(map.backups?.archive?.name ?? '');
     const archives = Array.from(heads, ([id, head]) => {
       const end = ends.get(id);
       const { ambiguousFrom = Number.POSITIVE_INFINITY } = end ?? {};
@@ -232,6 +234,11 @@ export class BackupAdministration {
       return 'export';
     }
     const { catalogue } = backups;
+    const listed = new Set((await catalogue.backups()).manifests.map((manifest) => manifest.id));
+    if ((await catalogue.lost(listed)).includes(id)) {
+      await catalogue.remove(id);
+      return 'backup';
+    }
     if (!(await catalogue.archives()).includes(id)) {
       await backups.delete(id).catch((error: unknown) => {
         if (!(error instanceof DamagedError)) throw error;

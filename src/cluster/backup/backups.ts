@@ -292,7 +292,7 @@ export class Backups {
     // Otherwise the manifest would be written again.
     if (job)
       await this.command({ kind: 'end-backup', cut: job.cut, end: 'completed', time: this.now() });
-    await catalogue.remove(id);
+    await catalogue.remove(id, manifest.clusterId);
     return { files: folder.deleteAll().catch(() => {}) };
   }
 

@@ -7,6 +7,7 @@ import type { BackupHeader, Head, Manifest } from './format.ts';
 import {
   ARCHIVES,
   archiveFolder,
+  BACKUPS,
   backupsFolder,
   CATALOGUE,
   folderOf,
@@ -23,6 +24,11 @@ export interface NamedHead extends Head {
   readonly skipped?: readonly string[];
 }
 
+/**
+ * A root in the folder of a backup that is written after its manifest, and deleted before it. It tells a manifest that the store has lost from
+ * one that was deleted or never written (P20).
+ */
+const COMPLETE = 'complete';
 /** So many manifests are read at a time. */
 const READS_MAX = 8;
 /** Each damaged head takes half a second, since it is read three times, and a request has 25 s. */
@@ -41,7 +47,7 @@ export class Catalogue {
     this.#folder = new Folder(access, CATALOGUE);
   }
 
-  /** All complete backups, oldest first, and the errors of the manifests that cannot be read. */
+  /** All complete backups, oldest first, and the errors of the manifests that cannot be read or are lost. */
   async backups(): Promise<{
     readonly manifests: readonly Manifest[];
     readonly damaged: readonly DamagedError[];
@@ -62,8 +68,35 @@ export class Catalogue {
     await Promise.all(
       [...ids].filter((id) => !this.#manifests.has(id)).map((id) => turns.run(() => read(id))),
     );
+    for (const id of await this.lost(ids))
+      damaged.push(
+        this.#folder.damaged(
+          { name: id },
+          'is missing, but the other files of its backup are there',
+        ),
+      );
     const manifests = [...ids].flatMap((id) => this.#manifests.get(id) ?? []);
     return { manifests: inSequence(manifests), damaged, locked };
+  }
+
+  /** The ids of the backups whose manifests the store has lost. Those that are `listed` are not examined. */
+  async lost(listed: ReadonlySet<string>): Promise<string[]> {
+    const lost: string[] = [];
+    for (const clusterId of await this.#clusters()) {
+      for (const id of await new Folder(this.access, backupsFolder(clusterId)).sortedNames()) {
+        if (!isId(id) || listed.has(id)) continue;
+        const folder = new Folder(this.access, folderOf({ clusterId, id }));
+        const isMarked = () => folder.has(COMPLETE);
+        // The backup may be completed or deleted between any two of these reads.
+        if ((await isMarked()) && !(await this.#folder.has(id)) && (await isMarked()))
+          lost.push(id);
+      }
+    }
+    return lost;
+  }
+
+  #clusters(): Promise<string[]> {
+    return new Folder(this.access, BACKUPS).sortedNames();
   }
 
   /** Undefined: there is no complete backup with this id. */
@@ -118,13 +151,17 @@ export class Catalogue {
     return new Folder(this.access, folderOf(backup)).getDocument(backup.header);
   }
 
-  add(manifest: Manifest): Promise<void> {
-    return this.#folder.putRoot(manifest.id, manifest);
+  /** `isMarked` must be false while builds are running that would delete the manifest before the mark. */
+  async add(manifest: Manifest, isMarked = false): Promise<void> {
+    await this.#folder.putRoot(manifest.id, manifest);
+    if (isMarked) await new Folder(this.access, folderOf(manifest)).putRoot(COMPLETE, {});
   }
 
-  /** The backup is gone when this resolves. Its other files are still to be deleted. */
-  remove(id: string): Promise<void> {
-    return this.#folder.delete(id);
+  /** The backup is gone when this resolves. Its other files are still to be deleted. Without `clusterId`, it may be of any cluster. */
+  async remove(id: string, clusterId?: string): Promise<void> {
+    for (const one of clusterId === undefined ? await this.#clusters() : [clusterId])
+      await new Folder(this.access, folderOf({ clusterId: one, id })).delete(COMPLETE);
+    await this.#folder.delete(id);
   }
 
   /** The names of the archives, oldest first. */

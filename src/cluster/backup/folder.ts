@@ -1,6 +1,6 @@
 import { concatBytes, toHex, utf8, utf8Text } from '../../base/bytes/index.ts';
 import type { BackupStore, Clock, Random } from '../../base/ports/index.ts';
-import { isStoreName, StoreError, wait } from '../../base/ports/index.ts';
+import { isStoreName, MissingKeyError, StoreError, wait } from '../../base/ports/index.ts';
 import type { FileRef } from '../../state/controller/index.ts';
 import { FORMAT_VERSION } from './format.ts';
 
@@ -148,6 +148,16 @@ export class Folder {
 
   async deleteAll(): Promise<void> {
     for await (const name of this.names()) await this.delete(name);
+  }
+
+  /** Whether there is such a root, even if it cannot be read. */
+  async has(name: string): Promise<boolean> {
+    try {
+      return (await this.findRoot(name)) !== undefined;
+    } catch (error) {
+      if (error instanceof DamagedError || error instanceof MissingKeyError) return true;
+      throw error;
+    }
   }
 
   damaged({ name }: Pick<FileRef, 'name'>, problem: string): DamagedError {

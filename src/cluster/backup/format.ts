@@ -18,6 +18,7 @@ export const DAY_MS = 24 * 60 * 60_000;
 export const RECOVERY_DAYS_MAX = 35;
 
 /** Has the manifest of each complete backup, under its id. */
+export const BACKUPS = 'backups';
 export const CATALOGUE = 'catalogue';
 export const ARCHIVES = 'archives';
 
@@ -36,7 +37,7 @@ export function numberOfName(name: string): number | undefined {
 }
 
 export function backupsFolder(clusterId: string): string {
-  return `backups/${clusterId}`;
+  return `${BACKUPS}/${clusterId}`;
 }
 
 export function archiveFolder(name: string): string {

@@ -57,6 +57,7 @@ export type {
   Manifest,
   Run,
   TableDefinition,
+  Undo,
   Window,
 } from './format.ts';
 export {
@@ -91,7 +92,14 @@ export {
   withTable,
 } from './runs.ts';
 export type { Dated, FlatSettings } from './settings-history.ts';
-export { flatSettings, unarchivedUndos, undosFrom, withUndos } from './settings-history.ts';
+export {
+  commonSettings,
+  commonSpec,
+  flatSettings,
+  unarchivedUndos,
+  undosFrom,
+  withUndos,
+} from './settings-history.ts';
 export type { TableSnapshot } from './snapshots.ts';
 export {
   isRestorableTo,

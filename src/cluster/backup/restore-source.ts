@@ -153,10 +153,7 @@ async function inArchives(
  * Why archives have ended, by their names, as the heads of their successors say. A clone has left the archive of its original, which may go
  * on: with `isFinal`, only the word of the same cluster counts.
  */
-export function endsOf(
-  heads: readonly NamedHead[],
-  isFinal = false,
-): ReadonlyMap<string, EndedArchive> {
+export function endsOf(heads: readonly NamedHead[], isFinal = false): Map<string, EndedArchive> {
   const writers = new Map(heads.map(({ archive, clusterId }) => [archive, clusterId]));
   return new Map(
     heads.flatMap(({ after = [], clusterId }) =>

@@ -1,4 +1,5 @@
-import type { AccessKey, BackupSchedule } from '../../state/controller/index.ts';
+import type { AccessKey, BackupSchedule, TableSpec } from '../../state/controller/index.ts';
+import { GLOBAL_INDEXES_MAX } from '../../state/controller/index.ts';
 import type { ClusterSettings, HeadSettings, Undo } from './format.ts';
 
 // An archive has the newest settings of its tables and its cluster, and the steps that lead back to those of any earlier time (P18).
@@ -74,6 +75,21 @@ export function settingsAt(settings: HeadSettings, stamp: number): HeadSettings 
       undone(namesOf(settings.unarchived), settings.earlierUnarchived, stamp),
     ),
   };
+}
+
+/** What holds while it is not known whether the keys have changed already: only those that both sides have, so that nobody gains a right. */
+export function commonSettings(old: FlatSettings, next: FlatSettings): FlatSettings {
+  const isKept = ([name, value]: [string, unknown]) =>
+    name === 'schedule' || JSON.stringify(value) === JSON.stringify(old[name]);
+  return Object.fromEntries(Object.entries(next).filter(isKept));
+}
+
+/** The same for a table: its new settings with the indexes of both sides, as far as it may have them, so that no query fails. */
+export function commonSpec(old: TableSpec, next: TableSpec): TableSpec {
+  const { globalIndexes: kept = [] } = next;
+  const dropped = old.globalIndexes?.filter((one) => !kept.some(({ name }) => name === one.name));
+  if (!dropped?.length) return next;
+  return { ...next, globalIndexes: [...kept, ...dropped].slice(0, GLOBAL_INDEXES_MAX) };
 }
 
 /** The names have changed at some time between two stamps. Meanwhile both the old and the new ones count, so that no restore conceals a table. */

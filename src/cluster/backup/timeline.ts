@@ -63,9 +63,13 @@ export function afterSetback(
 ): { readonly ambiguousFrom: number; readonly passed: readonly number[] } {
   const suspects = [leaps.find(({ to }) => to > now), suspectOf(leaps, time - now)];
   const starts = suspects.flatMap((leap) => leap?.from ?? []);
+  // A leap of just this length was no stop by chance. Suspecting the clock any longer would blame the next long stop on it.
+  const isExplained = leaps.some(
+    ({ from, to }) => Math.abs(to - from - (time - now)) < (time - now) / 10,
+  );
   return {
     ambiguousFrom: Math.min(now, ...starts),
-    passed: [...passed, ...starts, time].slice(-LEAPS_KEPT),
+    passed: [...passed, ...starts, ...(isExplained ? [] : [time])].slice(-LEAPS_KEPT),
   };
 }
 

@@ -53,10 +53,14 @@ export class JournalTrimmer {
   run(changed?: unknown): void {
     if (changed) return;
     const now = this.#node.clusterClock.confirmed();
-    const before = now === undefined ? 0 : now - this.#context.thresholds.journalMs;
+    const { journalMs } = this.#context.thresholds;
     const groups = [...this.#node.led()].filter(({ journal }) => !journal.isEmpty);
     for (const group of groups) {
       const { id, journal } = group;
+      // A clock that is past the time from which it went back may have been behind. Its records were then written since that time.
+      const isHeld =
+        now === undefined || (journal.passed <= now && now < journal.passed + journalMs);
+      const before = isHeld ? 0 : now - journalMs;
       if (!this.#watchSize(group)) this.#seenBytes.set(id, journal.bytes);
       const old = [...journal.segments()].filter(
         (one) =>

@@ -61,9 +61,9 @@ export const MISHAPS = {
       day.tell(`all clocks are off by ${errorMs} ms${isDown ? ', after a restart' : ''}`);
       return isDown ? restart(day, world.machines, set) : set();
     };
-    // An error of seconds that begins while all nodes are down is no different from the time that they were.
+    // A clock that loses seconds while all nodes are down only makes the stop seem shorter.
     const errorMs = drawError(day);
-    await setAll(errorMs, Math.abs(errorMs) >= HOUR_MS && random.once(2));
+    await setAll(errorMs, (errorMs > 0 || errorMs <= -HOUR_MS) && random.once(2));
     await requests.sleep(random.pick([random.between(0, 6_000), random.between(62_000, 80_000)]));
     await setAll(0, Math.abs(errorMs) >= HOUR_MS && random.once(2));
     await requests.sleep(random.between(1_500, 4_000));

@@ -137,7 +137,13 @@ export {
 export { RecentMaps } from './recent-maps.ts';
 export { firstNotBelow, recordChanges, recordWith } from './records.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';
-export { FIRST_HASH, hasEveryHashOnce, missingIn, united } from './tables/indexes.ts';
+export {
+  FIRST_HASH,
+  GLOBAL_INDEXES_MAX,
+  hasEveryHashOnce,
+  missingIn,
+  united,
+} from './tables/indexes.ts';
 export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';
 export type { AccessKey, KeySettings, SealedSecret, TableRestore } from './types.ts';

@@ -3,6 +3,7 @@ import type {
   IndexThroughput,
   KeyAttribute,
 } from '../../../state/controller/index.ts';
+import { GLOBAL_INDEXES_MAX } from '../../../state/controller/index.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
@@ -13,7 +14,6 @@ import { planMaximum, settingsParameters } from './table-settings.ts';
 import { capacity, throughput } from './throughput.ts';
 
 const INVALID = 'One or more parameter values were invalid: ';
-export const GLOBAL_INDEXES_MAX = 20;
 /** The largest number of attributes of each kind in the key of an index. */
 const KEY_PARTS_MAX = 4;
 

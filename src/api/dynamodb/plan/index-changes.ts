@@ -1,5 +1,6 @@
 import {
   changesIndexes,
+  GLOBAL_INDEXES_MAX,
   type GlobalIndexSpec,
   type IndexThroughput,
   type Table,
@@ -12,7 +13,6 @@ import { ApiError, validationError } from '../errors.ts';
 import {
   type AttributeTypes,
   changedIndex,
-  GLOBAL_INDEXES_MAX,
   globalIndex,
   planGlobalIndex,
   planIndexThroughput,

@@ -29,7 +29,6 @@ import {
   DamagedError,
   DraftFolder,
   definitionOf,
-  flatSettings,
   headsFolder,
   isRestorableTo,
   needsBase,
@@ -41,16 +40,12 @@ import {
   RECOVERY_DAYS_MAX,
   RunWriter,
   randomHex,
-  settingsOf,
   timeText,
-  unarchivedUndos,
-  undosFrom,
   windowsOf,
   withAmbiguous,
   withLoss,
   withoutDamaged,
   withoutExpired,
-  withUndos,
 } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
@@ -58,6 +53,7 @@ import type { GroupSurvey } from './group-survey.ts';
 import type { Allowance, Drained } from './journal-drain.ts';
 import { drainJournals, skipJournals } from './journal-drain.ts';
 import type { SettingsChanges } from './settings-log.ts';
+import { SettingsSteps } from './settings-steps.ts';
 
 /** So many tables are read and uploaded at a time. */
 const TABLES_MAX = 4;
@@ -107,6 +103,7 @@ export class ArchiveRound {
   readonly #heads: DraftFolder;
   readonly #number: number;
   readonly #timeline: Timeline;
+  readonly #steps: SettingsSteps;
   /** The time by which old changes are dropped. */
   readonly #agedTo: number;
   readonly #indexes = new Map<number, ArchiveIndex>();
@@ -122,6 +119,7 @@ export class ArchiveRound {
     this.#number = (head?.number ?? 0) + 1;
     const time = input.time ?? head?.time ?? backups.now();
     this.#timeline = advanced(head, time, inherited?.passed, input.isTakeover);
+    this.#steps = new SettingsSteps(input.changes, head?.time ?? 0, time);
     const heldHeads = thresholds.leapHoldMs / thresholds.archiveMs;
     this.#agedTo = agedTo(this.#timeline, this.#number, Math.min(time, input.confirmed), heldHeads);
   }
@@ -177,37 +175,14 @@ export class ArchiveRound {
 
   /** The keys and the schedule with their history. They are uploaded if they have changed, or their file is damaged. */
   async #settings(): Promise<{ readonly settings: HeadSettings; readonly file: FileRef }> {
-    const { before, map, changes, newOwner } = this.#input;
-    const unarchived = map.tables
-      .filter(
-        ({ archive, indexOf, status }) => !archive && indexOf === undefined && status === 'ACTIVE',
-      )
-      .map(({ spec }) => spec.name);
-    const present = settingsOf(map);
-    const steps = [...changes.settings, this.#unseen(flatSettings(present))];
-    const all =
-      before.settings && withUndos(before.settings.earlier, flatSettings(before.settings), steps);
+    const { before, map, newOwner } = this.#input;
     // A deleted table can be restored to the beginning of its period for as long again.
     const earliest = 1000 * (this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS);
-    const span = [this.#unseen(undefined).stamp, 1000 * this.#timeline.time] as const;
-    const settings = {
-      ...present,
-      unarchived,
-      earlier: undosFrom(all, earliest),
-      earlierUnarchived: undosFrom(
-        before.settings && unarchivedUndos(before.settings, unarchived, span),
-        earliest,
-      ),
-    };
+    const settings = this.#steps.ofCluster(before.settings, map, earliest);
     const known = this.#unlessDamaged(before.head?.settings);
     if (known && JSON.stringify(settings) === JSON.stringify(before.settings))
       return { settings, file: known };
     return { settings, file: await this.#folder.putDocument(newOwner('settings'), settings) };
-  }
-
-  /** A change that this node has not seen was made before its start, and so right after the last round. */
-  #unseen<Value>(value: Value) {
-    return { stamp: 1000 * (this.#input.before.head?.time ?? 0) + 1, value };
   }
 
   #unlessDamaged(file: FileRef | undefined): FileRef | undefined {
@@ -235,7 +210,7 @@ export class ArchiveRound {
     const isCopiedHere = copy?.kind === 'base' && copy.folder === this.#folder.path;
     let { index, unfinished } = await this.#withChanges(
       archive,
-      this.#withDefinition(archive.id, old, definition),
+      this.#steps.ofTable(archive.id, old, definition),
       sealed,
       isCopiedHere ? copy.after : undefined,
     );
@@ -296,7 +271,7 @@ export class ArchiveRound {
     if (!known || (!deletion && (entry.deletedAt === undefined || isExpired(entry, this.#agedTo))))
       return undefined;
     const time = deletion?.time ?? entry.deletedAt ?? 0;
-    const old = this.#withDefinition(entry.id, known, undefined);
+    const old = this.#steps.ofTable(entry.id, known, undefined);
     const { index, unfinished } = await this.#withChanges(
       deletion ?? { id: entry.id, groups: [] },
       old,
@@ -321,19 +296,6 @@ export class ArchiveRound {
     if (!isFinal) return next;
     if (deletion) this.drained.push(entry.id);
     return { ...next, deletedAt: time };
-  }
-
-  /** The index with the changes of the table's settings. `present` is undefined if the table is gone. */
-  #withDefinition(
-    archive: number,
-    old: ArchiveIndex,
-    present: ArchiveIndex['table'] | undefined,
-  ): ArchiveIndex {
-    const seen = this.#input.changes.specs.get(archive) ?? [];
-    const table = present ?? { ...old.table, spec: seen.at(-1)?.value ?? old.table.spec };
-    const earlier = withUndos(old.earlier, old.table.spec, [...seen, this.#unseen(table.spec)]);
-    const isSame = earlier === old.earlier && JSON.stringify(old.table) === JSON.stringify(table);
-    return isSame ? old : { ...old, table, earlier };
   }
 
   /**

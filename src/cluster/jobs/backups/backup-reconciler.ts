@@ -116,7 +116,7 @@ export class BackupReconciler {
       // The backup may have been cancelled, or completed by another leader and deleted since.
       if (!(await this.#context.client.refreshMap())?.backups?.jobs.some((job) => job.cut === cut))
         return;
-      await catalogue.add({ ...backup, tables, leftOut });
+      await catalogue.add({ ...backup, tables, leftOut }, supports(map.level, 'store-claims'));
       for (const table of leftOut ?? [])
         this.#context.warn(`the backup ${id} leaves out table ${table.name}: ${table.reason}`);
     } catch (error) {
@@ -184,6 +184,7 @@ export class BackupReconciler {
     // In this order, a backup that is completed meanwhile is found in one of the two.
     const used = new Set(backupsOf(await backups.map()).jobs.map(({ id }) => id));
     for (const id of await new Folder(catalogue.access, CATALOGUE).sortedNames()) used.add(id);
+    for (const id of await catalogue.lost(used)) used.add(id);
     for (const id of this.#garbage.ripe(ids.filter((one) => !used.has(one)))) {
       if (!(await catalogue.manifest(id)))
         await new Folder(catalogue.access, folderOf({ clusterId, id })).deleteAll();

@@ -95,7 +95,7 @@ export class BackupScrubber {
   }
 }
 
-/** A manifest that the store has lost leaves no trace, except that the schedule remembers its newest backup. */
+/** A backup that the store has lost whole leaves no trace, except that the schedule remembers its newest backup. */
 function lostOfSchedule(map: ClusterMap, own: readonly Manifest[]): DamagedBackup[] {
   const { schedule, jobs } = backupsOf(map);
   const isAwaited = !schedule || jobs.some(({ isScheduled }) => isScheduled);

@@ -11,6 +11,8 @@ const RENEWAL_INTERVALS = 6;
 /** A leader whose directory is a copy gives the other nodes so long to say the same of theirs, in milliseconds. */
 const ANNOUNCE_MS = 10_000;
 const LOOK_MS = 100;
+/** A claim that begins anew skips to a multiple of this number, so that its files differ from those that continue the former claim. */
+const ERA = 10_000_000;
 
 const OTHER_STORE =
   'the backup store lacks the files of this cluster: it is another one, is not mounted, or was emptied';
@@ -128,7 +130,7 @@ export class ClaimKeeper {
     const { backups, clock, warn } = this.#context;
     if (!this.#node.leadsController) throw new StoreError('another node leads the controller now');
     const after = claim.files.at(-1);
-    const number = 1 + (numberOfName(after ?? '') ?? 0);
+    const number = anew ? ERA * (eraOf(after ?? '') + 1) : 1 + (numberOfName(after ?? '') ?? 0);
     const file = numberedName(number, randomHex(backups.client.random, 4));
     const found = anew ? undefined : (stored.at(-1) ?? claim.found);
     const request = backups.token();
@@ -199,8 +201,15 @@ export class ClaimKeeper {
   }
 }
 
-/** Names that sort before those of the map may be older ones of the cluster itself. */
-function isForeign(name: string, { files }: StoreClaim): boolean {
-  const oldest = numberOfName(files[0] ?? '') ?? 0;
-  return !files.includes(name) && (numberOfName(name) ?? 0) >= oldest;
+/** Names that sort before those of the map may be older ones of the cluster itself, unless they continue a claim that it has given up. */
+function isForeign(name: string, { files, former = [] }: StoreClaim): boolean {
+  if (files.includes(name) || former.includes(name)) return false;
+  const follows = (other: string) => (numberOfName(name) ?? 0) >= (numberOfName(other) ?? 0);
+  return (
+    follows(files[0] ?? '') || former.some((one) => eraOf(one) === eraOf(name) && follows(one))
+  );
+}
+
+function eraOf(name: string): number {
+  return Math.floor((numberOfName(name) ?? 0) / ERA);
 }

@@ -19,12 +19,15 @@ type Change = { readonly map: number; readonly stamp: number } & (
 export class SettingsLog {
   #known: ClusterMap | undefined;
   #changes: Change[] = [];
+  /** The first map that this node has seen. */
+  #first = { map: 0, stamp: 0 };
 
   /** Returns whether the map has such a change. */
   note(map: ClusterMap, now: number): boolean {
     const known = this.#known;
     if (known && map.number <= known.number) return false;
     this.#known = map;
+    if (!known?.backups) this.#first = { map: map.number, stamp: 1000 * now };
     if (!known?.backups || !map.backups) return false;
     const at = { map: map.number, stamp: 1000 * now };
     const found: Change[] = [];
@@ -57,7 +60,11 @@ export class SettingsLog {
         ]);
       else settings.push({ stamp, value: flatSettings(change.settings) });
     }
-    return { specs, settings };
+    return {
+      specs,
+      settings,
+      unseenUntil: this.#first.map > after ? this.#first.stamp : undefined,
+    };
   }
 }
 
@@ -65,6 +72,8 @@ export interface SettingsChanges {
   /** By the ids of the archives. */
   readonly specs: ReadonlyMap<number, readonly Dated<TableSpec>[]>;
   readonly settings: readonly Dated<FlatSettings>[];
+  /** Set if there may have been further changes before this stamp, when the node started. */
+  readonly unseenUntil: number | undefined;
 }
 
 function differ(one: unknown, other: unknown): boolean {

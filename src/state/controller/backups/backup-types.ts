@@ -119,6 +119,8 @@ export interface StoreClaim {
   readonly id: string;
   /** The names of the last files of the claim, oldest first. Each is in the map before it is written. */
   readonly files: readonly string[];
+  /** The same at the last times when the claim began anew in another store. The former stores may come back. */
+  readonly former?: readonly string[] | undefined;
   /** The newest of them that was found in the store. */
   readonly found?: string | undefined;
   /** Where each node's data directory lies, by its incarnation. */

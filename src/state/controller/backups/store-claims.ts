@@ -11,6 +11,7 @@ import { backupsOf, headWith, withFailure, withoutCopies } from './backups.ts';
 
 /** A leader that was deposed may write its file late, so the map keeps some earlier names. */
 const FILES_KEPT = 8;
+const FORMER_KEPT = 4 * FILES_KEPT;
 
 /** The id under which the cluster writes to the backup store. It deletes nothing of another id unless it is asked to. */
 export function storeIdOf({
@@ -35,12 +36,13 @@ export function claimStore(
   if (!anew) return { ...DONE, head: headWith(map, { claim }) };
 
   const { id = old.id, reason } = anew;
+  const former = [...new Set([...(old.former ?? []), ...old.files])].slice(-FORMER_KEPT);
   const state = backupsOf(map);
   let failures = withFailure(state, { kind: 'store', name: id, time, reason });
   for (const { id: name } of state.jobs)
     failures = withFailure({ failures }, { kind: 'backup', name, time, reason });
   const next: Partial<BackupState> = {
-    claim: { ...claim, id, leftArchive: state.archive?.name ?? old.leftArchive },
+    claim: { ...claim, id, former, leftArchive: state.archive?.name ?? old.leftArchive },
     archive: undefined,
     jobs: [],
     failures,

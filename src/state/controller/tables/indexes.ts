@@ -154,6 +154,7 @@ function unlessComplete(filled: readonly HashRange[]): readonly HashRange[] | un
   return isComplete ? undefined : filled;
 }
 
+export const GLOBAL_INDEXES_MAX = 20;
 export const FIRST_HASH = '0000000000000000';
 
 /** The part of a range of hashes that has no entries in the index yet, from its first missing hash on. Undefined: it has all. */

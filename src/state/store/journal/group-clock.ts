@@ -12,6 +12,7 @@ export class GroupClock {
   #isCertain = true;
   #stamp = 0;
   #misdated = 0;
+  #passed = 0;
 
   constructor(distrusts: () => boolean) {
     this.#distrusts = distrusts;
@@ -35,7 +36,13 @@ export class GroupClock {
     return this.#misdated;
   }
 
+  /** The time from which the clock has last gone back. If it was behind then, later records are younger than their dates. 0: it never has. */
+  get passed(): number {
+    return this.#passed;
+  }
+
   set(time: number, isCertain: boolean): void {
+    if (this.#time - time > CLOCK_ERROR_MS && this.#distrusts()) this.#passed = this.#time;
     this.#time = time;
     this.#isCertain = isCertain;
   }
@@ -85,7 +92,8 @@ export class GroupClock {
 
   /** The numbers that only level 5 has. There are none while they have their first values, so that lower levels store what they did. */
   get doubts(): readonly number[] {
-    return this.#isCertain && this.#misdated === 0 ? [] : [Number(this.#isCertain), this.#misdated];
+    const hasNone = this.#isCertain && this.#misdated === 0 && this.#passed === 0;
+    return hasNone ? [] : [Number(this.#isCertain), this.#misdated, this.#passed];
   }
 
   /** Writes everything but the time. */
@@ -100,6 +108,7 @@ export class GroupClock {
     this.#stamp = reader?.remaining ? reader.u64() : 0;
     this.#isCertain = !reader?.remaining || reader.u64() === 1;
     this.#misdated = reader?.remaining ? reader.u64() : 0;
+    this.#passed = reader?.remaining ? reader.u64() : 0;
   }
 
   #isAhead(stamp: number, byMs: number): boolean {

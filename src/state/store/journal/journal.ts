@@ -36,7 +36,7 @@ export interface Trim {
 
 export type JournalView = Pick<
   Journal,
-  'isEmpty' | 'bytes' | 'time' | 'stamp' | 'trimmedTime' | 'segments' | 'get'
+  'isEmpty' | 'bytes' | 'time' | 'stamp' | 'passed' | 'trimmedTime' | 'segments' | 'get'
 >;
 
 /**
@@ -79,6 +79,10 @@ export class Journal {
 
   get stamp(): number {
     return this.clock.stamp;
+  }
+
+  get passed(): number {
+    return this.clock.passed;
   }
 
   /** The time of the newest record of a stream that was ever trimmed. 0: none was. */
