@@ -108,7 +108,10 @@ describe('backups', () => {
         ),
       );
     expect(await problems()).toEqual([]);
-    const files = [...store.plain.files].filter(([name]) => name.includes(id));
+    // No restore needs the mark.
+    const files = [...store.plain.files].filter(
+      ([name]) => name.includes(id) && !name.endsWith('/complete'),
+    );
     expect(files.length).toBeGreaterThanOrEqual(6);
     for (const [name, bytes] of files) {
       for (const damaged of [
