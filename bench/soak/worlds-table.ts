@@ -2,8 +2,12 @@
 export interface WorldsSummary {
   /** The day in ISO 8601. */
   readonly date: string;
+  readonly commit: string;
   readonly worlds: number;
-  readonly failed: number;
+  /** The simulated time with faults of each world. */
+  readonly minutes: number;
+  /** The seeds of the worlds that were not clean. */
+  readonly failures: readonly number[];
   readonly simulatedHours: number;
   readonly realMinutes: number;
   /** How often each event happened, in all worlds together. */
@@ -30,6 +34,11 @@ const SECTIONS: readonly Section[] = [
     prefix: 'buggify: ',
     text: 'How often the simulator took a rare path at a place in the code that offers one (`src/base/ports/buggify.ts`).',
   },
+  {
+    title: 'The world outside',
+    prefix: 'outside: ',
+    text: 'Wrong clocks, stores and directories, in one world of seven.',
+  },
   { title: 'Raft', prefix: 'raft: ', text: 'Messages by type, and other events.' },
   { title: 'Network', prefix: 'network: ', text: 'Faults of single connections and messages.' },
   {
@@ -45,22 +54,23 @@ const SECTIONS: readonly Section[] = [
 ];
 
 export function worldsTable(summary: WorldsSummary): string {
-  const { worlds, failed, simulatedHours, realMinutes, occurred, never } = summary;
+  const { worlds, minutes, failures, simulatedHours, realMinutes, occurred, never } = summary;
   const lines = [
     '# Simulated clusters',
     '',
     'This page counts what happened in one long run of the simulator. Each world is a cluster of three or five nodes with',
-    'clients. It runs for one simulated minute under all faults, then everything is repaired and the cluster must come to',
+    `clients. It runs for ${60 * minutes} simulated seconds under all faults, then everything is repaired and the cluster must come to`,
     'rest. The simulator checks the [rules](rules.md) after every event, and [testing.md](testing.md#the-simulator) explains',
     'how. A large number shows that a path is well tested.',
     '',
-    '`npm run soak -- --seeds 2000 --write` writes this page.',
+    `\`npm run soak -- --seeds ${worlds} --minutes ${minutes} --write\` writes this page.`,
     '',
     '| run | |',
     '| --- | ---: |',
     `| date | ${summary.date} |`,
+    `| commit | ${summary.commit} |`,
     `| worlds | ${worlds} |`,
-    `| failed | ${failed} |`,
+    `| failed seeds | ${failures.join(', ') || 'none'} |`,
     `| simulated time | ${simulatedHours.toFixed(1)} hours |`,
     `| real time | ${realMinutes.toFixed(0)} minutes |`,
     '',

@@ -7,7 +7,7 @@
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
  * and directories, which one in seven has without any of these flags.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -106,6 +106,10 @@ export async function worlds(): Promise<boolean> {
     // Otherwise each child would build it.
     releasedTree(RELEASED[level]);
   }
+  const commit = values.write
+    ? execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim()
+    : '';
+  const failures: number[] = [];
   const began = performance.now();
   const until = began + hours * 3_600_000;
   const occurred = new Map<string, number>();
@@ -127,6 +131,7 @@ export async function worlds(): Promise<boolean> {
     }
     if (result.outcome === 'clean') return;
     failed++;
+    failures.push(result.seed);
     console.log(`seed ${result.seed}: ${result.outcome}: ${result.wrong[0]?.split('\n')[0]}`);
     console.log(
       flags.length === 0
@@ -172,7 +177,17 @@ export async function worlds(): Promise<boolean> {
     const realMinutes = (performance.now() - began) / 60_000;
     const simulatedHours = simulatedMs / 3_600_000;
     const date = new Date().toISOString().slice(0, 10);
-    const summary = { date, worlds: done, failed, simulatedHours, realMinutes, occurred, never };
+    const summary = {
+      commit,
+      minutes: kind.minutes,
+      failures,
+      date,
+      worlds: done,
+      simulatedHours,
+      realMinutes,
+      occurred,
+      never,
+    };
     writeFileSync(DOCUMENT, worldsTable(summary));
   }
   return failed === 0;

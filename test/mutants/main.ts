@@ -3,7 +3,7 @@
  * Each is a copy of the source with one place changed, and built. With `--write` their rows in docs/internals/mutants.md are replaced.
  */
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -17,11 +17,12 @@ import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { OUTSIDE_MUTANTS } from './outside.ts';
 import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
+import type { WorldKind } from './worlds.ts';
 
 const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '1000' },
-    only: { type: 'string' },
+    only: { type: 'string', multiple: true, default: [''] },
     jobs: { type: 'string', default: String(availableParallelism()) },
     write: { type: 'boolean', default: false },
   },
@@ -32,6 +33,7 @@ const CACHE = join(ROOT, 'node_modules/.cache/mutants');
 const HUNT = join(import.meta.dirname, 'hunt.ts');
 const DOCUMENT = join(ROOT, 'docs/internals/mutants.md');
 const NODES = 3;
+const COMMIT = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
 
 export interface Found {
   readonly mutant: Mutant;
@@ -40,7 +42,7 @@ export interface Found {
   readonly what: string;
 }
 
-const chosen = MUTANTS.filter(({ name }) => name.includes(values.only ?? ''));
+const chosen = MUTANTS.filter(({ name }) => values.only.some((text) => name.includes(text)));
 const found: Found[] = [];
 /** By nodes and seed: whether that world is clean as the source is. */
 const cleanWorlds = new Map<string, Promise<boolean>>();
@@ -84,12 +86,14 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
   const world = `${seed} of ${nodes} nodes (${kind})`;
   const isClean = cleanWorlds.get(world) ?? isCleanWithout(kind, nodes, seed);
   cleanWorlds.set(world, isClean);
-  if (!(await isClean)) throw new Error(`world ${world} is not clean without any mistake`);
+  if (!(await isClean))
+    return { mutant, seeds: undefined, what: `world ${world} is not clean without any mistake` };
   return { mutant, seeds: Number(seed), what: what.join(' ') };
 }
 
 /** The kind of the worlds in which a mutant is tried. */
-function kindFor(mutant: Mutant): string {
+function kindFor(mutant: Mutant): WorldKind {
+  if (mutant.worlds) return mutant.worlds;
   if (NEIGHBOUR_MUTANTS.includes(mutant)) return 'large';
   if (EXPIRY_MUTANTS.includes(mutant)) return 'expiry';
   if (STREAM_MUTANTS.includes(mutant)) return 'streams';
@@ -151,13 +155,14 @@ function table(tried: readonly Found[], before: string): string {
     const result = tried.find((one) => one.mutant === mutant);
     if (!result) return before.split('\n').filter((row) => row.includes(` | ${name} | `));
     const { seeds = 'not found', what } = result;
-    return `| ${rule} | ${name} | src/${file} | ${nodes} | ${seeds} | ${what} |`;
+    return `| ${rule} | ${name} | src/${file} | ${kindFor(mutant)}, ${nodes} nodes | ${seeds} | ${what} |`;
   });
   return `# Mutants
 
 A mutant is a copy of the source with one known mistake in it. The simulator has to find each of them, which shows that
-its checks work. The table says how many seeds that took: worlds of three or five nodes, each with one simulated minute
-under all faults. Each row is from the last run of its mutant; any change of the code makes other worlds of the seeds.
+its checks work. The table says how many seeds that took, in worlds with one simulated minute of faults. Worlds of the kind
+\`any\` draw all options, and \`test/mutants/worlds.ts\` has the others. The page was last written at commit ${COMMIT}; any change of the
+code makes other worlds of the seeds.
 
 \`npm run sim:mutants -- --write\` writes this page. \`--only TEXT\` tries just the mutants with this text in their
 names, and the other rows stay. \`--seeds N\` is the most seeds for one mutant, \`--jobs N\` the number of processes.
@@ -166,7 +171,7 @@ Two mistakes that real implementations made ([rules.md](rules.md), G) cannot be 
 change of members does no harm if the leader has not committed anything yet (G1). And there are no leases, so that no
 clock can break one (G10).
 
-| rule | mistake | place | nodes | seeds | what the simulator reported |
+| rule | mistake | place | worlds | seeds | what the simulator reported |
 | --- | --- | --- | --- | --- | --- |
 ${rows.join('\n')}
 `;

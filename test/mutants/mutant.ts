@@ -1,3 +1,5 @@
+import type { WorldKind } from './worlds.ts';
+
 /** A known mistake, as a change of one place in the source. */
 export interface Mutant {
   readonly name: string;
@@ -9,4 +11,6 @@ export interface Mutant {
   readonly to: string;
   /** The number of nodes in the worlds that test this mutant. The default is three. */
   readonly nodes?: number;
+  /** The kind of these worlds. The default depends on the list that has the mutant. */
+  readonly worlds?: WorldKind;
 }

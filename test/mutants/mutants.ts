@@ -88,6 +88,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a leader takes any number of proposals that it cannot commit',
+    worlds: 'partitions',
     rule: 'G17',
     file: 'raft/leader.ts',
     from: 'if ((waits && bytes > uncommittedBytesMax) ||',
@@ -130,6 +131,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a read without a quorum',
+    worlds: 'partitions',
     rule: 'R6',
     file: 'raft/read-confirmation.ts',
     from: '  if (reached < current) return false;\n',
@@ -137,6 +139,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a read before the leader committed in its term',
+    worlds: 'partitions',
     rule: 'G6',
     file: 'raft/core.ts',
     from: 'return this.log.termAt(this.log.commit) === this.term;',
@@ -277,6 +280,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a torn record is believed',
+    worlds: 'logs',
     rule: 'F3',
     file: 'storage/log/segment-reader.ts',
     from: 'const damaged = all.filter((record) => !chunk.payloadHolds(record));',
@@ -284,6 +288,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'damage in the log is taken for its end',
+    worlds: 'logs',
     rule: 'L2',
     file: 'storage/log/recovery.ts',
     from: 'const later = batch ?? (await reader.find(offset));',
@@ -291,6 +296,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'damage in the log is no reason to stand back',
+    worlds: 'logs',
     rule: 'L2',
     file: 'cluster/node/hosting/replicas.ts',
     from: '      quarantine: quarantined?.times ?? 0,',
@@ -354,6 +360,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a page is read of a shard that has moved on',
+    worlds: 'moves',
     rule: 'S2',
     file: 'state/store/queries/read-page.ts',
     from: "const gone = shard?.epoch !== query.epoch || shard.state !== 'serving';",
@@ -361,6 +368,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a page goes on in a shard that moves on meanwhile',
+    worlds: 'moves',
     rule: 'S2',
     file: 'state/store/queries/read-page.ts',
     from: "return gone ? 'wrong-shard' : reader.step(state);",
@@ -494,6 +502,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a part with some retry tokens of a block leaves out the rest of it',
+    worlds: 'moves',
     rule: 'F36',
     file: 'state/store/retry-generation.ts',
     from: 'i === from >>> 16 ? from & 0xffff : 0);',
@@ -501,6 +510,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a part is taken in though one before it is missing',
+    worlds: 'moves',
     rule: 'C3',
     file: 'state/store/commands/receive-part.ts',
     from: 'if (number !== shard.parts || !isSamePlace(from, shard.cursor)) return refused(group);',
@@ -508,6 +518,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'what is deleted while a shard moves stays at its new group',
+    worlds: 'moves',
     rule: 'C3',
     file: 'state/store/sections/items.ts',
     from: 'copied.add(change.key, source.state.get(itemKey(change.key)));',
@@ -522,6 +533,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'what changes while a split is counted is not counted',
+    worlds: 'moves',
     rule: 'S3',
     file: 'state/store/shards.ts',
     from: 'const has = (part: LowerPart) => compareBytes(key, part.next) < 0;',
@@ -578,6 +590,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a group counts as settled whatever its voters are',
+    worlds: 'members',
     rule: 'F24',
     file: 'state/controller/placement/members.ts',
     from: 'if (!group?.changing || command.plan !== group.plan || !isIt) return DONE;',
@@ -593,6 +606,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a leader goes back to an older plan of the members',
+    worlds: 'members',
     rule: 'C4',
     file: 'raft/membership.ts',
     from: 'if (plan < config.plan) return',
@@ -631,6 +645,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a learner counts',
+    worlds: 'members',
     rule: 'G13',
     file: 'raft/quorum.ts',
     from: '  const incoming = majorityValue(config.incoming, valueAt);',
@@ -645,6 +660,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a replica that is lost on its way to the controller waits for its leader',
+    worlds: 'members',
     rule: 'C4',
     file: 'raft/quiescence.ts',
     from: '  core.becomeFollower(core.term, 0);\n',
@@ -653,6 +669,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a command that is asked for again shares the bytes of its entry',
+    worlds: 'partitions',
     rule: 'E8',
     file: 'cluster/router/cluster-client.ts',
     from: 'command: request.command.slice() }',
@@ -660,6 +677,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a part of a shard returns while the old copy is purged',
+    worlds: 'moves',
     rule: 'K6',
     file: 'cluster/jobs/shard-mover.ts',
     from: 'if (!group.query(isVacant({ id: shard, epoch, ...range }))) return false;',
@@ -667,6 +685,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a recovery trusts the map, whatever the groups hold',
+    worlds: 'disaster',
     rule: 'C10',
     file: 'state/controller/rebuild/rebuild-shards.ts',
     from: 'if (unfit.size === 0) return',
@@ -675,6 +694,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a recovery gives out the ids of the lost nodes again',
+    worlds: 'disaster',
     rule: 'S6',
     file: 'state/controller/rebuild/rebuild-state.ts',
     from: 'missed + (isRescued ? LOST_MAPS : 0)',

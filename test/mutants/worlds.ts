@@ -1,0 +1,102 @@
+import type { Drawn } from '../../src/sim/index.ts';
+import { TRANSACTING } from '../support/transacting.ts';
+
+/** Only reads and writes of single items, so that a world takes little time. */
+const PLAIN = {
+  streams: 'none',
+  storeMoods: undefined,
+  hasLargeItems: false,
+  beginsOld: false,
+  endsInDisaster: false,
+  indexesPerSecond: 0,
+  tablesPerSecond: 0,
+  expiringPerSecond: 0,
+  transactionsPerSecond: 0.2,
+  bulkPerSecond: 0,
+} as const;
+
+/**
+ * The kinds of worlds in which mutants are tried. Each fixes some options to values that ordinary worlds draw, too, so that a mistake which
+ * needs a rare combination is found in a few seeds instead of hundreds.
+ */
+export const WORLDS = {
+  any: {},
+  outside: {},
+  partitions: {
+    ...PLAIN,
+    faults: ['isolate-leader', 'cut-at-transfer', 'kill-leaders', 'power-at-commit', 'pause'],
+    clients: 20,
+    operationsPerSecond: 200,
+    keys: 1,
+    uncommittedBytesMax: 8 * 1024,
+  },
+  logs: {
+    ...PLAIN,
+    faults: ['power', 'power-all', 'power-at-write', 'damage-log', 'zero-log'],
+    operationsPerSecond: 100,
+    diskLatencyMs: [0.1, 5],
+  },
+  moves: {
+    ...PLAIN,
+    faults: ['move-shard', 'split-shard', 'leave-and-join', 'kill-leaders'],
+    buggify: [
+      'jobs: a small step',
+      'jobs: a small part',
+      'jobs: a late part',
+      'jobs: a late purge',
+      'node: a map is late',
+      'node: a slice comes late',
+      'node: refuse a command',
+      'node: lead elsewhere',
+      'router: miss the answer',
+    ],
+    operationsPerSecond: 100,
+    bulkPerSecond: 4,
+    keys: 8,
+    sliceItems: 1,
+  },
+  members: {
+    ...PLAIN,
+    faults: [
+      'move-replica',
+      'cut-at-change',
+      'stop-at-change',
+      'drain-at-change',
+      'join-node',
+      'lose-node',
+    ],
+    clients: 4,
+    operationsPerSecond: 10,
+  },
+  disaster: { ...PLAIN, endsInDisaster: true, operationsPerSecond: 30 },
+  large: { hasLargeItems: true, beginsOld: false },
+  transactions: TRANSACTING,
+  expiry: {
+    expiringPerSecond: 30,
+    operationsPerSecond: 10,
+    hasLargeItems: false,
+    beginsOld: false,
+  },
+  streams: { streams: 'switched', hasLargeItems: false, beginsOld: false },
+  'stream-losses': {
+    streams: 'from-the-start',
+    journalBytes: 30_000,
+    journalBytesMin: 8_000,
+    journalBlockBytes: 300,
+    operationsPerSecond: 30,
+    storeMoods: undefined,
+    hasLargeItems: false,
+    beginsOld: false,
+    endsInDisaster: false,
+  },
+  backups: {
+    storeMoods: ['slow', 'flaky'],
+    hasLargeItems: false,
+    beginsOld: false,
+    clients: 2,
+    operationsPerSecond: 10,
+    endsInDisaster: false,
+  },
+} as const satisfies Record<string, Partial<Drawn>>;
+
+export type WorldKind = keyof typeof WORLDS;
