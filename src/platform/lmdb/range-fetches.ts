@@ -3,7 +3,7 @@ import type { FetchJob, FetchResult } from './fetch-slots.ts';
 import type { LookupFile } from './key-lookups.ts';
 import type { PageRun, Tree } from './page-format.ts';
 import * as format from './page-format.ts';
-import { indexOf, type PageAt, TreeReader } from './tree-reader.ts';
+import { eachLeaf, indexOf, type PageAt } from './tree-reader.ts';
 
 export interface RangeFile extends Pick<LookupFile, 'pages'> {
   readonly pageAt: PageAt;
@@ -13,74 +13,65 @@ export interface RangeFile extends Pick<LookupFile, 'pages'> {
 
 type Leaves = Pick<FetchResult, 'leavesRead' | 'leavesLeft'>;
 
-/** Reads the pages of ranges, as their jobs say. */
-export class RangeFetches {
-  readonly #file: RangeFile;
-  readonly #reader: TreeReader;
+/** Reads the pages of a range, as its job says. */
+export function fetchRange(file: RangeFile, tree: Tree, range: WantedRange, job: FetchJob): Leaves {
+  if (job.stride === 0) return fetchAll(file, tree, range, job.leaves);
+  fetchStripe(file, tree, range, job);
+  return { leavesRead: 0, leavesLeft: 0 };
+}
 
-  constructor(file: RangeFile) {
-    this.#file = file;
-    this.#reader = new TreeReader(file.pageAt);
+/** Values that were written together are mostly adjacent in the file, though not in the order of their keys. They share their reads. */
+function fetchValues(file: RangeFile, runs: PageRun[]): void {
+  if (runs.length === 0) return;
+  const sorted = runs.sort((a, b) => a.from - b.from);
+  let first: number | undefined;
+  for (const [i, { from, to }] of sorted.entries()) {
+    first ??= from;
+    if (sorted[i + 1]?.from === to) continue;
+    while (first < to) first += file.pages(first, to, true);
+    first = undefined;
   }
+}
 
-  fetch(tree: Tree, range: WantedRange, job: FetchJob): Leaves {
-    if (job.stride === 0) return this.#fetchRange(tree, range, job.leaves);
-    this.#fetchStripe(tree, range, job);
-    return { leavesRead: 0, leavesLeft: 0 };
-  }
-
-  /** Values that were written together are mostly adjacent in the file, though not in the order of their keys. They share their reads. */
-  #fetchValues(runs: PageRun[]): void {
-    if (runs.length === 0) return;
-    const sorted = runs.sort((a, b) => a.from - b.from);
-    let first: number | undefined;
-    for (const [i, { from, to }] of sorted.entries()) {
-      first ??= from;
-      if (sorted[i + 1]?.from === to) continue;
-      while (first < to) first += this.#file.pages(first, to, true);
-      first = undefined;
+/** Like a cursor, it reads one record more than is asked for. */
+function fetchAll(file: RangeFile, tree: Tree, range: WantedRange, leavesMin: number): Leaves {
+  const { from, to, reverse = false } = range;
+  let { keys, bytes } = range;
+  let leavesRead = 0;
+  let leavesLeft = 0;
+  const runs: PageRun[] = [];
+  eachLeaf(file.pageAt, tree, { start: reverse ? to : from, reverse }, (number) => {
+    const leaf = file.pageAt(number, tree.depth, tree);
+    const count = format.count(leaf);
+    const low = indexOf(leaf, from);
+    const high = indexOf(leaf, to);
+    for (let n = 0; n < high - low; n++) {
+      const i = reverse ? high - 1 - n : low + n;
+      const run = format.valueRun(leaf, i);
+      if (run) runs.push(run);
+      if (keys-- <= 0 || bytes <= 0) return false;
+      bytes -= format.valueBytes(leaf, i);
     }
-  }
+    fetchValues(file, runs.splice(0));
+    if (reverse ? low > 0 : high < count) return false;
+    if (++leavesRead < leavesMin || !file.isSlow()) return true;
+    let leafBytes = 1;
+    for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
+    leavesLeft = Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
+    return false;
+  });
+  fetchValues(file, runs);
+  return { leavesRead, leavesLeft };
+}
 
-  /** Like a cursor, it reads one record more than is asked for. */
-  #fetchRange(tree: Tree, range: WantedRange, leavesMin: number): Leaves {
-    const { from, to, reverse = false } = range;
-    let { keys, bytes } = range;
-    let leavesRead = 0;
-    let leavesLeft = 0;
-    const runs: PageRun[] = [];
-    this.#reader.eachLeaf(tree, { start: reverse ? to : from, reverse }, (number) => {
-      const leaf = this.#file.pageAt(number, tree.depth, tree);
-      const count = format.count(leaf);
-      const low = indexOf(leaf, from);
-      const high = indexOf(leaf, to);
-      for (let n = 0; n < high - low; n++) {
-        const i = reverse ? high - 1 - n : low + n;
-        const run = format.valueRun(leaf, i);
-        if (run) runs.push(run);
-        if (keys-- <= 0 || bytes <= 0) return false;
-        bytes -= format.valueBytes(leaf, i);
-      }
-      this.#fetchValues(runs.splice(0));
-      if (reverse ? low > 0 : high < count) return false;
-      if (++leavesRead < leavesMin || !this.#file.isSlow()) return true;
-      let leafBytes = 1;
-      for (let i = 0; i < count; i++) leafBytes += format.valueBytes(leaf, i);
-      leavesLeft = Math.max(1, Math.ceil(Math.min((keys + 1) / count, bytes / leafBytes)));
-      return false;
-    });
-    this.#fetchValues(runs);
-    return { leavesRead, leavesLeft };
-  }
-
-  #fetchStripe(tree: Tree, { from, to, reverse = false }: WantedRange, job: FetchJob): void {
-    let index = 0;
-    const span = reverse ? { start: to, end: from, reverse } : { start: from, end: to, reverse };
-    this.#reader.eachLeaf(tree, span, (number) => {
-      if (index >= job.first && (index - job.first) % job.stride === 0) {
-        this.#file.pageAt(number, tree.depth, tree);
-      }
-      return ++index < job.leaves;
-    });
-  }
+function fetchStripe(file: RangeFile, tree: Tree, range: WantedRange, job: FetchJob): void {
+  const { from, to, reverse = false } = range;
+  let index = 0;
+  const span = reverse ? { start: to, end: from, reverse } : { start: from, end: to, reverse };
+  eachLeaf(file.pageAt, tree, span, (number) => {
+    if (index >= job.first && (index - job.first) % job.stride === 0) {
+      file.pageAt(number, tree.depth, tree);
+    }
+    return ++index < job.leaves;
+  });
 }

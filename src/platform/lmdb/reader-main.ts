@@ -5,7 +5,7 @@ import type { WantedRange } from '../../storage/engine/index.ts';
 import { type FetchJob, type FetchResult, FetchSlots } from './fetch-slots.ts';
 import { advance, type Lookup } from './key-lookups.ts';
 import type { Tree } from './page-format.ts';
-import { RangeFetches } from './range-fetches.ts';
+import { fetchRange } from './range-fetches.ts';
 import type { ReaderData } from './reader-thread.ts';
 import { ThreadCounters } from './thread-counters.ts';
 import { yieldToMainThread } from './thread-priority.ts';
@@ -47,7 +47,6 @@ class Reader {
   readonly #thread: number;
   readonly #slots: FetchSlots;
   readonly #file: TimedFile;
-  readonly #ranges: RangeFetches;
   readonly #counters = new ThreadCounters();
   /** The keys that wait for the disk, in the order in which their reads began. */
   readonly #keyJobs: KeyJob[] = [];
@@ -61,7 +60,6 @@ class Reader {
     this.#thread = thread;
     this.#slots = new FetchSlots(memory);
     this.#file = new TimedFile(file, koffi);
-    this.#ranges = new RangeFetches(this.#file);
   }
 
   run(): never {
@@ -157,7 +155,7 @@ class Reader {
     this.#beginWaiting(false);
     let leaves = { leavesRead: 0, leavesLeft: 0 };
     try {
-      leaves = this.#ranges.fetch(this.#findTree(), range, job);
+      leaves = fetchRange(this.#file, this.#findTree(), range, job);
     } catch {
       this.#giveUp();
     }

@@ -10,8 +10,8 @@ import {
 import type { DirectFile } from './direct-file.ts';
 import { CHECKSUM_BYTES, DIGESTS, RECORDS } from './options.ts';
 import * as format from './page-format.ts';
-import { type FileHead, HEAD_BYTES, PAGE_BYTES, type Tree } from './page-format.ts';
-import { indexOf, type LeafPlace, TreeReader } from './tree-reader.ts';
+import { type FileHead, HEAD_BYTES, PAGE_BYTES } from './page-format.ts';
+import { indexOf, type LeafPlace, leaves, namedTree, type PageAt } from './tree-reader.ts';
 
 export interface ScrubberOptions {
   readonly file: DirectFile;
@@ -57,7 +57,6 @@ interface Pass {
  */
 export class Scrubber {
   readonly #options: ScrubberOptions;
-  readonly #reader = new TreeReader((number, level, tree) => this.#pageAt(number, level, tree));
   #pass: Pass | undefined;
   /** `found` before the transaction in progress changed it. */
   #unchanged: Digest | undefined;
@@ -133,10 +132,10 @@ export class Scrubber {
     throw damaged(`page ${number}, of ${of}, is not the one that was written there`);
   }
 
-  #pageAt(number: number, level: number, { depth }: Tree): Buffer {
+  readonly #pageAt: PageAt = (number, level, { depth }) => {
     const kind = level === depth ? format.LEAF : format.BRANCH;
     return this.#readPages(level, number, PAGE_BYTES, kind, `a tree of ${depth} levels`);
-  }
+  };
 
   #valueAt(leaf: Buffer, i: number, { fullBytes }: FileHead): Buffer {
     const number = format.overflow(leaf, i);
@@ -167,10 +166,8 @@ export class Scrubber {
   #walk(now: Pass, head: FileHead, bytesMax: number): boolean {
     const { last } = now;
     const hasNumbers = now.tree === 'free';
-    const tree =
-      now.tree === 'free'
-        ? head.free
-        : this.#reader.named(head.main, (now.tree === 'records' ? RECORDS : DIGESTS).name);
+    const { name } = now.tree === 'records' ? RECORDS : DIGESTS;
+    const tree = hasNumbers ? head.free : namedTree(this.#pageAt, head.main, name);
     let start = last ?? (now.tree === 'records' ? now.from : undefined);
     let checked: Buffer | undefined;
     const pauses = (): boolean => {
@@ -179,7 +176,7 @@ export class Scrubber {
       now.last = Uint8Array.from(checked);
       return true;
     };
-    for (const place of this.#reader.leaves(tree, { start, hasNumbers })) {
+    for (const place of leaves(this.#pageAt, tree, { start, hasNumbers })) {
       const leaf = this.#pageAt(place.number, tree.depth, tree);
       const count = format.count(leaf);
       let i = start ? indexOf(leaf, start, hasNumbers) : 0;

@@ -5,7 +5,7 @@ import { type NowaitRead, nowaitRead } from './nowait-read.ts';
 import { RECORDS } from './options.ts';
 import { BRANCH, head, isKind, LEAF, META_BYTES, PAGE_BYTES, type Tree } from './page-format.ts';
 import type { RangeFile } from './range-fetches.ts';
-import { type PageAt, TreeReader } from './tree-reader.ts';
+import { namedTree, type PageAt } from './tree-reader.ts';
 
 /** A read from the page cache takes a few microseconds. */
 const SLOW_MS = 0.04;
@@ -55,7 +55,7 @@ export class TimedFile implements LookupFile, RangeFile {
     for (const held of this.#levels) if (held) held.number = -1;
     this.#read(this.#scratch, PAGE_BYTES + META_BYTES, 0, true);
     const { main } = head(this.#scratch, this.#scratch.subarray(PAGE_BYTES));
-    return new TreeReader(this.pageAt).named(main, RECORDS.name);
+    return namedTree(this.pageAt, main, RECORDS.name);
   }
 
   readonly pageAt: PageAt = (number, level, tree) => this.page(number, level, tree, true) as Buffer;

@@ -1,3 +1,7 @@
+/*
+ * Finds its way in LMDB's trees with ordinary reads. Unlike an access to the memory map, these can bypass the page cache, take a whole
+ * page at once, and fail with an error instead of a signal.
+ */
 import type { Tree } from './page-format.ts';
 import * as format from './page-format.ts';
 
@@ -24,75 +28,70 @@ export interface LeafPlace {
   readonly high: Uint8Array | undefined;
 }
 
-/**
- * Finds its way in LMDB's trees with ordinary reads. Unlike an access to the memory map, these can bypass the page cache, take a whole
- * page at once, and fail with an error instead of a signal.
- */
-export class TreeReader {
-  readonly #pageAt: PageAt;
-
-  constructor(pageAt: PageAt) {
-    this.#pageAt = pageAt;
+function* below(
+  pageAt: PageAt,
+  tree: Tree,
+  place: LeafPlace,
+  level: number,
+  walk: Walk,
+): Generator<LeafPlace> {
+  if (level >= tree.depth) {
+    yield place;
+    return;
   }
-
-  *#below(tree: Tree, place: LeafPlace, level: number, walk: Walk): Generator<LeafPlace> {
-    if (level >= tree.depth) {
-      yield place;
-      return;
-    }
-    const branch = this.#pageAt(place.number, level, tree);
-    const last = format.count(branch) - 1;
-    const { start, hasNumbers } = walk;
-    const first = start ? childFor(branch, start, hasNumbers) : 0;
-    for (let i = first; i <= last; i++) {
-      const child = {
-        number: format.child(branch, i),
-        low: i > 0 ? format.key(branch, i) : place.low,
-        high: i < last ? format.key(branch, i + 1) : place.high,
-      };
-      yield* this.#below(
-        tree,
-        child,
-        level + 1,
-        i === first ? walk : { ...walk, start: undefined },
-      );
-    }
-  }
-
-  /** Yields the leaves in the order of their keys. Only branches are read. */
-  *leaves(tree: Tree, walk: Walk): Generator<LeafPlace> {
-    if (tree.root === undefined) return;
-    yield* this.#below(tree, { number: tree.root, low: undefined, high: undefined }, 1, walk);
-  }
-
-  /** The same for the numbers alone, which is several times faster. It ends at the leaf of `end`, or when `visit` returns false. */
-  eachLeaf(tree: Tree, { start, end, reverse }: Span, visit: (number: number) => boolean): void {
-    const descend = (number: number, level: number): boolean => {
-      if (level >= tree.depth) return visit(number);
-      const branch = this.#pageAt(number, level, tree);
-      const step = reverse ? -1 : 1;
-      const last = end ? childFor(branch, end) : reverse ? 0 : format.count(branch) - 1;
-      for (let i = childFor(branch, start); step * i <= step * last; i += step) {
-        if (!descend(format.child(branch, i), level + 1)) return false;
-      }
-      return true;
+  const branch = pageAt(place.number, level, tree);
+  const last = format.count(branch) - 1;
+  const { start, hasNumbers } = walk;
+  const first = start ? childFor(branch, start, hasNumbers) : 0;
+  for (let i = first; i <= last; i++) {
+    const child = {
+      number: format.child(branch, i),
+      low: i > 0 ? format.key(branch, i) : place.low,
+      high: i < last ? format.key(branch, i + 1) : place.high,
     };
-    if (tree.root !== undefined) descend(tree.root, 1);
+    const rest = i === first ? walk : { ...walk, start: undefined };
+    yield* below(pageAt, tree, child, level + 1, rest);
   }
+}
 
-  /** The tree of a named database. It is empty if there is none. */
-  named(main: Tree, name: string): Tree {
-    for (const { number } of this.leaves(main, { start: undefined })) {
-      const leaf = this.#pageAt(number, main.depth, main);
-      for (let i = 0; i < format.count(leaf); i++) {
-        // The key may end with a zero byte.
-        const isNamed = format.key(leaf, i).toString('latin1', 0, name.length) === name;
-        const tree = isNamed ? format.tree(leaf, i) : undefined;
-        if (tree) return tree;
-      }
+/** Yields the leaves in the order of their keys. Only branches are read. */
+export function* leaves(pageAt: PageAt, tree: Tree, walk: Walk): Generator<LeafPlace> {
+  if (tree.root === undefined) return;
+  yield* below(pageAt, tree, { number: tree.root, low: undefined, high: undefined }, 1, walk);
+}
+
+/** The same for the numbers alone, which is several times faster. It ends at the leaf of `end`, or when `visit` returns false. */
+export function eachLeaf(
+  pageAt: PageAt,
+  tree: Tree,
+  { start, end, reverse }: Span,
+  visit: (number: number) => boolean,
+): void {
+  const descend = (number: number, level: number): boolean => {
+    if (level >= tree.depth) return visit(number);
+    const branch = pageAt(number, level, tree);
+    const step = reverse ? -1 : 1;
+    const last = end ? childFor(branch, end) : reverse ? 0 : format.count(branch) - 1;
+    for (let i = childFor(branch, start); step * i <= step * last; i += step) {
+      if (!descend(format.child(branch, i), level + 1)) return false;
     }
-    return { root: undefined, depth: 0 };
+    return true;
+  };
+  if (tree.root !== undefined) descend(tree.root, 1);
+}
+
+/** The tree of a named database. It is empty if there is none. */
+export function namedTree(pageAt: PageAt, main: Tree, name: string): Tree {
+  for (const { number } of leaves(pageAt, main, { start: undefined })) {
+    const leaf = pageAt(number, main.depth, main);
+    for (let i = 0; i < format.count(leaf); i++) {
+      // The key may end with a zero byte.
+      const isNamed = format.key(leaf, i).toString('latin1', 0, name.length) === name;
+      const tree = isNamed ? format.tree(leaf, i) : undefined;
+      if (tree) return tree;
+    }
   }
+  return { root: undefined, depth: 0 };
 }
 
 /** The number of nodes from `first` on whose keys are below `key`, or below or equal to it, plus `first`. */

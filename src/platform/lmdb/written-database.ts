@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
+import { concatBytes } from '../../base/bytes/index.ts';
 import {
   PACKED_DELETE,
   PACKED_HEADER_BYTES,
@@ -79,14 +80,7 @@ export class WrittenDatabase {
 
   /** Makes the writes that are stored in the values of these keys. */
   writeStored(keys: readonly Uint8Array[]): void {
-    const pieces = keys.map((key) => this.#storedPiece(key));
-    const writes = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
-    let at = 0;
-    for (const piece of pieces) {
-      writes.set(piece, at);
-      at += piece.length;
-    }
-    this.writeChunk(writes);
+    this.writeChunk(concatBytes(keys.map((key) => this.#storedPiece(key))));
   }
 
   /**

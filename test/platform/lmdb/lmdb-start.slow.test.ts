@@ -19,7 +19,7 @@ import { DamagedFileError } from '../../../src/platform/lmdb/check-file.ts';
 import { checkPages } from '../../../src/platform/lmdb/check-pages.ts';
 import { openLmdb } from '../../../src/platform/lmdb/index.ts';
 import * as format from '../../../src/platform/lmdb/page-format.ts';
-import { TreeReader } from '../../../src/platform/lmdb/tree-reader.ts';
+import { leaves, namedTree } from '../../../src/platform/lmdb/tree-reader.ts';
 import { type Engine, EngineDamagedError } from '../../../src/storage/engine/index.ts';
 import { makeSmallFileSystem } from './small-file-system.ts';
 
@@ -126,9 +126,8 @@ describe('the file of LMDB at a start', () => {
     const intact = await readFile(join(directory, 'data.mdb'));
     const pageAt = (number: number) => intact.subarray(number * 8192, (number + 1) * 8192);
     const head = format.head(pageAt(0), pageAt(1));
-    const reader = new TreeReader(pageAt);
-    const tree = reader.named(head.main, 'records');
-    const [first] = reader.leaves(tree, { start: undefined });
+    const tree = namedTree(pageAt, head.main, 'records');
+    const [first] = leaves(pageAt, tree, { start: undefined });
     const leaf = (first?.number as number) * 8192;
     const nodeAt = (i: number) => leaf + 24 + intact.readUInt16LE(leaf + 24 + 2 * i);
     const run = (format.overflow(pageAt(leaf / 8192), 0) as number) * 8192;

@@ -11,8 +11,8 @@ import { nowaitRead } from '../../../src/platform/lmdb/nowait-read.ts';
 import { DATA_FILE, ENVIRONMENT, RECORDS } from '../../../src/platform/lmdb/options.ts';
 import type { Tree } from '../../../src/platform/lmdb/page-format.ts';
 import * as format from '../../../src/platform/lmdb/page-format.ts';
-import { RangeFetches } from '../../../src/platform/lmdb/range-fetches.ts';
-import { TreeReader } from '../../../src/platform/lmdb/tree-reader.ts';
+import { fetchRange } from '../../../src/platform/lmdb/range-fetches.ts';
+import { namedTree } from '../../../src/platform/lmdb/tree-reader.ts';
 import { Prng } from '../../support/prng.ts';
 
 const { pageSize } = ENVIRONMENT;
@@ -26,7 +26,6 @@ let directory = '';
 let file: Buffer;
 let tree: Tree;
 const pageAt = (number: number) => file.subarray(number * pageSize, (number + 1) * pageSize);
-const reader = new TreeReader(pageAt);
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'flotilla-lmdb-'));
@@ -38,7 +37,7 @@ beforeAll(async () => {
   ]).durable;
   await engine.close();
   file = readFileSync(join(directory, DATA_FILE));
-  tree = reader.named(format.head(pageAt(0), pageAt(1)).main, RECORDS.name);
+  tree = namedTree(pageAt, format.head(pageAt(0), pageAt(1)).main, RECORDS.name);
 });
 afterAll(() => rm(directory, { recursive: true }));
 
@@ -80,9 +79,9 @@ test('[E12] the adjacent values of a range share their reads', () => {
     lengths.push(to - from);
     return to - from;
   };
-  const ranges = new RangeFetches({ pageAt, pages, isSlow: () => false });
+  const source = { pageAt, pages, isSlow: () => false };
   const wanted = { from: pieceOf(100), to: pieceOf(900), keys: COUNT, bytes: 1e9 };
-  ranges.fetch(tree, wanted, { wanted, leaves: 1, first: 0, stride: 0 });
+  fetchRange(source, tree, wanted, { wanted, leaves: 1, first: 0, stride: 0 });
   expect(lengths.reduce((sum, length) => sum + length)).toBe(800);
   expect(lengths.length).toBeLessThan(80);
 });
