@@ -7,7 +7,7 @@ import type { BackupProgress } from '../state/controller/index.ts';
 import { percent, progressLines } from './backup-status.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
-import { sizeText } from './progress.ts';
+import { counted, sizeText } from './progress.ts';
 import { send } from './send.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
@@ -58,10 +58,6 @@ export function progressPrinter(): (line: string) => void {
     printedAt = Date.now();
     console.error(line);
   };
-}
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 export async function createBackup({

@@ -1,5 +1,6 @@
 import type { ClusterStatus, StatusPage } from '../cluster/node/index.ts';
 import type { CommandAnswer, OperatorCommand } from '../server/http/index.ts';
+import { jsonIn } from '../tools/client/portable.ts';
 import { fail } from './fail.ts';
 import { send } from './send.ts';
 
@@ -17,7 +18,7 @@ export async function fetchStatus(endpoint: string, page: StatusPage = {}): Prom
     endpoint,
     `/_flotilla/status${query.size > 0 ? `?${query}` : ''}`,
   );
-  const answer = answerIn<ClusterStatus>(text);
+  const answer: Partial<ClusterStatus> = Object(jsonIn(text));
   if (status >= 300 || !answer.nodes) fail(`${endpoint} answers ${status}: ${text}`);
   return complete(answer as ClusterStatus);
 }
@@ -50,19 +51,11 @@ export async function answerTo<Answer extends CommandAnswer>(
   document?: object,
 ): Promise<Answer> {
   const { status, text } = await ask(endpoint, path, document);
-  const answer = answerIn<Answer>(text);
+  // The text may not be that of a node that knows these commands.
+  const answer: Partial<Answer> = Object(jsonIn(text));
   const { outcome, reason } = answer;
   if (outcome === 'done') return answer as Answer;
   return fail(outcome ? `${outcome}: ${reason}` : `${endpoint} answers ${status}: ${text}`);
-}
-
-/** Returns an empty answer if the text is not that of a node that knows these commands. */
-function answerIn<Answer>(text: string): Partial<Answer> {
-  try {
-    return (JSON.parse(text) as Partial<Answer> | null) ?? {};
-  } catch {
-    return {};
-  }
 }
 
 /** The process that is removed may be the one that has the connection. Another one of its host then confirms the removal. */

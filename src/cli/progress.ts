@@ -7,6 +7,11 @@ export function sizeText(bytes: number): string {
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${UNITS[power]}`;
 }
 
+/** For example "1 row" and "2 rows". */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
 export function timeText(seconds: number): string {
   if (seconds < 120) return `${seconds} s`;
   return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3_600).toFixed(1)} h`;
@@ -20,7 +25,7 @@ export function progressText({
   secondsLeft,
   withoutRoom,
 }: CopyProgress): string {
-  const left = `${groups} ${groups === 1 ? 'replica' : 'replicas'} and ${sizeText(bytesLeft)} left`;
+  const left = `${counted(groups, 'replica')} and ${sizeText(bytesLeft)} left`;
   if (withoutRoom) return `${left}, but the disk has no room for group ${withoutRoom.join(', ')}`;
   if (secondsLeft === null) return left;
   return `${left}, ${sizeText(bytesPerSecond)}/s, about ${timeText(secondsLeft)}`;

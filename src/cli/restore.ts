@@ -1,8 +1,9 @@
 import { timeText } from '../cluster/backup/index.ts';
-import { askBackups, awaitProgress, counted, progressPrinter } from './backup.ts';
+import { askBackups, awaitProgress, progressPrinter } from './backup.ts';
 import { percent } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
 import { fail } from './fail.ts';
+import { counted } from './progress.ts';
 
 interface RestoreOptions {
   readonly endpoint: string;

@@ -13,9 +13,8 @@ import {
 import { EncryptedStore } from '../platform/object-store/index.ts';
 import { nodeClock, nodeRandom } from '../platform/system/index.ts';
 import type { MasterKeys } from '../server/auth/index.ts';
-import { counted } from './backup.ts';
 import { fail } from './fail.ts';
-import { sizeText } from './progress.ts';
+import { counted, sizeText } from './progress.ts';
 import { openForReading, type ReaderFlags } from './store-reader.ts';
 
 /** The ids of the master keys of the files that were read. Undefined stands for plain files. */

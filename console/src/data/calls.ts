@@ -20,17 +20,8 @@ export async function getItem(
   return output.Item && fromWire(output.Item);
 }
 
-export async function listTables(signal: AbortSignal): Promise<string[]> {
-  type Output = { TableNames: string[]; LastEvaluatedTableName?: string };
-  const names: string[] = [];
-  let after: string | undefined;
-  do {
-    const input = { ExclusiveStartTableName: after };
-    const page = await dynamodb<Output>('ListTables', input, { signal });
-    names.push(...page.TableNames);
-    after = page.LastEvaluatedTableName;
-  } while (after !== undefined);
-  return names;
+export function listTables(signal: AbortSignal): Promise<string[]> {
+  return clientFor({ signal }).tableNames();
 }
 
 /** Sends the requests of BatchWriteItem, in no certain order. Their keys must differ. */

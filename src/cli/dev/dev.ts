@@ -1,5 +1,5 @@
 import { layOut, startLocalCluster } from '../../server/library/index.ts';
-import { connect, reasonOf, type Send } from '../../tools/client/index.ts';
+import { clientOn, connect, reasonOf, type Send } from '../../tools/client/index.ts';
 import { createTables, declareTables, localClient } from '../../tools/tables/index.ts';
 import { fail } from '../fail.ts';
 import { styled } from '../style.ts';
@@ -16,8 +16,8 @@ export interface DevOptions extends DevSupervisorOptions, ConsoleOptions {
   readonly memory?: boolean;
 }
 
-const READY_MS_MAX = 30_000;
-const POLL_MS = 50;
+/** How a node is asked until it listens and its cluster has formed. */
+const UNTIL_READY = { pauseMsFirst: 50, pauseMsMax: 50, waitMsMax: 30_000 };
 
 /** `flotilla dev`: runs each node in a process of its own, so that one can be killed to see what the cluster does. */
 export async function dev(options: DevOptions): Promise<void> {
@@ -59,14 +59,11 @@ async function devInMemory(options: DevOptions): Promise<void> {
 }
 
 async function whenReady(send: Send): Promise<void> {
-  const until = performance.now() + READY_MS_MAX;
-  while (performance.now() < until) {
-    // This rejects while the node does not listen yet.
-    const response = await send('DynamoDB_20120810.ListTables', '{}').catch(() => undefined);
-    if (response?.status === 200) return;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
-  throw new Error(`the cluster was not ready within ${READY_MS_MAX / 1000} seconds`);
+  await clientOn({ send }, UNTIL_READY)
+    .call('ListTables', {})
+    .catch(() => {
+      throw new Error(`the cluster was not ready within ${UNTIL_READY.waitMsMax / 1000} seconds`);
+    });
 }
 
 function welcome(urls: readonly string[], consoleUrl: string): void {

@@ -16,9 +16,8 @@ import {
 import { EncryptedStore, OverlayStore } from '../../platform/object-store/index.ts';
 import { prepareRuntime } from '../../platform/system/index.ts';
 import { StartError, storeInMemory } from '../../server/startup/index.ts';
-import { counted } from '../backup.ts';
 import { fail } from '../fail.ts';
-import { timeText as durationText } from '../progress.ts';
+import { counted, timeText as durationText } from '../progress.ts';
 import { openForReading, type ReaderFlags } from '../store-reader.ts';
 import { ItemsDigest } from './digest.ts';
 import { ScratchCluster } from './scratch-cluster.ts';

@@ -1,7 +1,7 @@
 import { Export, type ExportOptions } from '../../tools/transfer/index.ts';
 import { fail } from '../fail.ts';
-import { sizeText } from '../progress.ts';
-import { type ClusterFlags, counted, Session } from './session.ts';
+import { counted, sizeText } from '../progress.ts';
+import { type ClusterFlags, Session } from './session.ts';
 
 const FORMATS_BY_EXTENSION = new Map<string, ExportOptions['format']>([
   ['csv', 'csv'],

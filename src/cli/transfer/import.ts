@@ -3,8 +3,8 @@ import { reasonOf } from '../../tools/client/index.ts';
 import { FormatError } from '../../tools/formats/index.ts';
 import { declareTables } from '../../tools/tables/index.ts';
 import { Import, type ImportOptions, type Problem } from '../../tools/transfer/index.ts';
-import { sizeText, timeText } from '../progress.ts';
-import { type ClusterFlags, counted, Session } from './session.ts';
+import { counted, sizeText, timeText } from '../progress.ts';
+import { type ClusterFlags, Session } from './session.ts';
 
 const PROBLEMS_SHOWN = 20;
 /** Without a report, nobody would see more. */

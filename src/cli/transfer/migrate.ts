@@ -1,9 +1,9 @@
 import { type ApiRefusal, type Endpoint, isRefusal, reasonOf } from '../../tools/client/index.ts';
 import { Migration, type TableStatus } from '../../tools/transfer/index.ts';
 import { credentialsIn, credentialsOf } from '../credentials.ts';
-import { sizeText, timeText } from '../progress.ts';
+import { counted, sizeText, timeText } from '../progress.ts';
 import { readText } from '../user-files.ts';
-import { counted, INTERRUPTED, Session, type SessionFlags } from './session.ts';
+import { INTERRUPTED, Session, type SessionFlags } from './session.ts';
 
 const JSON_MS = 1_000;
 /** With more tables, the line of progress has only those that are furthest behind. */

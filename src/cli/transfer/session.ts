@@ -115,8 +115,3 @@ export class Session {
     this.#hasProgressLine = false;
   }
 }
-
-/** For example "1 row" and "2 rows". */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}

@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncDirectory } from './sync-directory.ts';
+import { readIfThere, syncDirectory } from '../system/index.ts';
 
 /*
  * A file beside that of LMDB which shows that the last process closed the environment. Its first line is the number of
@@ -18,13 +17,7 @@ export interface CleanEnd {
 
 /** Reads the file. Returns undefined if the environment was not closed, or if the file cannot be understood. */
 export function readCleanEnd(directory: string): CleanEnd | undefined {
-  let text: string;
-  try {
-    text = readFileSync(join(directory, NAME), 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
+  const text = readIfThere(join(directory, NAME)) ?? '';
   const match = /^(\d+)\n(\d+)\n$/.exec(text);
   return match ? { transaction: BigInt(match[1] as string), bytes: Number(match[2]) } : undefined;
 }

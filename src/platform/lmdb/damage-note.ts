@@ -1,7 +1,7 @@
-import { closeSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncDirectory } from './sync-directory.ts';
+import { readIfThere, syncDirectory } from '../system/index.ts';
 
 /*
  * An environment in which damage was found must not be opened again. A restarted node would otherwise serve it until it meets the
@@ -11,12 +11,7 @@ const NAME = 'damaged';
 
 /** Returns the damage that was found in this directory earlier, in one line. */
 export function readDamageNote(directory: string): string | undefined {
-  try {
-    return readFileSync(join(directory, NAME), 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
+  return readIfThere(join(directory, NAME));
 }
 
 /** Writes the note synchronously, since the process may be about to end. An earlier note is kept. */

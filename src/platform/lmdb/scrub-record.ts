@@ -1,6 +1,7 @@
-import { constants, readFileSync } from 'node:fs';
+import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readIfThere } from '../system/index.ts';
 
 /*
  * A file beside that of LMDB with the progress of the scrub. It has the four fields of the record in a line each, and spaces up to the
@@ -22,12 +23,7 @@ export interface ScrubRecord {
 
 /** Returns a new record if the file is missing or cannot be understood. */
 export function readScrubRecord(directory: string, now: number): ScrubRecord {
-  let text = '';
-  try {
-    text = readFileSync(join(directory, NAME), 'latin1');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  }
+  const text = readIfThere(join(directory, NAME)) ?? '';
   const [, exits = 0, createdAt = now, completedAt, position = ''] = FORMAT.exec(text) ?? [];
   return {
     uncleanExits: Number(exits),

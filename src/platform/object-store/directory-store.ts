@@ -14,7 +14,7 @@ import { basename, dirname, join } from 'node:path';
 import { Semaphore } from '../../base/budgets/index.ts';
 import type { BackupStore, BucketObject } from '../../base/ports/index.ts';
 import { StoreError } from '../../base/ports/index.ts';
-import { codeOf } from '../system/index.ts';
+import { codeOf, syncDirectory } from '../system/index.ts';
 import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
 import { NODE_CODEC } from './codec.ts';
 
@@ -198,14 +198,7 @@ function unlessMissing(error: unknown): undefined {
 
 /** Some systems cannot sync a directory. */
 async function syncFolder(path: string): Promise<void> {
-  try {
-    const folder = await open(path, 'r');
-    try {
-      await folder.sync();
-    } finally {
-      await folder.close();
-    }
-  } catch (error) {
+  await syncDirectory(path).catch((error: unknown) => {
     if (!['EINVAL', 'EISDIR', 'EPERM', 'ENOTSUP'].includes(codeOf(error))) throw error;
-  }
+  });
 }

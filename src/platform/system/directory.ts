@@ -1,4 +1,5 @@
-import { mkdirSync, statSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /**
@@ -28,4 +29,23 @@ function makeDirectory(path: string): void {
 /** Returns whether a file or directory of this name exists. If an error leaves this open, it is thrown instead of returning false. */
 export function isThere(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
+/** Returns undefined if there is no such file. */
+export function readIfThere(path: string): string | undefined {
+  return isThere(path) ? readFileSync(path, 'utf8') : undefined;
+}
+
+/**
+ * Makes created, renamed and removed names durable. Windows has no such call, and there names are durable as soon as they are
+ * changed.
+ */
+export async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const directory = await open(path, 'r');
+  try {
+    await directory.sync();
+  } finally {
+    await directory.close();
+  }
 }

@@ -58,6 +58,19 @@ export class ApiClient {
     }
   }
 
+  /** Reads all pages of ListTables. */
+  async tableNames(): Promise<string[]> {
+    type Page = { TableNames: string[]; LastEvaluatedTableName?: string };
+    const names: string[] = [];
+    let ExclusiveStartTableName: string | undefined;
+    do {
+      const page = await this.call<Page>('ListTables', { ExclusiveStartTableName });
+      names.push(...page.TableNames);
+      ExclusiveStartTableName = page.LastEvaluatedTableName;
+    } while (ExclusiveStartTableName !== undefined);
+    return names;
+  }
+
   /** The pauses for something that takes several calls. */
   backoff(): Backoff {
     return new Backoff(this.retries, this.#host);

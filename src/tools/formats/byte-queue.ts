@@ -1,3 +1,4 @@
+import { concatBytes } from '../../base/bytes/index.ts';
 import type { Bytes } from './rows.ts';
 
 /** Takes bytes from a source in other portions than they come in. */
@@ -18,7 +19,7 @@ export class ByteQueue {
       parts.push(next.value);
       length += next.value.length;
     }
-    if (parts.length > 1) this.#held = joined(parts);
+    if (parts.length > 1) this.#held = concatBytes(parts);
     return this.#held.subarray(0, count);
   }
 
@@ -38,14 +39,4 @@ export class ByteQueue {
   async close(): Promise<void> {
     await this.#source.return?.();
   }
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
 }

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DirectoryLockedError, lockDirectory } from '../../../platform/system/index.ts';
-import { type ApiClient, forEach, pause, reasonOf } from '../../client/index.ts';
+import { forEach, pause, reasonOf } from '../../client/index.ts';
 import { writing } from '../files.ts';
 import { TableMigration, type TableOptions, type TableStatus } from './table-migration.ts';
 
@@ -53,7 +53,7 @@ export class Migration {
   async #migrate(): Promise<void> {
     const options = this.#options;
     const { stop, finishes } = options;
-    const names = new Set(options.tables ?? (await tablesOf(options.from)));
+    const names = new Set(options.tables ?? (await options.from.tableNames()));
     if (names.size === 0) throw new Error('the source has no tables');
     const failIn = (name: string) => (error: unknown) =>
       stop.abort(new Error(`${name}: ${reasonOf(error)}`, { cause: error }));
@@ -89,18 +89,4 @@ export class Migration {
     for (; !ended.aborted; await pause(SAVE_MS, ended))
       for (const table of this.#tables) await table.save();
   }
-}
-
-async function tablesOf(client: ApiClient): Promise<string[]> {
-  const names: string[] = [];
-  let ExclusiveStartTableName: string | undefined;
-  do {
-    const page = await client.call<{ TableNames: string[]; LastEvaluatedTableName?: string }>(
-      'ListTables',
-      { ExclusiveStartTableName },
-    );
-    names.push(...page.TableNames);
-    ExclusiveStartTableName = page.LastEvaluatedTableName;
-  } while (ExclusiveStartTableName !== undefined);
-  return names;
 }
