@@ -1,6 +1,6 @@
-import http from 'node:http';
-import { buffer } from 'node:stream/consumers';
+import { Agent } from 'node:http';
 import { operationOf } from '../../api/dynamodb/index.ts';
+import { exchange, type Request } from '../../platform/exchange/index.ts';
 import { errorReply, type HttpReply, type HttpRequest } from '../../server/http/index.ts';
 import { pause } from '../../tools/client/index.ts';
 import type { DevNodes } from './nodes.ts';
@@ -30,7 +30,7 @@ type Target = DevNodes['all'][number];
 export class Forwarder {
   readonly #nodes: DevNodes;
   /** A node closes idle connections after a minute, and a request could meet that. */
-  readonly #agent = new http.Agent({ keepAlive: true, timeout: 30_000 });
+  readonly #agent = new Agent({ keepAlive: true, timeout: 30_000 });
   #usual: Target | undefined;
 
   constructor(nodes: DevNodes) {
@@ -75,7 +75,7 @@ export class Forwarder {
 
   /** Rejects if the node shows no life. */
   async #probe(node: Target): Promise<void> {
-    await this.#send(node, { path: '/livez', signal: AbortSignal.timeout(PROBE_MS) });
+    await this.#send(node, { method: 'GET', path: '/livez', timeoutMs: PROBE_MS });
   }
 
   /** A request may take long, as a backup does. It is given up only when its node is gone. */
@@ -94,24 +94,19 @@ export class Forwarder {
       method: method === 'HEAD' ? 'GET' : method,
       path: query ? `${path}?${query}` : path,
       headers: Object.fromEntries(headers),
+      body: method === 'POST' ? body : '',
       signal: gone.signal,
     };
     try {
-      return await this.#send(node, options, method === 'POST' ? body : undefined);
+      return await this.#send(node, options);
     } finally {
       clearInterval(watch);
     }
   }
 
-  async #send(node: Target, options: http.RequestOptions, body?: Uint8Array): Promise<HttpReply> {
-    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-      const all = { ...options, agent: this.#agent };
-      http.request(node.endpoint, all, resolve).on('error', reject).end(body);
-    });
-    return {
-      status: response.statusCode ?? 502,
-      contentType: response.headers['content-type'] ?? 'text/plain',
-      body: await buffer(response),
-    };
+  async #send({ endpoint }: Target, options: Omit<Request, 'url'>): Promise<HttpReply> {
+    const url = new URL(endpoint);
+    const { status, headers, body } = await exchange({ ...options, url, agent: this.#agent });
+    return { status, contentType: headers['content-type'] ?? 'text/plain', body };
   }
 }

@@ -8,11 +8,11 @@ import http from 'node:http';
 import https from 'node:https';
 import { clearTimeout, setTimeout } from '../timers/index.ts';
 
-export interface Request extends Pick<https.RequestOptions, 'agent' | 'ca' | 'signal'> {
+export interface Request extends Pick<https.RequestOptions, 'agent' | 'ca' | 'path' | 'signal'> {
   readonly method: string;
   readonly url: URL;
-  readonly headers: http.OutgoingHttpHeaders;
-  readonly body: Uint8Array | string;
+  readonly headers?: http.OutgoingHttpHeaders;
+  readonly body?: Uint8Array | string;
   /** The time for the request with its whole response. By default, only the signal ends it. */
   readonly timeoutMs?: number;
   /** How much of the body is wanted of a response with this head. By default, it is all. */
@@ -28,19 +28,14 @@ export interface Response extends Head {
   readonly body: Buffer;
 }
 
-export function exchange({
-  url,
-  body,
-  timeoutMs,
-  bytesMax,
-  ...options
-}: Request): Promise<Response> {
+export function exchange(wanted: Request): Promise<Response> {
+  const { url, body, timeoutMs, bytesMax, ...options } = wanted;
   let timer: NodeJS.Timeout | undefined;
   return new Promise<Response>((resolve, reject) => {
     const request = moduleFor(url).request(url, options, (message) => {
       const head = { status: message.statusCode ?? 0, headers: message.headers };
-      const wanted = bytesMax?.(head) ?? Number.POSITIVE_INFINITY;
-      bodyOf(message, wanted).then((bytes) => resolve({ ...head, body: bytes }), reject);
+      const limit = bytesMax?.(head) ?? Number.POSITIVE_INFINITY;
+      bodyOf(message, limit).then((bytes) => resolve({ ...head, body: bytes }), reject);
     });
     request.on('error', reject).end(body);
     if (timeoutMs === undefined) return;
