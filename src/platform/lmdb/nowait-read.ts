@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import * as os from 'node:os';
+import { arch, constants, platform, release } from 'node:os';
 import type * as Koffi from 'koffi';
 
 const RWF_NOWAIT = 8;
@@ -13,9 +13,9 @@ export type NowaitRead = (into: Buffer, length: number, position: number) => boo
  */
 export function nowaitRead(koffi: string | undefined, fd: number): NowaitRead | undefined {
   // Before Linux 5.9, such a read does not start the disk.
-  const [major = 0, minor = 0] = os.release().split(/\D/).map(Number);
-  const isLinux = os.platform() === 'linux' && 1000 * major + minor >= 5009;
-  if (!koffi || !isLinux || !['x64', 'arm64'].includes(os.arch())) return undefined;
+  const [major = 0, minor = 0] = release().split(/\D/).map(Number);
+  const isLinux = platform() === 'linux' && 1000 * major + minor >= 5009;
+  if (!koffi || !isLinux || !['x64', 'arm64'].includes(arch())) return undefined;
   try {
     const { address, errno, load } = createRequire(koffi)(koffi) as typeof Koffi;
     const preadv2 = load(null).func('long preadv2(int, const void *, int, int64_t, int)');
@@ -31,7 +31,7 @@ export function nowaitRead(koffi: string | undefined, fd: number): NowaitRead | 
       vector[2] = length;
       return preadv2(fd, vector, 1, position, RWF_NOWAIT);
     };
-    if (bytesRead(Buffer.alloc(512), 512, 0) < 0 && errno() !== os.constants.errno.EAGAIN) {
+    if (bytesRead(Buffer.alloc(512), 512, 0) < 0 && errno() !== constants.errno.EAGAIN) {
       return undefined;
     }
     return (into, length, position) => bytesRead(into, length, position) === length;

@@ -17,6 +17,8 @@ const VALUE_BYTES = 128 * 1024;
 export class TimedFile implements LookupFile, RangeFile {
   readonly #fd: number;
   readonly #nowait: NowaitRead | undefined;
+  /** Whether a read that does not wait starts the disk. */
+  readonly hasNowait: boolean;
   readonly #scratch = Buffer.allocUnsafeSlow(VALUE_BYTES);
   /** The page that was read last on each level. Those of the upper levels are the same for many jobs. */
   readonly #levels: { number: number; readonly page: Buffer }[] = [];
@@ -29,11 +31,7 @@ export class TimedFile implements LookupFile, RangeFile {
   constructor(path: string, koffi: string | undefined) {
     this.#fd = openSync(path, 'r');
     this.#nowait = nowaitRead(koffi, this.#fd);
-  }
-
-  /** Whether a read that does not wait starts the disk. */
-  get hasNowait(): boolean {
-    return this.#nowait !== undefined;
+    this.hasNowait = this.#nowait !== undefined;
   }
 
   beginTiming(): void {

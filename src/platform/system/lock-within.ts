@@ -183,7 +183,7 @@ class LockFolder {
   }
 }
 
-function listen(path: string): Promise<net.Server> {
+export function listen(path: string): Promise<net.Server> {
   return new Promise((resolve, reject) => {
     const server = net.createServer((socket) => socket.destroy());
     server.unref();

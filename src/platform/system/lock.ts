@@ -1,6 +1,5 @@
 import { statSync } from 'node:fs';
-import net from 'node:net';
-import { DirectoryLockedError, lockWithin } from './lock-within.ts';
+import { DirectoryLockedError, listen, lockWithin } from './lock-within.ts';
 
 export interface DirectoryLock {
   release(): Promise<void>;
@@ -46,16 +45,10 @@ export async function lockDirectory(
   };
 }
 
-function bind(path: string, directory: string): Promise<DirectoryLock> {
-  return new Promise((resolve, reject) => {
-    const server = net.createServer((socket) => socket.destroy());
-    server.unref();
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      const locked = error.code === 'EADDRINUSE' || error.code === 'EACCES';
-      reject(locked ? new DirectoryLockedError(directory) : error);
-    });
-    server.listen(path, () => {
-      resolve({ release: () => new Promise((released) => server.close(() => released())) });
-    });
+async function bind(path: string, directory: string): Promise<DirectoryLock> {
+  const server = await listen(path).catch((error: NodeJS.ErrnoException) => {
+    const locked = error.code === 'EADDRINUSE' || error.code === 'EACCES';
+    throw locked ? new DirectoryLockedError(directory) : error;
   });
+  return { release: () => new Promise((released) => server.close(() => released())) };
 }

@@ -1,6 +1,7 @@
 // The patterns of Lambda's FilterCriteria, which are those of EventBridge.
 
-type Members = Readonly<Record<string, unknown>>;
+import { isMembers } from '../formats/portable.ts';
+
 /** Tests a value of the record. Undefined stands for a member that is missing. */
 type Test = (value: unknown) => boolean;
 
@@ -173,10 +174,6 @@ function equalTo(wanted: unknown): Test {
 function onlyMember(value: unknown): readonly [string, unknown] | undefined {
   const entries = isMembers(value) ? Object.entries(value) : [];
   return entries.length === 1 ? entries[0] : undefined;
-}
-
-function isMembers(value: unknown): value is Members {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function isLeaf(value: unknown): boolean {
