@@ -25,7 +25,6 @@ const RETRIES = { pauseMsFirst: 50, pauseMsMax: 250, waitMsMax: 15_000 };
 
 interface Page {
   readonly Items: readonly { readonly id?: { readonly S?: string } }[];
-  readonly LastEvaluatedKey?: object;
 }
 
 /**
@@ -216,19 +215,14 @@ export class SampleLoad {
   async #compare(): Promise<void> {
     const missing = new Set(this.#acknowledged);
     const expected = missing.size;
-    const client = this.#client();
     const scan = { TableName: TABLE, ConsistentRead: true, Limit: PAGE_ITEMS };
-    let after: object | undefined;
-    do {
-      const page = await client
-        .call<Page>('Scan', { ...scan, ExclusiveStartKey: after })
-        .catch((error: unknown) => {
-          if (isRefusal(error, 'ResourceNotFound')) this.#end('its table was deleted');
-          throw error;
-        });
-      for (const { id } of page.Items) missing.delete(id?.S ?? '');
-      after = page.LastEvaluatedKey;
-    } while (after);
+    try {
+      for await (const { Items } of this.#client().pages<Page>('Scan', scan))
+        for (const { id } of Items) missing.delete(id?.S ?? '');
+    } catch (error) {
+      if (isRefusal(error, 'ResourceNotFound')) this.#end('its table was deleted');
+      throw error;
+    }
     this.#check = { time: Date.now(), expected, missing: missing.size };
   }
 

@@ -20,7 +20,6 @@ const STALLED_MS_MAX = 10 * 60_000;
 
 interface Page {
   readonly Items: readonly unknown[];
-  readonly LastEvaluatedKey?: unknown;
 }
 
 /** A cluster of one node in this process, which has one restored table at a time. */
@@ -114,16 +113,8 @@ export class ScratchCluster {
 
   async #scan(TableName: string): Promise<ItemsDigest> {
     const digest = new ItemsDigest();
-    let ExclusiveStartKey: unknown;
-    do {
-      const page = await this.#api.call<Page>('Scan', {
-        TableName,
-        ConsistentRead: true,
-        ExclusiveStartKey,
-      });
+    for await (const page of this.#api.pages<Page>('Scan', { TableName, ConsistentRead: true }))
       for (const item of page.Items) digest.add(item);
-      ExclusiveStartKey = page.LastEvaluatedKey;
-    } while (ExclusiveStartKey);
     return digest;
   }
 }

@@ -2,6 +2,14 @@ import { Backoff, type Host, type Retries } from './backoff.ts';
 import { ApiRefusal, isRefusal, isTransient } from './errors.ts';
 
 const STREAM_OPERATIONS = ['ListStreams', 'DescribeStream', 'GetShardIterator', 'GetRecords'];
+/** What follows `LastEvaluated` and `ExclusiveStart` in the names of the members that lead to the next page. */
+const CURSORS = {
+  Query: 'Key',
+  Scan: 'Key',
+  ListTables: 'TableName',
+  ListStreams: 'StreamArn',
+  DescribeStream: 'ShardId',
+};
 /** Their responses have no body. */
 const WITHOUT_OUTPUT = ['TagResource', 'UntagResource'];
 
@@ -58,16 +66,23 @@ export class ApiClient {
     }
   }
 
-  /** Reads all pages of ListTables. */
-  async tableNames(): Promise<string[]> {
-    type Page = { TableNames: string[]; LastEvaluatedTableName?: string };
-    const names: string[] = [];
-    let ExclusiveStartTableName: string | undefined;
+  /** Yields the outputs of an operation up to its last page. */
+  async *pages<Page>(operation: keyof typeof CURSORS, input: object): AsyncGenerator<Page> {
+    const cursor = CURSORS[operation];
+    let last: unknown;
     do {
-      const page = await this.call<Page>('ListTables', { ExclusiveStartTableName });
+      const output = await this.call(operation, { ...input, [`ExclusiveStart${cursor}`]: last });
+      // Only DescribeStream wraps its page.
+      const page = Object(output['StreamDescription'] ?? output);
+      yield page as Page;
+      last = page[`LastEvaluated${cursor}`];
+    } while (last);
+  }
+
+  async tableNames(): Promise<string[]> {
+    const names: string[] = [];
+    for await (const page of this.pages<{ TableNames: string[] }>('ListTables', {}))
       names.push(...page.TableNames);
-      ExclusiveStartTableName = page.LastEvaluatedTableName;
-    } while (ExclusiveStartTableName !== undefined);
     return names;
   }
 

@@ -18,7 +18,6 @@ export class ApiRefusal extends Error {
   /** The message of the API alone. */
   readonly reason: string;
   readonly body: Readonly<Record<string, unknown>>;
-  readonly isThrottled: boolean;
   readonly isTransient: boolean;
   /** Whether an earlier attempt of the call has failed, and may have taken effect nevertheless. */
   readonly wasRepeated: boolean;
@@ -32,9 +31,8 @@ export class ApiRefusal extends Error {
     this.operation = operation;
     this.reason = reason;
     this.body = Object(body);
-    this.isThrottled = THROTTLED.includes(name);
     this.isTransient =
-      this.isThrottled ||
+      THROTTLED.includes(name) ||
       status >= 500 ||
       TRANSIENT_STATUSES.includes(status) ||
       name === 'InternalServerError';

@@ -159,13 +159,9 @@ async function whenIndexed(
 }
 
 async function count(api: ApiClient, input: Members): Promise<number> {
-  let ExclusiveStartKey: unknown;
   let sum = 0;
-  do {
-    const page = await api.call('Scan', { ...input, Select: 'COUNT', ExclusiveStartKey });
-    ExclusiveStartKey = page['LastEvaluatedKey'];
-    sum += Number(page['Count']);
-  } while (ExclusiveStartKey !== undefined);
+  for await (const page of api.pages<{ Count: number }>('Scan', { ...input, Select: 'COUNT' }))
+    sum += page.Count;
   return sum;
 }
 

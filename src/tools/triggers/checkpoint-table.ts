@@ -149,15 +149,14 @@ export class CheckpointTable implements Checkpoints {
 
   async #readProgress(): Promise<Progress> {
     const progress: Progress = { start: undefined, shards: new Map() };
-    let ExclusiveStartKey: Row | undefined;
-    do {
-      const page = await this.#call<{ Items: readonly Row[]; LastEvaluatedKey?: Row }>('Query', {
-        KeyConditionExpression: '#trigger = :trigger',
-        ExpressionAttributeNames: { '#trigger': 'trigger' },
-        ExpressionAttributeValues: { ':trigger': { S: this.#trigger } },
-        ConsistentRead: true,
-        ExclusiveStartKey,
-      });
+    const pages = this.#client.pages<{ Items: readonly Row[] }>('Query', {
+      TableName: this.#table,
+      KeyConditionExpression: '#trigger = :trigger',
+      ExpressionAttributeNames: { '#trigger': 'trigger' },
+      ExpressionAttributeValues: { ':trigger': { S: this.#trigger } },
+      ConsistentRead: true,
+    });
+    for await (const page of pages) {
       for (const { entry, state, term } of page.Items) {
         // A user may have deleted the lease alone.
         this.#term = Math.max(this.#term, Number(term?.N ?? 0));
@@ -165,8 +164,7 @@ export class CheckpointTable implements Checkpoints {
         if (entry.S === START) progress.start = JSON.parse(state.S) as Start;
         else progress.shards.set(entry.S, JSON.parse(state.S) as Position);
       }
-      ExclusiveStartKey = page.LastEvaluatedKey;
-    } while (ExclusiveStartKey);
+    }
     return progress;
   }
 

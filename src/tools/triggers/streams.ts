@@ -18,15 +18,9 @@ export interface DescribedStream {
 /** The ARNs of the streams that tables of this name have or had, from the oldest to the newest. */
 export async function streamsOf(client: ApiClient, TableName: string): Promise<string[]> {
   const arns: string[] = [];
-  let ExclusiveStartStreamArn: string | undefined;
-  do {
-    const page = await client.call<{
-      readonly Streams: readonly { readonly StreamArn: string }[];
-      readonly LastEvaluatedStreamArn?: string;
-    }>('ListStreams', { TableName, ExclusiveStartStreamArn });
-    arns.push(...page.Streams.map(({ StreamArn }) => StreamArn));
-    ExclusiveStartStreamArn = page.LastEvaluatedStreamArn;
-  } while (ExclusiveStartStreamArn !== undefined);
+  type Page = { Streams: readonly { StreamArn: string }[] };
+  for await (const { Streams } of client.pages<Page>('ListStreams', { TableName }))
+    arns.push(...Streams.map(({ StreamArn }) => StreamArn));
   // They end with the time of their creation.
   return arns.sort();
 }
@@ -39,20 +33,12 @@ export async function describeStream(
   const shards: ListedShard[] = [];
   // The status is that of the first page, so that a stream that is disabled has all its shards in the list.
   let status: string | undefined;
-  let ExclusiveStartShardId: string | undefined;
   try {
-    do {
-      const { StreamDescription: page } = await client.call<{
-        readonly StreamDescription: {
-          readonly StreamStatus: string;
-          readonly Shards: readonly ListedShard[];
-          readonly LastEvaluatedShardId?: string;
-        };
-      }>('DescribeStream', { StreamArn, ExclusiveStartShardId });
+    type Page = { StreamStatus: string; Shards: readonly ListedShard[] };
+    for await (const page of client.pages<Page>('DescribeStream', { StreamArn })) {
       status ??= page.StreamStatus;
       shards.push(...page.Shards);
-      ExclusiveStartShardId = page.LastEvaluatedShardId;
-    } while (ExclusiveStartShardId !== undefined);
+    }
   } catch (error) {
     if (isRefusal(error, 'ResourceNotFound')) return undefined;
     throw error;

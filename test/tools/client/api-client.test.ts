@@ -90,3 +90,25 @@ test('[S1] the attempts of a call share an invocation id, and unprocessed writes
   expect(ids.map((id) => ids.indexOf(id))).toEqual([0, 0, 0, 3, 4]);
   expect(server.requests[0]?.authorization).toContain('SignedHeaders=amz-sdk-invocation-id;');
 });
+
+test.each([
+  ['Scan', { LastEvaluatedKey: { id: { S: 'a' } } }, { ExclusiveStartKey: { id: { S: 'a' } } }],
+  ['ListTables', { LastEvaluatedTableName: 'a' }, { ExclusiveStartTableName: 'a' }],
+  ['ListStreams', { LastEvaluatedStreamArn: 'a' }, { ExclusiveStartStreamArn: 'a' }],
+  [
+    'DescribeStream',
+    { StreamDescription: { LastEvaluatedShardId: 'a' } },
+    { ExclusiveStartShardId: 'a' },
+  ],
+] as const)('the pages of %s are read to the last one', async (operation, first, cursor) => {
+  const inputs: unknown[] = [];
+  const send = async (_: string, text: string) => ({
+    status: 200,
+    text: JSON.stringify(inputs.push(JSON.parse(text)) === 1 ? first : {}),
+  });
+  const client = clientOn({ send }, { pauseMsFirst: 0, pauseMsMax: 0, attemptsMax: 1 });
+  const pages: unknown[] = [];
+  for await (const page of client.pages(operation, { Limit: 1 })) pages.push(page);
+  expect(inputs).toEqual([{ Limit: 1 }, { Limit: 1, ...cursor }]);
+  expect(pages).toHaveLength(2);
+});
