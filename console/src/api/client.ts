@@ -154,9 +154,14 @@ function outputOf<T>(path: string, response: Reply): T {
   throw refusalOf(path, response);
 }
 
-/** The administration API says `outcome` and `reason` where DynamoDB has a name and a message. */
+/** The administration API says `outcome` and `reason` where DynamoDB has a name and a message, which some errors spell `Message`. */
 function refusalOf(path: string, { status, text }: Reply): ApiRefusal {
   const body: Record<string, unknown> = Object(jsonIn(text));
   const { outcome = 'UnknownError', reason = `The response has the status ${status}.` } = body;
-  return new ApiRefusal(path, status, { __type: outcome, message: reason, ...body }, false);
+  return new ApiRefusal(
+    path,
+    status,
+    { __type: outcome, message: body['Message'] ?? reason, ...body },
+    false,
+  );
 }
