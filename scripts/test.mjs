@@ -1,29 +1,28 @@
 // `npm test`: the checks, then everything that needs real processes or minutes. Closes with the line "N passed, N failed".
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
-import { delimiter, dirname } from 'node:path';
+import { delimiter, dirname, relative } from 'node:path';
 import { runSteps } from './steps.mjs';
 
 /** Further programs of Node.js, on which the tests of `ON_EVERY_NODE` are repeated. */
 const OTHER_NODES = process.env.OTHER_NODES?.split(delimiter).filter(Boolean) ?? [];
-/** What depends on the version of Node.js: sockets, files, TLS and hashes, and how real processes start, stop and die. */
+/** What depends on the version of Node.js: sockets, files, threads, TLS, hashes and compression, and how real processes start and stop. */
 const ON_EVERY_NODE = [
   'test/platform/system/',
+  'test/platform/lmdb/reader-pool.slow.test.ts',
+  'test/tools/formats/compression.test.ts',
   'test/server/startup/',
-  'test/cli/',
   'test/server/auth/vectors.test.ts',
-  'test/server/auth/signatures.test.ts',
   'test/server/http/differential.test.ts',
-  'test/server/http/health.test.ts',
   'test/server/http/server.test.ts',
   'test/server/http/tls.test.ts',
-  'test/process/encodings.long.test.ts',
+  'test/cli/certs.test.ts',
+  'test/cli/processes.test.ts',
+  'test/cli/send.test.ts',
   'test/process/everyday.slow.test.ts',
-  'test/process/failures.alone.test.ts',
   'test/process/stop.alone.test.ts',
-  'test/process/tls.long.test.ts',
-  'test/process/volume.long.test.ts',
 ];
+const SLOWEST_FILES = 20;
 
 const reportOf = (name) => `node_modules/.cache/${name}.json`;
 const REPORTS = ['unit', 'mit', 'slow', ...OTHER_NODES.map((_, i) => `node-${i}`)].map(reportOf);
@@ -78,6 +77,7 @@ const failed = runSteps([
 let passed = 0;
 let broken = 0;
 const skipped = [];
+const durations = [];
 for (const report of REPORTS) {
   let result;
   try {
@@ -86,6 +86,7 @@ for (const report of REPORTS) {
     continue; // an earlier step failed
   }
   for (const file of result.testResults) {
+    durations.push([(file.endTime - file.startTime) / 1000, relative('.', file.name)]);
     if (file.assertionResults.length === 0 && file.status === 'failed') broken++;
     for (const { status, fullName } of file.assertionResults) {
       if (status === 'passed') passed++;
@@ -94,6 +95,9 @@ for (const report of REPORTS) {
     }
   }
 }
+console.log('the slowest files:');
+for (const [seconds, name] of durations.sort(([a], [b]) => b - a).slice(0, SLOWEST_FILES))
+  console.log(`${seconds.toFixed(0).padStart(6)} s  ${name}`);
 for (const name of skipped) console.log(`skipped: ${name}`);
 if (failed && broken === 0) broken = 1; // a step that is no test
 console.log(

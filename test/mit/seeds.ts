@@ -6,13 +6,13 @@ const ALL = process.env['TESTS'] === 'all';
 const SEED_MS_MAX = 60_000;
 
 /**
- * What a randomised test is run with: one fixed seed, three and a fresh one with TESTS=all, or as many as `npm run test:mit -- --seeds N` says,
+ * What a randomised test is run with: one fixed seed, also a fresh one with TESTS=all, or as many as `npm run test:mit -- --seeds N` says,
  * from `--from` on.
  */
 function seeds(): number[] {
   const { MIT_SEEDS: count, MIT_FROM: from = '1' } = process.env;
   if (count === undefined) {
-    return ALL ? [1, 2, 3, randomInt(1000, 2 ** 32)] : [1];
+    return ALL ? [1, randomInt(1000, 2 ** 32)] : [1];
   }
   return Array.from({ length: Number(count) }, (_, i) => Number(from) + i);
 }

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
 
@@ -34,6 +34,12 @@ export function releasedTree(commit: string = RELEASED[1]): string {
   execFileSync('tar', ['-x', '-C', made], { input: archive.stdout });
   // No test uses the console of a released build, and bundling it would take longer than all the rest.
   writeFileSync(join(made, 'scripts/build-console.mjs'), '');
+  // Its types were checked when it was released.
+  const options = join(made, 'tsconfig.build.json');
+  writeFileSync(
+    options,
+    readFileSync(options, 'utf8').replace('"compilerOptions": {', '$& "noCheck": true,'),
+  );
   const PATH = `${join(REPOSITORY, 'node_modules/.bin')}:${process.env['PATH']}`;
   execFileSync(process.execPath, ['scripts/build.mjs'], {
     cwd: made,

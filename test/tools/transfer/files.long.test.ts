@@ -114,24 +114,25 @@ test('[M4] an import gets through throttling, a target that is away, SIGKILL and
   const saved = () =>
     JSON.parse(readFileSync(shell.path('flotilla-import-many.json'), 'utf8')).rows as number;
   let savedFirst = 0;
+  const takingOnly = (count: number, writes: Typed[]) => ({
+    input: { RequestItems: { many: writes.slice(0, count) } },
+    adding: { UnprocessedItems: { many: writes.slice(count) } },
+  });
   const at = await proxyTo(endpoint, async (operation, input) => {
     if (operation !== 'BatchWriteItem') return 'pass';
     const writes = Object(input['RequestItems']).many as Typed[];
     const first = Number(/item (\d+)/.exec(JSON.stringify(writes))?.[1]);
     if (mode === 'leaving') return first < 500 ? 'pass' : 'close';
     if (mode === 'slow') {
-      // Progress is saved once a second.
-      await new Promise((resolve) => setTimeout(resolve, first < 600 ? 1_100 : 0));
-      return first < 1_000 ? 'pass' : 'hold';
+      // Progress is saved once a second. Until then the target takes a few items of each batch, so that the import backs off.
+      if (saved() > savedFirst) return 'hold';
+      return writes.length <= 3 ? 'pass' : takingOnly(3, writes);
     }
     expect(first).toBeGreaterThan(savedFirst);
     if (JSON.stringify(writes).includes('"item 1777"')) return { error: 'ValidationException' };
     if (++batches % 5 === 0) return { error: 'ProvisionedThroughputExceededException' };
     if (writes.length < 20) return 'pass';
-    return {
-      input: { RequestItems: { many: writes.slice(0, 10) } },
-      adding: { UnprocessedItems: { many: writes.slice(10) } },
-    };
+    return takingOnly(10, writes);
   });
   const shell = shellOf(at);
   writeFileSync(
