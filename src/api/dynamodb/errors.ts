@@ -87,6 +87,13 @@ export function validationError(message: string): ApiError {
   return new ApiError('ValidationException', message);
 }
 
+export const INVALID_VALUE = 'One or more parameter values were invalid: ';
+
+/** A ValidationException with the words that DynamoDB puts before many of its messages. */
+export function invalidValue(problem: string): ApiError {
+  return validationError(INVALID_VALUE + problem);
+}
+
 /** A ValidationException that is reported as it is, where others are counted (`asOnlyError`). */
 export class UncountedError extends ApiError {
   constructor(message: string) {

@@ -15,7 +15,7 @@ import type { Decoded } from '../decode/shape.ts';
 import { oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { describeKey, describeTable } from '../encode/table-description.ts';
-import { notBuilt, validationError } from '../errors.ts';
+import { invalidValue, notBuilt } from '../errors.ts';
 import { globalIndex, planIndexThroughput } from '../plan/global-indexes.ts';
 import { planProjection } from '../plan/index-projection.ts';
 import { localIndexes } from '../plan/local-indexes.ts';
@@ -48,7 +48,6 @@ const TARGET_ACTIONS = [
   'DeleteItem',
   'BatchWriteItem',
 ] as const;
-const INVALID = 'One or more parameter values were invalid: ';
 
 /** Refuses what DynamoDB does and Flotilla cannot do yet. An empty list asks for nothing. */
 export function refuseLaterOverrides({ VectorIndexOverride }: Overrides): void {
@@ -80,8 +79,8 @@ function overridden(source: TableSpec, overrides: Overrides): TableSpec {
   } = overrides;
   const isOnDemand = billingMode === 'PAY_PER_REQUEST';
   if (isOnDemand && units)
-    throw validationError(
-      `${INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST`,
+    throw invalidValue(
+      'Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST',
     );
   const { localIndexes: _, globalIndexes: __, ...bare } = source;
   const local = keptLocalIndexes(source, overrides);
@@ -97,8 +96,8 @@ function overridden(source: TableSpec, overrides: Overrides): TableSpec {
       ? 0
       : source.writeCapacity;
   if (!isOnDemand && readCapacity === 0)
-    throw validationError(
-      `${INVALID}ProvisionedThroughputOverride must be specified when BillingModeOverride is PROVISIONED`,
+    throw invalidValue(
+      'ProvisionedThroughputOverride must be specified when BillingModeOverride is PROVISIONED',
     );
   const { encryption } = planSettings(
     {
@@ -146,17 +145,15 @@ function keptGlobalIndexes(
     : all.map((index) => [index, undefined] as const);
   return kept.map(([index, given]) => {
     if (isOnDemand && given?.ProvisionedThroughput)
-      throw validationError(
-        `${INVALID}ProvisionedThroughput should not be specified for index: ${index.name} when BillingMode is PAY_PER_REQUEST`,
+      throw invalidValue(
+        `ProvisionedThroughput should not be specified for index: ${index.name} when BillingMode is PAY_PER_REQUEST`,
       );
     const before = isOnDemand
       ? { ...index.throughput, readCapacity: 0, writeCapacity: 0 }
       : { ...index.throughput, onDemandMaximum: undefined };
     const units = planIndexThroughput(given ?? {}, billingMode, before);
     if (!isOnDemand && units.readCapacity === 0)
-      throw validationError(
-        `${INVALID}ProvisionedThroughput is not specified for index: ${index.name}`,
-      );
+      throw invalidValue(`ProvisionedThroughput is not specified for index: ${index.name}`);
     return { ...index, throughput: units };
   });
 }
@@ -185,12 +182,12 @@ function matching<
   return asked.map((given, i) => {
     const { IndexName: name, KeySchema, Projection } = given;
     if (asked.findIndex(({ IndexName }) => IndexName === name) < i)
-      throw validationError(`${INVALID}Duplicate index name: ${name}`);
+      throw invalidValue(`Duplicate index name: ${name}`);
     const index = all.find((one) => one.name === name);
     const key = KeySchema.map(({ AttributeName, KeyType }) => ({ AttributeName, KeyType }));
     if (!index || text(keyOf(index), index.projection) !== text(key, planProjection(Projection)))
-      throw validationError(
-        `${INVALID}Index ${name} does not match a secondary index that existed in the source table`,
+      throw invalidValue(
+        `Index ${name} does not match a secondary index that existed in the source table`,
       );
     return [index, given] as const;
   });

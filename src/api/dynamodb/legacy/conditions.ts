@@ -1,7 +1,7 @@
 import type { AttributeType, AttributeValue, Condition, Path } from '../../../state/item/index.ts';
 import { compareValues } from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 import type { KeyCondition, KeyConditions } from '../plan/key-conditions.ts';
 import { attributeName } from './names.ts';
 import type {
@@ -14,8 +14,6 @@ import type {
 // These parameters are older than expressions and are translated into the same trees. Source:
 // DynamoDB Developer Guide, "Legacy conditional parameters". Each name is one whole attribute name,
 // dots and brackets included.
-
-const INVALID = 'One or more parameter values were invalid: ';
 
 /** The number and the types of the values that an operator takes. */
 interface Rule {
@@ -71,22 +69,26 @@ type Expectation = ExpectedMap extends ReadonlyMap<string, infer E> ? E : never;
 function expectation(name: string, expected: Expectation): Condition {
   const { ComparisonOperator: operator, AttributeValueList: list, Exists, Value } = expected;
   if (list !== undefined && Value !== undefined) {
-    throw invalid(`Value and AttributeValueList cannot be used together for Attribute: ${name}`);
+    throw invalidValue(
+      `Value and AttributeValueList cannot be used together for Attribute: ${name}`,
+    );
   }
   if (operator === undefined) {
     if (list !== undefined) {
-      throw invalid(
+      throw invalidValue(
         `AttributeValueList can only be used with a ComparisonOperator for Attribute: ${name}`,
       );
     }
     return existence(name, Exists, Value && accept(Value));
   }
   if (Exists !== undefined) {
-    throw invalid(`Exists and ComparisonOperator cannot be used together for Attribute: ${name}`);
+    throw invalidValue(
+      `Exists and ComparisonOperator cannot be used together for Attribute: ${name}`,
+    );
   }
   const given = list ?? (Value === undefined ? undefined : [Value]);
   if (given === undefined && operator !== 'NULL' && operator !== 'NOT_NULL') {
-    throw invalid(
+    throw invalidValue(
       `Value or AttributeValueList must be used with ComparisonOperator: ${operator} for Attribute: ${name}`,
     );
   }
@@ -102,10 +104,12 @@ function existence(
 ): Condition {
   if (exists === false) {
     if (value === undefined) return { kind: 'attribute_not_exists', path: [name] };
-    throw invalid(`Value cannot be used when Exists is false for Attribute: ${name}`);
+    throw invalidValue(`Value cannot be used when Exists is false for Attribute: ${name}`);
   }
   if (value !== undefined) return translate('EQ', [name], [value]);
-  throw invalid(`Value must be provided when Exists is ${exists ?? 'null'} for Attribute: ${name}`);
+  throw invalidValue(
+    `Value must be provided when Exists is ${exists ?? 'null'} for Attribute: ${name}`,
+  );
 }
 
 /** Translates KeyConditions. Throws ValidationException. */
@@ -137,15 +141,15 @@ const KEY_OPERATORS: ReadonlyMap<ComparisonOperator, KeyCondition['operator']> =
 function checkValues(operator: ComparisonOperator, values: readonly AttributeValue[]): void {
   const { count, types } = RULES[operator];
   if (values.length < count[0] || values.length > count[1]) {
-    throw invalid(`Invalid number of argument(s) for the ${operator} ComparisonOperator`);
+    throw invalidValue(`Invalid number of argument(s) for the ${operator} ComparisonOperator`);
   }
   const [first, second] = values;
   if (first === undefined) return;
   if (values.some(({ type }) => type !== first.type)) {
-    throw invalid('AttributeValues inside AttributeValueList must be of same type');
+    throw invalidValue('AttributeValues inside AttributeValueList must be of same type');
   }
   if (types !== undefined && !types.includes(first.type)) {
-    throw invalid(
+    throw invalidValue(
       `ComparisonOperator ${operator} is not valid for ${first.type} AttributeValue type`,
     );
   }
@@ -221,8 +225,4 @@ function combine(
   }
   if (terms.length < 2) return terms[0];
   return { kind: operator === 'OR' ? 'or' : 'and', terms };
-}
-
-function invalid(problem: string): Error {
-  return validationError(INVALID + problem);
 }

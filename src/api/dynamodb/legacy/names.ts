@@ -1,6 +1,6 @@
 import { byteLengthUtf8 } from '../../../base/bytes/index.ts';
 import { MAX_ATTRIBUTE_NAME_BYTES } from '../../../state/item/index.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue } from '../errors.ts';
 
 /**
  * The name of an attribute in one of the older parameters, which take it as it is. Throws ValidationException if no
@@ -14,5 +14,5 @@ export function attributeName(name: string): string {
         ? `Attribute name is too large, must be less than ${MAX_ATTRIBUTE_NAME_BYTES + 1} bytes`
         : undefined;
   if (problem === undefined) return name;
-  throw validationError(`One or more parameter values were invalid: ${problem}`);
+  throw invalidValue(problem);
 }

@@ -1,10 +1,8 @@
 import type { AttributeValue, Path, Projection, UpdateAction } from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue } from '../errors.ts';
 import { attributeName } from './names.ts';
 import type { AttributeUpdates } from './shapes.ts';
-
-const INVALID = 'One or more parameter values were invalid: ';
 
 /**
  * Translates AttributeUpdates. Source: DynamoDB Developer Guide, "AttributeUpdates". Throws
@@ -19,9 +17,7 @@ type AttributeUpdate = AttributeUpdates extends ReadonlyMap<string, infer U> ? U
 function actionOf(path: Path, { Action: action = 'PUT', Value }: AttributeUpdate): UpdateAction {
   if (Value === undefined) {
     if (action === 'DELETE') return { kind: 'remove', path };
-    throw validationError(
-      `${INVALID}Only DELETE action is allowed when no attribute value is specified`,
-    );
+    throw invalidValue('Only DELETE action is allowed when no attribute value is specified');
   }
   const value = accept(Value);
   switch (action) {
@@ -31,9 +27,7 @@ function actionOf(path: Path, { Action: action = 'PUT', Value }: AttributeUpdate
       return added(path, value);
     case 'DELETE':
       if (isSet(value)) return { kind: 'delete', path, value };
-      throw validationError(
-        `${INVALID}DELETE action with value is not supported for the type ${value.type}`,
-      );
+      throw invalidValue(`DELETE action with value is not supported for the type ${value.type}`);
   }
 }
 
@@ -41,7 +35,7 @@ function actionOf(path: Path, { Action: action = 'PUT', Value }: AttributeUpdate
 function added(path: Path, value: AttributeValue): UpdateAction {
   if (value.type === 'N' || isSet(value)) return { kind: 'add', path, value };
   if (value.type !== 'L') {
-    throw validationError(`${INVALID}ADD action is not supported for the type ${value.type}`);
+    throw invalidValue(`ADD action is not supported for the type ${value.type}`);
   }
   const otherwise = { kind: 'value', value: { type: 'L', value: [] } } as const;
   return {
@@ -64,7 +58,7 @@ export function projectionOf(names: readonly string[]): Projection {
   const seen = new Set<string>();
   for (const name of names) {
     if (seen.has(name)) {
-      throw validationError(`${INVALID}Duplicate value in attribute name: ${name}`);
+      throw invalidValue(`Duplicate value in attribute name: ${name}`);
     }
     seen.add(name);
   }

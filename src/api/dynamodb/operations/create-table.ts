@@ -6,7 +6,7 @@ import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeTable } from '../encode/table-description.ts';
-import { ApiError, notBuilt, validationError } from '../errors.ts';
+import { ApiError, INVALID_VALUE, invalidValue, notBuilt, validationError } from '../errors.ts';
 import { globalIndex, planGlobalIndexes } from '../plan/global-indexes.ts';
 import { checkIndexes } from '../plan/index-projection.ts';
 import { attributeDefinitions, keySchema } from '../plan/key-schema.ts';
@@ -42,15 +42,11 @@ const input = ofTable(
 
 type Parameters = Decoded<typeof input>;
 
-const INVALID = 'One or more parameter values were invalid: ';
-
 export const createTable = operation('CreateTable', input, async (parameters, call) => {
   const { TableName: name, ResourcePolicy: policy } = parameters;
   const spec = planTable(parameters);
   if (spec.tags.length > TAGS_MAX) {
-    throw validationError(
-      `${INVALID}A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`,
-    );
+    throw invalidValue(`A table can have ${TAGS_MAX} tags, and would have ${spec.tags.length}`);
   }
   const planned = policy === undefined ? undefined : planPolicy(policy);
   refuseLater(parameters);
@@ -105,13 +101,13 @@ function planBilling(
   const { BillingMode: billingMode = 'PROVISIONED', ProvisionedThroughput: units } = parameters;
   if (billingMode === 'PAY_PER_REQUEST') {
     if (units === undefined) return { billingMode, readCapacity: 0, writeCapacity: 0 };
-    throw validationError(
-      `${INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST`,
+    throw invalidValue(
+      'Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST',
     );
   }
   if (units === undefined) {
-    throw validationError(
-      `${INVALID}ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED`,
+    throw invalidValue(
+      'ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED',
     );
   }
   return {
@@ -136,7 +132,7 @@ function planKey(
     throw validationError(
       second
         ? 'Invalid KeySchema: Some index key attribute have no definition'
-        : `${INVALID}Some index key attributes are not defined in AttributeDefinitions. ` +
+        : `${INVALID_VALUE}Some index key attributes are not defined in AttributeDefinitions. ` +
             `Keys: [${names.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
     );
   }
@@ -166,10 +162,10 @@ function planKey(
   ];
   const used = new Set([...names, ...indexKeys.map(({ name }) => name)]);
   if (definitions.length !== used.size) {
-    throw validationError(
+    throw invalidValue(
       local || global
-        ? `${INVALID}Some AttributeDefinitions are not used. AttributeDefinitions: [${[...types.keys()].join(', ')}], keys used: [${[...used].join(', ')}]`
-        : `${INVALID}Number of attributes in KeySchema does not exactly match number of attributes defined in AttributeDefinitions`,
+        ? `Some AttributeDefinitions are not used. AttributeDefinitions: [${[...types.keys()].join(', ')}], keys used: [${[...used].join(', ')}]`
+        : 'Number of attributes in KeySchema does not exactly match number of attributes defined in AttributeDefinitions',
     );
   }
   return {

@@ -5,7 +5,7 @@ import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
 import { jsonBytes } from '../encode/body.ts';
 import { describeTable } from '../encode/table-description.ts';
-import { notBuilt, validationError } from '../errors.ts';
+import { invalidValue, notBuilt, validationError } from '../errors.ts';
 import {
   checkIndexUpdates,
   type IndexChanges,
@@ -51,8 +51,6 @@ type Parameters = Decoded<typeof input>;
 
 /** Settings that change. Undefined: the table has the setting no longer. */
 type Changes = Partial<TableSettings>;
-
-const INVALID = 'One or more parameter values were invalid: ';
 
 export const updateTable = operation('UpdateTable', input, async (parameters, call) => {
   const { TableName: name } = parameters;
@@ -133,27 +131,23 @@ function requireChange(parameters: Parameters): void {
   }
   if (asked === 1) return;
   if (parameters.SSESpecification) {
-    throw validationError(
-      `${INVALID}Server-Side Encryption modification must be the only operation in the request`,
+    throw invalidValue(
+      'Server-Side Encryption modification must be the only operation in the request',
     );
   }
   if (parameters.TableClass) {
-    throw validationError(
-      `${INVALID}TableClass modification must be the only operation in the request`,
-    );
+    throw invalidValue('TableClass modification must be the only operation in the request');
   }
   if (!updates?.some(({ Create, Delete }) => Create ?? Delete)) return;
   if (parameters.ProvisionedThroughput) {
-    throw validationError(`${INVALID}You cannot create or delete index while updating table IOPS`);
+    throw invalidValue('You cannot create or delete index while updating table IOPS');
   }
   if (parameters.DeletionProtectionEnabled !== undefined) {
-    throw validationError(
-      `${INVALID}DeletionProtection modification must be the only operation in the request`,
-    );
+    throw invalidValue('DeletionProtection modification must be the only operation in the request');
   }
   if (parameters.WarmThroughput) {
-    throw validationError(
-      `${INVALID}Create global secondary index cannot be specified when updating WarmThroughput`,
+    throw invalidValue(
+      'Create global secondary index cannot be specified when updating WarmThroughput',
     );
   }
 }
@@ -205,14 +199,12 @@ function planThroughput(
   if (!units && billingMode === spec.billingMode) return {};
   if (billingMode === 'PAY_PER_REQUEST') {
     if (!units) return { billingMode, readCapacity: 0, writeCapacity: 0 };
-    throw validationError(
-      `${INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST`,
+    throw invalidValue(
+      'Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST',
     );
   }
   if (!units) {
-    throw validationError(
-      `${INVALID}ProvisionedThroughput must be specified when BillingMode is PROVISIONED`,
-    );
+    throw invalidValue('ProvisionedThroughput must be specified when BillingMode is PROVISIONED');
   }
   const { ReadCapacityUnits: readCapacity, WriteCapacityUnits: writeCapacity } = units;
   if (readCapacity === spec.readCapacity && writeCapacity === spec.writeCapacity) {

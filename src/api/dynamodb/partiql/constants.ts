@@ -7,7 +7,7 @@ import {
   wellFormed,
 } from '../../../state/item/index.ts';
 import { accept } from '../decode/attributes.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 import { placeIn } from './reader.ts';
 import type { Expression, Place } from './syntax.ts';
 
@@ -104,9 +104,7 @@ export class Constants {
         );
       }
       if (key.text === '') {
-        throw validationError(
-          'One or more parameter values were invalid: Attribute name must not be empty',
-        );
+        throw invalidValue('Attribute name must not be empty');
       }
       attributes.set(wellFormed(key.text), this.#member(value, pathOf(key.text), level + 1));
     }

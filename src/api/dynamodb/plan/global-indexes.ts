@@ -7,13 +7,12 @@ import { GLOBAL_INDEXES_MAX } from '../../../state/controller/index.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 import { planProjection, projection } from './index-projection.ts';
 import { attributeName } from './key-schema.ts';
 import { planMaximum, settingsParameters } from './table-settings.ts';
 import { capacity, throughput } from './throughput.ts';
 
-const INVALID = 'One or more parameter values were invalid: ';
 /** The largest number of attributes of each kind in the key of an index. */
 const KEY_PARTS_MAX = 4;
 
@@ -59,7 +58,7 @@ export function planGlobalIndex(
 ): Omit<GlobalIndexSpec, 'throughput'> {
   const keys = schema.map((element) => element.AttributeName);
   if (!keys.every((key) => types.has(key))) {
-    throw invalid(
+    throw invalidValue(
       'Some index key attributes are not defined in AttributeDefinitions. ' +
         `Keys: [${keys.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
     );
@@ -70,11 +69,15 @@ export function planGlobalIndex(
     throw validationError('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
   }
   if (schema.slice(0, partition.length).some(({ KeyType }) => KeyType !== 'HASH')) {
-    throw invalid('All HASH key attributes must precede RANGE key attributes in the KeySchema');
+    throw invalidValue(
+      'All HASH key attributes must precede RANGE key attributes in the KeySchema',
+    );
   }
   for (const [kind, { length }] of Object.entries({ HASH: partition, RANGE: sort })) {
     if (length <= KEY_PARTS_MAX) continue;
-    throw invalid(`The KeySchema exceeds the maximum allowed number of ${kind} key attributes`);
+    throw invalidValue(
+      `The KeySchema exceeds the maximum allowed number of ${kind} key attributes`,
+    );
   }
   if (new Set(keys).size < keys.length) {
     throw validationError(
@@ -131,19 +134,19 @@ export function planGlobalIndexes(
   types: AttributeTypes,
   billingMode: BillingMode,
 ): readonly GlobalIndexSpec[] {
-  if (indexes.length === 0) throw invalid('List of GlobalSecondaryIndexes is empty');
+  if (indexes.length === 0) throw invalidValue('List of GlobalSecondaryIndexes is empty');
   if (indexes.length > GLOBAL_INDEXES_MAX) {
-    throw invalid(
+    throw invalidValue(
       `GlobalSecondaryIndex count exceeds the per-table limit of ${GLOBAL_INDEXES_MAX}`,
     );
   }
   return indexes.map((index) => {
     const { IndexName: name, ProvisionedThroughput: units } = index;
     if (billingMode === 'PROVISIONED' && !units) {
-      throw invalid(`ProvisionedThroughput is not specified for index: ${name}`);
+      throw invalidValue(`ProvisionedThroughput is not specified for index: ${name}`);
     }
     if (billingMode === 'PAY_PER_REQUEST' && units) {
-      throw invalid(
+      throw invalidValue(
         `ProvisionedThroughput should not be specified for index: ${name} when BillingMode is PAY_PER_REQUEST`,
       );
     }
@@ -152,8 +155,4 @@ export function planGlobalIndexes(
       throughput: planIndexThroughput(index, billingMode),
     };
   });
-}
-
-function invalid(problem: string): Error {
-  return validationError(INVALID + problem);
 }

@@ -9,7 +9,7 @@ import {
 import { list, optional, required, structure } from '../decode/collections.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, invalidValue, validationError } from '../errors.ts';
 import {
   type AttributeTypes,
   changedIndex,
@@ -19,8 +19,6 @@ import {
 } from './global-indexes.ts';
 import { checkIndexes } from './index-projection.ts';
 import { keyAttributes } from './key.ts';
-
-const INVALID = 'One or more parameter values were invalid: ';
 
 /** The GlobalSecondaryIndexUpdates of UpdateTable. */
 export const indexUpdates = list(
@@ -50,17 +48,17 @@ export function checkIndexUpdates(updates: Updates): void {
     const actions = [Update, Create, Delete].filter((action) => action !== undefined);
     const name = actions[0]?.IndexName;
     if (name === undefined) {
-      throw invalid(
+      throw invalidValue(
         'One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create, GlobalSecondaryIndexUpdate.Delete must not be null',
       );
     }
     if (actions.length > 1) {
-      throw invalid(
+      throw invalidValue(
         'Only one global secondary index action is allowed per GlobalSecondaryIndexUpdate object',
       );
     }
     if (names.has(name)) {
-      throw invalid(
+      throw invalidValue(
         `Only one global secondary index update per index is allowed simultaneously. Index: ${name}`,
       );
     }
@@ -82,12 +80,12 @@ export function planIndexChanges(
   for (const { name, throughput: before } of existing) {
     const update = updates.find(({ Update }) => Update?.IndexName === name)?.Update;
     if (update?.ProvisionedThroughput && billingMode === 'PAY_PER_REQUEST') {
-      throw invalid(
+      throw invalidValue(
         `The only Updates for index: ${name} when TableThroughputMode is PAY_PER_REQUEST can be to OnDemandThroughput, WarmThroughput`,
       );
     }
     if (switches && billingMode === 'PROVISIONED' && !update?.ProvisionedThroughput) {
-      throw invalid(`ProvisionedThroughput must be specified for index: ${name}`);
+      throw invalidValue(`ProvisionedThroughput must be specified for index: ${name}`);
     }
     const rest = switches ? { readCapacity: 0, writeCapacity: 0 } : before;
     if (update ?? switches) {
@@ -126,14 +124,14 @@ function planNewIndex(
       `Subscriber limit exceeded: GlobalSecondaryIndex count exceeds the per-table limit of ${GLOBAL_INDEXES_MAX}`,
     );
   }
-  if (!defined) throw invalid(`AttributeDefinitions is not specified for index: ${name}`);
+  if (!defined) throw invalidValue(`AttributeDefinitions is not specified for index: ${name}`);
   if (billingMode === 'PROVISIONED' && !units) {
-    throw invalid(
+    throw invalidValue(
       `Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: ${name}`,
     );
   }
   if (billingMode === 'PAY_PER_REQUEST' && units) {
-    throw invalid(
+    throw invalidValue(
       `Neither ReadCapacityUnits nor WriteCapacityUnits can be specified for index: ${name} when BillingMode is PAY_PER_REQUEST`,
     );
   }
@@ -149,7 +147,7 @@ function refuseRedefinitions(defined: AttributeTypes, table: Table): void {
   for (const { name, type } of indexedAttributes(table)) {
     const wanted = defined.get(name) ?? type;
     if (wanted !== type) {
-      throw invalid(
+      throw invalidValue(
         `Attributes cannot be redefined. Attribute: ${name}, existing type: ${type}, new type: ${wanted}`,
       );
     }
@@ -179,8 +177,4 @@ function oneIndexAtATime(): ApiError {
     'LimitExceededException',
     'Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table',
   );
-}
-
-function invalid(problem: string): Error {
-  return validationError(INVALID + problem);
 }

@@ -1,9 +1,8 @@
 import type { IndexProjection } from '../../../state/controller/index.ts';
 import { list, optional, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string } from '../decode/shape.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue } from '../errors.ts';
 
-const INVALID = 'One or more parameter values were invalid: ';
 /** The number of projected attributes in all indexes of a table together. */
 const PROJECTED_MAX = 100;
 
@@ -16,17 +15,17 @@ export const projection = structure('Projection', {
 /** Throws ValidationException. */
 export function planProjection(parameter: Decoded<typeof projection>): IndexProjection {
   const { ProjectionType: kind, NonKeyAttributes: names } = parameter;
-  if (kind === undefined) throw invalid('Unknown ProjectionType: null');
+  if (kind === undefined) throw invalidValue('Unknown ProjectionType: null');
   if (kind === 'INCLUDE') {
     if (names === undefined) {
-      throw invalid('ProjectionType is INCLUDE, but NonKeyAttributes is not specified');
+      throw invalidValue('ProjectionType is INCLUDE, but NonKeyAttributes is not specified');
     }
     const twice = names.find((name, i) => names.indexOf(name) < i);
-    if (twice !== undefined) throw invalid(`Duplicate element in NonKeyAttributes: ${twice}`);
+    if (twice !== undefined) throw invalidValue(`Duplicate element in NonKeyAttributes: ${twice}`);
     return { kind, names };
   }
   if (names === undefined) return { kind };
-  throw invalid(`ProjectionType is ${kind}, but NonKeyAttributes is specified`);
+  throw invalidValue(`ProjectionType is ${kind}, but NonKeyAttributes is specified`);
 }
 
 /** Checks what all indexes of a table have to keep together. Throws ValidationException. */
@@ -36,16 +35,12 @@ export function checkIndexes(
   const names = new Set<string>();
   let projected = 0;
   for (const { name, projection: one } of indexes) {
-    if (names.has(name)) throw invalid(`Duplicate index name: ${name}`);
+    if (names.has(name)) throw invalidValue(`Duplicate index name: ${name}`);
     names.add(name);
     if (one.kind === 'INCLUDE') projected += one.names.length;
   }
   if (projected <= PROJECTED_MAX) return;
-  throw invalid(
+  throw invalidValue(
     `Number of NonKeyAttributes in all indexes exceeds per-table limit of ${PROJECTED_MAX}`,
   );
-}
-
-function invalid(problem: string): Error {
-  return validationError(INVALID + problem);
 }

@@ -6,7 +6,7 @@ import {
   type Operand,
   successor,
 } from '../../../state/item/index.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 import { encodePartition, encodeSort } from './key.ts';
 import { partitionOf, type Source, sortBounds, sourceKeys, sourcePrefix } from './source.ts';
 
@@ -214,9 +214,7 @@ function sortRange(
 
 function requireType(type: string, { values }: KeyCondition): void {
   if (values.every((value) => value.type === type)) return;
-  throw validationError(
-    'One or more parameter values were invalid: Condition parameter type does not match schema type',
-  );
+  throw invalidValue('Condition parameter type does not match schema type');
 }
 
 function missed(name: string): Error {

@@ -16,7 +16,7 @@ import {
   makeItemKey,
   type Update,
 } from '../../../state/item/index.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 
 /** The message for a Key whose attributes or types are not those of the table's key. */
 export const KEY_MISMATCH = 'The provided key element does not match the schema';
@@ -32,14 +32,9 @@ export function keyOfItem(table: Table, item: Item): ItemKey {
 
 function attributeOfItem({ name, type }: KeyAttribute, item: Item): AttributeValue {
   const value = item.get(name);
-  const problem =
-    value === undefined
-      ? `Missing the key ${name} in the item`
-      : value.type !== type
-        ? `Type mismatch for key ${name} expected: ${type} actual: ${value.type}`
-        : undefined;
-  if (value !== undefined && problem === undefined) return value;
-  throw validationError(`One or more parameter values were invalid: ${problem}`);
+  if (value === undefined) throw invalidValue(`Missing the key ${name} in the item`);
+  if (value.type === type) return value;
+  throw invalidValue(`Type mismatch for key ${name} expected: ${type} actual: ${value.type}`);
 }
 
 /**
@@ -77,9 +72,8 @@ export function matching({ name, type }: KeyAttribute, item: Item): AttributeVal
 export function encodePartition(attribute: KeyAttribute, value: AttributeValue): Uint8Array {
   const bytes = encodeFilled(attribute, value);
   if (bytes.length <= MAX_PARTITION_KEY_BYTES) return bytes;
-  throw validationError(
-    'One or more parameter values were invalid: ' +
-      `Size of hashkey has exceeded the maximum size limit of${MAX_PARTITION_KEY_BYTES} bytes`,
+  throw invalidValue(
+    `Size of hashkey has exceeded the maximum size limit of${MAX_PARTITION_KEY_BYTES} bytes`,
   );
 }
 
@@ -87,9 +81,8 @@ export function encodePartition(attribute: KeyAttribute, value: AttributeValue):
 export function encodeSort(attribute: KeyAttribute, value: AttributeValue): Uint8Array {
   const bytes = encodeFilled(attribute, value);
   if (bytes.length <= MAX_SORT_KEY_BYTES) return bytes;
-  throw validationError(
-    'One or more parameter values were invalid: ' +
-      `Aggregated size of all range keys has exceeded the size limit of ${MAX_SORT_KEY_BYTES} bytes`,
+  throw invalidValue(
+    `Aggregated size of all range keys has exceeded the size limit of ${MAX_SORT_KEY_BYTES} bytes`,
   );
 }
 
@@ -135,10 +128,7 @@ export function refuseNestedKeys(table: Table, nestedHeads: ReadonlySet<string>)
 export function refuseKeyUpdates(table: Table, actions: Update): void {
   for (const { name } of keyAttributes(table)) {
     if (!actions.some(({ path }) => path[0] === name)) continue;
-    throw validationError(
-      'One or more parameter values were invalid: ' +
-        `Cannot update attribute ${name}. This attribute is part of the key`,
-    );
+    throw invalidValue(`Cannot update attribute ${name}. This attribute is part of the key`);
   }
 }
 

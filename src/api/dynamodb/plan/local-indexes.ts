@@ -2,11 +2,10 @@ import type { KeyAttribute, LocalIndexSpec } from '../../../state/controller/ind
 import { list, required, structure } from '../decode/collections.ts';
 import type { Decoded } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 import { checkIndexes, planProjection, projection } from './index-projection.ts';
 import { keySchema } from './key-schema.ts';
 
-const INVALID = 'One or more parameter values were invalid: ';
 const INDEXES_MAX = 5;
 
 export const localIndexes = list(
@@ -31,16 +30,16 @@ export function planLocalIndexes(
   table: TableKey,
   types: ReadonlyMap<string, KeyAttribute['type']>,
 ): readonly LocalIndexSpec[] {
-  if (indexes.length === 0) throw invalid('List of LocalSecondaryIndexes is empty');
+  if (indexes.length === 0) throw invalidValue('List of LocalSecondaryIndexes is empty');
   if (table.sortKey === undefined) {
-    throw invalid(
+    throw invalidValue(
       'Table KeySchema does not have a range key, which is required when specifying a LocalSecondaryIndex',
     );
   }
   const specs = indexes.map((index) => planIndex(index, table, types));
   checkIndexes(specs);
   if (specs.length > INDEXES_MAX) {
-    throw invalid(`Number of LocalSecondaryIndexes exceeds per-table limit of ${INDEXES_MAX}`);
+    throw invalidValue(`Number of LocalSecondaryIndexes exceeds per-table limit of ${INDEXES_MAX}`);
   }
   return specs;
 }
@@ -52,7 +51,7 @@ function planIndex(
 ): LocalIndexSpec {
   const keys = schema.map((element) => element.AttributeName);
   if (!keys.every((key) => types.has(key))) {
-    throw invalid(
+    throw invalidValue(
       'Some index key attributes are not defined in AttributeDefinitions. ' +
         `Keys: [${keys.join(', ')}], AttributeDefinitions: [${[...types.keys()].join(', ')}]`,
     );
@@ -70,20 +69,16 @@ function planIndex(
     throw validationError('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
   }
   if (first.AttributeName !== partitionKey.name) {
-    throw invalid(
+    throw invalidValue(
       `Index KeySchema does not have the same leading hash key as table KeySchema for index: ${name}. ` +
         `index hash key: ${first.AttributeName}, table hash key: ${partitionKey.name}`,
     );
   }
-  if (!second) throw invalid(`Index KeySchema does not have a range key for index: ${name}`);
+  if (!second) throw invalidValue(`Index KeySchema does not have a range key for index: ${name}`);
   const type = types.get(second.AttributeName) ?? 'S';
   return {
     name,
     sortKey: { name: second.AttributeName, type },
     projection: planProjection(Projection),
   };
-}
-
-function invalid(problem: string): Error {
-  return validationError(INVALID + problem);
 }

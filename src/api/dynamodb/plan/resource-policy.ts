@@ -2,7 +2,7 @@ import { levelFor } from '../../../base/levels/index.ts';
 import { policyRevision, type Table, type TablePolicy } from '../../../state/controller/index.ts';
 import { checkPolicy, principalArn, ROOT } from '../../policy/index.ts';
 import type { Call } from '../call.ts';
-import { ApiError, validationError } from '../errors.ts';
+import { ApiError, invalidValue } from '../errors.ts';
 import { failureError, oldNodesError, tableInUse } from './table.ts';
 
 /** A valid policy that is not checked against the cluster yet. */
@@ -18,9 +18,7 @@ export function planPolicy(text: string): PlannedPolicy {
 }
 
 function invalidPolicy(mistake: string): ApiError {
-  return validationError(
-    `One or more parameter values were invalid: Invalid policy document: ${mistake}`,
-  );
+  return invalidValue(`Invalid policy document: ${mistake}`);
 }
 
 /**

@@ -28,7 +28,7 @@ import {
   storageKey,
   successor,
 } from '../../../state/item/index.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 import { encodeSort, KEY_MISMATCH, keyAttributes, keyOfKey, matching } from './key.ts';
 
 /** The source of a Query or Scan: a table, or one of its secondary indexes. */
@@ -199,13 +199,13 @@ export function planRead(
   const lacks = (head: string) => names !== undefined && !names.includes(head);
   if (isGlobal(source)) {
     if (isWhole && names) {
-      throw invalid(
+      throw invalidValue(
         `Select type ALL_ATTRIBUTES is not supported for global secondary index ${name} because its projection type is not ALL`,
       );
     }
     const missing = [...new Set(asked.filter(lacks))];
     if (missing.length > 0) {
-      throw invalid(`Global secondary index ${name} does not project [${missing.join(', ')}]`);
+      throw invalidValue(`Global secondary index ${name} does not project [${missing.join(', ')}]`);
     }
     const keys = new Set([...keyAttributes(table), ...keysOf(index)].map((key) => key.name));
     return { projection, lastKey: Array.from(keys, (key) => [key] as const) };
@@ -223,11 +223,7 @@ export function refuseUnprojectedFilter({ index }: Source, heads: ReadonlySet<st
   const { name, projected } = index ?? {};
   const missing = [...heads].filter((head) => projected && !projected.includes(head)).sort();
   if (missing.length === 0) return;
-  throw invalid(
+  throw invalidValue(
     `Secondary index ${name} does not project one or more filter attributes: [${missing.join(', ')}]`,
   );
-}
-
-function invalid(problem: string): Error {
-  return validationError(`One or more parameter values were invalid: ${problem}`);
 }

@@ -1,7 +1,7 @@
 import type { TableSpec } from '../../../state/controller/index.ts';
 import { optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf } from '../decode/shape.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 
 /** A parameter of CreateTable and UpdateTable. */
 export const streamSpecification = structure('StreamSpecification', {
@@ -11,16 +11,14 @@ export const streamSpecification = structure('StreamSpecification', {
 
 type Parameter = Decoded<typeof streamSpecification>;
 
-const INVALID = 'One or more parameter values were invalid: ';
-
 /** The stream of a new table. Throws ValidationException. */
 export function planNewStream({
   StreamEnabled: isOn,
   StreamViewType: view,
 }: Parameter): TableSpec['stream'] {
   if (isOn === (view !== undefined)) return view;
-  throw validationError(
-    `${INVALID}Table is being created with a stream ${
+  throw invalidValue(
+    `Table is being created with a stream ${
       isOn
         ? 'enabled, UpdateViewType is required'
         : 'disabled, UpdateViewType should not be specified'
@@ -34,8 +32,8 @@ export function planStreamChange(
   { name, stream }: TableSpec,
 ): TableSpec['stream'] {
   if (isOn !== (view !== undefined)) {
-    throw validationError(
-      `${INVALID}If stream is being ${
+    throw invalidValue(
+      `If stream is being ${
         isOn
           ? 'enabled then UpdateViewType is required'
           : 'disabled, then UpdateViewType must not be specified'

@@ -1,7 +1,7 @@
 import type { TableSpec } from '../../../state/controller/index.ts';
 import { optional, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, long, oneOf, string } from '../decode/shape.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue } from '../errors.ts';
 
 // Most of these settings have no effect here. They are kept and shown nevertheless: tools such
 // as Terraform compare the response with their request, and would repeat it for ever.
@@ -60,7 +60,6 @@ export function planSettings(
   };
 }
 
-const INVALID = 'One or more parameter values were invalid: ';
 const NO_MAXIMUM = -1;
 
 /**
@@ -73,8 +72,8 @@ export function planMaximum(
   before?: Settings['onDemandMaximum'],
 ): Settings['onDemandMaximum'] {
   if (billingMode === 'PROVISIONED') {
-    throw validationError(
-      `${INVALID}Neither MaxReadRequestUnits nor MaxWriteRequestUnits can be specified when BillingMode is PROVISIONED`,
+    throw invalidValue(
+      'Neither MaxReadRequestUnits nor MaxWriteRequestUnits can be specified when BillingMode is PROVISIONED',
     );
   }
   const read = maximum('MaxReadRequestUnits', asked.MaxReadRequestUnits ?? before?.read);
@@ -84,7 +83,7 @@ export function planMaximum(
 
 function maximum(name: string, units = NO_MAXIMUM): number {
   if (units >= 1 || units === NO_MAXIMUM) return units;
-  throw validationError(
-    `${INVALID}Requested ${name} for OnDemandThroughput for table is outside of valid range`,
+  throw invalidValue(
+    `Requested ${name} for OnDemandThroughput for table is outside of valid range`,
   );
 }

@@ -2,7 +2,7 @@ import type { Tag } from '../../../state/controller/index.ts';
 import type { Call } from '../call.ts';
 import { list, required, structure } from '../decode/collections.ts';
 import { type Decoded, string } from '../decode/shape.ts';
-import { validationError } from '../errors.ts';
+import { invalidValue, validationError } from '../errors.ts';
 import { tableNameOf, tableOfArn } from './resource.ts';
 import { failureError, oldNodesError } from './table.ts';
 
@@ -12,8 +12,6 @@ export const tagList = list(
   structure('Tag', { Key: required(tagKey), Value: required(string({ max: 256 })) }),
 );
 
-const INVALID = 'One or more parameter values were invalid: ';
-
 const TAG_TEXT = /^[\p{L}\p{N}\p{Z}_.:/=+@-]*$/u;
 
 /** The tags of a request. Throws ValidationException if a key is there twice or is reserved, or a tag has characters that AWS does not allow. */
@@ -21,15 +19,13 @@ export function planTags(tags: Decoded<typeof tagList>): readonly Tag[] {
   const keys = new Set<string>();
   for (const { Key: key, Value: value } of tags) {
     if (!TAG_TEXT.test(key) || !TAG_TEXT.test(value)) {
-      throw validationError(
-        `${INVALID}The tag ${key} has invalid characters: letters, digits, spaces and _ . : / = + - @ are allowed`,
+      throw invalidValue(
+        `The tag ${key} has invalid characters: letters, digits, spaces and _ . : / = + - @ are allowed`,
       );
     }
-    if (keys.has(key)) throw validationError(`${INVALID}Duplicate tag key: ${key}`);
+    if (keys.has(key)) throw invalidValue(`Duplicate tag key: ${key}`);
     if (key.startsWith('aws:')) {
-      throw validationError(
-        `${INVALID}Tag keys cannot begin with aws:, which AWS reserves: ${key}`,
-      );
+      throw invalidValue(`Tag keys cannot begin with aws:, which AWS reserves: ${key}`);
     }
     keys.add(key);
   }
@@ -55,7 +51,7 @@ export async function changeTags(
     case 'done':
       return new Uint8Array(0);
     case 'refused':
-      throw validationError(INVALID + outcome.reason);
+      throw invalidValue(outcome.reason);
     case 'old-nodes':
       throw oldNodesError('Changes of tags', outcome);
     default:
