@@ -10,43 +10,45 @@ const SEED_HIGH = 0x9747b28c;
 const SEED_LOW = 0x5bd1e995;
 
 export function hash64(bytes: Uint8Array): Hash64 {
-  return { high: murmur3(bytes, SEED_HIGH), low: murmur3(bytes, SEED_LOW) };
+  return { high: hash32(bytes, SEED_HIGH), low: hash32(bytes, SEED_LOW) };
 }
 
 /** Returns a 32-bit hash for tables in memory. With a random seed, clients cannot choose keys that collide. */
 export function hash32(bytes: Uint8Array, seed: number): number {
-  return murmur3(bytes, seed);
+  return murmur3(seed, bytes, 0, bytes.length);
 }
 
-function murmur3(bytes: Uint8Array, seed: number): number {
-  const length = bytes.length;
-  const blocks = length & ~3;
+/** Hashes `bytes[start, end)`. The seed may be the hash of what comes before. */
+export function murmur3(seed: number, bytes: Uint8Array, start: number, end: number): number {
   let h = seed;
-  for (let i = 0; i < blocks; i += 4) {
-    const k =
-      (bytes[i] as number) |
-      ((bytes[i + 1] as number) << 8) |
-      ((bytes[i + 2] as number) << 16) |
-      ((bytes[i + 3] as number) << 24);
-    h ^= scramble(k);
+  const blocks = start + ((end - start) & ~3);
+  // A view reads words twice as fast, and making it takes as long as some hundred bytes do.
+  const view = end - start < 512 ? undefined : new DataView(bytes.buffer, bytes.byteOffset, end);
+  let k = 0;
+  for (let i = start; i < blocks; i += 4) {
+    k = view
+      ? view.getInt32(i, true)
+      : (bytes[i] as number) |
+        ((bytes[i + 1] as number) << 8) |
+        ((bytes[i + 2] as number) << 16) |
+        ((bytes[i + 3] as number) << 24);
+    k = Math.imul(k, 0xcc9e2d51);
+    k = (k << 15) | (k >>> 17);
+    h ^= Math.imul(k, 0x1b873593);
     h = (h << 13) | (h >>> 19);
     h = (Math.imul(h, 5) + 0xe6546b64) | 0;
   }
-  let tail = 0;
-  for (let i = length - 1; i >= blocks; i--) tail = (tail << 8) | (bytes[i] as number);
-  if (blocks !== length) h ^= scramble(tail);
-  h ^= length;
+  k = 0;
+  for (let i = end - 1; i >= blocks; i--) k = (k << 8) | (bytes[i] as number);
+  k = Math.imul(k, 0xcc9e2d51);
+  k = (k << 15) | (k >>> 17);
+  h ^= Math.imul(k, 0x1b873593) ^ (end - start);
   h ^= h >>> 16;
   h = Math.imul(h, 0x85ebca6b);
   h ^= h >>> 13;
   h = Math.imul(h, 0xc2b2ae35);
   h ^= h >>> 16;
   return h >>> 0;
-}
-
-function scramble(block: number): number {
-  const k = Math.imul(block, 0xcc9e2d51);
-  return Math.imul((k << 15) | (k >>> 17), 0x1b873593);
 }
 
 /** Returns an initial state for {@link mix128}. */

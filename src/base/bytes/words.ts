@@ -33,3 +33,8 @@ export function readU64(bytes: Uint8Array, at: number): number {
 export function dataViewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, length);
 }
+
+/** Returns an unsigned 32-bit number as eight hexadecimal digits. */
+export function hexU32(value: number): string {
+  return value.toString(16).padStart(8, '0');
+}

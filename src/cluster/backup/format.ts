@@ -1,3 +1,4 @@
+import { hexU32 } from '../../base/bytes/index.ts';
 import type {
   AccessKey,
   BackupSchedule,
@@ -50,7 +51,7 @@ export function headsFolder(name: string): string {
 
 /** The id of a backup, or the name of an archive: 14 digits of milliseconds, a dash and 8 hexadecimal digits, as in DynamoDB's ARNs. */
 export function idOf(time: number, suffix: number): string {
-  return `${String(Math.floor(time)).padStart(14, '0')}-${suffix.toString(16).padStart(8, '0')}`;
+  return `${String(Math.floor(time)).padStart(14, '0')}-${hexU32(suffix)}`;
 }
 
 export function isId(text: string): boolean {

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, crc32c, MalformedError } from '../../base/bytes/index.ts';
+import { ByteReader, ByteWriter, crc32c, hexU32, MalformedError } from '../../base/bytes/index.ts';
 
 /**
  * The format of frames. On the connection between two nodes, each side sends one frame per turn, which has the messages of all
@@ -169,7 +169,7 @@ export class FrameReader {
     if (clusterHigh === this.#clusterHigh && clusterLow === this.#clusterLow) return;
     this.#clusterHigh = clusterHigh;
     this.#clusterLow = clusterLow;
-    this.#clusterId = hex(clusterHigh) + hex(clusterLow);
+    this.#clusterId = hexU32(clusterHigh) + hexU32(clusterLow);
   }
 
   /** Decodes a frame whose body is bytes[start, end). */
@@ -183,10 +183,6 @@ export class FrameReader {
     const messages = messagesOf(new ByteReader(bytes, start, end));
     onFrame({ clusterId: this.#clusterId, messages });
   }
-}
-
-function hex(word: number): string {
-  return word.toString(16).padStart(8, '0');
 }
 
 function messagesOf(body: ByteReader): ByteReader[] {

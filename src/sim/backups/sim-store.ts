@@ -1,4 +1,4 @@
-import { mix128, state128 } from '../../base/bytes/index.ts';
+import { hexU32, mix128, state128 } from '../../base/bytes/index.ts';
 import type { BackupStore, Clock, FileCodec } from '../../base/ports/index.ts';
 import { StoreError, wait } from '../../base/ports/index.ts';
 import { type ItemFormats, MemoryStore } from '../../cluster/backup/index.ts';
@@ -20,7 +20,7 @@ const CODEC: FileCodec = {
   async sha256(bytes) {
     const hash = state128();
     mix128(hash, bytes);
-    return Array.from(hash, (word) => word.toString(16).padStart(8, '0')).join('');
+    return Array.from(hash, hexU32).join('');
   },
 };
 

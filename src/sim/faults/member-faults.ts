@@ -1,3 +1,4 @@
+import { hexU32 } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { type GroupId, holdersOf, type NodeName } from '../../state/controller/index.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
@@ -30,7 +31,7 @@ export const RESHARDING = {
     const shards = (machine.node?.map.tables ?? []).flatMap((table) => table.shards);
     if (shards.length === 0 || shards.length >= SHARDS_MAX) return false;
     const { id: shard } = random.pick(shards);
-    const word = () => random.uint32().toString(16).padStart(8, '0');
+    const word = () => hexU32(random.uint32());
     const at = random.once(2) ? {} : { at: word() + word() };
     void operator.request(machine, { kind: 'split-shard', shard, ...at });
     return true;

@@ -1,5 +1,5 @@
 import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
-import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import { hexU32, utf8, utf8Text } from '../../base/bytes/index.ts';
 import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
 import type { AnsweredBy } from '../check/own-writes.ts';
 import type { Machine } from '../machine.ts';
@@ -210,7 +210,7 @@ function countIn(counts: Map<string, number>, what: string): void {
 
 /** Returns a random UUID, like those of SDKs. */
 function uuid(random: SimRandom): string {
-  const word = () => random.uint32().toString(16).padStart(8, '0');
+  const word = () => hexU32(random.uint32());
   const [second, third] = [word(), word()];
   const middle = `${second.slice(0, 4)}-${second.slice(4)}-${third.slice(0, 4)}-${third.slice(4)}`;
   return `${word()}-${middle}${word()}`;

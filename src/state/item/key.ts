@@ -1,6 +1,7 @@
 import {
   type Hash64,
   hash64,
+  hexU32,
   MalformedError,
   readU32,
   utf8,
@@ -151,7 +152,7 @@ export function compareHash(a: Hash64, b: Hash64): number {
 
 /** Returns 16 lower-case hexadecimal digits. Their order as text is the order of the hashes. */
 export function hashToHex(hash: Hash64): string {
-  return hexHalf(hash.high) + hexHalf(hash.low);
+  return hexU32(hash.high) + hexU32(hash.low);
 }
 
 /** The inverse of {@link hashToHex}. Throws RangeError for any other text. */
@@ -161,10 +162,6 @@ export function hashFromHex(text: string): Hash64 {
     high: Number.parseInt(text.slice(0, 8), 16),
     low: Number.parseInt(text.slice(8), 16),
   };
-}
-
-function hexHalf(half: number): string {
-  return half.toString(16).padStart(8, '0');
 }
 
 function build(tableId: number, key: ItemKey, sort: Uint8Array | undefined): Uint8Array {

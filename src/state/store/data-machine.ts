@@ -1,4 +1,4 @@
-import { ByteWriter, mix128, state128 } from '../../base/bytes/index.ts';
+import { ByteWriter, hexU32, mix128, state128 } from '../../base/bytes/index.ts';
 import { type FeatureLevel, levelFor, supports } from '../../base/levels/index.ts';
 import {
   type Reader,
@@ -183,7 +183,7 @@ export class DataMachine {
     }
     const hash = state128();
     mix128(hash, writer.view());
-    const text = Array.from(hash, (word) => word.toString(16).padStart(8, '0')).join('');
+    const text = Array.from(hash, hexU32).join('');
     return { index: this.#group.index, digest: `${version}:${text}` };
   }
 

@@ -1,4 +1,4 @@
-import { crc32c } from '../../base/bytes/index.ts';
+import { crc32c, hexU32 } from '../../base/bytes/index.ts';
 import type { LogEntry } from './types.ts';
 
 /*
@@ -73,7 +73,7 @@ export interface SegmentName {
 }
 
 export function segmentFile({ generation, salt }: SegmentName): string {
-  return `${hex(generation)}-${hex(salt)}.log`;
+  return `${hexU32(generation)}-${hexU32(salt)}.log`;
 }
 
 export function parseSegmentFile(file: string): SegmentName | undefined {
@@ -117,8 +117,4 @@ export interface RecordPlace {
   readonly segment: number;
   readonly offset: number;
   readonly length: number;
-}
-
-function hex(value: number): string {
-  return value.toString(16).padStart(8, '0');
 }

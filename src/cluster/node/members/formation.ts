@@ -1,4 +1,4 @@
-import { hash64, utf8 } from '../../../base/bytes/index.ts';
+import { hash64, hexU32, utf8 } from '../../../base/bytes/index.ts';
 import type { FeatureLevel } from '../../../base/levels/index.ts';
 import type { Random } from '../../../base/ports/index.ts';
 import { type NodeRecord, nameAlone } from '../../../state/controller/index.ts';
@@ -214,7 +214,7 @@ function hashOfList(list: readonly PeerAddress[]): string {
   const { high, low } = hash64(
     utf8(list.map(({ name, address }) => `${name}=${address}`).join(',')),
   );
-  return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');
+  return hexU32(high) + hexU32(low);
 }
 
 /** The message to a node that was removed, which it also shows to its operator. */
