@@ -23,7 +23,7 @@ import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from '../run/client.ts';
 import type { Requests } from '../run/requests.ts';
-import { isAnswered, parsed, requestOf } from '../run/requests.ts';
+import { isDone, parsed, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 import type { LedgerItem } from './ledger.ts';
 import { definitionFor, itemsText, LEDGER_TABLES, Ledger } from './ledger.ts';
@@ -398,6 +398,6 @@ export class BackupClient {
       { ...requestOf(operation, parameters), attemptsMax: 3 },
       random,
     );
-    return isAnswered(ending) && !ending.error ? parsed<Body>(ending) : undefined;
+    return isDone(ending) ? parsed<Body>(ending) : undefined;
   }
 }

@@ -131,6 +131,7 @@ function linkOf(chain: number, number: number) {
   };
 }
 
+/** The parameters of CreateTable. Only the first table of the ledger has an index. */
 export function definitionFor(TableName: string): object {
   const index = {
     IndexName: 'by-n',

@@ -20,13 +20,14 @@ import {
 } from '../../cluster/backup/index.ts';
 import type { RestoreSource } from '../../state/controller/index.ts';
 import { lookupOf, storeIdOf } from '../../state/controller/index.ts';
+import { itemsText, type LedgerItem } from '../backups/ledger.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
 import type { Requests } from '../run/requests.ts';
-import { isAnswered, requestOf } from '../run/requests.ts';
+import { isDone, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
-import type { CountedItem, TableName, Truth } from './truth.ts';
-import { itemsText, scanned, TABLES } from './truth.ts';
+import type { TableName, Truth } from './truth.ts';
+import { scan, TABLES } from './truth.ts';
 
 export const SCHEDULE = { everyMs: 20_000, keep: 2 };
 /** After a mishap, the cluster has so long to recover, in milliseconds. It waits a minute before it follows a jump of its clocks. */
@@ -89,13 +90,14 @@ export class Offers {
       { ...requestOf('RestoreTableToPointInTime', parameters), attemptsMax: 1 },
       this.#random,
     );
-    if (!isAnswered(ending) || ending.error) return this.#count('a restore was refused');
+    if (!isDone(ending)) return this.#count('a restore was refused');
     const statusOf = () => lookupOf(this.#world.map?.tables ?? []).named(TargetTableName)?.status;
     const until = this.#world.time.now + RESTORE_MS;
     do await this.#requests.sleep(200);
     while (statusOf() === 'CREATING' && this.#world.time.now < until);
     if (statusOf() !== 'ACTIVE') return this.#count('a restore failed');
-    const items = itemsText(await scanned(this.#requests, TargetTableName, this.#random));
+    const { Items } = await scan(this.#requests, TargetTableName, this.#random);
+    const items = itemsText(Items);
     this.#expect({ [SourceTableName]: items }, time, 'the API');
     await this.#requests.send(
       requestOf('DeleteTable', { TableName: TargetTableName }),
@@ -205,9 +207,9 @@ export class Offers {
       for (const [name, source] of sources) {
         const table = TABLES.find((one) => one === name);
         if (!table) continue;
-        const items: CountedItem[] = [];
+        const items: LedgerItem[] = [];
         for await (const records of itemsFrom(this.#access, source, ALL_HASHES))
-          for (const { json } of records) items.push(JSON.parse(utf8Text(json)) as CountedItem);
+          for (const { json } of records) items.push(JSON.parse(utf8Text(json)) as LedgerItem);
         found[table] = itemsText(items);
       }
       return found;

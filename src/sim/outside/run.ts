@@ -1,15 +1,16 @@
+import { definitionFor } from '../backups/ledger.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import { Chronicle } from '../chronicle.ts';
 import { SimRandom } from '../random.ts';
-import { isAnswered, Requests, requestOf } from '../run/requests.ts';
+import { isDone, Requests, requestOf } from '../run/requests.ts';
 import type { Outcome, Report, RunOptions } from '../run/run.ts';
 import { World } from '../world.ts';
 import type { Day, MishapKind } from './mishaps.ts';
 import { MISHAPS } from './mishaps.ts';
 import { Offers, SCHEDULE } from './offers.ts';
 import { TABLES, Truth } from './truth.ts';
-import { definitionFor, Witnesses } from './witnesses.ts';
+import { Witnesses } from './witnesses.ts';
 
 export const MISHAP_KINDS = Object.keys(MISHAPS) as readonly MishapKind[];
 
@@ -123,7 +124,7 @@ async function begin({ world, requests, random, truth, offers }: Day): Promise<v
   const insist = async (operation: string, parameters: object) => {
     for (;;) {
       const ending = await requests.send(requestOf(operation, parameters), random);
-      if (isAnswered(ending) && !ending.error) return;
+      if (isDone(ending)) return;
       await requests.sleep(100);
     }
   };

@@ -1,15 +1,11 @@
+import type { LedgerItem } from '../backups/ledger.ts';
 import type { SimRandom } from '../random.ts';
 import type { Requests } from '../run/requests.ts';
-import { isAnswered, parsed, requestOf } from '../run/requests.ts';
+import { isDone, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 
 export const TABLES = ['left', 'right'] as const;
 export type TableName = (typeof TABLES)[number];
-
-export interface CountedItem {
-  readonly pk: { readonly S: string };
-  readonly n: { readonly N: string };
-}
 
 /** The items of both tables, each as a text, and the true times between which they may have been so. */
 interface State {
@@ -57,8 +53,8 @@ export class Truth {
   /** The directories were exchanged at this true time. The writer must be paused. */
   async relearn(since: number): Promise<void> {
     for (const table of TABLES) {
-      const items = await scanned(this.#requests, table, this.#random);
-      this.#values[table] = new Map(items.map(({ pk, n }) => [pk.S, Number(n.N)]));
+      const { Items } = await scan(this.#requests, table, this.#random);
+      this.#values[table] = new Map(Items.map(({ pk, n }) => [pk.S, Number(n.N)]));
     }
     this.#record(since, this.#world.time.wall);
   }
@@ -103,7 +99,7 @@ export class Truth {
     const sentAt = this.#world.time.wall;
     for (;;) {
       const ending = await this.#requests.send(request, this.#random);
-      if (isAnswered(ending) && !ending.error) break;
+      if (isDone(ending)) break;
       await this.#requests.sleep(100);
     }
     if (!this.#isRecorded) return;
@@ -121,10 +117,6 @@ export class Truth {
   }
 }
 
-export function itemsText(items: readonly CountedItem[]): string {
-  return textOf(items.map(({ pk, n }) => [pk.S, Number(n.N)]));
-}
-
 function textOf(values: readonly (readonly [string, number])[]): string {
   return values
     .map(([pk, n]) => `${pk}=${n}`)
@@ -132,16 +124,7 @@ function textOf(values: readonly (readonly [string, number])[]): string {
     .join();
 }
 
-export async function scanned(
-  requests: Requests,
-  TableName: string,
-  random: SimRandom,
-): Promise<readonly CountedItem[]> {
-  for (;;) {
-    const ending = await requests.send(
-      requestOf('Scan', { TableName, ConsistentRead: true }),
-      random,
-    );
-    if (isAnswered(ending)) return parsed<{ Items: CountedItem[] }>(ending).Items;
-  }
+export function scan(requests: Requests, TableName: string, random: SimRandom) {
+  const parameters = { TableName, ConsistentRead: true };
+  return requests.bodyOf<{ Items: LedgerItem[] }>('Scan', parameters, random);
 }

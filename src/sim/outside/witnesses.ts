@@ -1,24 +1,16 @@
 import { CLOCK_SKEW_MS } from '../../base/ports/index.ts';
 import { lookupOf } from '../../state/controller/index.ts';
+import { definitionFor } from '../backups/ledger.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
 import type { Requests } from '../run/requests.ts';
-import { isAnswered, parsed, requestOf } from '../run/requests.ts';
+import { isDone, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 
 interface Witness {
   readonly arn: string;
   /** The true time before its record was written. */
   readonly time: number;
-}
-
-export function definitionFor(TableName: string): object {
-  return {
-    TableName,
-    BillingMode: 'PAY_PER_REQUEST',
-    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
-    AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
-  };
 }
 
 /** Streams that each get their first record while a clock is wrong. It must be kept, and must not be dated too early (Y5). */
@@ -49,7 +41,7 @@ export class Witnesses {
       requestOf('PutItem', { TableName, Item: { pk: { S: 'a' } } }),
       this.#random,
     );
-    if (!isAnswered(put) || put.error) return;
+    if (!isDone(put)) return;
     const { Table } = await this.#ask<{ Table: { LatestStreamArn: string } }>('DescribeTable', {
       TableName,
     });
@@ -87,10 +79,7 @@ export class Witnesses {
     return this.#all.length;
   }
 
-  async #ask<Body>(operation: string, parameters: object): Promise<Body> {
-    for (;;) {
-      const ending = await this.#requests.send(requestOf(operation, parameters), this.#random);
-      if (isAnswered(ending)) return parsed<Body>(ending);
-    }
+  #ask<Body>(operation: string, parameters: object): Promise<Body> {
+    return this.#requests.bodyOf(operation, parameters, this.#random);
   }
 }

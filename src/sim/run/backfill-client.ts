@@ -1,6 +1,6 @@
 import type { SimRandom } from '../random.ts';
 import type { Client } from './client.ts';
-import { isAnswered, type Requests, requestOf } from './requests.ts';
+import { isDone, type Requests, requestOf } from './requests.ts';
 
 const TABLE = 'backfilled';
 const INDEXES_MAX = 2;
@@ -55,6 +55,6 @@ export class BackfillClient implements Client {
 
   async #succeeds(operation: string, parameters: object, random: SimRandom): Promise<boolean> {
     const ending = await this.#requests.send(requestOf(operation, parameters), random);
-    return isAnswered(ending) && ending.error === undefined;
+    return isDone(ending);
   }
 }

@@ -2,14 +2,7 @@ import { utf8Text } from '../../base/bytes/index.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 import type { Client } from './client.ts';
-import {
-  type Answer,
-  type Ending,
-  isAnswered,
-  parsed,
-  type Requests,
-  requestOf,
-} from './requests.ts';
+import { type Ending, isAnswered, isDone, parsed, type Requests, requestOf } from './requests.ts';
 
 const TableName = 'expiring';
 /** Items have the same time in both attributes, and the table changes between them. */
@@ -158,8 +151,4 @@ export class ExpiryClient implements Client {
   #send(operation: string, random: SimRandom, parameters: object): Promise<Ending> {
     return this.#requests.send(requestOf(operation, { TableName, ...parameters }), random);
   }
-}
-
-function isDone(ending: Ending): ending is Answer {
-  return isAnswered(ending) && ending.error === undefined;
 }

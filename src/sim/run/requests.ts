@@ -47,6 +47,10 @@ export function isAnswered(ending: Ending): ending is Answer {
   return ending !== 'refused' && ending !== 'unknown';
 }
 
+export function isDone(ending: Ending): ending is Answer {
+  return isAnswered(ending) && ending.error === undefined;
+}
+
 export function requestOf(operation: string, parameters: object): Request {
   return { operation, body: utf8(JSON.stringify(parameters)) };
 }
@@ -133,6 +137,14 @@ export class Requests {
       await this.sleep(random.between(...RETRY_MS));
     }
     return mayBeDone ? 'unknown' : 'refused';
+  }
+
+  /** Repeats a request until it is answered, and resolves with the body. Rejects if the response is an error. */
+  async bodyOf<Body>(operation: string, parameters: object, random: SimRandom): Promise<Body> {
+    for (;;) {
+      const ending = await this.send(requestOf(operation, parameters), random);
+      if (isAnswered(ending)) return parsed<Body>(ending);
+    }
   }
 
   sleep(delayMs: number): Promise<void> {
