@@ -5,6 +5,7 @@ import {
   type GroupId,
   globalIndexesOf,
   localIndexesOf,
+  type ShardEpoch,
   type ShardId,
   type ShardRecord,
   streamSettingsOf,
@@ -63,11 +64,6 @@ export function isConfigured(group: LedGroup, table: Table, shard: ShardId): boo
 export function isUncounted(group: LedGroup, id: ShardId): boolean {
   const shard = group.shard(id);
   return !!shard && lacksIndexSizes(shard) && supports(group.level, 'local-index-sizes');
-}
-
-interface ShardEpoch {
-  readonly shard: ShardId;
-  readonly epoch: number;
 }
 
 /**

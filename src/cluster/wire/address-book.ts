@@ -26,10 +26,6 @@ export class AddressBook {
     return [...this.#mapped.keys()];
   }
 
-  has(name: string): boolean {
-    return this.#mapped.has(name);
-  }
-
   /** Takes an address from the map. Returns true if it has changed. */
   map({ name, address }: PeerAddress): boolean {
     const before = this.#mapped.get(name);

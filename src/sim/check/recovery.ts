@@ -39,11 +39,6 @@ export class RecoveryCheck {
     this.#world = world;
   }
 
-  /** The number of items that must stay. */
-  get items(): number {
-    return this.#items.size;
-  }
-
   /** The items of this table need not stay. */
   spare(table: TableId): void {
     this.#spared.add(table);

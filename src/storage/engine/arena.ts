@@ -53,11 +53,6 @@ export class Arena {
     this.#bytes = 0;
   }
 
-  /** The size of all chunks, in bytes. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   allocate(length: number): number {
     if (length === 0) return 0;
     if (this.#position + length > this.#chunk.length) {

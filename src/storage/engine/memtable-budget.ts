@@ -40,11 +40,6 @@ export class MemtableBudget {
     this.#reserve = reserve;
   }
 
-  /** The size of all memtables. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   /** The part of them that flushes would store. */
   get liveBytes(): number {
     return this.#liveBytes;

@@ -78,8 +78,8 @@ export class JsonParser {
     return true;
   }
 
-  expect(character: string, expected = `"${character}"`): void {
-    if (!this.take(character)) this.fail(expected);
+  expect(character: string): void {
+    if (!this.take(character)) this.fail(`"${character}"`);
   }
 
   fail(expected: string): never {

@@ -47,9 +47,8 @@ function nothingBy(
   member: string,
   error: ErrorName,
   message: (named: string) => string,
-  others = '',
 ): Operation {
-  const input = structure('Input', { ...ignored(others), [member]: optional(string()) });
+  const input = structure('Input', { [member]: optional(string()) });
   return operation(name, input, async (parameters) => {
     throw new ApiError(error, message(String(parameters[member] ?? '')));
   });

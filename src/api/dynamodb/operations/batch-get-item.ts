@@ -1,4 +1,4 @@
-import type { Database, Failure } from '../../../cluster/router/index.ts';
+import type { Database, Failure, ItemAddress } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import {
   attributeMapText,
@@ -16,7 +16,7 @@ import { JsonBody } from '../encode/body.ts';
 import { readUnits } from '../encode/capacity.ts';
 import { validationError } from '../errors.ts';
 import { attributesToGet } from '../legacy/shapes.ts';
-import { BatchCapacity, type Member, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
+import { BatchCapacity, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
 import { BatchReads } from '../plan/batch-reads.ts';
 import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
@@ -73,7 +73,7 @@ function printRequests(requests: ReadonlyMap<string, KeysAndAttributes>): string
   return sketch.text;
 }
 
-interface Read extends Member {
+interface Read extends ItemAddress {
   /** The table as the request names it. */
   readonly tableName: string;
   readonly attributes: Item;

@@ -1,5 +1,5 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
-import type { Failure } from '../../../cluster/router/index.ts';
+import type { ClientAttempt, Failure, ItemAddress } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import {
   attributeMapText,
@@ -17,11 +17,11 @@ import { tableNameKeys } from '../decode/table-name.ts';
 import { JsonBody } from '../encode/body.ts';
 import { writeCost } from '../encode/capacity.ts';
 import { validationError } from '../errors.ts';
-import { BatchCapacity, type Member, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
+import { BatchCapacity, refuseDuplicates, refuseIfAllFailed } from '../plan/batch.ts';
 import { BatchTurns } from '../plan/batch-turns.ts';
 import { itemCollections } from '../plan/item-collections.ts';
 import { keyOfBatchItem, keyOfKey, refuseIndexKeys } from '../plan/key.ts';
-import { attemptOf, type ClientAttempt, memberAttempt } from '../plan/retry-token.ts';
+import { attemptOf, memberAttempt } from '../plan/retry-token.ts';
 import { withTables } from '../plan/table.ts';
 import { operation } from './operation.ts';
 import { returnConsumedCapacity, returnItemCollectionMetrics } from './parameters.ts';
@@ -68,7 +68,7 @@ interface Planned {
   readonly operation: WriteOperation;
 }
 
-interface Write extends Member {
+interface Write extends ItemAddress {
   /** The table as the request names it. */
   readonly tableName: string;
   readonly planned: Planned;

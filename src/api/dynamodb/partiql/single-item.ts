@@ -1,3 +1,4 @@
+import type { ClientAttempt } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import type { ItemKey } from '../../../state/item/index.ts';
 import { authorizeStatement } from '../access/statements.ts';
@@ -5,7 +6,6 @@ import type { Call } from '../call.ts';
 import { type Cost, readUnits, writeCost } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
 import { keyOfKey } from '../plan/key.ts';
-import type { ClientAttempt } from '../plan/retry-token.ts';
 import { failureError } from '../plan/table.ts';
 import { projectedItem } from './columns.ts';
 import { splitWhere } from './key-where.ts';

@@ -97,5 +97,3 @@ export type Statement = { readonly target: Target } & (
       readonly returning: Returning | undefined;
     }
 );
-
-export type StatementOf<K extends Statement['kind']> = Extract<Statement, { kind: K }>;

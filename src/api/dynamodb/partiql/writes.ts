@@ -1,3 +1,4 @@
+import type { ClientAttempt, Written } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import {
   type Condition,
@@ -18,8 +19,7 @@ import {
   refuseKeyUpdates,
   refuseNestedKeys,
 } from '../plan/key.ts';
-import type { ClientAttempt } from '../plan/retry-token.ts';
-import { type Written, writtenOf } from '../plan/write.ts';
+import { writtenOf } from '../plan/write.ts';
 import { allOf, nestedHeadsOf } from './condition-paths.ts';
 import { requireKeyType } from './key-values.ts';
 import { splitWhere } from './key-where.ts';

@@ -1,7 +1,6 @@
 import { nameOf } from '../../../base/bytes/index.ts';
-import type { Failure } from '../../../cluster/router/index.ts';
-import type { Table } from '../../../state/controller/index.ts';
-import { type ItemKey, storageKey } from '../../../state/item/index.ts';
+import type { Failure, ItemAddress } from '../../../cluster/router/index.ts';
+import { storageKey } from '../../../state/item/index.ts';
 import {
   type CapacityUse,
   type Cost,
@@ -12,15 +11,9 @@ import {
 import { validationError } from '../errors.ts';
 import { failureError, tableNotFound } from './table.ts';
 
-/** One read or write of a batch. */
-export interface Member {
-  readonly table: Table;
-  readonly key: ItemKey;
-}
-
 /** No two members of a batch may name one item. Throws ValidationException. */
 export function refuseDuplicates(
-  members: readonly Member[],
+  members: readonly ItemAddress[],
   message = 'Provided list of item keys contains duplicates',
 ): void {
   const seen = new Set<string>();

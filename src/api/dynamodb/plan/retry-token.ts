@@ -3,8 +3,6 @@ import { InvariantError } from '../../../base/invariant/index.ts';
 import type { ClientAttempt, RetryToken } from '../../../cluster/router/index.ts';
 import type { Call } from '../call.ts';
 
-export type { ClientAttempt };
-
 /**
  * SDKs send a UUID, and the one for PHP sends 32 hex digits. Any other text names no request, since
  * a client may write the same one into every request.

@@ -1,4 +1,4 @@
-import type { Failure, Written } from '../../../cluster/router/index.ts';
+import type { ClientAttempt, Failure, Written } from '../../../cluster/router/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import type {
   Condition,
@@ -21,7 +21,6 @@ import {
   type ReturnItemCollectionMetrics,
   wantsCollections,
 } from './item-collections.ts';
-import type { ClientAttempt } from './retry-token.ts';
 import { failureError } from './table.ts';
 
 interface ConditionParameters {
@@ -98,8 +97,6 @@ export function write(
     return answerOf(done, input, table, await itemCollection(call, table, key));
   });
 }
-
-export type { Written };
 
 /**
  * Throws an ApiError unless the write took effect. `worded` gives the message for a write that is impossible for the item.
