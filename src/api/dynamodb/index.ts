@@ -15,12 +15,12 @@
  */
 
 export type { Trail } from './access/trail.ts';
-export { ACCOUNT, REGION, tableArn } from './arn.ts';
+export { REGION, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';
 export { ApiError, ERRORS, type ErrorName } from './errors.ts';
 export { type ApiRequest, type ApiResponse, errorResponse, handle, operationOf } from './handle.ts';
 export { withKeyRates } from './key-rates.ts';
-export { isChanging, OPERATIONS, type OperationState, type OperationTraits } from './operations.ts';
+export { isChanging, OPERATIONS } from './operations.ts';
 export { BatchReads } from './plan/batch-reads.ts';
 export { decodeIterator, END_POSITION } from './streams/names.ts';
 export { throttled } from './throttled-database.ts';

@@ -17,4 +17,4 @@ export {
   Monitor,
   type Vitals,
 } from './monitor.ts';
-export { type SlowRequest, SlowRequests } from './slow-requests.ts';
+export { SlowRequests } from './slow-requests.ts';

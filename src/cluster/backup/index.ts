@@ -43,7 +43,7 @@ export type { NamedHead } from './catalogue.ts';
 export { Catalogue } from './catalogue.ts';
 export type { RestorePlan } from './cluster-restore.ts';
 export { isDoneIn } from './cut.ts';
-export { type DrilledTable, type DrillPlan, planDrill, recordedFault } from './drill.ts';
+export { type DrilledTable, planDrill, recordedFault } from './drill.ts';
 export type { StoreAccess } from './folder.ts';
 export { DamagedError, DraftFolder, Folder, ownerOf, randomHex } from './folder.ts';
 export type {

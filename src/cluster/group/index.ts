@@ -15,7 +15,7 @@
 
 export { ApplySlice } from './apply-slice.ts';
 export { type MemberPlan, nextMembership } from './membership.ts';
-export type { EntryName, ReplicaHost, ReplicaLimits, ReplicaOptions } from './options.ts';
+export type { EntryName, ReplicaHost, ReplicaLimits } from './options.ts';
 export { Priorities } from './priorities.ts';
 export { type RecoveredLog, readRecovered } from './recovered-log.ts';
 export { Replica } from './replica.ts';

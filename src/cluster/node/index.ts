@@ -16,15 +16,9 @@
 
 export type { PeerAddress } from '../wire/index.ts';
 export { Node, type NodeStartOptions } from './node.ts';
-export type { NodeLimits, NodeOptions, NodeWatcher } from './options.ts';
+export type { NodeLimits } from './options.ts';
 export { folderOfProcess, foreignNames, processOfFolder } from './records/fresh-volume.ts';
-export {
-  type Identity,
-  openIdentity,
-  readCluster,
-  readIdentity,
-  refuseForeign,
-} from './records/identity.ts';
+export { openIdentity, readCluster, readIdentity, refuseForeign } from './records/identity.ts';
 export { quarantineAll } from './records/lost-engine.ts';
 export { readRoster } from './records/roster.ts';
 export { StartError } from './records/start-error.ts';

@@ -14,7 +14,6 @@
 export {
   type ClientAttempt,
   FINGERPRINT_BYTES,
-  type RequestToken,
   type RetryToken,
   TRANSACTION_BYTES_MAX,
 } from '../../state/store/index.ts';
@@ -32,7 +31,6 @@ export { TransactionResolver } from './transactions/transaction-resolver.ts';
 export type {
   AlterTableOutcome,
   CancellationReason,
-  Cancelled,
   CreateTableOutcome,
   Database,
   DeleteTableOutcome,
@@ -44,7 +42,6 @@ export type {
   OnBackoff,
   Page,
   ReadTogetherOutcome,
-  RecordPage,
   SegmentBounds,
   Streams,
   TableStatistics,

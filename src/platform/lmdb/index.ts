@@ -1,2 +1,2 @@
 /** The engine on LMDB. No other code uses lmdb-js. See storage/engine/engine.ts for its contract. */
-export { type LmdbOptions, openLmdb } from './open-lmdb.ts';
+export { openLmdb } from './open-lmdb.ts';

@@ -32,7 +32,6 @@ export type {
   NodeAction,
 } from './console/dev-controls.ts';
 export { CONSOLE_PATH } from './console/paths.ts';
-export type { HttpLog } from './dispatcher.ts';
 export type { Authentication } from './guard.ts';
 export type { CommandAnswer } from './handlers/commands.ts';
 export { ownMetrics } from './handlers/metrics.ts';

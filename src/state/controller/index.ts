@@ -42,9 +42,6 @@ export type {
   TableArchive,
   TableCopy,
   TableOrigin,
-  TransferCounts,
-  TransferEnd,
-  TransferFailure,
   TransferJob,
   TransferKind,
 } from './backups/backup-types.ts';
@@ -65,7 +62,6 @@ export {
   decodeControllerCommand,
   decodeControllerOutcome,
   encodeControllerCommand,
-  encodeControllerOutcome,
   OPERATOR_KINDS,
   type OperatorRequest,
 } from './command.ts';
@@ -77,7 +73,7 @@ export {
   type MapVersion,
   withChanges,
 } from './map-changes.ts';
-export { balance, type ShardMove, type WeighedShard } from './placement/balance.ts';
+export { balance } from './placement/balance.ts';
 export {
   countHosts,
   crowding,
@@ -92,14 +88,12 @@ export {
   controllerGroup,
   controllersOf,
   holdersOf,
-  initialGroups,
-  initialShards,
   newGroup,
   REPLICAS,
   shardsOfNewTable,
 } from './placement/placement.ts';
 export { awaitsCopy, changesIndexes, isShardAtRest } from './placement/rest.ts';
-export { arrivingOf, nextSteps, type Step, type Troubles } from './placement/spread.ts';
+export { arrivingOf, nextSteps, type Step } from './placement/spread.ts';
 export {
   canSplit,
   coldPairs,
@@ -144,7 +138,7 @@ export {
   missingIn,
   united,
 } from './tables/indexes.ts';
-export { hasExpiredSegments, hasStream, isOn, isUnsettled } from './tables/streams.ts';
+export { hasExpiredSegments, isOn, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';
 export type { AccessKey, KeySettings, SealedSecret, TableRestore } from './types.ts';
 export {
@@ -175,13 +169,11 @@ export {
   type ShardId,
   type ShardRecord,
   type Stream,
-  type StreamView,
   streamSettingsOf,
   type Table,
   type TableId,
   type TablePolicy,
   type TableSettings,
   type TableSpec,
-  type TableStatus,
   type Tag,
 } from './types.ts';

@@ -16,14 +16,7 @@
 
 export { type Action, decodeAction, encodeAction, isBlind, runAction } from './action.ts';
 export { decodeBase64, encodeBase64 } from './base64.ts';
-export {
-  readCondition,
-  readProjection,
-  readUpdate,
-  writeCondition,
-  writeProjection,
-  writeUpdate,
-} from './codec-expression.ts';
+export { readCondition, readUpdate, writeCondition, writeUpdate } from './codec-expression.ts';
 export {
   readPageOperation,
   readPageOutcome,
@@ -34,13 +27,7 @@ export {
   writeWriteOperation,
   writeWriteOutcome,
 } from './codec-operation.ts';
-export {
-  readAttributeMap,
-  readList,
-  readValue,
-  writeAttributeMap,
-  writeValue,
-} from './codec-value.ts';
+export { readList, readValue, writeValue } from './codec-value.ts';
 export { compareValues, equalValues, MAX_VALUE_LEVELS } from './compare.ts';
 export { ConditionEvaluator, countIn, MAX_EXPRESSION_LEVELS } from './evaluate.ts';
 export type {
@@ -59,7 +46,6 @@ export {
   encodeIndexPlace,
   globalEntryKey,
   globalPartition,
-  type IndexPlace,
   indexEntryKey,
   indexPartition,
   indexSortPrefix,
@@ -92,13 +78,9 @@ export {
   subtractNumbers,
 } from './number.ts';
 export {
-  type DeleteOperation,
-  type IndexPage,
   type IndexUnits,
-  type KeyAttributes,
   type PageOperation,
   type PageOutcome,
-  type PutOperation,
   READ_UNIT_BYTES,
   type ReturnValues,
   type StoredItem,
@@ -108,12 +90,7 @@ export {
 } from './operation.ts';
 export { decodeOrderedNumber, encodeOrderedNumber } from './ordered-number.ts';
 export { PageCollector } from './page.ts';
-export {
-  type Parsed,
-  parseAttributeMap,
-  parseAttributeValue,
-  type ValueProblem,
-} from './parse-value.ts';
+export { type Parsed, parseAttributeMap, parseAttributeValue } from './parse-value.ts';
 export { AttributeFinder, PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
 export { valueAt, valuesAt } from './path.ts';
 export { project, projector } from './project.ts';
@@ -122,7 +99,6 @@ export {
   type IndexKey,
   indexProblem,
   indexUnits,
-  isIndexed,
   keysOf,
   type SecondaryIndex,
   WRITE_UNIT_BYTES,
@@ -144,7 +120,7 @@ export {
   encodeStoredItem,
 } from './stored-item.ts';
 export { compareText, wellFormed } from './text.ts';
-export { applyUpdate, touched, type UpdateResult, WRONG_TYPE } from './update.ts';
+export { applyUpdate, touched, WRONG_TYPE } from './update.ts';
 export type { AttributeMap, AttributeType, AttributeValue, Item, KeyType } from './value.ts';
 export { ITEM_STEPS_MAX, type Meter, PAGE_STEPS_MAX, STEPS, tooMuchWork } from './work.ts';
-export { runWrite, type WriteEffect, type WriteResult } from './write.ts';
+export { runWrite, type WriteEffect } from './write.ts';

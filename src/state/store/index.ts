@@ -28,7 +28,6 @@ export {
   usesReserve,
   withWallTime,
 } from './commands/envelope.ts';
-export type { InstallShardCommand } from './commands/install-shard.ts';
 export type { DataCommand } from './commands/kinds.ts';
 export { lacksExpiryEntries } from './commands/list-expiry.ts';
 export type { LoadItemsCommand } from './commands/load-items.ts';
@@ -45,11 +44,11 @@ export type { SettleCommand, SettleStep } from './commands/settle.ts';
 export { keysOfCommand } from './commands/wanted.ts';
 export type { WriteCommand } from './commands/write.ts';
 export { type Contents, contentsText, isSameContents } from './contents.ts';
-export { type AppliedState, DataMachine, type StateDigest } from './data-machine.ts';
+export { DataMachine, type StateDigest } from './data-machine.ts';
 export { dueSeconds } from './expiry/entries.ts';
 export { type ExpirySchedule, type ExpiryView, isRetired } from './expiry/expiry-index.ts';
 export { expiryFaults } from './expiry/faults.ts';
-export type { FilledPart, FillLimits, GlobalEntry } from './global-indexes.ts';
+export type { GlobalEntry } from './global-indexes.ts';
 export type { MachineLimits } from './group-state.ts';
 export { RETRY_WINDOW_MS } from './idempotency-store.ts';
 export type { OutboxView } from './index-outbox.ts';
@@ -85,11 +84,10 @@ export {
   type PendingEntries,
   pendingEntries,
 } from './queries/index-entries.ts';
-export { type AnyQueryKind, type QueryRequest, queryKindOf } from './queries/kinds.ts';
+export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
 export type { Blocked, Query } from './queries/query.ts';
 export { withAhead } from './queries/query.ts';
-export type { PageQuery } from './queries/read-page.ts';
 export type { PartRequest } from './queries/read-part.ts';
 export {
   contentsWith,
@@ -102,22 +100,15 @@ export { splitExcessOf } from './queries/split-excess.ts';
 export { splitPointOf } from './queries/split-point-finder.ts';
 export { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
-export { decodeShardPart, encodeShardPart, type ShardPart } from './sections/shard-part.ts';
+export { decodeShardPart, encodeShardPart } from './sections/shard-part.ts';
 export { DEADLINE_AHEAD_MAX_MS, LARGE_RESPONSE_BYTES, type SessionTag } from './sessions.ts';
 export {
   hasTaggedSettings,
   haveSameTaggedSettings,
   NO_SETTINGS,
-  type ShardSettings,
   type TaggedSettings,
 } from './settings.ts';
-export {
-  type Counts,
-  isIncomplete,
-  lacksIndexSizes,
-  type Shard,
-  type ShardRange,
-} from './shards.ts';
+export { type Counts, isIncomplete, lacksIndexSizes, type Shard } from './shards.ts';
 export {
   type Attempt,
   compareAges,

@@ -61,7 +61,7 @@ export {
   type MemoryDiskOptions,
   type Transfer,
 } from './memory-disk.ts';
-export { MemoryEngine, type MemoryEngineOptions } from './memory-engine.ts';
+export { MemoryEngine } from './memory-engine.ts';
 export { SECTOR_BYTES } from './memory-inode.ts';
 export { Memtable } from './memtable.ts';
 export {
@@ -71,18 +71,10 @@ export {
   pack,
   packedBytes,
 } from './packed.ts';
-export type { FetchFor, Prefetch } from './prefetcher.ts';
-export {
-  type FlushOptions,
-  ReplicaState,
-  type ReplicaStateOptions,
-} from './replica-state.ts';
-export {
-  openReplicaStates,
-  ReplicaStates,
-  type ReplicaStatesOptions,
-} from './replica-states.ts';
-export { SnapshotDamagedError, type SnapshotHead } from './snapshot-format.ts';
+export type { FetchFor } from './prefetcher.ts';
+export { ReplicaState, type ReplicaStateOptions } from './replica-state.ts';
+export { openReplicaStates, ReplicaStates } from './replica-states.ts';
+export { SnapshotDamagedError } from './snapshot-format.ts';
 export { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';
 export { snapshotBytes } from './snapshot-writer.ts';
 export { STATE_KEY_BYTES_MAX } from './space.ts';

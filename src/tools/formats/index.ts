@@ -12,14 +12,14 @@
  *
  * With `isStrict`, files are read as DynamoDB's ImportTable reads them. Without it, they may be as people and spreadsheets save them.
  */
-export { type Compression, decompress, EXPANSION_MAX, gzip } from './compression.ts';
+export { type Compression, decompress, gzip } from './compression.ts';
 export { surveyColumns } from './csv/survey.ts';
 export { detectFormat } from './detect.ts';
 export { type KeyAttribute, keysOfTable, keyText } from './keys.ts';
 export { type DataFile, dataFilesIn, manifestsOf } from './manifest.ts';
-export { isMembers, kindOf, type Members, mapMembers, membersOf, objectsOf } from './members.ts';
-export type { Column, ColumnType, DecimalMark, ReadOptions } from './options.ts';
+export { isMembers, type Members, mapMembers, membersOf, objectsOf } from './members.ts';
+export type { ColumnType, ReadOptions } from './options.ts';
 export { attributesOf, inJson, isTypedValue } from './plain.ts';
 export { readItems } from './read.ts';
 export { type Bytes, type Format, FormatError, type Row } from './rows.ts';
-export { type WriteOptions, writeItems } from './write.ts';
+export { writeItems } from './write.ts';

@@ -11,6 +11,6 @@
  */
 export { Export, type ExportOptions } from './export.ts';
 export { Import, type ImportOptions, type Problem } from './import/import.ts';
-export { Migration, type MigrationOptions } from './migrate/migration.ts';
+export { Migration } from './migrate/migration.ts';
 export type { TableStatus } from './migrate/table-migration.ts';
 export { patientClient } from './patient-client.ts';
