@@ -1,5 +1,4 @@
 import { MissingKeyError, StoreError } from '../base/ports/index.ts';
-import type { Verification } from '../cluster/backup/index.ts';
 import {
   CATALOGUE,
   Catalogue,
@@ -7,6 +6,7 @@ import {
   Folder,
   headsFolder,
   isId,
+  type Verification,
   verifyArchive,
   verifyBackup,
 } from '../cluster/backup/index.ts';

@@ -1,6 +1,5 @@
 import type { Clock } from '../ports/index.ts';
-import type { BackupVitals } from './backups.ts';
-import { BackupMonitor } from './backups.ts';
+import { BackupMonitor, type BackupVitals } from './backups.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { History } from './history.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';

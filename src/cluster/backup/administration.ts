@@ -7,17 +7,12 @@ import {
   storeIdOf,
   transfersOf,
 } from '../../state/controller/index.ts';
-import type { Backups } from './backups.ts';
-import { BackupRefusal, CANCELLED, isBeingRestored } from './backups.ts';
-import type { NamedHead } from './catalogue.ts';
-import { deleteArchive } from './catalogue.ts';
-import type { PlanRequest, RestorePlan } from './cluster-restore.ts';
-import { ClusterRestore } from './cluster-restore.ts';
+import { BackupRefusal, type Backups, CANCELLED, isBeingRestored } from './backups.ts';
+import { deleteArchive, type NamedHead } from './catalogue.ts';
+import { ClusterRestore, type PlanRequest, type RestorePlan } from './cluster-restore.ts';
 import { DamagedError } from './folder.ts';
-import type { EndedArchive, Manifest } from './format.ts';
-import { archiveFolder } from './format.ts';
-import type { ClusterSource } from './restore-source.ts';
-import { endsOf } from './restore-source.ts';
+import { archiveFolder, type EndedArchive, type Manifest } from './format.ts';
+import { type ClusterSource, endsOf } from './restore-source.ts';
 import { offeredWindows } from './snapshots.ts';
 
 /** The requests of `flotilla backup` and `flotilla restore`. */

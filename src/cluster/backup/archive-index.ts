@@ -1,6 +1,5 @@
 import type { Thresholds } from '../../state/controller/index.ts';
-import type { ArchiveIndex, Run, Window } from './format.ts';
-import { DAY_MS, RECOVERY_DAYS_MAX } from './format.ts';
+import { type ArchiveIndex, DAY_MS, RECOVERY_DAYS_MAX, type Run, type Window } from './format.ts';
 import { undosFrom } from './settings-history.ts';
 
 // The rules by which the index of a table's archive changes. All functions are pure.

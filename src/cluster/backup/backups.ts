@@ -1,30 +1,25 @@
 import { supports } from '../../base/levels/index.ts';
-import type { BackupStore } from '../../base/ports/index.ts';
-import { CLOCK_SKEW_MS, StoreError, wait } from '../../base/ports/index.ts';
-import type {
-  BackupJob,
-  ClusterMap,
-  ControllerCommand,
-  ControllerOutcome,
-  RestoreSource,
-  Table,
-  TableRestore,
-  TableSpec,
-} from '../../state/controller/index.ts';
+import { type BackupStore, CLOCK_SKEW_MS, StoreError, wait } from '../../base/ports/index.ts';
 import {
+  type BackupJob,
   backupsOf,
+  type ClusterMap,
+  type ControllerCommand,
+  type ControllerOutcome,
   copiesOfCut,
   lookupOf,
+  type RestoreSource,
   shardsOfNewTable,
   storeIdOf,
+  type Table,
+  type TableRestore,
+  type TableSpec,
   THRESHOLDS,
   transfersOf,
 } from '../../state/controller/index.ts';
-import type { ClusterClient } from '../router/index.ts';
-import { ControllerClient, newUuid, oldNodesOf } from '../router/index.ts';
+import { type ClusterClient, ControllerClient, newUuid, oldNodesOf } from '../router/index.ts';
 import type { TransferPorts } from './buckets/ports.ts';
-import type { NamedHead } from './catalogue.ts';
-import { Catalogue } from './catalogue.ts';
+import { Catalogue, type NamedHead } from './catalogue.ts';
 import { takeCut } from './cut.ts';
 import { Folder, randomHex } from './folder.ts';
 import type { ArchivedTable, BackupHeader, KeyIds, Manifest, TableDefinition } from './format.ts';

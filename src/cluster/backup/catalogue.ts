@@ -1,8 +1,7 @@
 import { Semaphore } from '../../base/budgets/index.ts';
 import { MissingKeyError } from '../../base/ports/index.ts';
 import type { ArchivePointer } from '../../state/controller/index.ts';
-import type { StoreAccess } from './folder.ts';
-import { DamagedError, Folder } from './folder.ts';
+import { DamagedError, Folder, type StoreAccess } from './folder.ts';
 import type { BackupHeader, Head, Manifest } from './format.ts';
 import {
   ARCHIVES,

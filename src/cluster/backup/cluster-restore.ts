@@ -1,19 +1,13 @@
 import type { BackupSchedule, ClusterMap, Table, TableId } from '../../state/controller/index.ts';
 import { lookupOf, mastersInUse } from '../../state/controller/index.ts';
-import type { Backups } from './backups.ts';
-import { BackupRefusal, restoredSpec } from './backups.ts';
+import { BackupRefusal, type Backups, restoredSpec } from './backups.ts';
 import { Folder } from './folder.ts';
-import type { ClusterSettings, HeadSettings } from './format.ts';
-import { archiveFolder } from './format.ts';
-import type { Omission } from './omissions.ts';
-import { heldBack, omissionLines, omittedFromArchive } from './omissions.ts';
-import type { ClusterSource, SourceRequest } from './restore-source.ts';
-import { findSource } from './restore-source.ts';
-import type { KeysOfSource } from './restored-policy.ts';
-import { isSameKey, NO_KEY, rebound, renamed } from './restored-policy.ts';
+import { archiveFolder, type ClusterSettings, type HeadSettings } from './format.ts';
+import { heldBack, type Omission, omissionLines, omittedFromArchive } from './omissions.ts';
+import { type ClusterSource, findSource, type SourceRequest } from './restore-source.ts';
+import { isSameKey, type KeysOfSource, NO_KEY, rebound, renamed } from './restored-policy.ts';
 import { settingsAt } from './settings-history.ts';
-import type { TableSnapshot } from './snapshots.ts';
-import { snapshotInArchive, snapshotInBackup, tablesAt } from './snapshots.ts';
+import { snapshotInArchive, snapshotInBackup, type TableSnapshot, tablesAt } from './snapshots.ts';
 
 export interface PlanRequest extends SourceRequest {
   readonly suffix: string;

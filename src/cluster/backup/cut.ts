@@ -3,8 +3,7 @@ import type { BackupJob, ClusterMap, Command, GroupId } from '../../state/contro
 import { copiesOfCut } from '../../state/controller/index.ts';
 import type { CutShardsCommand, CutTable, DataCommand } from '../../state/store/index.ts';
 import { decodeResult, encodeCommand } from '../../state/store/index.ts';
-import type { ClusterClient } from '../router/index.ts';
-import { ControllerClient, REQUEST_TIMEOUT_MS } from '../router/index.ts';
+import { type ClusterClient, ControllerClient, REQUEST_TIMEOUT_MS } from '../router/index.ts';
 import { randomHex } from './folder.ts';
 
 /** The pause after an attempt that has failed, in milliseconds. It doubles, so that writes are not held back again and again. */

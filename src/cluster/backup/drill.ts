@@ -1,20 +1,14 @@
 import { MissingKeyError } from '../../base/ports/index.ts';
 import { mastersInUse } from '../../state/controller/index.ts';
-import type { Backups } from './backups.ts';
-import { BackupRefusal } from './backups.ts';
+import { BackupRefusal, type Backups } from './backups.ts';
 import type { NamedHead } from './catalogue.ts';
-import type { SourceContents } from './cluster-restore.ts';
-import { ClusterRestore } from './cluster-restore.ts';
-import type { StoreAccess } from './folder.ts';
-import { DamagedError, Folder } from './folder.ts';
-import type { ArchiveIndex, Manifest } from './format.ts';
-import { CATALOGUE } from './format.ts';
+import { ClusterRestore, type SourceContents } from './cluster-restore.ts';
+import { DamagedError, Folder, type StoreAccess } from './folder.ts';
+import { type ArchiveIndex, CATALOGUE, type Manifest } from './format.ts';
 import { baseFor, partsOf } from './merge.ts';
-import type { ClusterSource } from './restore-source.ts';
-import { endsOf } from './restore-source.ts';
+import { type ClusterSource, endsOf } from './restore-source.ts';
 import { filesOf } from './runs.ts';
-import type { TableSnapshot } from './snapshots.ts';
-import { latestOffered, MILLISECOND } from './snapshots.ts';
+import { latestOffered, MILLISECOND, type TableSnapshot } from './snapshots.ts';
 
 // What `flotilla backup drill` restores: all that an operator would need after the loss of a cluster (P16).
 

@@ -37,55 +37,51 @@ export { NamedBucket, TransferError } from './buckets/buckets.ts';
 export type { ExportPlan, ImportPlan, Transfer, TransferRequest } from './buckets/documents.ts';
 export { exportFolderOf, TransferFolders } from './buckets/documents.ts';
 export type { ExportedFile, FileRow, ItemFormats, TransferPorts } from './buckets/ports.ts';
-export type { TransferDraft } from './buckets/transfers.ts';
-export { Transfers } from './buckets/transfers.ts';
-export type { NamedHead } from './catalogue.ts';
-export { Catalogue } from './catalogue.ts';
+export { type TransferDraft, Transfers } from './buckets/transfers.ts';
+export { Catalogue, type NamedHead } from './catalogue.ts';
 export type { RestorePlan } from './cluster-restore.ts';
 export { isDoneIn } from './cut.ts';
 export { type DrilledTable, planDrill, recordedFault } from './drill.ts';
 export type { StoreAccess } from './folder.ts';
 export { DamagedError, DraftFolder, Folder, ownerOf, randomHex } from './folder.ts';
-export type {
-  ArchivedTable,
-  ArchiveIndex,
-  Base,
-  ClusterSettings,
-  EndedArchive,
-  Head,
-  HeadSettings,
-  Manifest,
-  Run,
-  TableDefinition,
-  Undo,
-  Window,
-} from './format.ts';
 export {
+  type ArchivedTable,
+  type ArchiveIndex,
   archiveFolder,
+  type Base,
   backupsFolder,
   CATALOGUE,
+  type ClusterSettings,
   claimFolder,
   DAY_MS,
   definitionOf,
+  type EndedArchive,
   folderOf,
+  type Head,
+  type HeadSettings,
   headsFolder,
   idOf,
   isId,
+  type Manifest,
   numberedName,
   numberOfName,
   RECOVERY_DAYS_MAX,
+  type Run,
   settingsOf,
+  type TableDefinition,
   timeOfId,
+  type Undo,
+  type Window,
 } from './format.ts';
 export { MemoryStore } from './memory-store.ts';
 export { ALL_HASHES, itemsFrom, merged, ownerOfCopy, partsOf, putBase } from './merge.ts';
 export type { ClusterSource } from './restore-source.ts';
 export { beyondRetention } from './retention.ts';
-export type { KeyVersion } from './runs.ts';
 export {
   compareVersions,
   filesOf,
   hashOf,
+  type KeyVersion,
   RunWriter,
   readRun,
   withoutTable,
@@ -100,7 +96,6 @@ export {
   undosFrom,
   withUndos,
 } from './settings-history.ts';
-export type { TableSnapshot } from './snapshots.ts';
 export {
   isRestorableTo,
   latestOffered,
@@ -108,11 +103,11 @@ export {
   nextSecond,
   SECOND,
   snapshotInArchive,
+  type TableSnapshot,
   tablesAt,
   timeText,
   wholeSeconds,
 } from './snapshots.ts';
 export type { Timeline } from './timeline.ts';
 export { advanced, afterSetback, agedTo, aheadSince, wasBehind } from './timeline.ts';
-export type { Verification } from './verify.ts';
-export { verifyArchive, verifyBackup } from './verify.ts';
+export { type Verification, verifyArchive, verifyBackup } from './verify.ts';

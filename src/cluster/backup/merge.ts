@@ -8,11 +8,9 @@ import type {
   TableCopy,
 } from '../../state/controller/index.ts';
 import { FIRST_HASH, firstNotBelow, hasEveryHashOnce } from '../../state/controller/index.ts';
-import type { StoreAccess } from './folder.ts';
-import { Folder } from './folder.ts';
+import { Folder, type StoreAccess } from './folder.ts';
 import type { ArchiveBase, ArchiveIndex, Base, Run } from './format.ts';
-import type { KeyVersion } from './runs.ts';
-import { compareVersions, filesOf, readRun } from './runs.ts';
+import { compareVersions, filesOf, type KeyVersion, readRun } from './runs.ts';
 
 type Source = AsyncIterator<readonly KeyVersion[], void>;
 

@@ -1,12 +1,9 @@
 import { MissingKeyError } from '../../base/ports/index.ts';
-import type { ClusterMap } from '../../state/controller/index.ts';
-import { storeIdOf } from '../../state/controller/index.ts';
-import type { Backups } from './backups.ts';
-import { BackupRefusal } from './backups.ts';
+import { type ClusterMap, storeIdOf } from '../../state/controller/index.ts';
+import { BackupRefusal, type Backups } from './backups.ts';
 import type { Catalogue, NamedHead } from './catalogue.ts';
 import { DamagedError } from './folder.ts';
-import type { EndedArchive } from './format.ts';
-import { isId } from './format.ts';
+import { type EndedArchive, isId } from './format.ts';
 import { latestOffered, MILLISECOND, SECOND, tablesAt, timeText } from './snapshots.ts';
 
 // Which backup or archive a request of `flotilla restore` means. A store may be shared, and only an id names the data of another cluster

@@ -1,5 +1,4 @@
-import type { ClusterMap, TablePolicy } from '../../state/controller/index.ts';
-import { storeIdOf } from '../../state/controller/index.ts';
+import { type ClusterMap, storeIdOf, type TablePolicy } from '../../state/controller/index.ts';
 import type { KeyIds } from './format.ts';
 
 // The policy of a restored table has to mean what it meant in the source, with other names of tables and other ids of keys.

@@ -1,6 +1,5 @@
 import type { RestoreSource, TableOrigin } from '../../state/controller/index.ts';
-import type { StoreAccess } from './folder.ts';
-import { Folder } from './folder.ts';
+import { Folder, type StoreAccess } from './folder.ts';
 import type {
   ArchivedTable,
   ArchiveIndex,

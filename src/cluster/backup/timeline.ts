@@ -1,6 +1,5 @@
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../base/ports/index.ts';
-import type { Head, Leap } from './format.ts';
-import { DAY_MS } from './format.ts';
+import { DAY_MS, type Head, type Leap } from './format.ts';
 
 // What the heads of an archive remember of the cluster's clock, and what follows from it (P17). A single host cannot tell a clock that is
 // wrong from a time in which it was down, until the clock is corrected. All functions are pure.

@@ -1,11 +1,8 @@
 import { MissingKeyError } from '../../base/ports/index.ts';
 import type { DataFile, FileList, FileRef } from '../../state/controller/index.ts';
-import type { NamedHead } from './catalogue.ts';
-import { Catalogue } from './catalogue.ts';
-import type { StoreAccess } from './folder.ts';
-import { DamagedError, Folder } from './folder.ts';
-import type { ArchiveIndex, Base, Manifest } from './format.ts';
-import { archiveFolder, folderOf } from './format.ts';
+import { Catalogue, type NamedHead } from './catalogue.ts';
+import { DamagedError, Folder, type StoreAccess } from './folder.ts';
+import { type ArchiveIndex, archiveFolder, type Base, folderOf, type Manifest } from './format.ts';
 import { partsOf } from './merge.ts';
 import { readDataFile } from './runs.ts';
 

@@ -1,5 +1,4 @@
-import type { BackgroundBudget, Priority } from '../../base/budgets/index.ts';
-import { backoffMs } from '../../base/budgets/index.ts';
+import { type BackgroundBudget, backoffMs, type Priority } from '../../base/budgets/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { JobReport } from '../../base/monitor/index.ts';
 import {

@@ -1,5 +1,4 @@
-import type { Feature } from '../../base/levels/index.ts';
-import { levelFor } from '../../base/levels/index.ts';
+import { type Feature, levelFor } from '../../base/levels/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import type { OldNodes } from './types.ts';
 

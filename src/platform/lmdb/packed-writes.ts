@@ -1,10 +1,10 @@
 import { InvariantError } from '../../base/invariant/index.ts';
-import type { Write } from '../../storage/engine/index.ts';
 import {
   MAX_KEY_BYTES,
   PACKED_HEADER_BYTES,
   pack,
   packedBytes,
+  type Write,
 } from '../../storage/engine/index.ts';
 import { performance, setImmediate } from '../timers/index.ts';
 import { BUFFERS_MAX } from './options.ts';

@@ -12,8 +12,7 @@ import {
 } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { Semaphore } from '../../base/budgets/index.ts';
-import type { BackupStore, BucketObject } from '../../base/ports/index.ts';
-import { StoreError } from '../../base/ports/index.ts';
+import { type BackupStore, type BucketObject, StoreError } from '../../base/ports/index.ts';
 import { codeOf, syncDirectory } from '../system/index.ts';
 import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
 import { NODE_CODEC } from './codec.ts';

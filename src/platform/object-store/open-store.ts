@@ -1,7 +1,6 @@
 import { resolve } from 'node:path';
 import type { Semaphore } from '../../base/budgets/index.ts';
-import type { BackupStore } from '../../base/ports/index.ts';
-import { isStoreName } from '../../base/ports/index.ts';
+import { type BackupStore, isStoreName } from '../../base/ports/index.ts';
 import type { Credentials } from '../sigv4/index.ts';
 import { codeOf, readTextFile } from '../system/index.ts';
 import { DirectoryStore } from './directory-store.ts';

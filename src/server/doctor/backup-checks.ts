@@ -1,8 +1,6 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
-import type { Trouble } from './backup-troubles.ts';
-import { backupTroubles, failureText, isoTime, isRecent } from './backup-troubles.ts';
-import type { Finding } from './finding.ts';
-import { orOk, problem, skipped, warning } from './finding.ts';
+import { backupTroubles, failureText, isoTime, isRecent, type Trouble } from './backup-troubles.ts';
+import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
 
 /** A file may take so long to show on another machine of a network file system, in milliseconds. */
 const VISIBLE_MS = 3_000;

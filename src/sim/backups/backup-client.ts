@@ -16,17 +16,14 @@ import {
   latestStamp,
   readRun,
 } from '../../cluster/backup/index.ts';
-import type { RestoreSource, Table } from '../../state/controller/index.ts';
-import { lookupOf } from '../../state/controller/index.ts';
+import { lookupOf, type RestoreSource, type Table } from '../../state/controller/index.ts';
 import { archiveOf, imagesFrom, savedImages } from '../../state/store/index.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from '../run/client.ts';
-import type { Requests } from '../run/requests.ts';
-import { isDone, parsed, requestOf } from '../run/requests.ts';
+import { isDone, parsed, type Requests, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
-import type { LedgerItem } from './ledger.ts';
-import { definitionFor, itemsText, LEDGER_TABLES, Ledger } from './ledger.ts';
+import { definitionFor, itemsText, LEDGER_TABLES, Ledger, type LedgerItem } from './ledger.ts';
 import type { SimStore, StoreMood } from './sim-store.ts';
 import { TransferClient } from './transfer-client.ts';
 

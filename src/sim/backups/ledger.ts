@@ -1,6 +1,5 @@
 import type { SimRandom } from '../random.ts';
-import type { Requests } from '../run/requests.ts';
-import { requestOf } from '../run/requests.ts';
+import { type Requests, requestOf } from '../run/requests.ts';
 
 /** An item of the ledger's tables, as JSON has it. */
 export interface LedgerItem {

@@ -4,8 +4,7 @@ import { transfersOf } from '../../state/controller/index.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
-import type { LedgerItem } from './ledger.ts';
-import { definitionFor, itemsText, LEDGER_TABLES } from './ledger.ts';
+import { definitionFor, itemsText, LEDGER_TABLES, type LedgerItem } from './ledger.ts';
 import type { SimStore } from './sim-store.ts';
 
 /** Resolves with the body of the response, or with undefined after any error. */

@@ -5,8 +5,7 @@ import type { Backup, Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { Requests } from '../run/requests.ts';
 import type { World } from '../world.ts';
-import type { Offers } from './offers.ts';
-import { SCHEDULE } from './offers.ts';
+import { type Offers, SCHEDULE } from './offers.ts';
 import type { Truth } from './truth.ts';
 import type { Witnesses } from './witnesses.ts';
 

@@ -1,33 +1,28 @@
 import { utf8Text } from '../../base/bytes/index.ts';
-import type {
-  BackupListing,
-  Manifest,
-  NamedHead,
-  StoreAccess,
-} from '../../cluster/backup/index.ts';
 import {
   ALL_HASHES,
   archiveFolder,
   BackupAdministration,
+  type BackupListing,
   BackupRefusal,
   Catalogue,
   DamagedError,
   folderOf,
   isRestorableTo,
   itemsFrom,
+  type Manifest,
+  type NamedHead,
+  type StoreAccess,
   verifyArchive,
   verifyBackup,
 } from '../../cluster/backup/index.ts';
-import type { RestoreSource } from '../../state/controller/index.ts';
-import { lookupOf, storeIdOf } from '../../state/controller/index.ts';
+import { lookupOf, type RestoreSource, storeIdOf } from '../../state/controller/index.ts';
 import { itemsText, type LedgerItem } from '../backups/ledger.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
-import type { Requests } from '../run/requests.ts';
-import { isDone, requestOf } from '../run/requests.ts';
+import { isDone, type Requests, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
-import type { TableName, Truth } from './truth.ts';
-import { scan, TABLES } from './truth.ts';
+import { scan, TABLES, type TableName, type Truth } from './truth.ts';
 
 export const SCHEDULE = { everyMs: 20_000, keep: 2 };
 /** After a mishap, the cluster has so long to recover, in milliseconds. It waits a minute before it follows a jump of its clocks. */

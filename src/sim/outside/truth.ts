@@ -1,7 +1,6 @@
 import type { LedgerItem } from '../backups/ledger.ts';
 import type { SimRandom } from '../random.ts';
-import type { Requests } from '../run/requests.ts';
-import { isDone, requestOf } from '../run/requests.ts';
+import { isDone, type Requests, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 
 export const TABLES = ['left', 'right'] as const;

@@ -3,8 +3,7 @@ import { lookupOf } from '../../state/controller/index.ts';
 import { definitionFor } from '../backups/ledger.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { SimRandom } from '../random.ts';
-import type { Requests } from '../run/requests.ts';
-import { isDone, requestOf } from '../run/requests.ts';
+import { isDone, type Requests, requestOf } from '../run/requests.ts';
 import type { World } from '../world.ts';
 
 interface Witness {

@@ -24,8 +24,7 @@
  */
 export { mastersInUse } from './access-keys.ts';
 export { archivingGroups } from './backups/archives.ts';
-export type { BackupProgress } from './backups/backup-progress.ts';
-export { backupProgressOf, shareOf } from './backups/backup-progress.ts';
+export { type BackupProgress, backupProgressOf, shareOf } from './backups/backup-progress.ts';
 export type {
   ArchivePointer,
   BackupFailure,

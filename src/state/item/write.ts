@@ -1,6 +1,5 @@
 import { equalBytes } from '../../base/bytes/index.ts';
-import type { FeatureLevel } from '../../base/levels/index.ts';
-import { supports } from '../../base/levels/index.ts';
+import { type FeatureLevel, supports } from '../../base/levels/index.ts';
 import { ConditionEvaluator } from './evaluate.ts';
 import type { Condition } from './expression.ts';
 import { namesIn, namesInUpdate } from './expression-paths.ts';

@@ -55,8 +55,7 @@ export type { OutboxView } from './index-outbox.ts';
 export { ENTRIES_MAX } from './index-tombstones.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
-export type { Segment, SegmentId } from './journal/segment.ts';
-export { archiveOf } from './journal/segment.ts';
+export { archiveOf, type Segment, type SegmentId } from './journal/segment.ts';
 export { isStorable, RESTORED_RANGES } from './keys.ts';
 export type { RestOfChange } from './pending-changes.ts';
 export {
@@ -69,8 +68,7 @@ export {
   writeGroupRequest,
 } from './protocol.ts';
 export type { ArchiveSegment, ArchiveState } from './queries/archive-state.ts';
-export type { CopiedSlice } from './queries/copied-items.ts';
-export { copiedItems, imagesFrom, savedImages } from './queries/copied-items.ts';
+export { type CopiedSlice, copiedItems, imagesFrom, savedImages } from './queries/copied-items.ts';
 export {
   countUnexpirable,
   type DueRequest,
@@ -86,8 +84,7 @@ export {
 } from './queries/index-entries.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
-export type { Blocked, Query } from './queries/query.ts';
-export { withAhead } from './queries/query.ts';
+export { type Blocked, type Query, withAhead } from './queries/query.ts';
 export type { PartRequest } from './queries/read-part.ts';
 export {
   contentsWith,

@@ -7,8 +7,7 @@ import {
 } from '../../base/bytes/index.ts';
 import type { Range, Reader, Write } from '../../storage/engine/index.ts';
 import { compareHash, hashBound, hashFromHex, type StoragePlace, tableEnd } from '../item/index.ts';
-import type { Cut } from './backups/cuts.ts';
-import { NO_CUTS, readCuts, writeCuts } from './backups/cuts.ts';
+import { type Cut, NO_CUTS, readCuts, writeCuts } from './backups/cuts.ts';
 import type { ChangeReaders } from './change-log.ts';
 import { type Contents, noContents, readContents, writeContents } from './contents.ts';
 import { allUnlisted } from './expiry/backfill.ts';

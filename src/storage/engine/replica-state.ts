@@ -7,8 +7,7 @@ import type { Cursor, Engine, Range, Reader, StateRange, Wanted, Write } from '.
 import { PartedFlush, type SealedFlush } from './flush.ts';
 import { type Layers, type ReplicaView, rangeOf, viewOf } from './layers.ts';
 import { Memtable } from './memtable.ts';
-import type { MemtableBudget } from './memtable-budget.ts';
-import { NEARLY_FULL } from './memtable-budget.ts';
+import { type MemtableBudget, NEARLY_FULL } from './memtable-budget.ts';
 import type { FetchFor, Prefetch, Prefetcher } from './prefetcher.ts';
 import { fillSpace } from './snapshot-install.ts';
 import { SnapshotReader, type SnapshotSource } from './snapshot-reader.ts';

@@ -10,13 +10,10 @@ import type { Table } from '../../../state/controller/index.ts';
 import { authorizeItems } from '../access/authorize.ts';
 import { tableArn } from '../arn.ts';
 import type { Call } from '../call.ts';
-import type { Shape } from '../decode/shape.ts';
-import { string } from '../decode/shape.ts';
+import { type Shape, string } from '../decode/shape.ts';
 import { jsonBytes } from '../encode/body.ts';
-import type { ErrorName } from '../errors.ts';
-import { ApiError, validationError } from '../errors.ts';
-import type { Operation } from '../operations/operation.ts';
-import { operation } from '../operations/operation.ts';
+import { ApiError, type ErrorName, validationError } from '../errors.ts';
+import { type Operation, operation } from '../operations/operation.ts';
 import { describedTable, failureError } from '../plan/table.ts';
 
 // What the operations on backups have in common.

@@ -1,18 +1,16 @@
-import type { TableSnapshot } from '../../../cluster/backup/index.ts';
-import { restoredSpec } from '../../../cluster/backup/index.ts';
-import type {
-  GlobalIndexSpec,
-  IndexProjection,
-  LocalIndexSpec,
-  TableSpec,
+import { restoredSpec, type TableSnapshot } from '../../../cluster/backup/index.ts';
+import {
+  type GlobalIndexSpec,
+  type IndexProjection,
+  type LocalIndexSpec,
+  recordWith,
+  type TableSpec,
 } from '../../../state/controller/index.ts';
-import { recordWith } from '../../../state/controller/index.ts';
 import { EVERY } from '../../policy/index.ts';
 import { authorize } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
-import type { Decoded } from '../decode/shape.ts';
-import { oneOf } from '../decode/shape.ts';
+import { type Decoded, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';
 import { describeKey, describeTable } from '../encode/table-description.ts';
 import { invalidValue, notBuilt } from '../errors.ts';

@@ -1,23 +1,20 @@
 import { MissingKeyError, StoreError, wait } from '../../../base/ports/index.ts';
-import type {
-  ArchivedTable,
-  Backups,
-  NamedHead,
-  TableSnapshot,
-} from '../../../cluster/backup/index.ts';
 import {
+  type ArchivedTable,
+  type Backups,
   DamagedError,
   definitionOf,
   latestOffered,
+  type NamedHead,
   nextSecond,
   RECOVERY_DAYS_MAX,
   SECOND,
   snapshotInArchive,
+  type TableSnapshot,
   tablesAt,
   wholeSeconds,
 } from '../../../cluster/backup/index.ts';
-import type { Table } from '../../../state/controller/index.ts';
-import { recordWith } from '../../../state/controller/index.ts';
+import { recordWith, type Table } from '../../../state/controller/index.ts';
 import {
   authorizeStored,
   backupOperation,

@@ -1,5 +1,4 @@
-import type { KeyAttribute, TableSpec } from '../../../state/controller/index.ts';
-import { TAGS_MAX } from '../../../state/controller/index.ts';
+import { type KeyAttribute, TAGS_MAX, type TableSpec } from '../../../state/controller/index.ts';
 import { authorize } from '../access/authorize.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';

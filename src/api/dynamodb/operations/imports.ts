@@ -1,7 +1,6 @@
 import type { ImportPlan, Transfer } from '../../../cluster/backup/index.ts';
 import { newUuid } from '../../../cluster/router/index.ts';
-import type { KeyAttribute, TableSpec } from '../../../state/controller/index.ts';
-import { BAD_ROWS } from '../../../state/controller/index.ts';
+import { BAD_ROWS, type KeyAttribute, type TableSpec } from '../../../state/controller/index.ts';
 import { MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES } from '../../../state/item/index.ts';
 import { authorizeBucket, authorizeItems } from '../access/authorize.ts';
 import { tableArn } from '../arn.ts';

@@ -1,5 +1,4 @@
-import type { Condition, Path } from '../../../state/item/index.ts';
-import { mapPaths, pathsOf } from '../../../state/item/index.ts';
+import { type Condition, mapPaths, type Path, pathsOf } from '../../../state/item/index.ts';
 import { refuseUnprojectedFilter, type Source } from '../plan/source.ts';
 import { conjunctsOf } from './condition-paths.ts';
 import { keyOf, valuesFor } from './key-values.ts';

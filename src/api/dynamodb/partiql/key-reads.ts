@@ -1,8 +1,7 @@
 import { compareBytes, toHex } from '../../../base/bytes/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
 import type { KeyAttribute } from '../../../state/controller/index.ts';
-import type { AttributeValue, Condition } from '../../../state/item/index.ts';
-import { pathsOf } from '../../../state/item/index.ts';
+import { type AttributeValue, type Condition, pathsOf } from '../../../state/item/index.ts';
 import { validationError } from '../errors.ts';
 import { type PlannedFilter, refuseKeyFilter } from '../plan/filter.ts';
 import { type KeyCondition, type QueryRange, queryRange } from '../plan/key-conditions.ts';

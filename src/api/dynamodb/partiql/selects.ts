@@ -1,6 +1,5 @@
 import type { Table } from '../../../state/controller/index.ts';
-import type { Condition, Item } from '../../../state/item/index.ts';
-import { pathsOf } from '../../../state/item/index.ts';
+import { type Condition, type Item, pathsOf } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import type { Cost } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';

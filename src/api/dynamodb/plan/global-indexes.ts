@@ -1,9 +1,9 @@
-import type {
-  GlobalIndexSpec,
-  IndexThroughput,
-  KeyAttribute,
+import {
+  GLOBAL_INDEXES_MAX,
+  type GlobalIndexSpec,
+  type IndexThroughput,
+  type KeyAttribute,
 } from '../../../state/controller/index.ts';
-import { GLOBAL_INDEXES_MAX } from '../../../state/controller/index.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf } from '../decode/shape.ts';
 import { otherName } from '../decode/table-name.ts';

@@ -1,8 +1,7 @@
 import type { Bucket, BucketObject, StoreFailure } from '../../../base/ports/index.ts';
 import { isKeyPrefix, isObjectKey, isStoreName, StoreError } from '../../../base/ports/index.ts';
 import type { Backups } from '../backups.ts';
-import type { StoreAccess } from '../folder.ts';
-import { repeated } from '../folder.ts';
+import { repeated, type StoreAccess } from '../folder.ts';
 
 /** An export or an import cannot go on. Clients see code and message, and only operators see the cause. */
 export class TransferError extends Error {

@@ -1,7 +1,6 @@
 import { crc32c, utf8 } from '../../../base/bytes/index.ts';
 import type { TransferJob, TransferKind } from '../../../state/controller/index.ts';
-import type { StoreAccess } from '../folder.ts';
-import { Folder } from '../folder.ts';
+import { Folder, type StoreAccess } from '../folder.ts';
 import type { InputFormat, OutputFormat } from './ports.ts';
 
 // The documents of exports and imports in the backup store, as docs/internals/backups.md describes them.

@@ -6,13 +6,11 @@ import type {
   TransferKind,
 } from '../../../state/controller/index.ts';
 import { storeIdOf, TOO_MANY_TRANSFERS, transfersOf } from '../../../state/controller/index.ts';
-import type { Backups } from '../backups.ts';
-import { BackupRefusal } from '../backups.ts';
+import { BackupRefusal, type Backups } from '../backups.ts';
 import { DamagedError } from '../folder.ts';
 import { idOf } from '../format.ts';
 import { NamedBucket, TransferError } from './buckets.ts';
-import type { Transfer, TransferRequest } from './documents.ts';
-import { recordNameOf, TransferFolders } from './documents.ts';
+import { recordNameOf, type Transfer, TransferFolders, type TransferRequest } from './documents.ts';
 
 /** A new export or import. Only an import has a `spec`. */
 export interface TransferDraft extends Pick<TransferJob, 'tableName' | 'uuid'> {

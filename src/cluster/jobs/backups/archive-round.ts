@@ -12,16 +12,9 @@ import type {
   TableCopy,
 } from '../../../state/controller/index.ts';
 import { backupsOf, isCopied, storeIdOf } from '../../../state/controller/index.ts';
-import type {
-  ArchivedTable,
-  ArchiveIndex,
-  Head,
-  HeadSettings,
-  Run,
-  Timeline,
-  Window,
-} from '../../backup/index.ts';
 import {
+  type ArchivedTable,
+  type ArchiveIndex,
   advanced,
   agedTo,
   archiveFolder,
@@ -29,6 +22,8 @@ import {
   DamagedError,
   DraftFolder,
   definitionOf,
+  type Head,
+  type HeadSettings,
   headsFolder,
   isRestorableTo,
   needsBase,
@@ -38,9 +33,12 @@ import {
   ownerOfCopy,
   putBase,
   RECOVERY_DAYS_MAX,
+  type Run,
   RunWriter,
   randomHex,
+  type Timeline,
   timeText,
+  type Window,
   windowsOf,
   withAmbiguous,
   withLoss,
@@ -50,8 +48,7 @@ import {
 import type { JobContext } from '../job-context.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import type { GroupSurvey } from './group-survey.ts';
-import type { Allowance, Drained } from './journal-drain.ts';
-import { drainJournals, skipJournals } from './journal-drain.ts';
+import { type Allowance, type Drained, drainJournals, skipJournals } from './journal-drain.ts';
 import type { SettingsChanges } from './settings-log.ts';
 import { SettingsSteps } from './settings-steps.ts';
 

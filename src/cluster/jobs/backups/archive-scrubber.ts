@@ -3,8 +3,7 @@ import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import type { Finding } from './archive-round.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
-import type { FileSet } from './store-scrubber.ts';
-import { StoreScrubber } from './store-scrubber.ts';
+import { type FileSet, StoreScrubber } from './store-scrubber.ts';
 
 /** Checks the files of the committed head between the rounds. The next round drops what is damaged, or writes it again (P20). */
 export class ArchiveScrubber {

@@ -1,6 +1,6 @@
 import type { ClusterMap } from '../../../state/controller/index.ts';
-import type { ArchiveIndex } from '../../backup/index.ts';
 import {
+  type ArchiveIndex,
   archiveFolder,
   Folder,
   headsFolder,

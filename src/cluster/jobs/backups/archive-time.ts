@@ -1,11 +1,9 @@
 import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
-import type { Window } from '../../backup/index.ts';
-import { afterSetback, aheadSince, timeText, wasBehind } from '../../backup/index.ts';
+import { afterSetback, aheadSince, timeText, type Window, wasBehind } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
-import type { ArchiveSnapshot } from './archive-snapshot.ts';
-import { hasSealed, newArchive } from './archive-snapshot.ts';
+import { type ArchiveSnapshot, hasSealed, newArchive } from './archive-snapshot.ts';
 import type { GroupSurvey } from './group-survey.ts';
 
 export const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';

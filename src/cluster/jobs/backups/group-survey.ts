@@ -1,6 +1,5 @@
 import type { GroupId, ShardId, Table, TableArchive } from '../../../state/controller/index.ts';
-import type { ArchiveState } from '../../../state/store/index.ts';
-import { archiveOf } from '../../../state/store/index.ts';
+import { type ArchiveState, archiveOf } from '../../../state/store/index.ts';
 import type { ReportedSegment } from './journal-drain.ts';
 
 /** The answers of the groups in one round. All were asked after the map of the round was read. */

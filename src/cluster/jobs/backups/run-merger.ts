@@ -1,10 +1,10 @@
-import type { Run } from '../../backup/index.ts';
 import {
   ALL_HASHES,
   archiveFolder,
   DamagedError,
   DraftFolder,
   merged,
+  type Run,
   RunWriter,
   randomHex,
   readRun,

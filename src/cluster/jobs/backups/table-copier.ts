@@ -8,8 +8,7 @@ import type {
   TableId,
 } from '../../../state/controller/index.ts';
 import { firstNotBelow, lookupOf, recordWith, united } from '../../../state/controller/index.ts';
-import type { CopiedSlice } from '../../../state/store/index.ts';
-import { copiedItems } from '../../../state/store/index.ts';
+import { type CopiedSlice, copiedItems } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backup/index.ts';
 import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';

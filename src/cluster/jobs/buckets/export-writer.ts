@@ -1,8 +1,7 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { compareBytes, utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import type { ClusterMap, RestoreSource } from '../../../state/controller/index.ts';
-import { shareOf } from '../../../state/controller/index.ts';
+import { type ClusterMap, type RestoreSource, shareOf } from '../../../state/controller/index.ts';
 import { decodeBase64, decodeStoredItem, encodeBase64 } from '../../../state/item/index.ts';
 import type { ExportedFile, ExportPlan, KeyVersion } from '../../backup/index.ts';
 import {

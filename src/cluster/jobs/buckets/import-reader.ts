@@ -2,17 +2,16 @@ import { utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import type { BucketObject } from '../../../base/ports/index.ts';
 import type { FileRef, RestoreSource } from '../../../state/controller/index.ts';
-import type { Item } from '../../../state/item/index.ts';
 import {
   encodeKeyValue,
   encodeStoredItem,
+  type Item,
   makeItemKey,
   storageKey,
 } from '../../../state/item/index.ts';
 import type { FileRow, ImportPlan, KeyVersion, NamedBucket } from '../../backup/index.ts';
 import { TransferError, withoutTable } from '../../backup/index.ts';
-import type { ImportRun } from './import-runs.ts';
-import { deleteRuns, dueRuns, mergedRun, sortedRun } from './import-runs.ts';
+import { deleteRuns, dueRuns, type ImportRun, mergedRun, sortedRun } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 
 interface ImportState {

@@ -2,13 +2,13 @@ import { Semaphore } from '../../../base/budgets/index.ts';
 import { MissingKeyError, StoreError } from '../../../base/ports/index.ts';
 import type { ClusterMap, Table, TransferJob } from '../../../state/controller/index.ts';
 import { recordWith, storeIdOf, transfersOf } from '../../../state/controller/index.ts';
-import type { TransferRequest } from '../../backup/index.ts';
 import {
   DAY_MS,
   DamagedError,
   isId,
   TransferError,
   TransferFolders,
+  type TransferRequest,
   timeOfId,
 } from '../../backup/index.ts';
 import { Garbage } from '../backups/garbage.ts';

@@ -16,8 +16,7 @@ import {
   type Item,
   splitStorageKey,
 } from '../../../state/item/index.ts';
-import type { Shard } from '../../../state/store/index.ts';
-import { itemsOf } from '../../../state/store/index.ts';
+import { itemsOf, type Shard } from '../../../state/store/index.ts';
 import type { DataReplica, Replicas } from '../hosting/replicas.ts';
 import { json } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';

@@ -1,8 +1,8 @@
 import { type FeatureLevel, FIRST_LEVEL } from '../../../base/levels/index.ts';
 import type { Monitor, Vitals } from '../../../base/monitor/index.ts';
 import { voters } from '../../../raft/index.ts';
-import type { BackupProgress } from '../../../state/controller/index.ts';
 import {
+  type BackupProgress,
   backupProgressOf,
   type ClusterMap,
   type GroupId,

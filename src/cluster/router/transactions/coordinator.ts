@@ -2,10 +2,10 @@ import { InvariantError } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { wait } from '../../../base/ports/index.ts';
 import { encodeAction, type StoredItem, storageKey } from '../../../state/item/index.ts';
-import type { Mark } from '../../../state/store/index.ts';
 import {
   type Attempt,
   decisionOf,
+  type Mark,
   markIn,
   TOO_LARGE,
   TRANSACTION_BYTES_MAX,

@@ -1,6 +1,5 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
-import type { GroupId, NodeName } from '../../../state/controller/index.ts';
-import { recordWith } from '../../../state/controller/index.ts';
+import { type GroupId, type NodeName, recordWith } from '../../../state/controller/index.ts';
 import {
   type Attempt,
   decodeResult,

@@ -2,7 +2,6 @@ import { InvariantError } from '../../../base/invariant/index.ts';
 import type { Timer } from '../../../base/ports/index.ts';
 import type { GroupId, NodeName } from '../../../state/controller/index.ts';
 import type { StoragePlace } from '../../../state/item/index.ts';
-import type { Mark } from '../../../state/store/index.ts';
 import {
   type Attempt,
   decisionOf,
@@ -11,6 +10,7 @@ import {
   FORGOTTEN,
   type GroupReply,
   type LowWatermark,
+  type Mark,
   markIn,
   type SettleStep,
   type Vote,

@@ -1,8 +1,7 @@
 import type { Node } from '../../../cluster/node/index.ts';
 import { backupsOf } from '../../../state/controller/index.ts';
 import { archiveOf } from '../../../state/store/index.ts';
-import type { Metric } from './metric.ts';
-import { counter, gauge } from './metric.ts';
+import { counter, gauge, type Metric } from './metric.ts';
 
 /** The metrics of backups. A node without a store has none, unless its cluster uses one. */
 export function backupMetrics({ map, monitor, clusterClock, replicas }: Node): readonly Metric[] {

@@ -1,7 +1,6 @@
 import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
-import type { Change, ControllerState } from '../change.ts';
-import { DONE, refused } from '../change.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
 import { changed, FIRST_HASH, missingIn, united } from '../tables/indexes.ts';

@@ -1,5 +1,4 @@
-import type { Change, ControllerState } from '../change.ts';
-import { DONE } from '../change.ts';
+import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command } from '../command.ts';
 import { changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';

@@ -1,5 +1,4 @@
-import type { Change, ControllerState } from '../change.ts';
-import { DONE, refused } from '../change.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
 import { createTable } from '../tables/catalogue.ts';

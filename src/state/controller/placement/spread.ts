@@ -1,15 +1,15 @@
 import { supports } from '../../../base/levels/index.ts';
 import { groupsInUse } from '../tables/catalogue.ts';
-import type {
-  ClusterMap,
-  GroupId,
-  GroupRecord,
-  HostName,
-  MemberRecord,
-  NodeName,
-  ReplicaRecord,
+import {
+  type ClusterMap,
+  CONTROLLER_GROUP,
+  type GroupId,
+  type GroupRecord,
+  type HostName,
+  type MemberRecord,
+  type NodeName,
+  type ReplicaRecord,
 } from '../types.ts';
-import { CONTROLLER_GROUP } from '../types.ts';
 import { countHosts, hostsIn, secondOnHost } from './hosts.ts';
 import { leaderChain } from './leader-chain.ts';
 import { REPLICAS } from './placement.ts';

@@ -1,13 +1,10 @@
 import { MalformedError } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import { readList } from '../../item/index.ts';
-import type { Cut } from '../backups/cuts.ts';
-import { imageTable } from '../backups/cuts.ts';
+import { type Cut, imageTable } from '../backups/cuts.ts';
 import type { Shard } from '../shards.ts';
-import type { CommandKind } from './command-kind.ts';
-import { done, refused } from './command-kind.ts';
-import type { ShardEpoch } from './shard-epoch.ts';
-import { readShardEpoch, writeShardEpoch } from './shard-epoch.ts';
+import { type CommandKind, done, refused } from './command-kind.ts';
+import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /**
  * One step of a cut, for all shards that a group has of the tables of a backup (P2).

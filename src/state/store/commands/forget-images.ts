@@ -2,8 +2,7 @@ import { levelFor } from '../../../base/levels/index.ts';
 import { readList } from '../../item/index.ts';
 import { spaceOf } from '../backups/cuts.ts';
 import { isStorable, itemKey } from '../keys.ts';
-import type { CommandKind } from './command-kind.ts';
-import { done } from './command-kind.ts';
+import { type CommandKind, done } from './command-kind.ts';
 
 /** The group deletes saved images of a cut that has ended. The leader has looked for them, so that applying reads nothing. */
 export interface ForgetImagesCommand {

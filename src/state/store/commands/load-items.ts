@@ -1,14 +1,11 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
-import type { StoredItem } from '../../item/index.ts';
-import { readList, storagePlace } from '../../item/index.ts';
+import { readList, type StoredItem, storagePlace } from '../../item/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import type { CommandKind } from './command-kind.ts';
-import { done, refused } from './command-kind.ts';
-import type { ShardEpoch } from './shard-epoch.ts';
-import { readShardEpoch, writeShardEpoch } from './shard-epoch.ts';
+import { type CommandKind, done, refused } from './command-kind.ts';
+import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /**
  * Puts items into a shard of a table that is being restored (P7). It is refused if the shard has changed since the leader has last known the

@@ -1,9 +1,7 @@
 import { levelFor, supports } from '../../../base/levels/index.ts';
 import { readList } from '../../item/index.ts';
-import type { SegmentId } from '../journal/segment.ts';
-import { archiveOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
-import type { CommandKind } from './command-kind.ts';
-import { done } from './command-kind.ts';
+import { archiveOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { type CommandKind, done } from './command-kind.ts';
 
 /**
  * Every later write and prepare of the group gets a stamp above this one, so that the archives can be complete up to it (P5). One entry

@@ -1,7 +1,6 @@
 import { levelFor } from '../../../base/levels/index.ts';
 import { readList } from '../../item/index.ts';
-import type { ShardEpoch } from '../commands/shard-epoch.ts';
-import { readShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
+import { readShardEpoch, type ShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
 import type { Segment, SegmentId } from '../journal/segment.ts';
 import { archiveOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
 import type { Shard } from '../shards.ts';

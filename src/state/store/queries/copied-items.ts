@@ -1,14 +1,11 @@
 import { afterKey, compareBytes, copyBytes, equalBytes } from '../../../base/bytes/index.ts';
-import type { Range, Reader } from '../../../storage/engine/index.ts';
-import { SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
-import type { StoredItem } from '../../item/index.ts';
-import { tableEnd } from '../../item/index.ts';
+import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
+import { type StoredItem, tableEnd } from '../../item/index.ts';
 import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards.ts';
 import { decodeStoredValue } from '../stored-value.ts';
-import type { Ahead, Query } from './query.ts';
-import { withAhead } from './query.ts';
+import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** The items of a backup are read as of its cut. Those for the base of an archive are read as they are, since the journal corrects them. */
 export type CopyView = { readonly cut: number } | { readonly archive: number };

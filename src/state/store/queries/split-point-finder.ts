@@ -1,5 +1,4 @@
-import type { Hash64 } from '../../../base/bytes/index.ts';
-import { afterKey } from '../../../base/bytes/index.ts';
+import { afterKey, type Hash64 } from '../../../base/bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { compareHash, hashToHex, storagePlace } from '../../item/index.ts';
 import { storageKeyOf } from '../keys.ts';

@@ -1,8 +1,7 @@
 import type { Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { voidOpenCuts } from '../backups/cuts.ts';
-import type { Mark } from '../backups/mark.ts';
-import { NO_MARK } from '../backups/mark.ts';
+import { type Mark, NO_MARK } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ItemChange } from '../item-change.ts';
 import type { Shard } from '../shards.ts';

@@ -1,7 +1,6 @@
 import { ByteReader, ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
 import { readWriteOutcome, type WriteOutcome, writeWriteOutcome } from '../../item/index.ts';
-import type { Mark } from '../backups/mark.ts';
-import { readMark, unitedMarks, writeMark } from '../backups/mark.ts';
+import { type Mark, readMark, unitedMarks, writeMark } from '../backups/mark.ts';
 
 const KINDS = [
   // The item is locked, and its action will take effect if all other items are prepared, too.
