@@ -20,12 +20,7 @@ async function bundled(options) {
     logLevel: 'warning',
     ...options,
   });
-  // esbuild turns the constants and classes of a module into variables, which V8 cannot fold into the code that uses them. Only constants
-  // and classes begin with a capital.
-  return outputFiles.map(({ path, text }) => ({
-    path,
-    text: text.replace(/^var (?=\[?[A-Z][\w, \]]* = )/gm, 'const '),
-  }));
+  return outputFiles;
 }
 
 /** A thread gets only the modules whose exports it uses, and not all that their `index.ts` names. */

@@ -51,7 +51,7 @@ async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
   const { notice, warn, fatal } = log;
   prepareRuntime();
   const server = await startServer({ ...settings, notice, warn, refuse: fail, fatal });
-  tuneRuntime(server.node);
+  tuneRuntime();
   handleSignals(log, {
     stop: () => void server.stop().then(() => process.exit(0), fatal),
     reloadTls: settings.tls && (() => void server.reloadTls()),

@@ -1,6 +1,5 @@
 import { Configs } from './configs.ts';
 import { broken } from './invariant.ts';
-import { appended, NOTHING } from './lists.ts';
 import { checkOptions, type RaftOptions } from './options.ts';
 import { type Progress, progressOf } from './progress.ts';
 import { findMember, findVoter } from './quorum.ts';
@@ -95,11 +94,11 @@ export class Core {
   installing: SnapshotMeta | undefined;
 
   // The content of the next ready.
-  messages: readonly Message[] = NOTHING;
-  messagesAfterWrite: readonly Message[] = NOTHING;
-  readStates: readonly ReadState[] = NOTHING;
-  snapshotsWanted: readonly ReplicaId[] = NOTHING;
-  entriesWanted: readonly EntriesWanted[] = NOTHING;
+  messages: Message[] = [];
+  messagesAfterWrite: Message[] = [];
+  readStates: ReadState[] = [];
+  snapshotsWanted: ReplicaId[] = [];
+  entriesWanted: EntriesWanted[] = [];
   snapshotOffer: { readonly from: ReplicaId; readonly meta: SnapshotMeta } | undefined;
   logReset: LogPosition | undefined;
   /** The hard state that was last returned by a ready. */
@@ -284,12 +283,12 @@ export class Core {
    * Callers write out all fields of a message, since V8 needs several times as long for an object with spread properties.
    */
   send(message: Message): void {
-    this.messages = appended(this.messages, message);
+    this.messages.push(message);
   }
 
   /** Sends a message once everything that is in memory now is durable (R1). */
   sendAfterWrite(message: Message): void {
-    this.messagesAfterWrite = appended(this.messagesAfterWrite, message);
+    this.messagesAfterWrite.push(message);
   }
 
   resetElectionTimer(): void {
@@ -313,8 +312,8 @@ export class Core {
     const previous = this.#role;
     if (term > this.term) this.raiseTerm(term);
     if (previous.name === 'leader') {
-      this.snapshotsWanted = NOTHING;
-      this.entriesWanted = NOTHING;
+      this.snapshotsWanted = [];
+      this.entriesWanted = [];
       for (const read of previous.reads.abandon()) {
         this.answerRead(read.from, read.context, 0, true);
       }
@@ -325,7 +324,7 @@ export class Core {
 
   answerRead(from: ReplicaId, context: number, index: number, rejected: boolean): void {
     if (from === 0) {
-      this.readStates = appended(this.readStates, { context, index, rejected });
+      this.readStates.push({ context, index, rejected });
     } else {
       const progress = this.#role.name === 'leader' && progressOf(this.#role, from);
       if (progress) progress.readIndex = Math.max(progress.readIndex, index);

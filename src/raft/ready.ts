@@ -1,5 +1,4 @@
 import type { Core } from './core.ts';
-import { NOTHING } from './lists.ts';
 import { entryBytes } from './raft-log.ts';
 import { canStartRound, startRound } from './reads.ts';
 import { sendAppends } from './replication.ts';
@@ -43,7 +42,7 @@ export function takeReady(core: Core): Ready {
   }
 
   let hardState: Ready['hardState'];
-  let entries: readonly Entry[] = NOTHING;
+  let entries: readonly Entry[] = [];
   let writeNumber = 0;
   const { logReset } = core;
   if (mustWrite(core)) {
@@ -64,10 +63,10 @@ export function takeReady(core: Core): Ready {
 
   const messagesAfterWrite = takeMessagesAfterWrite(core, writeNumber);
   const { messages, readStates, snapshotsWanted, entriesWanted, snapshotOffer } = core;
-  core.messages = NOTHING;
-  core.readStates = NOTHING;
-  core.snapshotsWanted = NOTHING;
-  core.entriesWanted = NOTHING;
+  core.messages = [];
+  core.readStates = [];
+  core.snapshotsWanted = [];
+  core.entriesWanted = [];
   core.snapshotOffer = undefined;
   return {
     writeNumber,
@@ -78,7 +77,7 @@ export function takeReady(core: Core): Ready {
     messages,
     messagesAfterWrite,
     committedEntries:
-      core.installing === undefined && log.taken < log.commit ? log.takeCommitted() : NOTHING,
+      core.installing === undefined && log.taken < log.commit ? log.takeCommitted() : [],
     readStates,
     snapshotsWanted,
     entriesWanted,
@@ -95,10 +94,10 @@ function sum(entries: readonly Entry[]): number {
 // in flight. If there is none, everything that they promise is durable already, and they are sent at once.
 function takeMessagesAfterWrite(core: Core, writeNumber: number): readonly Message[] {
   const waiting = core.messagesAfterWrite;
-  if (waiting.length === 0) return NOTHING;
-  core.messagesAfterWrite = NOTHING;
+  if (waiting.length === 0) return [];
+  core.messagesAfterWrite = [];
   if (writeNumber !== 0) return waiting;
   if (core.writes.inFlight > 0) core.writes.hold(waiting);
   else for (const message of waiting) core.send(message);
-  return NOTHING;
+  return [];
 }

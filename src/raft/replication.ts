@@ -1,7 +1,6 @@
 import type { Core, LeaderRole } from './core.ts';
 import { broken } from './invariant.ts';
 import { advanceCommit } from './leader.ts';
-import { appended, NOTHING } from './lists.ts';
 import { type Progress, progressOf } from './progress.ts';
 import { entryBytes } from './raft-log.ts';
 import type {
@@ -95,7 +94,7 @@ function reaches(core: Core, progress: Progress): boolean {
     wantSnapshot(core, progress);
   } else if (!progress.reading) {
     progress.reading = true;
-    core.entriesWanted = appended(core.entriesWanted, {
+    core.entriesWanted.push({
       to: progress.id,
       from: progress.next,
       before: log.compacted.index + 1,
@@ -146,7 +145,7 @@ export function entriesUnavailable(core: Core, role: LeaderRole, to: ReplicaId):
 // Sends the entries of [next, to).
 function sendAppend(core: Core, progress: Progress, to: Index): void {
   const { log } = core;
-  const entries = to === progress.next ? NOTHING : log.slice(progress.next, to);
+  const entries = to === progress.next ? [] : log.slice(progress.next, to);
   send(core, progress, log.termAt(progress.next - 1) as Term, entries);
 }
 
@@ -170,7 +169,7 @@ function send(core: Core, progress: Progress, prevTerm: Term, entries: readonly 
 
 function wantSnapshot(core: Core, progress: Progress): void {
   progress.becomeSnapshot();
-  core.snapshotsWanted = appended(core.snapshotsWanted, progress.id);
+  core.snapshotsWanted.push(progress.id);
 }
 
 // Repeats the offer of a snapshot, since the last one may have been lost. A follower that is installing the snapshot ignores it.

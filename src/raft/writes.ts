@@ -1,5 +1,4 @@
 import { broken } from './invariant.ts';
-import { appended, NOTHING } from './lists.ts';
 import type { HardState, Index, Message } from './types.ts';
 
 interface Write {
@@ -9,7 +8,7 @@ interface Write {
   lastIndex: Index;
   readonly bytes: number;
   /** Messages that must not be sent before this write is durable. */
-  messages: readonly Message[];
+  readonly messages: Message[];
   next: Write | undefined;
 }
 
@@ -48,7 +47,7 @@ export class Writes {
   issue(hardState: HardState | undefined, lastIndex: Index, bytes: number): number {
     const number = ++this.#issued;
     this.#bytes += bytes;
-    const write = { number, hardState, lastIndex, bytes, messages: NOTHING, next: undefined };
+    const write = { number, hardState, lastIndex, bytes, messages: [], next: undefined };
     if (this.#newest) this.#newest.next = write;
     else this.#oldest = write;
     this.#newest = write;
@@ -59,7 +58,7 @@ export class Writes {
   hold(messages: readonly Message[]): void {
     const newest = this.#newest;
     if (newest === undefined) throw broken('no write to wait for', { messages: messages.length });
-    for (const message of messages) newest.messages = appended(newest.messages, message);
+    for (const message of messages) newest.messages.push(message);
   }
 
   truncateFrom(index: Index): void {
@@ -79,14 +78,14 @@ export class Writes {
     this.#completed = number;
     let hardState: HardState | undefined;
     let lastIndex = 0;
-    let messages: readonly Message[] = NOTHING;
+    const messages: Message[] = [];
     for (let write = this.#oldest; write && write.number <= number; write = this.#oldest) {
       this.#oldest = write.next;
       write.next = undefined;
       this.#bytes -= write.bytes;
       hardState = write.hardState ?? hardState;
       lastIndex = Math.max(lastIndex, write.lastIndex);
-      for (const message of write.messages) messages = appended(messages, message);
+      for (const message of write.messages) messages.push(message);
     }
     if (!this.#oldest) this.#newest = undefined;
     return { hardState, lastIndex, messages };

@@ -240,11 +240,6 @@ export class Node {
     return this.#serving && this.#parts.readiness.isReady(this.#map);
   }
 
-  /** Whether a replica is applying entries from before the start. */
-  get isReplaying(): boolean {
-    return [...this.replicas.all()].some((replica) => replica.isReplaying);
-  }
-
   /** Hands over the leadership of all groups, and serves on. */
   handOver = async (): Promise<void> => {
     if (this.#options.handsOver?.() ?? true) await this.#parts.leaders.stepAside();
