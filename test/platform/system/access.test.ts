@@ -28,7 +28,7 @@ test.runIf(canContain)('a file that belongs to another user is named, with both 
   const { mounts, command } = mountedBuild(root);
   const [node = '', main = ''] = command;
   const program = `
-    const { inaccessible } = await import(${JSON.stringify(join(main, '../../platform/index.js'))});
+    const { inaccessible } = await import(${JSON.stringify(join(main, '../../platform/system/index.js'))});
     console.log(inaccessible(${JSON.stringify(directory)}));`;
   const container = {
     root: join(root, 'root'),
