@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { History } from './model/history.ts';
+import { RULES, type Rule } from './model/rules.ts';
+
+const SEEDS = Number(process.env['REGION_MODEL_SEEDS'] ?? 100);
+
+/** Few histories need these rules, so that the search begins where one was found. After a change of the model it goes on from there. */
+const FIRST_SEEDS: Partial<Record<Rule, number>> = {
+  'the tombstone of an expiry has a date of its own': 174,
+  'a copy counts only for its own attempt': 3_085,
+  'delivered waits for the feed': 279,
+  'delivered stands still during a copy': 130,
+  'the floor is the lowest complete of all members': 190,
+  'a change of members takes delivered back': 1_671,
+  'a report for other members is ignored': 3_940,
+  'a tie is decided alike everywhere': 142,
+  'a new replica needs an active member': 2_030,
+  'the others copy to each other after a removal': 70,
+  'a gap is recorded as a copy before the position moves': 34,
+  'a new replica seals above every complete': 99,
+  'only its sponsor hears an unknown replica': 6_737,
+};
+const SEARCHED_MAX = 10_000;
+
+test('with all rules, the regions agree on the newest version of each key', {
+  timeout: 120_000 + 50 * SEEDS,
+}, () => {
+  const failed = [];
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const violations = new History(seed).run();
+    if (violations.length > 0) failed.push({ seed, violations });
+  }
+  expect(failed).toEqual([]);
+});
+
+test.each(RULES)('some history goes wrong unless %s', (rule) => {
+  const first = FIRST_SEEDS[rule] ?? 1;
+  let seed = first;
+  while (seed < first + SEARCHED_MAX && new History(seed, rule).run().length === 0) seed++;
+  expect(new History(seed, rule).run()).not.toEqual([]);
+  expect(new History(seed).run()).toEqual([]);
+});
