@@ -78,6 +78,14 @@ export async function limitNodes(limit: number | 'none', { endpoint }: Asked): P
   await command(endpoint, { kind: 'limit-background', bytesPerSecond }, done);
 }
 
+/** `flotilla nodes prefer` */
+export async function preferZone(name: string, { endpoint }: Asked): Promise<void> {
+  const zone = name === 'none' ? null : name;
+  const done =
+    zone === null ? 'leaders are spread over all nodes' : `leaders move to the zone ${zone}`;
+  await command(endpoint, { kind: 'prefer-zone', zone }, done);
+}
+
 /** `flotilla nodes undrain` */
 export async function undrainNode(node: NodeName, { endpoint }: Asked): Promise<void> {
   const done = `node ${node} keeps what it still has, and gets its share again`;

@@ -35,7 +35,15 @@ import { addCertsCommand } from './certs/command.ts';
 import { addDoctor } from './doctor.ts';
 import { joinGroup, leaveGroups, listGroups } from './groups.ts';
 import { addKeysCommands } from './keys-commands.ts';
-import { drainNode, forgetNodes, limitNodes, listNodes, removeNode, undrainNode } from './nodes.ts';
+import {
+  drainNode,
+  forgetNodes,
+  limitNodes,
+  listNodes,
+  preferZone,
+  removeNode,
+  undrainNode,
+} from './nodes.ts';
 import { ConfigurableCommand } from './settings.ts';
 import { listShards, mergeShards, moveShard, reopenShard, splitShard } from './shards.ts';
 import { status } from './status.ts';
@@ -331,6 +339,10 @@ asking(nodesCommand.command('limit'))
     text === 'none' ? text : wholeNumber(1, 1_000_000)(text),
   )
   .action(limitNodes);
+asking(nodesCommand.command('prefer'))
+  .description('let the nodes of one zone lead the groups, as long as they can')
+  .argument('<zone>', 'the zone, or none')
+  .action(preferZone);
 asking(nodesCommand.command('undrain'))
   .description('end the draining of a node, which gets its share of the replicas again')
   .argument('<name>', 'name of the node, or of a host for all its nodes', nodeName)

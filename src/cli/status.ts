@@ -74,7 +74,7 @@ function troubles({ nodes, groups }: ClusterStatus): string[] {
 
 /** Says what is left to copy, and which background work has failed lately. */
 function background(cluster: ClusterStatus): string[] {
-  const { nodes, backgroundLimit } = cluster;
+  const { nodes, backgroundLimit, leaderZone } = cluster;
   const lines = nodes.flatMap(({ name, receiving, drain, vitals }) => [
     ...(receiving ? [`${name} receives copies: ${progressText(receiving)}`] : []),
     ...(drain
@@ -94,6 +94,7 @@ function background(cluster: ClusterStatus): string[] {
   lines.push(...backupLines(cluster));
   if (backgroundLimit)
     lines.push(`background work is limited to ${sizeText(backgroundLimit)}/s on each node`);
+  if (leaderZone !== undefined) lines.push(`leaders are preferred in the zone ${leaderZone}`);
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 

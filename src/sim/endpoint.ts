@@ -67,6 +67,8 @@ export interface Wire {
   readonly time: VirtualTime;
   /** Returns a random latency from one machine to another, in milliseconds. */
   latency(from: string, to: string): number;
+  /** The time that every parcel takes at least, from when it was sent, in milliseconds. */
+  distance(from: string, to: string): number;
   /** Whether data that is sent now arrives. */
   isPassable(from: string, to: string): boolean;
   /** Divides the bytes into the chunks in which they arrive. */
@@ -188,7 +190,13 @@ export class Endpoint implements Connection {
     const leftAt = time.now - busySince >= SLOW_START_MS ? this.#outgoing.firstAt : time.now;
     const latency = this.#wire.latency(this.machine, peer.machine);
     this.#sending = true;
-    this.#nextArrivalAt = Math.max(this.#nextArrivalAt, time.now, leftAt + delayMs + latency);
+    const earliest = this.#outgoing.firstAt + this.#wire.distance(this.machine, peer.machine);
+    this.#nextArrivalAt = Math.max(
+      this.#nextArrivalAt,
+      time.now,
+      earliest,
+      leftAt + delayMs + latency,
+    );
     time.after(this.#nextArrivalAt - time.now, this.#arrives);
   }
 

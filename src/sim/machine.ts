@@ -143,6 +143,10 @@ export class Machine {
     this.#engine = this.#newEngine();
   }
 
+  get zone(): string {
+    return this.#options.zone ?? '';
+  }
+
   /** The error of the wall clock in milliseconds; positive if the clock is fast. */
   get wallErrorMs(): number {
     return this.#wallErrorMs;

@@ -67,6 +67,8 @@ export class SimNetwork {
   /** The host names that lead to a machine with another name. */
   readonly hosts = new Map<string, string>();
   weather = FAIR;
+  /** The least time that data takes between two machines, in milliseconds. Healing does not end it. */
+  distanceMs: ((from: string, to: string) => number) | undefined;
   /** How often each fault occurred. */
   /** See `SimNetworkOptions`. It may change at any time. */
   latencyMs: readonly [min: number, max: number];
@@ -81,6 +83,7 @@ export class SimNetwork {
     this.#wire = {
       time,
       latency: (from, to) => this.#latency(from, to),
+      distance: (from, to) => this.distanceMs?.(from, to) ?? 0,
       isPassable: (from, to) => !this.#isCut(from, to) && !this.#off.has(to),
       split: (bytes) => this.#split(bytes),
       onArrival: (from, to, bytes) => this.#onArrival(from, to, bytes),

@@ -36,6 +36,8 @@ export interface WorldOptions {
   readonly processes?: readonly number[] | undefined;
   /** The zone of each machine. */
   readonly zones?: readonly string[];
+  /** The least latency between machines of different zones, in milliseconds each way. The default is 0. */
+  readonly zoneLatencyMs?: number;
   /** See `NodeOptions`. */
   readonly replaceAfterMs?: number;
   /** The build of all machines, by default the present one. With a released build, the world shows how that one behaves. */
@@ -86,6 +88,10 @@ export class World {
       ...(networkLatencyMs && { latencyMs: networkLatencyMs }),
     });
     const { network } = this;
+    const { zoneLatencyMs } = options;
+    const zoneOf = (name: string) => this.allMachines.find((one) => one.name === name)?.zone;
+    if (zoneLatencyMs)
+      network.distanceMs = (from, to) => (zoneOf(from) === zoneOf(to) ? 0 : zoneLatencyMs);
     const { replaceAfterMs, resharding, onBroken, firstNodes = nodes, buggify = NEVER } = options;
     this.buggify = buggify;
     this.store = options.store;

@@ -87,6 +87,7 @@ export const FEATURES = {
   'flush-waits': [5, 'a write waits, and is not refused, while stream records are flushed'],
   'stream-policies': [5, 'policies of streams'],
   insights: [5, 'the setting for contributor insights'],
+  'leader-zone': [5, '`nodes prefer`'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

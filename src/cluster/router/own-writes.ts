@@ -20,6 +20,8 @@ interface OfGroup {
   reached: number;
   /** The replica of this node has everything up to this time, as its leader has confirmed. */
   confirmed: number;
+  /** The same for the replica that this node reads because it is in its zone. */
+  near?: { readonly node: string; readonly confirmed: number };
 }
 
 /**
@@ -88,7 +90,8 @@ export class OwnWrites {
     if (!known) return true;
     const time = hash ? (known.times[hash.low & (PLACES - 1)] as number) : known.latest;
     if (time === 0 || (node === known.answerer && time <= known.reached)) return true;
-    if (node !== this.#cluster.self) return false;
+    if (node !== this.#cluster.self)
+      return node === known.near?.node && time <= known.near.confirmed;
     return time <= known.confirmed || time < (this.#cluster.sessionTime(group) ?? 0);
   }
 
@@ -98,11 +101,12 @@ export class OwnWrites {
   }
 
   /** Records that a node answered a consistent read that began at `latest`. */
-  confirm(node: string, group: GroupId, latest: number): void {
+  confirm(node: string, group: GroupId, latest: number, isNear = false): void {
     const known = this.#groups.get(group);
     if (!known) return;
     if (node === this.#cluster.self) known.confirmed = Math.max(known.confirmed, latest);
     else if (node === known.answerer) known.reached = Math.max(known.reached, latest);
+    if (isNear) known.near = { node, confirmed: latest };
   }
 
   /** Records that the groups of global indexes have committed the entries of some writes. Returns the number of this delivery. */

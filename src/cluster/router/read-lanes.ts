@@ -18,7 +18,7 @@ const WINDOW_MS = 10;
 const AVOID_MS = 5_000;
 
 /**
- * Chooses the replica for a busy router's reads of a group that has none on this node.
+ * Chooses the replica for the reads of a group that has none on this node: the one in the node's zone, or in a busy router's lane.
  *
  * If each read went to its group's leader, every node would exchange a few messages with every other one, and frames would cost more than
  * the reads in them. So the nodes are divided into three lanes, such that nearly every group has a replica in each, and a node reads within
@@ -29,7 +29,8 @@ export class ReadLanes {
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #avoidedUntil = new Map<GroupId, number>();
   #layout: Pick<ClusterMap, 'nodes' | 'groups'> | undefined;
-  #replicas: ReadonlyMap<GroupId, NodeName> = new Map();
+  #inLane: ReadonlyMap<GroupId, NodeName> | undefined;
+  #inZone: ReadonlyMap<GroupId, NodeName> = new Map();
   #windowAt = Number.NEGATIVE_INFINITY;
   #reads = 0;
   #wasBusy = false;
@@ -41,21 +42,37 @@ export class ReadLanes {
 
   /** Must be called once for each such read. Undefined if the read should go to the leader. */
   choose(group: GroupId): NodeName | undefined {
-    const now = this.#clock.monotonic();
-    if (!this.#isBusy(now) || now < (this.#avoidedUntil.get(group) ?? now)) return undefined;
-    const { map, self } = this.#cluster;
-    const { nodes, groups } = map;
-    if (this.#layout?.groups !== groups || this.#layout.nodes !== nodes) {
-      this.#layout = { nodes, groups };
-      this.#replicas = replicasInLane(map, self);
-    }
-    const node = this.#replicas.get(group);
-    return node !== undefined && this.#cluster.isFit?.(node) ? node : undefined;
+    if (!this.#isBusy(this.#clock.monotonic())) return undefined;
+    this.#followMap();
+    this.#inLane ??= replicasInLane(this.#cluster.map, this.#cluster.self);
+    return this.#ifUsable(group, this.#inLane.get(group));
+  }
+
+  /** Undefined if the zone of this node has no usable replica, or if all replicas are in it. */
+  inZone(group: GroupId): NodeName | undefined {
+    this.#followMap();
+    return this.#ifUsable(group, this.#inZone.get(group));
   }
 
   /** The replica that was chosen has not answered a read. */
   avoid(group: GroupId): void {
     this.#avoidedUntil.set(group, this.#clock.monotonic() + AVOID_MS);
+  }
+
+  #followMap(): void {
+    const { map, self } = this.#cluster;
+    const { nodes, groups } = map;
+    if (this.#layout?.groups === groups && this.#layout.nodes === nodes) return;
+    this.#layout = { nodes, groups };
+    this.#inLane = undefined;
+    this.#inZone = replicasInZone(map, self);
+  }
+
+  #ifUsable(group: GroupId, node: NodeName | undefined): NodeName | undefined {
+    if (node === undefined) return undefined;
+    const isAvoided =
+      this.#clock.monotonic() < (this.#avoidedUntil.get(group) ?? Number.NEGATIVE_INFINITY);
+    return !isAvoided && this.#cluster.isFit?.(node) ? node : undefined;
   }
 
   #isBusy(now: number): boolean {
@@ -67,6 +84,22 @@ export class ReadLanes {
     }
     return ++this.#reads >= BUSY_READS || this.#wasBusy;
   }
+}
+
+/** A replica in the zone of this node for each group that also has some elsewhere. Groups that change their members are left out. */
+function replicasInZone({ nodes, groups }: ClusterMap, self: NodeName): Map<GroupId, NodeName> {
+  const own = nodes.find(({ name }) => name === self)?.zone;
+  const near = new Set(nodes.filter(({ zone }) => zone === own).map(({ name }) => name));
+  const chosen = new Map<GroupId, NodeName>();
+  if (near.size === nodes.length) return chosen;
+  // The nodes of a zone that has two replicas of a group do not all read the same one.
+  const turn = [...near].indexOf(self);
+  for (const { id, replicas, changing } of groups) {
+    const inZone = replicas.filter(({ node }) => near.has(node));
+    const replica = inZone[turn % inZone.length];
+    if (replica && !changing && inZone.length < replicas.length) chosen.set(id, replica.node);
+  }
+  return chosen;
 }
 
 /**

@@ -25,8 +25,9 @@ export class ReplicaRead {
   readonly #wait: IndexWait | undefined;
   #group = 0;
   #replica: NodeName | undefined;
-  /** Whether the replica was chosen by its lane. */
+  /** Whether the replica was chosen by its zone or its lane. */
   #isInLane = false;
+  #near: NodeName | undefined;
   #confirms = false;
   #latest = 0;
   #deliveries = 0;
@@ -83,16 +84,21 @@ export class ReplicaRead {
     if (this.#isInLane && !isAnswer && reply.kind !== 'locked')
       this.#client.lanes.avoid(this.#group);
     if (!isAnswer || !this.#confirms || this.#replica === undefined) return;
-    this.#writes.confirm(this.#replica, this.#group, this.#latest);
+    this.#writes.confirm(this.#replica, this.#group, this.#latest, this.#replica === this.#near);
     this.#writes.confirmDeliveries(this.#replica, this.#group, this.#deliveries);
   }
 
-  /** The replica for a first attempt, if it is not the usual one. A read is not sent to it if that would make it a consistent one. */
+  /**
+   * The replica for a first attempt, if it is not the usual one. A read is not sent to that of the lane if this would make it a consistent
+   * one. That of the zone is worth it, since the leader may be far away, and the next reads then need not ask it.
+   */
   #inLane(isMoving: boolean, hash: Hash64 | undefined, attempts: RetryState): NodeName | undefined {
     const { cluster, routing, lanes } = this.#client;
     const group = this.#group;
     if (isMoving || attempts.asked !== undefined) return undefined;
     if (routing.replicas(group).includes(cluster.self)) return undefined;
+    this.#near = lanes.inZone(group);
+    if (this.#near !== undefined) return this.#near;
     const node = lanes.choose(group);
     if (node === undefined || this.#isConsistent) return node;
     return this.#writes.isIn(node, group, hash) ? node : undefined;

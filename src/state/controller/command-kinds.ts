@@ -20,6 +20,7 @@ import {
   drainNode,
   forgetNodes,
   limitBackground,
+  preferZone,
   raiseLevel,
   removeNode,
   undrainNode,
@@ -107,6 +108,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   place: { decide: place },
   'add-group': { decide: addGroup, feature: 'bounded-groups' },
   'limit-background': { decide: limitBackground, feature: 'background-limit' },
+  'prefer-zone': { decide: preferZone, feature: 'leader-zone' },
   'raise-level': { decide: raiseLevel },
 };
 

@@ -302,6 +302,8 @@ type UntimedCommand =
       readonly request?: RequestToken;
       readonly bytesPerSecond: number | null;
     }
+  /** Names the zone whose replicas should lead their groups; null: none. */
+  | { readonly kind: 'prefer-zone'; readonly request?: RequestToken; readonly zone: string | null }
   /**
    * Raises the level of the cluster (V4). `incarnations` lists the nodes that know the level and have written this to their disks.
    * This is refused if the map has other nodes by then.
@@ -425,6 +427,7 @@ export const OPERATOR_KINDS = [
   'undrain-node',
   'remove-node',
   'limit-background',
+  'prefer-zone',
 ] as const satisfies readonly ControllerCommand['kind'][];
 
 export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;

@@ -40,6 +40,8 @@ export interface MapChanges extends MapVersion {
   /** That of the new map, whether or not it has changed. */
   readonly backgroundLimit?: number | undefined;
   /** Likewise. */
+  readonly leaderZone?: string | undefined;
+  /** Likewise. */
   readonly backups?: BackupState | undefined;
   /** Undefined if the nodes have not changed. */
   readonly nodes: readonly MemberRecord[] | undefined;
@@ -118,7 +120,12 @@ export function withChanges(known: ClusterMap, changes: MapChanges): ClusterMap 
 /** These members are left out unless they are set, so that older builds find what they would write themselves. */
 export function optionalsOf({
   backgroundLimit,
+  leaderZone,
   backups,
-}: Pick<ClusterMap, 'backgroundLimit' | 'backups'>) {
-  return { ...(backgroundLimit !== undefined && { backgroundLimit }), ...(backups && { backups }) };
+}: Pick<ClusterMap, 'backgroundLimit' | 'leaderZone' | 'backups'>) {
+  return {
+    ...(backgroundLimit !== undefined && { backgroundLimit }),
+    ...(leaderZone !== undefined && { leaderZone }),
+    ...(backups && { backups }),
+  };
 }

@@ -470,6 +470,8 @@ export interface ClusterMap {
   readonly removed: readonly RemovedNode[];
   /** The operator's limit for the background work of each node, in bytes per second. Undefined if there is none, as always below level 4. */
   readonly backgroundLimit?: number | undefined;
+  /** The zone whose replicas should lead their groups. Undefined if there is none, as always below level 5. */
+  readonly leaderZone?: string | undefined;
   /** Undefined until a backup, an archive or a restore is first asked for, as always below level 4. */
   readonly backups?: BackupState | undefined;
   /** In ascending order of their ids: first the controller's own group, which has no shards, and then the data groups. */

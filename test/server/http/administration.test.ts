@@ -61,13 +61,15 @@ async function answerTo(request: PlainRequest, node: Administration) {
 }
 
 const KINDS =
-  'kind must be join, leave, move-shard, split-shard, merge-shards, reopen-shard, drain-node, undrain-node, remove-node, limit-background or forget-nodes';
+  'kind must be join, leave, move-shard, split-shard, merge-shards, reopen-shard, drain-node, undrain-node, remove-node, limit-background, prefer-zone or forget-nodes';
 const HASH = 'split-shard takes at: a hash, 16 hex digits in lower case';
 const LEAVE = '{"kind":"leave","groups":[1,2]}';
 
 describe('commands of operators', () => {
   test.each([
     [LEAVE, { kind: 'leave', groups: [1, 2] }],
+    ['{"kind":"prefer-zone","zone":"west"}', { kind: 'prefer-zone', zone: 'west' }],
+    ['{"kind":"prefer-zone","zone":null}', { kind: 'prefer-zone', zone: null }],
     [
       '{"kind":"join","groups":[{"id":4,"nodes":["a","b.c-d"]},{"id":5}]}',
       {

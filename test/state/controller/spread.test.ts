@@ -57,6 +57,46 @@ class Cluster {
   }
 }
 
+test('[C15] the nodes of the preferred zone share the leaders, whichever nodes join, are drained or die', () => {
+  const zone = fc.constantFrom('a', 'b', 'c');
+  const zones = fc.array(zone, { minLength: 3, maxLength: 10 });
+  const changes = fc.array(fc.tuple(fc.constantFrom('add', 'host', 'drain', 'die'), zone), {
+    maxLength: 4,
+  });
+  const property = fc.property(zones, changes, (first, steps) => {
+    const cluster = new Cluster(first);
+    const incarnations = cluster.map.nodes.map(({ incarnation }) => incarnation);
+    cluster.apply({ kind: 'raise-level', level: 5, incarnations });
+    cluster.apply({ kind: 'prefer-zone', zone: first[1] ?? null });
+    cluster.settle();
+    for (const [i, [kind, its]] of steps.entries()) {
+      const { name } = nodeOf(1 + i);
+      if (kind === 'add') cluster.apply({ kind: 'add-node', node: nodeOf(20 + i, its) });
+      if (kind === 'host')
+        cluster.apply({
+          kind: 'add-node',
+          node: { ...nodeOf(20 + i, first[1]), host: nodeOf(2).name },
+        });
+      if (kind === 'drain') cluster.apply({ kind: 'drain-node', node: name });
+      cluster.settle(kind === 'die' ? [name] : []);
+    }
+    cluster.settle([]);
+    const { nodes, groups } = cluster.map;
+    const preferred = nodes
+      .filter((one) => one.zone === first[1] && !one.draining)
+      .map(({ name }) => name);
+    const leads = (name?: NodeName) =>
+      groups.filter(({ id, replicas }) => id > 0 && replicas[0]?.node === name).length;
+    for (const { id, replicas } of groups) {
+      const inZone = replicas.map(({ node }) => node).filter((node) => preferred.includes(node));
+      if (inZone.length > 0) expect(inZone[0]).toBe(replicas[0]?.node);
+      if (id > 0)
+        for (const other of inZone) expect(leads(inZone[0]) - leads(other)).toBeLessThan(2);
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 40 });
+});
+
 function nodeOf(number: number, zone = '') {
   const name = `n${number}`;
   return { name, incarnation: `i${number}`, http: `${name}:80`, peer: `${name}:70`, zone };

@@ -85,6 +85,8 @@ export interface ClusterStatus {
   readonly level: FeatureLevel;
   /** The operator's limit for the background work of each node, in bytes per second. Undefined if there is none. */
   readonly backgroundLimit?: number | undefined;
+  /** The zone that the operator prefers for leaders. Undefined if there is none. */
+  readonly leaderZone?: string | undefined;
   /** Set once the cluster has used a backup store. */
   readonly backups?: BackupProgress | undefined;
   /** The ids of the master keys that valid access keys need. Undefined if there are no access keys. */
@@ -464,6 +466,7 @@ export function clusterStatus(
     configNumber: map.number,
     level: map.level,
     backgroundLimit: map.backgroundLimit,
+    leaderZone: map.leaderZone,
     backups: map.backups && backupProgressOf(map),
     masterKeys: map.keys && mastersInUse(map.keys, now),
     tablesWithSse: lookupOf(map.tables).withSse || undefined,

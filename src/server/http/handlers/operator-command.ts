@@ -70,6 +70,10 @@ export function readOperatorCommand(body: Uint8Array): OperatorCommand | string 
         : `${value['kind']} needs node: its name`;
     case 'limit-background':
       return readLimit(value['bytesPerSecond']);
+    case 'prefer-zone':
+      return value['zone'] === null || typeof value['zone'] === 'string'
+        ? { kind: 'prefer-zone', zone: value['zone'] }
+        : 'prefer-zone needs zone: its name, or null';
     case 'forget-nodes':
       return isListOf(value['nodes'], isNodeName)
         ? {

@@ -73,6 +73,15 @@ export function limitBackground(
   return { ...DONE, head: { map: { ...map, backgroundLimit } } };
 }
 
+export function preferZone({ map }: ControllerState, { zone }: Command<'prefer-zone'>): Change {
+  const leaderZone = zone ?? undefined;
+  if (leaderZone === map.leaderZone) return DONE;
+  const zones = new Set(map.nodes.map((node) => node.zone));
+  if (zone !== null && !zones.has(zone))
+    return refused(`no node is in the zone ${zone}: the zones are ${[...zones].join(', ')}`);
+  return { ...DONE, head: { map: { ...map, leaderZone } } };
+}
+
 export function drainNode(state: ControllerState, { node: name }: Command<'drain-node'>): Change {
   const { map } = state;
   const named = meant(map, map.nodes, name);

@@ -52,7 +52,7 @@ export type Step =
  * - The replicas of a group are on different hosts (C14), and in different zones if possible.
  * - No replica is on a node that is dead or being drained.
  * - The numbers of replicas on the nodes differ by at most one, if the hosts and zones allow it.
- * - Every node has a group that it should lead.
+ * - Every node has a group that it should lead. If a zone is preferred, the groups that have a replica there should be led there instead.
  *
  * As few replicas move as possible. A group changes only when its last change is complete, and only if this has a purpose. There
  * are no steps if the placement has all properties. The function is pure: the same map and troubles give the same steps.
@@ -68,6 +68,8 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
     if (step) board.take(step);
   }
   if (!board.followsData) addGroupsToLead(board);
+  // This copies nothing, and is needed most while a site is away.
+  for (const step of stepsToLeaderZone(board)) board.take(step);
   // The placement is improved only if all nodes are up. Otherwise, there is more urgent work, and the missing nodes may return
   // soon.
   if (board.takers.every(({ name }) => board.isUp(name))) {
@@ -77,7 +79,7 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
     }
     if (board.hasSharedHosts) {
       chainLeaders(board);
-      const step = leadStep(board);
+      const step = board.leaderZone === undefined ? leadStep(board) : undefined;
       if (step) board.take(step);
     }
   }
@@ -87,11 +89,20 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
   return board.steps;
 }
 
+function stepsToLeaderZone(board: Board): readonly Step[] {
+  if (board.leaderZone === undefined) return [];
+  return board.groups.flatMap((group) => {
+    const [node] = board.candidates(group);
+    const isDue = group.id >= CONTROLLER_GROUP && !group.changing && node !== group.nodes[0];
+    return isDue && node !== undefined ? { kind: 'prefer', group: group.id, node } : [];
+  });
+}
+
 function chainLeaders(board: Board): void {
   for (;;) {
-    const groups = board.groups.filter(
-      (group) => group.id > CONTROLLER_GROUP && board.isWhole(group),
-    );
+    const groups = board.groups
+      .filter((group) => group.id > CONTROLLER_GROUP && board.isWhole(group))
+      .map((group) => ({ id: group.id, nodes: board.candidates(group) }));
     const chain = leaderChain(groups, (name) => board.leads(name));
     if (chain.length === 0) return;
     for (const handOver of chain) board.take({ kind: 'prefer', ...handOver });
@@ -176,6 +187,7 @@ class Board {
   /** The number of replicas that a group has while all nodes are up. */
   readonly replicasWanted: number;
   readonly hasSharedHosts: boolean;
+  readonly leaderZone: string | undefined;
   readonly host: (name: NodeName) => HostName;
   readonly #draining: ReadonlySet<NodeName>;
   readonly #down: ReadonlySet<NodeName>;
@@ -189,7 +201,8 @@ class Board {
   readonly #leads = new Map<NodeName, number>();
   readonly #arrivals = new Map<NodeName, number>();
 
-  constructor({ nodes, groups, level }: ClusterMap, { down, dead }: Troubles) {
+  constructor({ nodes, groups, level, leaderZone }: ClusterMap, { down, dead }: Troubles) {
+    this.leaderZone = leaderZone;
     this.followsData = supports(level, 'bounded-groups');
     this.#down = new Set([...down, ...dead]);
     this.#dead = new Set(dead);
@@ -234,6 +247,15 @@ class Board {
 
   isTaker(name: NodeName): boolean {
     return !this.#dead.has(name) && !this.#draining.has(name);
+  }
+
+  /** The nodes of a group that may be its preferred leader, in their order: those in the preferred zone if it has any. */
+  candidates({ nodes }: Seats): readonly NodeName[] {
+    if (this.leaderZone === undefined) return nodes;
+    const inZone = nodes.filter(
+      (name) => this.zone(name) === this.leaderZone && this.isTaker(name),
+    );
+    return inZone.length > 0 ? inZone : nodes;
   }
 
   /** Whether the node is on another host than all of the others. */
@@ -468,8 +490,9 @@ function evenStepBetween(board: Board, from: NodeName, to: NodeName): Step | und
 
 /** Returns a step that spreads the leaders. It only names another preferred leader, and no replica moves. */
 function preferStep(board: Board): Step | undefined {
-  for (const { id, nodes, changing } of board.groups) {
-    const [first, ...others] = nodes;
+  for (const group of board.groups) {
+    const { id, changing } = group;
+    const [first, ...others] = board.candidates(group);
     if (changing || id <= CONTROLLER_GROUP || first === undefined) continue;
     const takers = others.filter((name) => board.isTaker(name));
     takers.sort((a, b) => board.leads(a) - board.leads(b));
