@@ -1,9 +1,16 @@
 import type { Api } from '../api/admission/index.ts';
 import { type FeatureLevel, FIRST_LEVEL } from '../base/levels/index.ts';
-import { type Buggify, type BuggifySite, NEVER, type Random } from '../base/ports/index.ts';
+import {
+  type Buggify,
+  type BuggifySite,
+  NEVER,
+  type Random,
+  type Regions,
+} from '../base/ports/index.ts';
 import type { Backups } from '../cluster/backup/index.ts';
 import type { EntryName } from '../cluster/group/index.ts';
 import { type Node, type NodeLimits, type PeerAddress, StartError } from '../cluster/node/index.ts';
+import type { RegionReceiver } from '../cluster/regions/index.ts';
 import type { Router } from '../cluster/router/index.ts';
 import type { Thresholds } from '../state/controller/index.ts';
 import { CacheModel, MemoryDisk, MemoryEngine } from '../storage/engine/index.ts';
@@ -43,6 +50,8 @@ export interface MachineOptions {
   /** The sizes and loads at which shards are split and merged, if they differ from production. */
   readonly resharding?: Partial<Thresholds>;
   readonly store?: SimStore | undefined;
+  /** Makes the way to other regions for each process. */
+  readonly regions?: ((process: SimProcess) => Regions) | undefined;
 }
 
 /** The reason why a process exited by itself. */
@@ -77,6 +86,7 @@ export class Machine {
   node: Node | undefined;
   router: Router | undefined;
   backups: Backups | undefined;
+  receiver: RegionReceiver | undefined;
   /** The DynamoDB API of the node behind its admission, as a client reaches it. */
   api: Api | undefined;
   /**
@@ -262,6 +272,7 @@ export class Machine {
           disk: this.disk.process(),
           store: this.#options.store?.on(clock),
           transfers: this.#options.store && { formats: this.#options.store.formats },
+          regions: this.#options.regions?.(process),
           openEngine: () => Promise.resolve(this.#engine),
           buggify: (site) => this.#isForced(site) || buggify(site),
         },
@@ -293,6 +304,7 @@ export class Machine {
       this.node = running.node;
       this.router = running.router;
       this.backups = running.backups;
+      this.receiver = running.receiver;
       this.api = openApi(handle, running, name, clock);
     } catch (error) {
       exit(error instanceof StartError ? 'refused' : 'failed', error);
@@ -376,6 +388,7 @@ export class Machine {
     this.created = undefined;
     this.router = undefined;
     this.backups = undefined;
+    this.receiver = undefined;
     this.api = undefined;
     this.#engine = this.#engine.crash();
     return process;

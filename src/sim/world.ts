@@ -52,6 +52,8 @@ export interface WorldOptions {
   readonly resharding?: Partial<Thresholds>;
   /** The backup store of all nodes. By default they have none. */
   readonly store?: SimStore | undefined;
+  /** The time of the worlds of other regions, and the way to them. By default the world is alone. */
+  readonly region?: { readonly time: VirtualTime; readonly regions: MachineOptions['regions'] };
 }
 
 /** The time after which an operation is considered to hang, in milliseconds of virtual time. */
@@ -81,7 +83,7 @@ export class World {
   constructor(options: WorldOptions) {
     const { seed, nodes = 3, networkLatencyMs, diskLatencyMs = [0.1, 0.4] } = options;
     const limits = { ...LIMITS, ...options.limits };
-    const time = new VirtualTime(options.host);
+    const time = options.region?.time ?? new VirtualTime(options.host);
     this.time = time;
     this.network = new SimNetwork(time, {
       seed,
@@ -112,6 +114,7 @@ export class World {
         software: options.software,
         released: options.released,
         store: options.store,
+        regions: options.region?.regions,
         ...own,
       });
     for (let i = 0; i < nodes; i++) {

@@ -1,4 +1,5 @@
 import type { Backups } from '../../cluster/backup/index.ts';
+import type { GlobalTables } from '../../cluster/regions/index.ts';
 import type { Database, OnBackoff } from '../../cluster/router/index.ts';
 import type { Caller, DynamoDbAction, EvaluationBudget, Place, Source } from '../policy/index.ts';
 import type { Trail } from './access/trail.ts';
@@ -9,6 +10,8 @@ export interface ApiContext {
   readonly database: Database;
   /** Without it, the endpoint behaves like that of a node without a backup store. */
   readonly backups?: Backups | undefined;
+  /** Without it, the endpoint behaves like that of a node without peers in other regions. */
+  readonly globalTables?: GlobalTables | undefined;
   /** `host:port` under which clients reach this endpoint, for DescribeEndpoints. */
   readonly address: string;
   /** The region and the account of the ARNs in responses, if they are not the defaults. */

@@ -85,7 +85,7 @@ function respond(
   try {
     if (access === undefined) throw new ApiError('UnknownOperationException', 'Unknown operation');
     if (operation === undefined) throw notBuilt(`The operation ${name}`);
-    const { database, backups, address, place = DEFAULT_PLACE, batchReads } = context;
+    const { database, backups, globalTables, address, place = DEFAULT_PLACE, batchReads } = context;
     const call = {
       operation: name,
       access,
@@ -101,6 +101,7 @@ function respond(
       trail,
       database,
       backups,
+      globalTables,
       address,
       place,
       batchReads,

@@ -88,6 +88,7 @@ export const FEATURES = {
   'stream-policies': [5, 'policies of streams'],
   insights: [5, 'the setting for contributor insights'],
   'leader-zone': [5, '`nodes prefer`'],
+  'global-tables': [5, 'tables with replicas in other regions'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

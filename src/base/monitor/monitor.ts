@@ -3,6 +3,7 @@ import { BackupMonitor, type BackupVitals } from './backups.ts';
 import { ExpiryMonitor, type ExpiryReport } from './expiry.ts';
 import { History } from './history.ts';
 import { HotKeys, type KeyRate } from './hot-keys.ts';
+import type { RegionReport } from './regions.ts';
 import { type SlowRequest, SlowRequests } from './slow-requests.ts';
 import { WriteTimes } from './write-times.ts';
 
@@ -51,6 +52,8 @@ export interface Vitals extends HostVitals, BackupVitals {
   readonly jobs?: readonly Readonly<JobReport>[];
   /** The tables whose expiry is behind, or that have values which never expire. Older builds report none. */
   readonly expiry?: readonly Readonly<ExpiryReport>[];
+  /** The regions in which tables have replicas. Undefined if there are none. */
+  readonly regions?: readonly RegionReport[];
 }
 
 /** The reads of global indexes that waited for writes of this node, and those that were served without all of them (D3). */
@@ -67,6 +70,8 @@ export class Monitor {
   readonly jobs: JobReport[] = [];
   readonly expiry = new ExpiryMonitor();
   readonly backups = new BackupMonitor();
+  /** Set by the job that sends changes to other regions. */
+  regions: () => readonly RegionReport[] = () => [];
   readonly history: History;
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;
@@ -92,6 +97,7 @@ export class Monitor {
 
   vitals(): Vitals {
     const { meanMs, pendingMs } = this.logWrites;
+    const regions = this.regions();
     return {
       ...this.host(),
       time: this.#clock.wall(),
@@ -99,6 +105,7 @@ export class Monitor {
       slowRequests: this.slowRequests.slowest(),
       expiry: this.expiry.notable(),
       ...this.backups.report(),
+      ...(regions.length > 0 && { regions }),
       hotKeys: this.hotKeys.rates(),
       jobs: this.jobs
         .filter(({ running, done, failures }) => running + done + failures > 0)

@@ -20,6 +20,7 @@ export { type Disk, DiskError, type DiskErrorCode, type DiskFile } from './disk.
 export type { Connection, ConnectionHandler, Listener, Network } from './network.ts';
 export { AT_ONCE, type Pace } from './pace.ts';
 export type { Random } from './random.ts';
+export type { RegionFailure, Regions } from './regions.ts';
 export {
   type Advance,
   type IndexChoice,

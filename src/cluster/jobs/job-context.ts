@@ -1,6 +1,7 @@
 import type { Buggify, Clock } from '../../base/ports/index.ts';
 import type { ClusterMap, Thresholds } from '../../state/controller/index.ts';
 import type { Backups } from '../backup/index.ts';
+import type { RegionLinks } from '../regions/index.ts';
 import type { ClusterClient, ControllerClient } from '../router/index.ts';
 import type { JobRunner } from './job-runner.ts';
 
@@ -10,6 +11,8 @@ export interface JobContext {
   /** Asks the leaders of groups on other nodes. */
   readonly client: ClusterClient;
   readonly backups: Backups;
+  /** Sends messages to other regions. */
+  readonly links: RegionLinks;
   /** Says whether the cluster may write to its files in the backup store, and delete them. */
   readonly claim: { isDue(): boolean; keep(): Promise<void>; check(): Promise<ClusterMap> };
   readonly clock: Clock;

@@ -6,10 +6,12 @@ import {
   archiveOf,
   BLOCK_SPAN_MS,
   encodeCommand,
+  feedOf,
   type JournalView,
   oldestRecords,
   type Segment,
 } from '../../state/store/index.ts';
+import { feedsOf } from '../regions/index.ts';
 import { FutureDates } from './future-dates.ts';
 import type { JobContext } from './job-context.ts';
 import type { JobRunner } from './job-runner.ts';
@@ -190,8 +192,10 @@ export class JournalTrimmer {
     return archived > trimmed && bytes > ARCHIVED_BYTES_MIN;
   }
 
-  /** Whether the segment belongs to a stream or an archive that the map does not have. */
+  /** Whether the segment belongs to a stream, an archive or a feed that the map does not have. */
   #isOrphan(segment: Readonly<Segment>, map: ClusterMap): boolean {
+    const feed = feedOf(segment);
+    if (feed !== undefined) return !feedsOf(map).has(feed);
     const archive = archiveOf(segment);
     if (archive === undefined) return recordWith(map.streams ?? [], segment.stream) === undefined;
     if (this.#archives?.map !== map) {
@@ -254,7 +258,9 @@ export class JournalTrimmer {
 function isWrittenTo(group: LedGroup, segment: Readonly<Segment>): boolean {
   const shard = group.shard(segment.shard);
   if (shard?.epoch !== segment.epoch) return false;
-  const { stream, archive } = shard.settings;
+  const { stream, archive, replication } = shard.settings;
+  const feed = feedOf(segment);
+  if (feed !== undefined) return replication?.feeds.includes(feed) ?? false;
   return archiveOf(segment) === undefined
     ? stream?.id === segment.stream
     : archive === archiveOf(segment);

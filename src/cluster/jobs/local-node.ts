@@ -30,7 +30,7 @@ export interface LocalNode {
   /** The name, the incarnation and the addresses with which the node was started. */
   readonly record: NodeRecord;
   readonly background: BackgroundBudget;
-  readonly monitor: Pick<Monitor, 'job' | 'expiry' | 'backups'>;
+  readonly monitor: Pick<Monitor, 'job' | 'expiry' | 'backups' | 'regions'>;
   /**
    * The median of the hosts' clocks, in milliseconds since the Unix epoch. Only a `confirmed` time may delete anything, and only a time that
    * `isCertain` may be stored in a value that never goes back (X1).
@@ -51,7 +51,7 @@ export interface LocalNode {
    */
   onChange(listener: () => void): void;
 
-  /** Calls back when a table has a change for global indexes after it had none, and when a reader begins to wait for one. */
+  /** Calls back when a table has a change for global indexes or another region after it had none, and when a reader begins to wait for one. */
   onPendingChange(listener: () => void): void;
 
   /** `onObstacle` is called with a transaction for which a request on this node has waited long enough. */

@@ -5,6 +5,7 @@ import {
   type GroupId,
   globalIndexesOf,
   localIndexesOf,
+  replicationSettingsOf,
   type ShardEpoch,
   type ShardId,
   type ShardRecord,
@@ -48,6 +49,7 @@ function taggedSettingsOf(table: Table): TaggedSettings {
     expiry: table.spec.timeToLive,
     stream: streamSettingsOf(table),
     archive: table.archive?.id,
+    replication: replicationSettingsOf(table),
   };
 }
 
@@ -98,10 +100,9 @@ export class ShardSteps {
       globalIndexes: globalIndexesOf(table),
     };
     // The cluster has the level, or the table would have no such setting. In a new cluster, the group may be about to follow.
-    if (hasTaggedSettings(settings) && !supports(group.level, 'tagged-settings'))
-      await group.propose(
-        encodeCommand({ kind: 'raise-level', level: levelFor('tagged-settings') }),
-      );
+    const feature = settings.replication ? 'global-tables' : 'tagged-settings';
+    if (hasTaggedSettings(settings) && !supports(group.level, feature))
+      await group.propose(encodeCommand({ kind: 'raise-level', level: levelFor(feature) }));
     const command = { kind: 'configure-shard', shard, epoch, settings } as const;
     return (await group.propose(encodeCommand(command))) && isConfigured(group, table, shard);
   }

@@ -7,6 +7,7 @@ import {
   type Thresholds,
 } from '../../state/controller/index.ts';
 import type { Backups } from '../backup/index.ts';
+import type { RegionLinks } from '../regions/index.ts';
 import { type ClusterClient, ControllerClient } from '../router/index.ts';
 import { AddressReconciler } from './address-reconciler.ts';
 import { Archiver } from './backups/archiver.ts';
@@ -27,6 +28,10 @@ import { JournalTrimmer } from './journal-trimmer.ts';
 import { LevelReconciler } from './level-reconciler.ts';
 import type { LocalNode } from './local-node.ts';
 import { MemberReconciler } from './member-reconciler.ts';
+import { FeedPusher } from './regions/feed-pusher.ts';
+import { ReplicaCopier } from './regions/replica-copier.ts';
+import { ReplicaRounds } from './regions/replica-rounds.ts';
+import { TombstoneSweeper } from './regions/tombstone-sweeper.ts';
 import { ResponseSweeper } from './response-sweeper.ts';
 import { ShardBalancer } from './shard-balancer.ts';
 import { ShardMover } from './shard-mover.ts';
@@ -81,6 +86,10 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   transfers: TransferReconciler,
   'backup-store': StoreProbe,
   'backup-scrub': BackupScrubber,
+  feeds: FeedPusher,
+  'replica-copies': ReplicaCopier,
+  'replica-rounds': ReplicaRounds,
+  tombstones: TombstoneSweeper,
   members: MemberReconciler,
   addresses: AddressReconciler,
   level: LevelReconciler,
@@ -98,12 +107,14 @@ export function startJobs(
   node: LocalNode,
   client: ClusterClient,
   backups: Backups,
+  links: RegionLinks,
   { resharding, directoryMarks, ...options }: JobOptions,
 ): CatchUp {
   const context = {
     client,
     controller: new ControllerClient(client),
     backups,
+    links,
     clock: client.clock,
     buggify: client.buggify,
     thresholds: { ...THRESHOLDS, ...resharding },

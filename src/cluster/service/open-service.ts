@@ -1,10 +1,11 @@
 import { BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
 import { type HostVitals, Monitor } from '../../base/monitor/index.ts';
-import type { BackupStore, TestSettings } from '../../base/ports/index.ts';
+import type { BackupStore, Regions, TestSettings } from '../../base/ports/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import { Backups, type TransferPorts } from '../backup/index.ts';
 import { type CatchUp, type JobOptions, startJobs } from '../jobs/index.ts';
 import { Node, type NodeStartOptions, openIdentity } from '../node/index.ts';
+import { GlobalTables, RegionLinks, RegionReceiver } from '../regions/index.ts';
 import { ClusterClient, ControllerClient, Router } from '../router/index.ts';
 import { Administration } from './administration.ts';
 
@@ -16,6 +17,8 @@ export interface ServicePorts
   /** Undefined if the node has none. */
   readonly store?: BackupStore | undefined;
   readonly transfers?: TransferPorts | undefined;
+  /** Undefined if the node has no peers in other regions. */
+  readonly regions?: Regions | undefined;
   readonly testSettings?: (() => TestSettings) | undefined;
 }
 
@@ -38,6 +41,8 @@ export interface Service {
   readonly client: ClusterClient;
   readonly router: Router;
   readonly backups: Backups;
+  readonly globalTables: GlobalTables;
+  readonly receiver: RegionReceiver;
   readonly administration: Administration;
   readonly catchUp: CatchUp;
 }
@@ -47,7 +52,7 @@ export interface Service {
  * directory do not fit. In that case the engine may already be open.
  */
 export async function openService(
-  { openEngine, host, store, transfers, testSettings, ...ports }: ServicePorts,
+  { openEngine, host, store, transfers, regions, testSettings, ...ports }: ServicePorts,
   { name, waitForIndexes, streamShards, ...options }: ServiceOptions,
 ): Promise<Service> {
   const { clock, random, disk, buggify } = ports;
@@ -63,17 +68,19 @@ export async function openService(
   });
   const controller = new ControllerClient(client);
   const backups = new Backups(client, store, options.resharding?.splitBytes, transfers);
+  const links = new RegionLinks(client, regions);
+  const catchUp = startJobs(node, client, backups, links, options);
+  const indexReads = waitForIndexes ? monitor.indexReads : undefined;
+  const router = new Router(client, monitor.hotKeys, indexReads, streamShards);
+  const globalTables = new GlobalTables(client, links, router);
   return {
-    catchUp: startJobs(node, client, backups, options),
+    catchUp,
     node,
     client,
     backups,
-    router: new Router(
-      client,
-      monitor.hotKeys,
-      waitForIndexes ? monitor.indexReads : undefined,
-      streamShards,
-    ),
+    router,
+    globalTables,
+    receiver: new RegionReceiver(client, links, globalTables, streamShards),
     administration: new Administration(node, controller, random),
   };
 }

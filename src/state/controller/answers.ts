@@ -43,6 +43,6 @@ export class Answers {
 const MADE: ControllerOutcome = { kind: 'exists' };
 
 function tokenOf(command: ControllerCommand): string | undefined {
-  if (command.kind === 'create-table') return command.uuid;
+  if (command.kind === 'create-table' || command.kind === 'create-replica') return command.uuid;
   return 'request' in command ? command.request : undefined;
 }

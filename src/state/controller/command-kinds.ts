@@ -27,6 +27,15 @@ import {
 } from './placement/nodes.ts';
 import { addGroup, place } from './placement/steps.ts';
 import {
+  advanceReplicas,
+  beginCopy,
+  changeMembers,
+  createReplica,
+  hearReplica,
+  rangeCopied,
+} from './regions/replicas.ts';
+import { followSettings } from './regions/shared-settings.ts';
+import {
   alterTable,
   createTable,
   deleteTable,
@@ -85,6 +94,13 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'begin-transfer': { decide: beginTransfer, feature: 'backups' },
   'advance-transfer': { decide: advanceTransfer, feature: 'backups' },
   'transfer-recorded': { decide: transferRecorded, feature: 'backups' },
+  'create-replica': { decide: createReplica, feature: 'global-tables' },
+  'change-members': { decide: changeMembers, feature: 'global-tables' },
+  'hear-replica': { decide: hearReplica, feature: 'global-tables' },
+  'advance-replicas': { decide: advanceReplicas, feature: 'global-tables' },
+  'begin-copy': { decide: beginCopy, feature: 'global-tables' },
+  'range-copied': { decide: rangeCopied, feature: 'global-tables' },
+  'follow-settings': { decide: followSettings, feature: 'global-tables' },
   'shard-serving': {
     decide: (state, command) => withRestores(state, shardServing(state, command)),
   },

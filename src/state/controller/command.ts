@@ -13,6 +13,7 @@ import type {
   TransferEnd,
   TransferJob,
 } from './backups/backup-types.ts';
+import type { ReplicaCommand } from './regions/replica-commands.ts';
 import type {
   ConfigNumber,
   GlobalIndexSpec,
@@ -157,6 +158,7 @@ type UntimedCommand =
       readonly misdated?: readonly number[] | undefined;
     }
   | BackupCommand
+  | ReplicaCommand
   /** A group now serves the shard. */
   | { readonly kind: 'shard-serving'; readonly shard: ShardId; readonly epoch: number }
   /** A group has deleted its data of the shard, whose table is being deleted. */

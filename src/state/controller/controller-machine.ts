@@ -20,6 +20,7 @@ import { stateAfter } from './placement/steps.ts';
 import { isRebuildCommand, REBUILDING, Rebuild } from './rebuild/rebuild.ts';
 import { RecentMaps } from './recent-maps.ts';
 import type { RecordChanges } from './records.ts';
+import { withSharedSettings } from './regions/shared-settings.ts';
 import { hasEveryHashOnce } from './tables/indexes.ts';
 import { withStreams } from './tables/streams.ts';
 import { lookupOf } from './tables/table-lookup.ts';
@@ -157,7 +158,11 @@ export class ControllerMachine {
         `[C5] after ${command.kind}, the shards of table ${next?.id} do not have every hash once`,
       );
     }
-    const change = withArchives(this.#state, decided, command.time);
+    const change = withArchives(
+      this.#state,
+      withSharedSettings(this.#state, decided, command),
+      command.time,
+    );
     return withStreams(this.#state, change, command.time);
   }
 
@@ -171,8 +176,7 @@ export class ControllerMachine {
 
   /** Returns the outcome of a command that was applied before. */
   #answered(command: ControllerCommand): ControllerOutcome | undefined {
-    const isThere =
-      command.kind === 'create-table' && lookupOf(this.map.tables).hasUuid(command.uuid);
+    const isThere = 'uuid' in command && lookupOf(this.map.tables).hasUuid(command.uuid);
     return isThere ? undefined : this.#answers.get(command);
   }
 

@@ -17,6 +17,7 @@
  * | which shards are split, merged or moved for their load     | weights.ts decides, resharding.ts carries it out        |
  * | which tables exist, and the states of their shards         | catalogue.ts, with indexes.ts for global indexes        |
  * | which streams exist, and their segments                    | streams.ts                                              |
+ * | which tables have replicas in other regions                | regions/, beginning with replicas.ts                    |
  * | which nodes belong to the cluster                          | nodes.ts, with hosts.ts for the nodes of one machine    |
  * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
@@ -129,6 +130,25 @@ export {
 } from './rebuild/rebuild-state.ts';
 export { RecentMaps } from './recent-maps.ts';
 export { firstNotBelow, recordChanges, recordWith } from './records.ts';
+export { isJoining, isStranded, stateOf } from './regions/members.ts';
+export { replicationOf, replicationSettingsOf, standingOf } from './regions/replicas.ts';
+export {
+  MEMBER_STATES,
+  NO_STAMP,
+  type ReplicaMember,
+  type ReplicaOverride,
+  type ReplicaPeer,
+  type ReplicaProgress,
+  type ReplicaReport,
+  type SharedSetting,
+  type TableReplication,
+} from './regions/replication-types.ts';
+export {
+  nextSettingsStep,
+  type SharedIndex,
+  sharedIndexesOf,
+  sharedValue,
+} from './regions/shared-settings.ts';
 export { findShard, groupsInUse, successors, TAGS_MAX } from './tables/catalogue.ts';
 export {
   FIRST_HASH,

@@ -8,6 +8,7 @@ import type {
   TableCopy,
   TableOrigin,
 } from './backups/backup-types.ts';
+import type { TableReplication } from './regions/replication-types.ts';
 
 /** The number of a state of the controller's map. It increases by one with every change (MIT 6.5840 lab 5: `Num`). */
 export type ConfigNumber = number;
@@ -339,6 +340,8 @@ export interface Table {
   readonly origin?: TableOrigin | undefined;
   /** Only in clusters of level 5 or higher. That of a global index is in the table of its entries, and so ends with the index. */
   readonly insights?: Insights | undefined;
+  /** Set if the table has or had replicas in other regions. Only in clusters of level 5 or higher. */
+  readonly replication?: TableReplication | undefined;
   /** In the order of their hash ranges. If the table is being deleted, these are the shards whose data still exists. */
   readonly shards: readonly ShardRecord[];
 }

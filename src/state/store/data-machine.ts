@@ -120,9 +120,10 @@ export class DataMachine {
     return writtenItems(command, this.#group.shards);
   }
 
-  /** `listener` is called when a table has such a change after it had none, and when a reader begins to wait for one. */
+  /** `listener` is called when a table has a change for an index or another region after it had none, and when a reader begins to wait for one. */
   onPendingChange(listener: () => void): void {
     this.#group.outbox.onDue = listener;
+    this.#group.onFed = listener;
   }
 
   /** Runs one step of a query. */

@@ -57,6 +57,8 @@ export class GroupState {
   level: FeatureLevel = FIRST_LEVEL;
   /** Writes of the current entry to what is remembered for clients. They follow the writes that the command returns. */
   extra: Write[] = [];
+  /** Called when a feed gets a record after the other region had confirmed all earlier ones. */
+  onFed: () => void = () => {};
 
   constructor({
     answerBytesMax,

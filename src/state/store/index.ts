@@ -12,8 +12,8 @@
  *
  * Begin with `data-machine.ts`. `commands/` has one file for each kind of command, `queries/` one for each kind of read, and `sections/`
  * one for each kind of state that moves with a shard. `transactions/` has the locks and votes of transactions, `expiry/`
- * the index of the items that have a time to live, `journal/` the records of streams and archives, and `backups/` the cuts of
- * backups.
+ * the index of the items that have a time to live, `journal/` the records of streams, archives and feeds, `backups/` the cuts of
+ * backups, and `replication/` the stamps and tombstones of global tables.
  */
 
 export type { Mark } from './backups/mark.ts';
@@ -55,7 +55,7 @@ export type { OutboxView } from './index-outbox.ts';
 export { ENTRIES_MAX } from './index-tombstones.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
-export { archiveOf, type Segment, type SegmentId } from './journal/segment.ts';
+export { archiveOf, feedOf, type Segment, type SegmentId } from './journal/segment.ts';
 export { isStorable, RESTORED_RANGES } from './keys.ts';
 export type { RestOfChange } from './pending-changes.ts';
 export {
@@ -75,6 +75,7 @@ export {
   dueEntries,
   type ExpiryPlace,
 } from './queries/expired-items.ts';
+export type { FeedSegment, FeedState } from './queries/feed-state.ts';
 export {
   entriesFrom,
   indexBehind,
@@ -87,6 +88,8 @@ export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
 export { type Blocked, type Query, withAhead } from './queries/query.ts';
 export type { PartRequest } from './queries/read-part.ts';
+export { recordsAfter } from './queries/read-records.ts';
+export { tombstonesFrom, type VersionSlice, versionsAfter } from './queries/replica-versions.ts';
 export {
   contentsWith,
   isVacant,
@@ -96,6 +99,8 @@ export {
 } from './queries/shard-contents.ts';
 export { splitExcessOf } from './queries/split-excess.ts';
 export { splitPointOf } from './queries/split-point-finder.ts';
+export { changeIn } from './replication/feeds.ts';
+export { compareVersions, itemJson, type ReplicatedChange } from './replication/versions.ts';
 export { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart } from './sections/shard-part.ts';

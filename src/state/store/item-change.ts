@@ -27,6 +27,8 @@ import { changeFor } from './journal/change.ts';
 import { archiveStream } from './journal/segment.ts';
 import { itemKey } from './keys.ts';
 import { indexWrites, itemIn } from './local-indexes.ts';
+import { effectOfUnchanged, stampChange } from './replication/stamping.ts';
+import type { Version } from './replication/versions.ts';
 import type { StreamSettings } from './settings.ts';
 import { countersOf, type Shard } from './shards.ts';
 import { decodeStoredValue, encodeStoredValue, uncheckedItem } from './stored-value.ts';
@@ -48,6 +50,8 @@ export type Author = 'client' | 'service';
 export class ItemChange {
   /** Undefined: the item stays as it is. */
   effect: WriteEffect | undefined;
+  /** Set if the effect comes from another region. */
+  received: Version | undefined;
   readonly #storageKey: Uint8Array;
   readonly #key: Uint8Array;
   readonly #place: StoragePlace;
@@ -85,6 +89,8 @@ export class ItemChange {
     const message = indexed && newProblem(indexed);
     if (message !== undefined) return { kind: 'invalid', message };
     this.effect = effect;
+    if (!effect && this.#shard.settings.replication && outcome.kind === 'written')
+      this.effect = effectOfUnchanged(action, current);
     if (!indexed || outcome.kind !== 'written') return outcome;
     const { kind, attributes, sizeBefore, sizeAfter } = outcome;
     return { kind, attributes, sizeBefore, sizeAfter, indexUnits: this.#unitsOf(indexed) };
@@ -104,6 +110,8 @@ export class ItemChange {
     if (!effect) return undefined;
     const storageKey = this.#storageKey;
     const shard = this.#shard;
+    const stamp = shard.settings.replication ? this.#stamp(author, mark, group, writes) : 0;
+    if (effect.kind === 'delete' && !this.#value) return undefined;
     if (shard.cuts.length > 0)
       saveImages(
         shard,
@@ -113,7 +121,8 @@ export class ItemChange {
         writes,
       );
     shard.sequence += 1;
-    const next = effect.kind === 'put' ? encodeStoredValue(effect.item, shard.sequence) : undefined;
+    const next =
+      effect.kind === 'put' ? encodeStoredValue(effect.item, shard.sequence, stamp) : undefined;
     const keyHash = itemHash(this.#place.hash, sortKeyIn(storageKey));
     for (const contents of countersOf(shard, storageKey)) {
       if (this.#value) countOut(contents, keyHash, this.#value);
@@ -129,6 +138,21 @@ export class ItemChange {
     if (indexed) this.#index(indexed, group, writes);
     const { archive } = shard.settings;
     return archive === undefined ? undefined : this.#archive(archive, mark, group, writes);
+  }
+
+  #stamp(author: Author, mark: Mark | undefined, group: GroupState, writes: Write[]): number {
+    const { replication } = this.#shard.settings;
+    const item = this.effect?.kind === 'put' ? this.effect.item : undefined;
+    const change = {
+      shard: this.#shard,
+      key: this.#storageKey,
+      before: this.#value,
+      item,
+      isExpiry: author === 'service' && !item,
+      preparedAt: mark?.stamp,
+      received: this.received,
+    };
+    return replication ? stampChange(change, replication, group, this.#state, writes) : 0;
   }
 
   #index(indexed: Indexed, group: GroupState, writes: Write[]): void {

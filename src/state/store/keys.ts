@@ -7,7 +7,8 @@ import type { ItemId } from './transactions/attempt.ts';
 /**
  * The first byte of each key in a data group's state. docs/internals/on-disk.md has the whole table.
  *
- *     01 · storage key (item/key.ts)   an item: stored-value.ts. With a table id from 2^31 on, a saved image: backups/cuts.ts
+ *     01 · storage key (item/key.ts)   an item: stored-value.ts. With a table id from 2^30 on, a tombstone: replication/tombstones.ts,
+ *                                      and from 2^31 on, a saved image: backups/cuts.ts
  *     02 · shard id, u32               a shard that the group holds: shards.ts
  *     03 · router id, u64              a router's session: sessions.ts
  *     04                               session time, u64

@@ -16,12 +16,24 @@ export interface ExpirySettings {
   readonly attribute: string;
 }
 
+/** What a shard of a global table knows of its replicas. A table keeps these settings when it has lost them all. */
+export interface ReplicationSettings {
+  /** One for each other replica. The shard takes changes only from those. */
+  readonly feeds: readonly number[];
+  /** Every change that the shard makes from now on is dated after this stamp (U3). */
+  readonly sealed: number;
+  /** All replicas have all changes up to this stamp (U5). -1: there is no such stamp yet. */
+  readonly floor: number;
+}
+
 /** The settings that are written with a tag and a length, and only if they are set. All of them need level 4 or higher. */
 export interface TaggedSettings {
   readonly stream?: StreamSettings | undefined;
   readonly expiry?: ExpirySettings | undefined;
   /** The id of the archive for which the shard stamps its changes and keeps them in the journal. */
   readonly archive?: number | undefined;
+  /** From level 5 on. */
+  readonly replication?: ReplicationSettings | undefined;
 }
 
 /** The settings that a shard knows of its table, so that it can apply writes without asking the controller (K2). */
@@ -71,6 +83,19 @@ const FIELDS: {
     read: (reader) => ({ id: reader.varint(), attribute: reader.text() }),
   },
   archive: { tag: 3, write: (writer, id) => writer.varint(id), read: (reader) => reader.varint() },
+  replication: {
+    tag: 8,
+    write(writer, { feeds, sealed, floor }) {
+      writer.varint(feeds.length);
+      for (const feed of feeds) writer.varint(feed);
+      writer.varint(sealed).varint(floor + 1);
+    },
+    read: (reader) => ({
+      feeds: times(reader.varint(), () => reader.varint()),
+      sealed: reader.varint(),
+      floor: reader.varint() - 1,
+    }),
+  },
 };
 
 /** Each field is given its own values only, which the type of a list cannot say. */

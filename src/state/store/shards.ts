@@ -13,6 +13,7 @@ import { type Contents, noContents, readContents, writeContents } from './conten
 import { allUnlisted } from './expiry/backfill.ts';
 import { completeSizes, type IndexSizes, readIndexSizes, writeIndexSizes } from './index-sizes.ts';
 import { CONFIG_KEY, itemKey, SHARD_RANGE, shardKey } from './keys.ts';
+import { tombstoneTables } from './replication/tombstones.ts';
 import { type MoveCursor, readMoveCursor, START, writeMoveCursor } from './sections/sections.ts';
 import { NO_SETTINGS, readSettings, type ShardSettings, writeSettings } from './settings.ts';
 import { ShardDigests } from './shard-digests.ts';
@@ -240,12 +241,16 @@ export class Shards {
   }
 
   /**
-   * The ranges that a purge may delete, from the storage key `first` on: the items of the shard and the entries of its indexes, without
+   * The ranges that a purge may delete, from the storage key `first` on: the shard's items, index entries and tombstones, without
    * those of other shards that stay here (K6).
    */
   *ownRanges(shard: Shard, first: Uint8Array): Iterable<Range> {
     const others = this.overlapping(shard).filter(({ state }) => state !== 'purging');
-    for (const table of [shard.table, ...shard.settings.localIndexes.map(({ id }) => id)]) {
+    for (const table of [
+      shard.table,
+      ...shard.settings.localIndexes.map(({ id }) => id),
+      ...tombstoneTables(shard),
+    ]) {
       const own = this.range(shard, first, table);
       const kept = others
         .map((other) => this.range(other, FIRST, table))

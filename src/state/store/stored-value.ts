@@ -14,15 +14,20 @@ import type { StoredItem } from '../item/index.ts';
  *
  *     crc32c of everything after it, u32 · size by DynamoDB's rules, u32 · version, u64 · JSON
  *
- * The version is the shard's sequence number of the write (S5). In an entry of a global index, it is that of the item.
+ * The version is the shard's sequence number of the write (S5). In an entry of a global index, it is that of the item. If the top bit of the
+ * size is set, the stamp of a global table follows the version, as a u64 (replication/versions.ts).
  */
 const HEADER_BYTES = 16;
+const STAMPED_HEADER_BYTES = 24;
+const STAMPED = 0x8000_0000;
 
-export function encodeStoredValue(item: StoredItem, version: number): Uint8Array {
-  const value = allocateBytes(HEADER_BYTES + item.json.length);
-  writeU32(value, 4, item.size);
+export function encodeStoredValue(item: StoredItem, version: number, stamp = 0): Uint8Array {
+  const header = stamp === 0 ? HEADER_BYTES : STAMPED_HEADER_BYTES;
+  const value = allocateBytes(header + item.json.length);
+  writeU32(value, 4, stamp === 0 ? item.size : item.size + STAMPED);
   writeU64(value, 8, version);
-  value.set(item.json, HEADER_BYTES);
+  if (stamp !== 0) writeU64(value, HEADER_BYTES, stamp);
+  value.set(item.json, header);
   writeU32(value, 0, crc32c(value, 0, 4));
   return value;
 }
@@ -37,7 +42,10 @@ export function decodeStoredValue(value: Uint8Array): StoredItem {
 
 /** The item of a value that is only replaced, and neither served nor evaluated. */
 export function uncheckedItem(value: Uint8Array): StoredItem {
-  return { json: value.subarray(HEADER_BYTES), size: sizeIn(value) };
+  return {
+    json: value.subarray(isStamped(value) ? STAMPED_HEADER_BYTES : HEADER_BYTES),
+    size: sizeIn(value),
+  };
 }
 
 /** The checksum in a stored value. It stands for the item when contents are compared. */
@@ -47,9 +55,18 @@ export function checksumIn(value: Uint8Array): number {
 
 /** The size of the item by DynamoDB's rules, in bytes. */
 export function sizeIn(value: Uint8Array): number {
-  return readU32(value, 4);
+  return readU32(value, 4) & ~STAMPED;
 }
 
 export function versionIn(value: Uint8Array): number {
   return readU64(value, 8);
+}
+
+/** 0: the item was written before its table had a replica. */
+export function stampIn(value: Uint8Array): number {
+  return isStamped(value) ? readU64(value, HEADER_BYTES) : 0;
+}
+
+function isStamped(value: Uint8Array): boolean {
+  return (readU32(value, 4) & STAMPED) !== 0;
 }

@@ -1,6 +1,12 @@
 import { hash32 } from '../../base/bytes/index.ts';
 import type { Reader } from '../../storage/engine/index.ts';
-import { type Action, decodeAction, isBlind, storagePlace } from '../item/index.ts';
+import {
+  type Action,
+  decodeAction,
+  isBlind,
+  type StoredItem,
+  storagePlace,
+} from '../item/index.ts';
 import type { DataCommand } from './commands/kinds.ts';
 import { READ_BYTES_MAX } from './commands/prepare.ts';
 import { itemKey } from './keys.ts';
@@ -13,7 +19,7 @@ export interface WrittenItem {
   readonly action: Action;
   readonly localIndexes: number;
   readonly globalIndexes: number;
-  /** Whether a stream or an archive gets a record of the change. */
+  /** Whether a stream, an archive or a feed gets a record of the change. */
   readonly isJournaled: boolean;
 }
 
@@ -24,11 +30,22 @@ const EVALUATION_FACTOR = 2;
 /** A smaller put cannot make the item that it replaces much more expensive. */
 const GROWING_PUT_BYTES = 2048;
 
-/** The items of a write or of a transaction's `prepare`. Other commands have none. */
+/** The items of a write, of a transaction's `prepare`, or from another region. Other commands have none. */
 export function writtenItems(command: DataCommand, shards: Pick<Shards, 'at'>): WrittenItem[] {
   if (command.kind === 'write') return [writtenItem(command.key, command.operation, shards)];
+  if (command.kind === 'apply-changes')
+    return command.changes.map(({ key, item }) => writtenItem(key, blindWrite(item), shards));
   if (command.kind !== 'prepare') return [];
   return command.items.map(({ key, action }) => writtenItem(key, decodeAction(action), shards));
+}
+
+function blindWrite(item: StoredItem | undefined): Action {
+  const plain = {
+    returnValues: 'NONE',
+    condition: undefined,
+    returnItemOnConditionFailure: false,
+  } as const;
+  return item ? { kind: 'put', item, ...plain } : { kind: 'delete', ...plain };
 }
 
 function writtenItem(key: Uint8Array, action: Action, shards: Pick<Shards, 'at'>): WrittenItem {
@@ -42,7 +59,10 @@ function writtenItem(key: Uint8Array, action: Action, shards: Pick<Shards, 'at'>
     action,
     localIndexes,
     globalIndexes,
-    isJournaled: settings?.stream !== undefined || settings?.archive !== undefined,
+    isJournaled:
+      settings?.stream !== undefined ||
+      settings?.archive !== undefined ||
+      settings?.replication !== undefined,
   };
 }
 

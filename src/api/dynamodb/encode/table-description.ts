@@ -12,6 +12,7 @@ import { tableArn } from '../arn.ts';
 import { indexedAttributes } from '../plan/index-changes.ts';
 import { keyAttributes } from '../plan/key.ts';
 import { streamArn, streamLabel } from '../streams/names.ts';
+import { describeReplicas } from './replica-descriptions.ts';
 
 /** The counts of a table and its indexes, while the table can be used. */
 export interface Counted {
@@ -58,6 +59,7 @@ export function describeTable(place: Place, record: Table, counted: Counted | un
     CreationDateTime: seconds(table.createdAt),
     RestoreSummary: describeOrigin(place, table),
     ...describeRest(place, table, counted?.table),
+    ...describeReplicas(place, table),
   };
 }
 

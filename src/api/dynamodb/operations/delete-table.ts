@@ -13,7 +13,8 @@ const input = ofTable(structure('DeleteTableInput', { TableName: required(manage
 export const deleteTable = operation('DeleteTable', input, async (parameters, call) => {
   const { TableName: name } = parameters;
   const table = await describedTable(call, name);
-  const outcome = await call.database.deleteTable(table);
+  const replicas = table.replication?.peers.length ? call.globalTables : undefined;
+  const outcome = await (replicas?.deleteOwn(table) ?? call.database.deleteTable(table));
   switch (outcome.kind) {
     case 'deleting':
       await call.database.settled(outcome.table);

@@ -1,5 +1,6 @@
 import type { AlterTableOutcome, Database } from '../../../cluster/router/index.ts';
 import type { Table, TableSettings } from '../../../state/controller/index.ts';
+import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
@@ -19,18 +20,16 @@ import { planMaximum, planSettings, settingsParameters } from '../plan/table-set
 import { capacity, throughput } from '../plan/throughput.ts';
 import { operation } from './operation.ts';
 import { ofTable } from './parameters.ts';
+import { checkReplicaChange, replicaChange, replicaUpdates } from './replica-updates.ts';
 
 /** These changes are not built yet, so that only their presence is checked. */
 const later = {
-  ReplicaUpdates: optional(list(structure('ReplicationGroupUpdate', {})), 'later'),
   VectorIndexUpdates: optional(list(structure('VectorIndexUpdate', {})), 'later'),
   GlobalTableWitnessUpdates: optional(
     list(structure('GlobalTableWitnessGroupUpdate', {})),
     'later',
   ),
-  MultiRegionConsistency: optional(string(), 'later'),
   GlobalTableSettingsReplicationMode: optional(string(), 'later'),
-  DisassociationProtectionEnabled: optional(boolean(), 'later'),
 };
 
 const input = ofTable(
@@ -42,6 +41,9 @@ const input = ofTable(
     DeletionProtectionEnabled: optional(boolean()),
     GlobalSecondaryIndexUpdates: optional(indexUpdates),
     StreamSpecification: optional(streamSpecification),
+    ReplicaUpdates: optional(replicaUpdates),
+    MultiRegionConsistency: optional(oneOf('EVENTUAL', 'STRONG')),
+    DisassociationProtectionEnabled: optional(boolean()),
     ...settingsParameters,
     ...later,
   }),
@@ -58,6 +60,8 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   checkUnits(parameters);
   const table = await describedTable(call, name);
   if (table.status !== 'ACTIVE') throw tableInUse(table);
+  const replicated = await replicaChange(call, table, parameters);
+  if (replicated) return updating(call, replicated);
   const { GlobalSecondaryIndexUpdates: updates = [], AttributeDefinitions: defined } = parameters;
   const { BillingMode: billingMode = table.spec.billingMode } = parameters;
   const changes = planChanges(parameters, table);
@@ -66,9 +70,13 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   const altered = await change(call.database, table, changes, indexes);
   if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
     await call.database.settled(altered);
-  const description = describeTable(call.place, asBegun(table, altered, indexes), undefined);
-  return jsonBytes({ TableDescription: { ...description, TableStatus: 'UPDATING' } });
+  return updating(call, asBegun(table, altered, indexes));
 });
+
+function updating({ place }: Call, table: Table): Uint8Array {
+  const description = describeTable(place, table, undefined);
+  return jsonBytes({ TableDescription: { ...description, TableStatus: 'UPDATING' } });
+}
 
 /** Makes the changes one after the other, and returns the table as it is then. */
 async function change(
@@ -132,10 +140,12 @@ function requireChange(parameters: Parameters): void {
     TableName: _,
     AttributeDefinitions: __,
     GlobalSecondaryIndexUpdates: updates,
+    MultiRegionConsistency: ___,
     ...others
   } = parameters;
   checkIndexUpdates(updates ?? []);
   const asked = Object.values({ ...others, updates }).filter(isChange).length;
+  checkReplicaChange(parameters, asked);
   if (asked === 0) {
     throw validationError(
       'At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates, ' +

@@ -69,6 +69,8 @@ function tablesOf(command: DataCommand): readonly number[] {
       return [readU32(command.key, 0)];
     case 'prepare':
       return command.items.map(({ key }) => readU32(key, 0));
+    case 'apply-changes':
+      return command.changes.slice(0, 1).map(({ key }) => readU32(key, 0));
     case 'settle':
       return command.steps.map(({ place }) => place.table);
     case 'expire-items':

@@ -143,7 +143,7 @@ export class DataService {
     this.#background.proposed(command.length, isOfClient);
     const settle = isOfClient ? this.#background.clients.timed('write', reply) : reply;
     // The leader looks at the stored items to admit a client's write (E12).
-    if (isOfClient && replica.state.isCold) {
+    if ((isOfClient || decoded.kind === 'apply-changes') && replica.state.isCold) {
       const goOn = () => {
         if (replica.isClosed || !replica.isLeader) settle(this.#notLeader(replica));
         else this.locks.propose(held, command, decoded, settle);

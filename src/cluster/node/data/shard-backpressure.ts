@@ -119,6 +119,8 @@ function shardsWrittenBy(
       return command.entries.map(() => machine.shard(command.shard));
     case 'prepare':
       return command.items.map(({ key }) => machine.shardAt(storagePlace(key)));
+    case 'apply-changes':
+      return command.changes.map(({ key }) => machine.shardAt(storagePlace(key)));
     default:
       return [];
   }

@@ -108,7 +108,7 @@ export class Replicas {
   readonly #broken = new Map<GroupId, BrokenReplica>();
   #changing = Promise.resolve();
   #closed = false;
-  #onPendingChange: () => void = () => {};
+  readonly #onPendingChange: (() => void)[] = [];
 
   constructor(options: ReplicasOptions) {
     this.#options = options;
@@ -156,9 +156,9 @@ export class Replicas {
     for (const { replica } of this.#data.values()) yield replica;
   }
 
-  /** `listener` is called when a group has a change for global indexes after it had none. */
+  /** `listener` is called when a group has a change for global indexes or another region after it had none. */
   onPendingChange(listener: () => void): void {
-    this.#onPendingChange = listener;
+    this.#onPendingChange.push(listener);
   }
 
   /** The node that has a replica. */
@@ -410,7 +410,11 @@ export class Replicas {
         ? new ControllerMachine()
         : new DataMachine(this.#options.machine);
     if (machine instanceof DataMachine) {
-      machine.onPendingChange(() => host.clock.endOfTurn(() => this.#onPendingChange()));
+      machine.onPendingChange(() =>
+        host.clock.endOfTurn(() => {
+          for (const listener of this.#onPendingChange) listener();
+        }),
+      );
     }
     const found = recovered.get(mine.replica);
     const { lineage } = this.#options;

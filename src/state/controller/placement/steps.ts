@@ -129,7 +129,9 @@ function taken(state: ControllerState, step: Step): Change {
     case 'drop-group': {
       // A drain from before level 4 may end after the group has written records. It then stays like a group that has left.
       const groups =
-        hasSegmentsIn(map, group.id) || archivingGroups(map).has(group.id)
+        hasSegmentsIn(map, group.id) ||
+        archivingGroups(map).has(group.id) ||
+        map.tables.some((table) => table.replication)
           ? withGroup(map, { ...group, retiring: false }).groups
           : map.groups.filter(({ id }) => id !== group.id);
       const nodes = map.nodes.map((node) =>

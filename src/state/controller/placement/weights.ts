@@ -45,6 +45,8 @@ export interface Thresholds {
   readonly journalBytesMin: number;
   /** The time between two rounds of the archives. */
   readonly archiveMs: number;
+  /** The time between two rounds of the global tables, while their members and settings stay the same. */
+  readonly replicaRoundMs: number;
   /** The size of the records in a data file of the backup store. */
   readonly backupFileBytes: number;
   /** An archive takes a new base because of its changes only if these have at least this size, and the old base has this age. */
@@ -66,6 +68,7 @@ export const THRESHOLDS: Thresholds = {
   journalMs: 24 * 60 * 60_000,
   journalBytesMin: 2 * 1024 ** 2,
   archiveMs: 10_000,
+  replicaRoundMs: 30_000,
   backupFileBytes: 2 * 1024 ** 2,
   rebaseBytes: 64 * 1024 ** 2,
   rebaseMs: 60 * 60_000,

@@ -4,6 +4,7 @@ import { assigned } from '../placement/assignment.ts';
 import { forgetNodes, LOST_MAPS } from '../placement/nodes.ts';
 import { replicaOn } from '../placement/placement.ts';
 import { stateAfter } from '../placement/steps.ts';
+import { withoutLostReplicas } from '../regions/replicas.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,
@@ -105,14 +106,22 @@ export function rebuildState(remains: Remains): RebuiltState {
   const survey = { before: map, isLost, isOutdated, now };
   const renewed = withRenewedStreams(state, survey);
   const backups = withRenewedBackups(renewed.state, survey);
+  const hasLostData = isOutdated || missed > 0 || gone.length > 0 || rescued.length > 0;
+  const replicas = hasLostData ? withoutLostReplicas(backups.state) : { ...backups, findings: [] };
   const rights =
     remains.confirmed > map.number
       ? ['the latest changes of keys and policies are lost: repeat them, revocations first']
       : [];
   return {
-    state: backups.state,
+    state: replicas.state,
     differs: differ || missed > 0 || gone.length > 0,
-    findings: [...findings, ...renewed.findings, ...backups.findings, ...rights],
+    findings: [
+      ...findings,
+      ...renewed.findings,
+      ...backups.findings,
+      ...replicas.findings,
+      ...rights,
+    ],
   };
 }
 

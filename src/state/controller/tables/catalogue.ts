@@ -6,6 +6,7 @@ import type { Command, ControllerOutcome } from '../command.ts';
 import { initialShards } from '../placement/placement.ts';
 import { awaitsCopy, changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
+import { isJoining } from '../regions/members.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -76,9 +77,10 @@ export function deleteTable(
   if (table.status === 'DELETING' && table.deletion === deletion) {
     return { outcome: { kind: 'deleting', table } };
   }
-  // A restore can be given up in any phase, since its store may never come back, and its indexes may not fit on the disks.
+  // A restore or a new replica can be given up in any phase, since its source may never come back, and its indexes may not fit on the disks.
+  const isUnfinished = table.restore || (isJoining(table) && table.status === 'CREATING');
   if (
-    !table.restore &&
+    !isUnfinished &&
     (table.status !== 'ACTIVE' || changesIndexes(table.spec) || awaitsCopy(table))
   ) {
     return { outcome: { kind: 'busy', table } };
@@ -180,7 +182,7 @@ export function shardServing(
   const changed = family.flatMap((one) => {
     // After a recovery, even a table that is being created may have an index that is being filled.
     const served = isReady ? withServedIndexes(one) : one;
-    if (isReady && one.status === 'CREATING' && !one.restore)
+    if (isReady && one.status === 'CREATING' && !one.restore && !isJoining(one))
       return { ...served, status: 'ACTIVE' as const };
     return served !== one || one === next ? served : [];
   });

@@ -46,6 +46,7 @@ class TableLookup {
   readonly #byShard = new Map<ShardId, TableId>();
   readonly #indexes = new Map<TableId, Set<Table>>();
   readonly #changing = new Set<Table>();
+  readonly #replicated = new Set<Table>();
   readonly #uuids = new Map<string, number>();
   readonly #homes = new Map<GroupId, number>();
   /** For each number of shards, how many tables have it. */
@@ -83,6 +84,11 @@ class TableLookup {
   /** The tables that are not at rest, in the order of their ids. */
   changing(): Table[] {
     return inOrder(this.#changing);
+  }
+
+  /** The tables that have or had replicas in other regions, in the order of their ids. */
+  replicated(): Table[] {
+    return inOrder(this.#replicated);
   }
 
   /** The tables that have more than so many shards, in the order of their ids. */
@@ -142,6 +148,7 @@ class TableLookup {
       if (status !== 'DELETING') add(this.#homes, home, sign);
     }
     if (!isTableAtRest(table)) this.#changing[change](table);
+    if (table.replication) this.#replicated[change](table);
     if (indexOf === undefined && table.spec.encryption) this.#withSse += sign;
     if (indexOf === undefined) return;
     const indexes = this.#indexes.get(indexOf) ?? new Set();

@@ -6,7 +6,7 @@ import { readList } from '../../item/index.ts';
  * is on the same side of each cut and of each point in time (P3). Only groups of level 4 or higher have marks.
  */
 export interface Mark {
-  /** In microseconds since the Unix epoch. 0: no table of the transaction is archived. */
+  /** In microseconds since the Unix epoch. 0: no table of the transaction is archived or global. */
   readonly stamp: number;
   /** The cuts that were taken before some item was prepared. Their backups do not have the transaction. */
   readonly cuts: readonly number[];

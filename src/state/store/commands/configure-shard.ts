@@ -33,7 +33,9 @@ export const configureShard: CommandKind<ConfigureShardCommand> = {
   }),
 
   isApplicable: ({ settings }, level) =>
-    !hasTaggedSettings(settings) || supports(level, 'tagged-settings'),
+    settings.replication
+      ? supports(level, 'global-tables')
+      : !hasTaggedSettings(settings) || supports(level, 'tagged-settings'),
 
   apply({ shard: id, epoch, settings }, group) {
     const { shards } = group;
@@ -43,6 +45,9 @@ export const configureShard: CommandKind<ConfigureShardCommand> = {
     // A shard that has moved here may have settings from a newer map than any that this group has followed.
     const isOutdated = settings.map < shard.settings.map;
     if (isOutdated && supports(group.level, 'tagged-settings')) return refused(group);
+    // Its tombstones have arrived before the map that explains them, and must be purged with it.
+    if (shard.state === 'receiving' && shard.settings.replication && !settings.replication)
+      return refused(group);
     // Items that are there already would be missing in a new local index.
     const isEmpty = shard.items === 0 && shard.parts === 0;
     const { localIndexes: old } = shard.settings;

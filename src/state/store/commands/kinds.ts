@@ -1,5 +1,6 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { adoptChanges } from './adopt-changes.ts';
+import { applyChanges } from './apply-changes.ts';
 import type { CommandKind } from './command-kind.ts';
 import { configureShard } from './configure-shard.ts';
 import { countIndexes } from './count-indexes.ts';
@@ -10,6 +11,7 @@ import { expireItems } from './expire-items.ts';
 import { fenceShard } from './fence-shard.ts';
 import { forgetChanges } from './forget-changes.ts';
 import { forgetImages } from './forget-images.ts';
+import { forgetTombstones } from './forget-tombstones.ts';
 import { installShard } from './install-shard.ts';
 import { listChanges } from './list-changes.ts';
 import { listExpiry } from './list-expiry.ts';
@@ -59,6 +61,8 @@ const KINDS = [
   countIndexes,
   cutShards,
   forgetImages,
+  applyChanges,
+  forgetTombstones,
   sealJournal,
   loadItems,
 ];

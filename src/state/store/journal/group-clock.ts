@@ -31,6 +31,11 @@ export class GroupClock {
     return this.#stamp;
   }
 
+  /** The time as a stamp. 0: it is not certain. */
+  get present(): number {
+    return this.#isCertain ? 1000 * this.#time : 0;
+  }
+
   /** The newest stamp that keeps the order of its change, but does not say when it was made (P17). 0: there was none. */
   get misdated(): number {
     return this.#misdated;
@@ -58,7 +63,7 @@ export class GroupClock {
   }
 
   nextStamp(): number {
-    this.#stamp = Math.max(this.#stamp + 1, this.#isCertain ? 1000 * this.#time : 0);
+    this.#stamp = Math.max(this.#stamp + 1, this.present);
     if (!this.#isCertain || (this.#isAhead(this.#stamp, CLOCK_SKEW_MS) && this.#distrusts()))
       this.#misdated = this.#stamp;
     return this.#stamp;

@@ -19,6 +19,18 @@ export function archiveOf({ stream }: Pick<SegmentId, 'stream'>): number | undef
   return stream < FIRST_ARCHIVE ? undefined : stream - FIRST_ARCHIVE;
 }
 
+/** A feed is an archive whose store is another region. Its segments have stream ids from this one on. */
+const FIRST_FEED = 0xc000_0000;
+
+export function feedStream(feed: number): number {
+  return FIRST_FEED + feed;
+}
+
+/** The id of the feed for which the segment has its records. Undefined: it belongs to a stream or to the backup store. */
+export function feedOf({ stream }: Pick<SegmentId, 'stream'>): number | undefined {
+  return stream < FIRST_FEED ? undefined : stream - FIRST_FEED;
+}
+
 /** Times are in milliseconds since the Unix epoch. */
 export interface Segment extends SegmentId {
   /** The position and the time of the newest record, even if it is trimmed. */
@@ -26,7 +38,7 @@ export interface Segment extends SegmentId {
   lastTime: number;
   /** The records up to this position are deleted. */
   trimmed: number;
-  /** The records up to this position are in the backup store. Always 0 for a stream. */
+  /** The records up to this position are in the backup store, or in the region of a feed. Always 0 for a stream. */
   archived: number;
   /** No record that is kept is older. */
   oldestTime: number;

@@ -1,5 +1,6 @@
 import { archiveState } from './archive-state.ts';
 import { awaitDelivery } from './await-delivery.ts';
+import { feedState } from './feed-state.ts';
 import { findPosition } from './find-position.ts';
 import type { QueryKind } from './query.ts';
 import { readFencedChanges } from './read-changes.ts';
@@ -22,6 +23,7 @@ const KINDS = [
   readFencedChanges,
   awaitDelivery,
   archiveState,
+  feedState,
 ];
 
 type Listed = (typeof KINDS)[number];

@@ -1,7 +1,8 @@
 import { compareBytes, copyBytes } from '../../../base/bytes/index.ts';
 import { FIRST_LEVEL } from '../../../base/levels/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
-import { imageTable, spaceOf } from '../backups/cuts.ts';
+import { imageTable } from '../backups/cuts.ts';
+import { isKeyOfItem, tombstoneTables } from '../replication/tombstones.ts';
 import { PART_ITEMS } from '../sections/items.ts';
 import { type MadePart, makePart } from '../sections/part-maker.ts';
 import { type MoveCursor, readMoveCursor, writeMoveCursor } from '../sections/sections.ts';
@@ -55,7 +56,11 @@ export function partOf(
       group,
       state,
       ranges: (first: Uint8Array) =>
-        [shard.table, ...shard.cuts.map(({ space }) => imageTable(space))]
+        [
+          shard.table,
+          ...tombstoneTables(shard),
+          ...shard.cuts.map(({ space }) => imageTable(space)),
+        ]
           .map((table) => shards.range(shard, first, table))
           .filter(({ from, to }) => compareBytes(from, to) < 0),
       covers: (place: StoragePlace) => shards.covers(shard, place),
@@ -69,7 +74,7 @@ export function partOf(
 function partAhead(id: number, { items: { from } }: MoveCursor, bytes: number): Ahead {
   return ({ shards }) => {
     const shard = shards.get(id);
-    return shard && from && (from.length === 0 || spaceOf(from) === undefined)
+    return shard && from && (from.length === 0 || isKeyOfItem(from))
       ? [[{ ...shards.range(shard, from), keys: PART_ITEMS, bytes }]]
       : [];
   };

@@ -11,11 +11,11 @@ import {
   SLICE_DELETED_MAX,
   type Write,
 } from '../../../storage/engine/index.ts';
-import { spaceOf } from '../backups/cuts.ts';
 import { type Contents, countIn, countOut, itemHashIn } from '../contents.ts';
 import { countEntries } from '../index-sizes.ts';
 import { changesAfter, itemKey, sequenceIn, storageKeyOf } from '../keys.ts';
 import { indexWrites, itemIn } from '../local-indexes.ts';
+import { isKeyOfItem, noteTombstones } from '../replication/tombstones.ts';
 import { decodeStoredValue } from '../stored-value.ts';
 import type { CopySource, PartRoom, PurgeTarget, ShardSection } from './section.ts';
 
@@ -39,7 +39,7 @@ export interface ItemPlace {
   readonly changes: number;
 }
 
-/** The items and their saved images in the order of their keys, then those that changed meanwhile in the order of the change log, as they are now. */
+/** The items, their tombstones and their saved images in the order of their keys, then those that changed meanwhile in the order of the change log, as they are now. */
 export const items: ShardSection<ItemPlace, ItemPiece> = {
   start: { from: new Uint8Array(0), changes: 0 },
 
@@ -74,7 +74,8 @@ export const items: ShardSection<ItemPlace, ItemPiece> = {
 
   take(all, { shard, group, state, writes }) {
     writes.push(...takeItems(shard, all, state));
-    const pieces = all.filter(({ key }) => spaceOf(key) === undefined);
+    noteTombstones(shard, all);
+    const pieces = all.filter(({ key }) => isKeyOfItem(key));
     for (const { key, value } of shard.settings.expiry ? pieces : []) {
       group.expiry.change(shard, key, state.get(itemKey(key)), value, writes);
     }
@@ -110,7 +111,7 @@ export function takeItems(
 ): Write[] {
   return pieces.map(({ key, value }) => {
     const engineKey = itemKey(key);
-    if (spaceOf(key) !== undefined) return { key: engineKey, value };
+    if (!isKeyOfItem(key)) return { key: engineKey, value };
     const old = state.get(engineKey);
     const hash = itemHashIn(key);
     if (old) countOut(contents, hash, old);

@@ -31,11 +31,13 @@ export function commitItem(
   group.tokens.remember(entry, group.extra, false);
 }
 
-/** The mark of an item that is prepared now. Undefined: no backup concerns its shard. */
+/** The mark of an item that is prepared now. Undefined: neither a backup nor another region concerns its shard. */
 export function newMark(shard: Shard, { journal, shards }: GroupState): Mark | undefined {
-  if (shard.cuts.length === 0 && !shard.settings.archive) return undefined;
+  const { archive, replication } = shard.settings;
+  if (shard.cuts.length === 0 && !archive && !replication) return undefined;
   voidOpenCuts(shard);
   shards.touch(shard.id);
   const cuts = shard.cuts.filter(({ state }) => state === 'taken').map(({ id }) => id);
-  return { stamp: shard.settings.archive ? journal.clock.nextStamp() : 0, cuts };
+  if (archive) return { stamp: journal.clock.nextStamp(), cuts };
+  return { stamp: replication ? journal.clock.present : 0, cuts };
 }

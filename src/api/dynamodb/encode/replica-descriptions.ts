@@ -1,0 +1,40 @@
+import { sharedValue, stateOf, type Table } from '../../../state/controller/index.ts';
+import type { Place } from '../../policy/index.ts';
+import { tableArn } from '../arn.ts';
+
+const STATUSES = {
+  creating: 'CREATING',
+  active: 'ACTIVE',
+  leaving: 'UPDATING',
+  removed: 'DELETING',
+} as const;
+
+/** The members of TableDescription for a table with replicas. As in DynamoDB, the region that is asked is not among them. */
+export function describeReplicas(
+  place: Place,
+  { uuid: own, spec, replication }: Table,
+): object | undefined {
+  if (!replication?.peers.length) return undefined;
+  const { peers, shared } = replication;
+  const replicas = peers
+    .toSorted((a, b) => (a.region < b.region ? -1 : 1))
+    .map(({ uuid, region, refuses }) => {
+      const { readCapacity, tableClass, kmsKey } = sharedValue(shared, `override/${uuid}`) ?? {};
+      return {
+        RegionName: region,
+        ReplicaArn: tableArn({ ...place, region }, spec.name),
+        ReplicaStatus: refuses
+          ? 'REPLICATION_NOT_AUTHORIZED'
+          : STATUSES[stateOf(replication, uuid) ?? 'removed'],
+        KMSMasterKeyId: kmsKey,
+        ProvisionedThroughputOverride: readCapacity && { ReadCapacityUnits: readCapacity },
+        ReplicaTableClassSummary: tableClass && { TableClass: tableClass },
+        GlobalSecondaryIndexes: spec.globalIndexes?.map(({ name }) => ({ IndexName: name })),
+      };
+    });
+  return {
+    GlobalTableVersion: '2019.11.21',
+    Replicas: replicas,
+    DisassociationProtectionEnabled: sharedValue(shared, `override/${own}`)?.isProtected ?? true,
+  };
+}

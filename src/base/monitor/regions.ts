@@ -1,0 +1,32 @@
+/** How one node fares with the changes that it has to send to another region. */
+export interface RegionReport {
+  readonly region: string;
+  /** The age of the oldest change that the region has not confirmed, in milliseconds. 0: there is none. */
+  readonly lagMs: number;
+  /** The table of that change. */
+  readonly table?: string | undefined;
+  /** Why the last message has failed. Undefined: it has not. */
+  readonly trouble?: string | undefined;
+  /** By how much the region's clock was ahead of this one at least, or behind if it is negative, in milliseconds. */
+  readonly skewMs?: number | undefined;
+}
+
+/** The worst that any node reports about each region, in the order of their names. */
+export function worstByRegion(reports: readonly RegionReport[]): RegionReport[] {
+  const worst = new Map<string, RegionReport>();
+  for (const report of reports) {
+    const known = worst.get(report.region) ?? report;
+    const [skewMs] = [known.skewMs ?? [], report.skewMs ?? []]
+      .flat()
+      .sort((a, b) => Math.abs(b) - Math.abs(a));
+    const { lagMs, table } = report.lagMs > known.lagMs ? report : known;
+    worst.set(report.region, {
+      region: report.region,
+      lagMs,
+      table,
+      trouble: known.trouble ?? report.trouble,
+      skewMs,
+    });
+  }
+  return [...worst.values()].sort((a, b) => (a.region < b.region ? -1 : 1));
+}

@@ -1,0 +1,200 @@
+import { type RegionReport, worstByRegion } from '../../../base/monitor/index.ts';
+import type { GroupId } from '../../../state/controller/index.ts';
+import {
+  type ArchivedPosition,
+  changeIn,
+  encodeCommand,
+  feedOf,
+  readRecords,
+  recordsAfter,
+  type Segment,
+} from '../../../state/store/index.ts';
+import { type Feed, feedsOf, type SentChange, sentChange } from '../../regions/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LedGroup, LocalNode } from '../local-node.ts';
+
+/** One message has at most so many changes. It ends with the page that exceeds the size. */
+const BATCH_CHANGES = 4_000;
+const BATCH_BYTES = 1024 * 1024;
+/** A message follows the one before after so many milliseconds at least, so that near regions get batches, too. */
+const BATCH_MS = 10;
+/** While changes keep coming, the group learns this often what is confirmed. After the last one, it does so sooner. Milliseconds. */
+const NOTE_MS = 1_000;
+const IDLE_MS = 50;
+
+/** How far this leader has come in a segment. The group knows it only up to the last note. */
+interface Progress {
+  position: number;
+  /** The time of the record after the position, once that has been read. */
+  nextAt: number | undefined;
+}
+
+/** Sends the changes in the journals of the groups that this node leads to the other regions (U4). Writes never wait for it. */
+export class FeedPusher {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #progress = new WeakMap<Readonly<Segment>, Progress>();
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    node.onPendingChange(() => this.run());
+    node.monitor.regions = () => this.#reports();
+  }
+
+  run(): void {
+    const feeds = feedsOf(this.#node.map);
+    if (feeds.size === 0) return;
+    for (const { id, journal } of this.#node.led()) {
+      for (const segment of journal.segments()) {
+        const feed = feedOf(segment);
+        if (feed === undefined || segment.archived === segment.last || !feeds.has(feed)) continue;
+        this.#context.runner.begin(`${id} ${feed}`, () => this.#push(id, feed));
+      }
+    }
+  }
+
+  /** Works until the group knows that everything is confirmed, or another node leads it. */
+  async #push(id: GroupId, feedId: number): Promise<void> {
+    const { clock, runner, links } = this.#context;
+    let [notedAt, sentAt] = [clock.monotonic(), clock.monotonic()];
+    for (;;) {
+      await links.whenDue(feedId);
+      const feed = feedsOf(this.#node.map).get(feedId);
+      const group = [...this.#node.led()].find((one) => one.id === id);
+      const segments = [...(group?.journal.segments() ?? [])].filter(
+        (one) => feedOf(one) === feedId && one.archived < one.last,
+      );
+      if (!feed || !group || segments.length === 0) return;
+      const began = clock.monotonic();
+      const unsent = segments.filter((one) => this.#progressIn(one).position < one.last);
+      if (unsent.length > 0) {
+        await this.#send(group, feed, unsent);
+        sentAt = clock.monotonic();
+      }
+      if (began - notedAt >= NOTE_MS || began - sentAt >= IDLE_MS) {
+        notedAt = began;
+        // The next message need not wait for the note.
+        runner.begin(`${id} ${feedId} note`, () => this.#note(group, segments));
+      }
+      await runner.pause(Math.max(0, began + BATCH_MS - clock.monotonic()));
+    }
+  }
+
+  async #send(group: LedGroup, feed: Feed, segments: readonly Readonly<Segment>[]): Promise<void> {
+    const { links, runner } = this.#context;
+    const body = { kind: 'changes', to: feed.peer.uuid } as const;
+    // Nothing is read or copied for a region that is away, until it answers again.
+    const isAway = links.troubleOf(feed.peer.feed)?.failure.kind === 'unreachable';
+    if (isAway && !(await links.tell(feed, body))) return;
+    const gaps = segments.filter((one) => one.trimmed > this.#progressIn(one).position);
+    if (gaps.length > 0) return this.#bridge(feed, gaps);
+    const changes: SentChange[] = [];
+    const reached = new Map<Progress, number>();
+    let bytes = 0;
+    const waitedLongest = (one: Readonly<Segment>) => this.#oldestIn(one, feed);
+    for (const segment of segments.toSorted((a, b) => waitedLongest(a) - waitedLongest(b))) {
+      if (changes.length >= BATCH_CHANGES || bytes >= BATCH_BYTES) break;
+      const progress = this.#progressIn(segment);
+      const page = await group.inSlices(
+        recordsAfter(segment, progress.position, BATCH_CHANGES - changes.length),
+      );
+      const records = page ? readRecords(page.records) : [];
+      progress.nextAt = records[0]?.time ?? progress.nextAt;
+      for (const record of records) changes.push(sentChange(changeIn(record)));
+      reached.set(progress, records.at(-1)?.position ?? progress.position);
+      bytes += page?.records.length ?? 0;
+    }
+    if (changes.length === 0 || !(await links.tell(feed, body, changes))) return;
+    for (const [progress, position] of reached) {
+      progress.position = Math.max(progress.position, position);
+      progress.nextAt = undefined;
+    }
+    // A feed has to keep up with the writes, like an index.
+    await runner.spend('index', bytes);
+  }
+
+  /** Records were trimmed before they were sent. The copy is in the map before the position moves, so that no leader can overlook them. */
+  async #bridge({ table, peer }: Feed, segments: readonly Readonly<Segment>[]): Promise<void> {
+    const { controller, notice } = this.#context;
+    const lost = segments.map((segment) => [this.#progressIn(segment), segment.trimmed] as const);
+    const outcome = await controller.command({
+      kind: 'begin-copy',
+      table: table.id,
+      feed: peer.feed,
+    });
+    if (outcome?.kind !== 'done') return;
+    for (const [progress, trimmed] of lost)
+      Object.assign(progress, { position: trimmed, nextAt: undefined });
+    if (!peer.copy)
+      notice(
+        `table ${table.spec.name} is copied to ${peer.region}, since the journal has lost changes for it`,
+      );
+  }
+
+  async #note(group: LedGroup, segments: readonly Readonly<Segment>[]): Promise<void> {
+    const archived = segments.flatMap((segment): ArchivedPosition | [] => {
+      const { position } = this.#progressIn(segment);
+      return position > segment.archived ? { segment, position } : [];
+    });
+    if (archived.length > 0)
+      await group.propose(encodeCommand({ kind: 'seal-journal', stamp: 0, archived }));
+  }
+
+  #progressIn(segment: Readonly<Segment>): Progress {
+    const progress = this.#progress.get(segment) ?? { position: 0, nextAt: undefined };
+    if (segment.archived > progress.position)
+      Object.assign(progress, { position: segment.archived, nextAt: undefined });
+    this.#progress.set(segment, progress);
+    return progress;
+  }
+
+  /** The time of the oldest record that is not confirmed, as far as it is known without reading. It is never too late. */
+  #oldestIn(segment: Readonly<Segment>, feed: Feed): number {
+    const { position, nextAt } = this.#progressIn(segment);
+    return nextAt ?? (segment.trimmed > position ? completeAt(feed) : segment.oldestTime);
+  }
+
+  #reports(): readonly RegionReport[] {
+    const { links } = this.#context;
+    const { map, clusterClock, leadsController } = this.#node;
+    const feeds = feedsOf(map);
+    if (feeds.size === 0) return [];
+    const reportOf = (
+      { table, peer: { region, feed } }: Feed,
+      since: number | undefined,
+    ): RegionReport => {
+      const lagMs = since === undefined ? 0 : Math.max(0, Math.round(clusterClock.now() - since));
+      // Other nodes send nothing, and would keep their last failure for ever.
+      const failure =
+        since !== undefined || leadsController ? links.troubleOf(feed)?.failure : undefined;
+      return {
+        region,
+        lagMs,
+        table: lagMs > 0 ? table.spec.name : undefined,
+        trouble: failure && (failure.reason ?? failure.kind),
+        skewMs: leadsController ? links.skewOf(region) : undefined,
+      };
+    };
+    // The first copy for a new replica is no lag, since that takes no clients yet.
+    const reports = Array.from(feeds.values(), (feed) =>
+      reportOf(
+        feed,
+        leadsController && feed.peer.copy && feed.peer.complete > 0 ? completeAt(feed) : undefined,
+      ),
+    );
+    for (const { journal } of this.#node.led()) {
+      for (const segment of journal.segments()) {
+        const feed = feeds.get(feedOf(segment) ?? -1);
+        if (feed && this.#progressIn(segment).position < segment.last)
+          reports.push(reportOf(feed, this.#oldestIn(segment, feed)));
+      }
+    }
+    return worstByRegion(reports);
+  }
+}
+
+/** The time up to which the peer is known to have everything. */
+function completeAt({ table, peer }: Feed): number {
+  return Math.max(table.createdAt, peer.complete / 1000);
+}

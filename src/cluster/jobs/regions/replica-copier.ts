@@ -1,0 +1,82 @@
+import type { ShardId, Table } from '../../../state/controller/index.ts';
+import { type VersionSlice, versionsAfter } from '../../../state/store/index.ts';
+import { feedsOf, type SentChange, sentChange } from '../../regions/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LedGroup, LocalNode } from '../local-node.ts';
+import { type RangeScan, RangeScanner, type RangeWork } from '../range-scan.ts';
+
+/** A step reads so many slices of a shard, or about so many bytes, for one message, since each message waits for a distant region. */
+const STEP_SLICES = 8;
+const STEP_BYTES = 512 * 1024;
+const SCANS_MAX = 4;
+
+/**
+ * Sends a peer all items and tombstones that it may lack: because it is new, because its feed has lost records, or because a removed region
+ * may not have reached it (U4). The feed goes on meanwhile, and the newer version wins wherever both meet.
+ */
+export class ReplicaCopier {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #scanner: RangeScanner;
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+    this.#scanner = new RangeScanner(node, context, SCANS_MAX);
+  }
+
+  run(): void {
+    for (const { table, peer } of feedsOf(this.#node.map).values())
+      if (peer.copy) this.#scanner.begin(this.#workOf(table.id, peer.feed));
+  }
+
+  #workOf(table: Table['id'], feed: number): RangeWork {
+    const { controller, links } = this.#context;
+    const copyOf = () => feedsOf(this.#node.map).get(feed)?.peer.copy;
+    return {
+      id: feed,
+      table,
+      priority: 'bulk',
+      done: () => copyOf()?.done,
+      open: ({ id }) => {
+        const attempt = copyOf()?.attempt ?? 0;
+        return {
+          step: async (group, first) => {
+            await links.whenDue(feed);
+            return copyOf()?.attempt === attempt ? this.#step(group, id, feed, first) : undefined;
+          },
+          checkpoint: ({ hashStart, hashEnd }) =>
+            controller.command({ kind: 'range-copied', table, feed, attempt, hashStart, hashEnd }),
+        };
+      },
+    };
+  }
+
+  async #step(
+    group: LedGroup,
+    shard: ShardId,
+    feedId: number,
+    first: Uint8Array,
+  ): ReturnType<RangeScan['step']> {
+    const feed = feedsOf(this.#node.map).get(feedId);
+    // A deposed leader may lack the very changes that the copy is to replace.
+    if (!feed || !(await group.isCurrent())) return undefined;
+    const feeds = feed.replication.peers.map((peer) => peer.feed);
+    const changes: SentChange[] = [];
+    let next: Uint8Array | undefined = first;
+    let bytes = 0;
+    for (let slices = 0; next && slices < STEP_SLICES && bytes < STEP_BYTES; slices++) {
+      const slice: VersionSlice | undefined = await group.inSlices(
+        versionsAfter(shard, feeds, feed.peer.complete, next),
+      );
+      if (!slice) return undefined;
+      changes.push(...slice.changes.map(sentChange));
+      bytes += slice.bytes;
+      next = slice.next;
+    }
+    const isSent =
+      changes.length === 0 ||
+      (await this.#context.links.tell(feed, { kind: 'changes', to: feed.peer.uuid }, changes));
+    return isSent ? { next, bytes } : undefined;
+  }
+}

@@ -1,0 +1,226 @@
+import {
+  isStranded,
+  lookupOf,
+  NO_STAMP,
+  nextSettingsStep,
+  type ReplicaProgress,
+  recordWith,
+  stateOf,
+  type Table,
+  type TableId,
+} from '../../../state/controller/index.ts';
+import {
+  drainFeeds,
+  type FeedSurvey,
+  feedsOf,
+  feedsOfTable,
+  reportFor,
+  surveyFeeds,
+} from '../../regions/index.ts';
+import { newUuid } from '../../router/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+
+/** After a change of a table, its next round comes at once. The pauses then double from this one on. Milliseconds. */
+const FIRST_PAUSE_MS = 50;
+const LOOK_MS = 1_000;
+/** A replica that leaves looks this long at a time for the confirmation of its changes, in milliseconds. */
+const DRAIN_MS = 60_000;
+
+interface Schedule {
+  /** See {@link situationOf}. */
+  readonly situation: string;
+  dueAt: number;
+  pauseMs: number;
+}
+
+/** What the rounds of this leader know of a feed. If it is lost, the next leader finds it out again. */
+interface Delivery {
+  /** The peer has all changes up to this stamp, or will have them when its copy is done. */
+  confirmed: number;
+  /** The same holds for `resolved` once the records of this survey are confirmed. */
+  awaited: { readonly survey: FeedSurvey; readonly resolved: number } | undefined;
+}
+
+/**
+ * On the controller's leader: the rounds of the global tables. Each asks the groups, raises the seal, `complete` and the floor in the map, and
+ * sends every peer a report (U3, U5). Items do not wait for rounds: these only spread members and settings, and let tombstones go.
+ */
+export class ReplicaRounds {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #schedules = new Map<TableId, Schedule>();
+  readonly #deliveries = new Map<number, Delivery>();
+  /** The newest report of each feed that has not been sent. */
+  readonly #reports = new Map<number, () => Promise<unknown>>();
+  /** The peers of each table, as the operator was last told. */
+  readonly #told = new Map<TableId, string>();
+  #wake: (() => void) | undefined;
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+  }
+
+  run(changed?: readonly Table[]): void {
+    const { map, leadsController } = this.#node;
+    if (!leadsController) {
+      for (const memory of [this.#schedules, this.#deliveries, this.#told]) memory.clear();
+      return;
+    }
+    const tables =
+      changed?.filter(({ replication }) => replication) ?? lookupOf(map.tables).replicated();
+    for (const table of tables) this.#review(table);
+    if (this.#schedules.size > 0) this.#context.runner.begin('rounds', () => this.#rounds());
+  }
+
+  #review(table: Table): void {
+    const { runner, controller, client, clock } = this.#context;
+    const { id, uuid, replication, status } = table;
+    if (!replication || status === 'DELETING') return;
+    this.#tell(table);
+    const timed = { table: id, time: client.timeOfDay() };
+    if (isStranded(table))
+      runner.begin(`${id} end`, () =>
+        controller.command({ kind: 'delete-table', deletion: newUuid(client.random), ...timed }),
+      );
+    if (stateOf(replication, uuid) === 'leaving')
+      runner.begin(`${id} end`, () => this.#leave(table));
+    if (nextSettingsStep(table)) runner.begin(`${id} settings`, () => this.#follow(id));
+    const situation = situationOf(table);
+    if (replication.peers.length === 0 || this.#schedules.get(id)?.situation === situation) return;
+    this.#schedules.set(id, { situation, dueAt: clock.monotonic(), pauseMs: FIRST_PAUSE_MS });
+    this.#wake?.();
+  }
+
+  #tell({ id, spec, replication }: Table): void {
+    const peers =
+      replication?.peers
+        .map(({ region }) => region)
+        .sort()
+        .join(', ') || 'no other region';
+    const told = this.#told.get(id);
+    this.#told.set(id, peers);
+    if (told !== undefined && told !== peers)
+      this.#context.notice(`table ${spec.name} is now replicated with ${peers}`);
+  }
+
+  async #follow(id: TableId): Promise<void> {
+    const { controller, client } = this.#context;
+    for (let table = recordWith(this.#node.map.tables, id); table && nextSettingsStep(table); ) {
+      const outcome = await controller.command({
+        kind: 'follow-settings',
+        table: id,
+        time: client.timeOfDay(),
+      });
+      const map = outcome?.kind === 'done' ? await client.refreshMap() : undefined;
+      table = map && recordWith(map.tables, id);
+    }
+  }
+
+  /** A replica that is disassociated stays a member until the others have its changes. */
+  async #leave(table: Table): Promise<void> {
+    const { client, links } = this.#context;
+    const { replication } = table;
+    const own = replication?.members.find(({ uuid }) => uuid === table.uuid);
+    if (!replication || !own || !(await drainFeeds(client, table.id, DRAIN_MS))) return;
+    const outcome = await links.changeMembers(table, replication, [{ ...own, state: 'removed' }]);
+    if (outcome?.kind === 'done') links.sayFarewell(table);
+  }
+
+  async #rounds(): Promise<void> {
+    const { clock, thresholds, runner } = this.#context;
+    while (this.#node.leadsController && this.#schedules.size > 0) {
+      const now = clock.monotonic();
+      const due = [...this.#schedules].filter(([, { dueAt }]) => dueAt <= now);
+      for (const [, schedule] of due) {
+        schedule.dueAt = now + schedule.pauseMs;
+        schedule.pauseMs = Math.min(2 * schedule.pauseMs, thresholds.replicaRoundMs);
+      }
+      if (due.length > 0) await this.#round(due.map(([id]) => id));
+      const nextAt = [...this.#schedules.values()].reduce(
+        (first, { dueAt }) => Math.min(first, dueAt),
+        now + LOOK_MS,
+      );
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+        clock.after(Math.max(0, nextAt - clock.monotonic()), resolve);
+      });
+      await runner.pause(0);
+    }
+  }
+
+  async #round(ids: readonly TableId[]): Promise<void> {
+    const { client, controller, links, runner } = this.#context;
+    const survey = await surveyFeeds(client);
+    const tables = ids.flatMap((id) => {
+      const table = recordWith((survey ?? this.#node).map.tables, id);
+      if (table && feedsOfTable(table).length > 0) return this.#progressOf(table, survey);
+      this.#schedules.delete(id);
+      return [];
+    });
+    if (tables.length > 0) await controller.command({ kind: 'advance-replicas', tables });
+    // A copy that has replaced lost records is in this map, since it was recorded before their position moved.
+    const map = await client.refreshMap();
+    if (!map) return;
+    const feeds = feedsOf(map);
+    for (const id of this.#deliveries.keys()) if (!feeds.has(id)) this.#deliveries.delete(id);
+    for (const [id, feed] of feeds) {
+      if (!ids.includes(feed.table.id)) continue;
+      const report = reportFor(feed, this.#deliveries.get(id)?.confirmed);
+      this.#reports.set(id, () => links.tell(feed, report));
+      runner.begin(`${id} report`, () => this.#report(id));
+    }
+  }
+
+  /** A report that is made while another is on its way follows that one. */
+  async #report(feed: number): Promise<void> {
+    for (let send = this.#reports.get(feed); send; send = this.#reports.get(feed)) {
+      this.#reports.delete(feed);
+      await send();
+    }
+  }
+
+  #progressOf(table: Table, survey: FeedSurvey | undefined): ReplicaProgress {
+    const { clusterClock } = this.#node;
+    const stamps = survey?.stampsOf(table.id);
+    const peers = table.replication?.peers ?? [];
+    if (survey) for (const { feed } of peers) this.#note(feed, survey, stamps?.resolved);
+    // The seal stays below open transactions, so that they commit with the stamp of their own time however late that is.
+    const seal =
+      stamps && clusterClock.isCertain
+        ? Math.min(1000 * clusterClock.now(), stamps.preparedAt - 1)
+        : 0;
+    const refusing = peers.filter(
+      ({ feed }) => this.#context.links.troubleOf(feed)?.failure.kind === 'refused',
+    );
+    return {
+      table: table.id,
+      resolved: stamps?.resolved ?? NO_STAMP,
+      seal,
+      refusing: refusing.map(({ region }) => region),
+    };
+  }
+
+  /** Under steady writes, the records of a survey are confirmed only by a later one. */
+  #note(feed: number, survey: FeedSurvey, resolved: number | undefined): void {
+    const delivery = this.#deliveries.get(feed) ?? { confirmed: NO_STAMP, awaited: undefined };
+    this.#deliveries.set(feed, delivery);
+    const present = resolved === undefined ? undefined : { survey, resolved };
+    const reached = [present, delivery.awaited].find(
+      (one) => one && survey.confirms(feed, one.survey),
+    );
+    if (reached) delivery.confirmed = Math.max(delivery.confirmed, reached.resolved);
+    if (reached || !delivery.awaited) delivery.awaited = present;
+  }
+}
+
+/** Changes whenever the peers should hear from this region soon, or a new replica may have come nearer to its end. */
+function situationOf({ status, replication, shards }: Table): string {
+  const peers = replication?.peers.map(({ copy, delivered }) => [
+    copy?.attempt,
+    delivered > NO_STAMP,
+  ]);
+  const isServed = shards.every(({ state }) => state === 'serving');
+  return JSON.stringify([status, isServed, replication?.members, replication?.shared, peers]);
+}

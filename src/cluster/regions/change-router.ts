@@ -1,0 +1,99 @@
+import { compareBytes, nameOf } from '../../base/bytes/index.ts';
+import { wait } from '../../base/ports/index.ts';
+import type { GroupId, TableId } from '../../state/controller/index.ts';
+import { storagePlace } from '../../state/item/index.ts';
+import {
+  compareVersions,
+  decodeResult,
+  encodeCommand,
+  type ReplicatedChange,
+} from '../../state/store/index.ts';
+import type { ClusterClient } from '../router/index.ts';
+
+/** One command has at most so many changes, and about so many bytes, since it is applied in one turn (E9). */
+const COMMAND_CHANGES = 100;
+const COMMAND_BYTES = 128 * 1024;
+/** So many commands of a message are on their way to one group at a time. */
+const COMMANDS_IN_FLIGHT = 4;
+/** Locks and moves usually end sooner. Then the sender is told to try again. Milliseconds. */
+const PATIENCE_MS = 2_000;
+const PAUSE_MS = 20;
+
+type Changes = readonly ReplicatedChange[];
+
+/** Gives the changes of another region to the groups that have their keys. Resolves with the reason if some may not have arrived. */
+export async function applyChanges(
+  client: ClusterClient,
+  table: TableId,
+  feed: number,
+  changes: Changes,
+): Promise<string | undefined> {
+  const { clock } = client;
+  const until = clock.monotonic() + PATIENCE_MS;
+  let left = newestOf(changes);
+  for (let pauseMs = PAUSE_MS; ; pauseMs *= 2) {
+    const failed: ReplicatedChange[] = [];
+    let obstacle: string | undefined;
+    const propose = async (group: GroupId, part: Changes): Promise<void> => {
+      const command = encodeCommand({ kind: 'apply-changes', feed, changes: part });
+      const reply = await client.askLeader({ kind: 'propose', group, command });
+      const outcome =
+        reply?.kind === 'result' ? decodeResult(reply.result).kind : (reply?.kind ?? 'unavailable');
+      if (outcome === 'too-heavy') {
+        await propose(group, part.slice(0, part.length >> 1));
+        await propose(group, part.slice(part.length >> 1));
+      } else if (outcome !== 'done') {
+        failed.push(...part);
+        obstacle = `group ${group} answers ${outcome}`;
+      }
+    };
+    const lanes = [...commandsByGroup(client, table, left)].flatMap(([group, commands]) =>
+      Array.from({ length: COMMANDS_IN_FLIGHT }, async () => {
+        for (let part = commands.shift(); part; part = commands.shift()) {
+          if (clock.monotonic() < until) await propose(group, part);
+          else failed.push(...part);
+        }
+      }),
+    );
+    await Promise.all(lanes);
+    if (failed.length === 0) return undefined;
+    if (clock.monotonic() + pauseMs >= until || client.cluster.isStopped)
+      return obstacle ?? 'the groups are too slow';
+    await wait(clock, pauseMs);
+    left = failed.sort((a, b) => compareBytes(a.key, b.key));
+  }
+}
+
+/** In the order of their keys. */
+function newestOf(changes: Changes): Changes {
+  const newest = new Map<string, ReplicatedChange>();
+  for (const change of changes) {
+    const name = nameOf(change.key);
+    const known = newest.get(name);
+    if (!known || compareVersions(change, known) > 0) newest.set(name, change);
+  }
+  return [...newest.values()].sort((a, b) => compareBytes(a.key, b.key));
+}
+
+/** Deletions have commands of their own, which a full disk still takes (L4). */
+function commandsByGroup(
+  { routing }: ClusterClient,
+  table: TableId,
+  changes: Changes,
+): Map<GroupId, Changes[]> {
+  const commands = new Map<GroupId, Changes[]>();
+  const open = new Map<string, { readonly changes: ReplicatedChange[]; bytes: number }>();
+  for (const change of changes) {
+    const group = routing.route(table, storagePlace(change.key).hash)?.shard.group ?? 0;
+    const name = `${group} ${change.item ? 'puts' : 'deletions'}`;
+    let command = open.get(name);
+    if (!command || command.changes.length === COMMAND_CHANGES || command.bytes >= COMMAND_BYTES) {
+      command = { changes: [], bytes: 0 };
+      open.set(name, command);
+      commands.set(group, [...(commands.get(group) ?? []), command.changes]);
+    }
+    command.changes.push(change);
+    command.bytes += change.key.length + (change.item?.json.length ?? 0);
+  }
+  return commands;
+}

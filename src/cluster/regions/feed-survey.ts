@@ -1,0 +1,97 @@
+import { wait } from '../../base/ports/index.ts';
+import {
+  type ClusterMap,
+  CONTROLLER_GROUP,
+  type GroupId,
+  recordWith,
+  type Table,
+} from '../../state/controller/index.ts';
+import { type FeedSegment, type FeedState, feedOf } from '../../state/store/index.ts';
+import type { ClusterClient } from '../router/index.ts';
+
+const DRAIN_LOOK_MS = 50;
+
+/** What all groups have said about their feeds. They were asked after the map was read. */
+export class FeedSurvey {
+  readonly map: ClusterMap;
+  readonly #shards = new Map<string, FeedState['shards'][number]>();
+  /** By feed, and then by group, shard and epoch. */
+  readonly #segments = new Map<number | undefined, Map<string, FeedSegment>>();
+
+  constructor(map: ClusterMap, states: ReadonlyMap<GroupId, FeedState>) {
+    this.map = map;
+    for (const [group, { shards, segments }] of states) {
+      for (const shard of shards) this.#shards.set(`${shard.shard} ${shard.epoch}`, shard);
+      for (const segment of segments) {
+        const others = this.#segments.get(feedOf(segment)) ?? new Map<string, FeedSegment>();
+        this.#segments.set(
+          feedOf(segment),
+          others.set(`${group} ${segment.shard} ${segment.epoch}`, segment),
+        );
+      }
+    }
+  }
+
+  /**
+   * `resolved`: the segments of this survey have all changes of the table that are dated up to it. `preparedAt`: the stamp of its oldest open
+   * transaction. Undefined unless each shard is served exactly as the map says, since only then its predecessors had ended before the survey.
+   */
+  stampsOf(
+    table: Table['id'],
+  ): { readonly resolved: number; readonly preparedAt: number } | undefined {
+    const shards = recordWith(this.map.tables, table)?.shards ?? [];
+    let [resolved, preparedAt] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    for (const { id, epoch } of shards) {
+      const shard = this.#shards.get(`${id} ${epoch}`);
+      if (!shard) return undefined;
+      resolved = Math.min(resolved, shard.sealed);
+      preparedAt = Math.min(preparedAt, shard.preparedAt || preparedAt);
+    }
+    return shards.length > 0 ? { resolved, preparedAt } : undefined;
+  }
+
+  /**
+   * Whether each record that a feed had in an earlier survey, or in this one, is confirmed by now or was replaced by a copy. A segment is
+   * dropped only when that holds for all its records.
+   */
+  confirms(feed: number, earlier: FeedSurvey): boolean {
+    const now = this.#segments.get(feed);
+    return [...(earlier.#segments.get(feed) ?? [])].every(
+      ([name, { last }]) => (now?.get(name)?.archived ?? last) >= last,
+    );
+  }
+}
+
+/** Asks every group, since records stay where they were written. Resolves with undefined if one does not answer. */
+export async function surveyFeeds(client: ClusterClient): Promise<FeedSurvey | undefined> {
+  const map = await client.refreshMap();
+  if (!map) return undefined;
+  const groups = map.groups.map(({ id }) => id).filter((id) => id !== CONTROLLER_GROUP);
+  const states = new Map<GroupId, FeedState>();
+  const ask = async (group: GroupId) => {
+    const reply = await client.askLeader({ kind: 'feed-state', group });
+    if (reply?.kind === 'feed-state') states.set(group, reply);
+  };
+  await Promise.all(groups.map(ask));
+  return states.size === groups.length ? new FeedSurvey(map, states) : undefined;
+}
+
+/** Waits until the peers of a table have every change that it made before the call. Resolves with false if that takes longer. */
+export async function drainFeeds(
+  client: ClusterClient,
+  table: Table['id'],
+  msMax: number,
+): Promise<boolean> {
+  const { clock, cluster } = client;
+  const until = clock.monotonic() + msMax;
+  let first: FeedSurvey | undefined;
+  for (; clock.monotonic() < until && !cluster.isStopped; await wait(clock, DRAIN_LOOK_MS)) {
+    const survey = await surveyFeeds(client);
+    first ??= survey?.stampsOf(table) && survey;
+    const [earlier, map] = [first, await client.refreshMap()];
+    if (!survey || !earlier || !map) continue;
+    const peers = recordWith(map.tables, table)?.replication?.peers ?? [];
+    if (peers.every(({ feed, copy }) => !copy && survey.confirms(feed, earlier))) return true;
+  }
+  return false;
+}

@@ -1,0 +1,171 @@
+import {
+  ByteReader,
+  ByteWriter,
+  crc32c,
+  MalformedError,
+  readU32,
+  utf8,
+  utf8Text,
+} from '../../base/bytes/index.ts';
+import {
+  MEMBER_STATES,
+  NO_STAMP,
+  type ReplicaMember,
+  type ReplicaReport,
+} from '../../state/controller/index.ts';
+import { readSentChange, type SentChange, writeSentChange } from './sent-changes.ts';
+import {
+  listOf,
+  oneOf,
+  optional,
+  parsedJson,
+  record,
+  type Shape,
+  such,
+  text,
+  whole,
+} from './shapes.ts';
+import {
+  memberId,
+  type ReplicaSpec,
+  replicaSpec,
+  STAMP_MAX,
+  sharedSetting,
+  tableName,
+} from './table-shapes.ts';
+
+/**
+ * A message between regions. It has a version of its own, so that regions are upgraded one by one.
+ *
+ *     version, u8 · length of the head · head, JSON · changes (sent-changes.ts) · crc32c of everything before, u32
+ */
+const VERSION = 1;
+const CHECKSUM_BYTES = 4;
+
+/** The names of both regions and of the table, and the ids of the global table and of the sending member. */
+export interface Address extends Pick<ReplicaReport, 'id' | 'from' | 'sponsor'> {
+  readonly sender: string;
+  readonly receiver: string;
+  readonly table: string;
+}
+
+type Members = Pick<ReplicaReport, 'members' | 'shared'>;
+
+/** `to` is the uuid of the member that is meant. */
+export type Body =
+  /** Asks for a new replica. `time` is the sender's, in milliseconds since the Unix epoch. */
+  | ({ readonly kind: 'create'; readonly spec: ReplicaSpec; readonly time: number } & Members)
+  | { readonly kind: 'changes'; readonly to: string }
+  | ({ readonly kind: 'report'; readonly to: string } & Members &
+      Pick<ReplicaReport, 'delivered' | 'complete' | 'heard'>)
+  /** Asks the member to delete its table. */
+  | { readonly kind: 'delete'; readonly to: string };
+
+export interface Message {
+  readonly address: Address;
+  readonly body: Body;
+  readonly changes: readonly SentChange[];
+}
+
+const RESPONSES = ['done', 'gone', 'removed', 'exists', 'protected', 'busy', 'invalid'] as const;
+
+/**
+ * - `gone`, `removed`: see `standingOf`.
+ * - `exists`: a table has the name of the new replica. `protected`: the replica is protected against deletion.
+ * - `busy`: the message should be sent again. `invalid`: that would not help.
+ */
+export interface Response {
+  readonly kind: (typeof RESPONSES)[number];
+  readonly reason?: string | undefined;
+  /** That of a new replica. */
+  readonly uuid?: string | undefined;
+  /** The receiver's time, in milliseconds since the Unix epoch. */
+  readonly time?: number | undefined;
+}
+
+const region = text(/^[\w-]{1,64}$/);
+const stamp = whole(NO_STAMP, STAMP_MAX);
+const address = record<Address>({
+  sender: region,
+  receiver: region,
+  table: tableName,
+  id: memberId,
+  from: memberId,
+  sponsor: optional(memberId),
+});
+const member = record<ReplicaMember>({ uuid: memberId, region, state: oneOf(...MEMBER_STATES) });
+const MEMBERS = {
+  members: such(
+    listOf(member, 1, 10_000),
+    'different members',
+    (all) => new Set(all.map(({ uuid }) => uuid)).size === all.length,
+  ),
+  shared: listOf(sharedSetting, 0, 10_000),
+};
+
+const BODIES: { readonly [Kind in Body['kind']]: Shape<Extract<Body, { kind: Kind }>> } = {
+  create: record({ kind: oneOf('create'), spec: replicaSpec, time: whole(0), ...MEMBERS }),
+  changes: record({ kind: oneOf('changes'), to: memberId }),
+  report: record({
+    kind: oneOf('report'),
+    to: memberId,
+    delivered: stamp,
+    complete: stamp,
+    heard: stamp,
+    ...MEMBERS,
+  }),
+  delete: record({ kind: oneOf('delete'), to: memberId }),
+};
+const kindOfBody = oneOf(...(Object.keys(BODIES) as Body['kind'][]));
+
+const head = such(
+  record<Omit<Message, 'changes'>>({
+    address,
+    body: (value, place) => BODIES[kindOfBody(Object(value).kind, `${place}.kind`)](value, place),
+  }),
+  'from one of its members',
+  ({ address: { from, sender }, body }) =>
+    !('members' in body) || body.members.some((one) => one.uuid === from && one.region === sender),
+);
+
+const response = record<Response>({
+  kind: oneOf(...RESPONSES),
+  reason: optional(text(/^.{0,2000}$/s)),
+  uuid: optional(memberId),
+  time: optional(whole(0)),
+});
+
+export function encodeMessage({ changes, ...rest }: Message): Uint8Array {
+  const bytes = changes.reduce(
+    (sum, { partition, sort, json }) => sum + 32 + partition.length + sort.length + json.length,
+    512,
+  );
+  const writer = new ByteWriter(bytes).u8(VERSION).text(JSON.stringify(rest));
+  for (const change of changes) writeSentChange(writer, change);
+  return writer.u32(crc32c(writer.view())).view();
+}
+
+/** The bytes of the changes are views. Throws `MalformedError`. */
+export function decodeMessage(bytes: Uint8Array): Message {
+  if (bytes[0] !== VERSION)
+    throw new MalformedError(`this region knows only messages of version ${VERSION}`);
+  const end = bytes.length - CHECKSUM_BYTES;
+  if (end < 1 || readU32(bytes, end) !== crc32c(bytes.subarray(0, end)))
+    throw new MalformedError('the message fails its checksum');
+  const reader = new ByteReader(bytes, 1, end);
+  const checked = head(parsedJson(reader.text(), 'the head'), 'head');
+  const changes: SentChange[] = [];
+  while (checked.body.kind === 'changes' && reader.remaining > 0)
+    changes.push(readSentChange(reader));
+  reader.end();
+  return { ...checked, changes };
+}
+
+export function encodeResponse(given: Response): Uint8Array {
+  return utf8(JSON.stringify(given));
+}
+
+/** Throws `MalformedError`. */
+export function decodeResponse(bytes: Uint8Array): Response {
+  return response(parsedJson(utf8Text(bytes), 'the response'), 'response');
+}

@@ -1,0 +1,159 @@
+import { MalformedError } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
+import { type ClusterMap, lookupOf, standingOf, type Table } from '../../state/controller/index.ts';
+import { type ClusterClient, ControllerClient, newUuid } from '../router/index.ts';
+import { applyChanges } from './change-router.ts';
+import type { GlobalTables } from './global-tables.ts';
+import {
+  type Address,
+  type Body,
+  decodeMessage,
+  encodeResponse,
+  type Message,
+  type Response,
+} from './messages.ts';
+import type { RegionLinks } from './region-links.ts';
+import { receivedChange } from './sent-changes.ts';
+import { tableSpecOf } from './table-shapes.ts';
+
+const DONE: Response = { kind: 'done' };
+const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
+
+/** Answers the messages of other regions, on any node. */
+export class RegionReceiver {
+  readonly #client: ClusterClient;
+  readonly #controller: ControllerClient;
+  readonly #links: RegionLinks;
+  readonly #tables: GlobalTables;
+  readonly #shards: number | undefined;
+
+  /** A new replica begins with so many shards. By default, the controller chooses their number. */
+  constructor(client: ClusterClient, links: RegionLinks, tables: GlobalTables, shards?: number) {
+    this.#client = client;
+    this.#controller = new ControllerClient(client);
+    this.#links = links;
+    this.#tables = tables;
+    this.#shards = shards;
+  }
+
+  /**
+   * The bytes must stay as they are until the response is there. `isAllowed` is asked with the table's name, and with its record if there is one.
+   * Resolves with undefined if it says no.
+   */
+  async receive(
+    bytes: Uint8Array,
+    isAllowed: (name: string, table: Table | undefined) => boolean,
+  ): Promise<Uint8Array | undefined> {
+    let response: Response;
+    try {
+      const message = decodeMessage(bytes);
+      const { table: name } = message.address;
+      if (!isAllowed(name, this.#client.routing.table(name))) return undefined;
+      response = await this.#answer(message);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      response = { kind: 'invalid', reason: error.message };
+    }
+    return encodeResponse({ ...response, time: this.#client.timeOfDay() });
+  }
+
+  async #answer({ address, body, changes }: Message): Promise<Response> {
+    const { regions } = this.#links;
+    const { sender, receiver } = address;
+    if (!regions?.peers.includes(sender))
+      return invalid(`${sender} is not among the peers of the node that has answered`);
+    if (receiver !== regions.own)
+      return invalid(`the node that has answered is in the region ${regions.own}`);
+    if (!supports(this.#client.cluster.map.level, 'global-tables'))
+      return { kind: 'busy', reason: 'some of its nodes have a build without global tables' };
+    if (body.kind === 'create') return this.#create(address, body, regions.peers);
+    // The sender acts on a refusal for good, so that it must not come from an old map.
+    const known = memberIn(this.#client.cluster.map, address, body.to);
+    const map = 'kind' in known ? await this.#client.refreshMap() : undefined;
+    if ('kind' in known && !map) return NO_CONTROLLER;
+    const table = map ? memberIn(map, address, body.to) : known;
+    if ('kind' in table) return table;
+    if (body.kind === 'report') return this.#hear(table, address, body);
+    const feed = table.replication?.peers.find(({ uuid }) => uuid === address.from)?.feed;
+    if (feed === undefined) return NOT_YET;
+    if (body.kind === 'delete') return this.#delete(table);
+    const reason = await applyChanges(
+      this.#client,
+      table.id,
+      feed,
+      changes.map((change) => receivedChange(table, change)),
+    );
+    return reason === undefined ? DONE : { kind: 'busy', reason };
+  }
+
+  async #create(
+    address: Address,
+    { spec, members, shared, time }: Body & { kind: 'create' },
+    peers: readonly string[],
+  ): Promise<Response> {
+    const now = this.#client.timeOfDay();
+    if (Math.abs(now - time) > CLOCK_ERROR_MS)
+      return invalid('the clocks of the two regions differ by more than a minute');
+    const unknown = members.find(
+      ({ region, state }) => state !== 'removed' && !peers.includes(region),
+    );
+    if (unknown)
+      return invalid(`the table has a replica in ${unknown.region}, which is not among its peers`);
+    const outcome = await this.#controller.command({
+      kind: 'create-replica',
+      spec: tableSpecOf(address.table, spec),
+      uuid: newUuid(this.#client.random),
+      region: address.receiver,
+      id: address.id,
+      sponsor: address.from,
+      members,
+      shared,
+      shards: this.#shards,
+      createdAt: now,
+      time: now,
+    });
+    if (outcome?.kind === 'created') return { kind: 'done', uuid: outcome.table.uuid };
+    return outcome?.kind === 'exists' ? { kind: 'exists' } : NO_CONTROLLER;
+  }
+
+  async #hear(
+    table: Table,
+    { id, from, sponsor, receiver }: Address,
+    { kind: _, to: __, ...rest }: Body & { kind: 'report' },
+  ): Promise<Response> {
+    const report = { id, from, sponsor, ...rest };
+    const time = this.#client.timeOfDay();
+    const outcome = await this.#controller.command({
+      kind: 'hear-replica',
+      table: table.id,
+      region: receiver,
+      report,
+      time,
+    });
+    return outcome?.kind === 'done' ? DONE : NO_CONTROLLER;
+  }
+
+  async #delete(table: Table): Promise<Response> {
+    const outcome = await this.#tables.deleteOwn(table);
+    if (outcome.kind === 'deleting' || outcome.kind === 'no-table') return DONE;
+    return outcome.kind === 'protected'
+      ? { kind: 'protected' }
+      : { kind: 'busy', reason: 'the table is being changed' };
+  }
+}
+
+const NOT_YET: Response = { kind: 'busy', reason: 'it has not heard of this replica yet' };
+
+function invalid(reason: string): Response {
+  return { kind: 'invalid', reason };
+}
+
+/** The table that is meant, if the sender may speak to it. */
+function memberIn({ tables }: ClusterMap, address: Address, uuid: string): Table | Response {
+  const table = lookupOf(tables).named(address.table);
+  if (table?.uuid !== uuid) return { kind: 'gone' };
+  const standing = standingOf(table, address);
+  if (standing === 'member') return table;
+  return standing === 'stranger' ? NOT_YET : { kind: standing };
+}

@@ -1,0 +1,23 @@
+import { NO_STAMP } from '../../state/controller/index.ts';
+import type { Feed } from './feeds.ts';
+import type { Body } from './messages.ts';
+
+/**
+ * The report for the peer of a feed. `confirmed` is a stamp up to which the feed was confirmed before this map was read. It counts only
+ * without a copy, since a position also moves over records that were lost (U4).
+ */
+export function reportFor(
+  { replication: { members, shared, complete }, peer }: Feed,
+  confirmed = NO_STAMP,
+): Body {
+  const delivered = peer.copy ? NO_STAMP : confirmed;
+  return {
+    kind: 'report',
+    to: peer.uuid,
+    members,
+    shared,
+    complete,
+    delivered,
+    heard: peer.complete,
+  };
+}

@@ -1,0 +1,125 @@
+import {
+  type ByteReader,
+  type ByteWriter,
+  equalBytes,
+  MalformedError,
+  utf8Text,
+} from '../../base/bytes/index.ts';
+import { InvariantError } from '../../base/invariant/index.ts';
+import { type KeyAttribute, localIndexesOf, type Table } from '../../state/controller/index.ts';
+import {
+  attributeMapText,
+  decodeStoredItem,
+  encodeKeyValue,
+  encodeStoredItem,
+  equalValues,
+  type Item,
+  indexProblem,
+  MAX_ITEM_BYTES,
+  MAX_PARTITION_KEY_BYTES,
+  MAX_SORT_KEY_BYTES,
+  makeItemKey,
+  parseAttributeMap,
+  splitStorageKey,
+  storageKey,
+} from '../../state/item/index.ts';
+import { itemJson, type ReplicatedChange } from '../../state/store/index.ts';
+import { parsedJson } from './shapes.ts';
+import { STAMP_MAX } from './table-shapes.ts';
+
+/**
+ * A change between regions. It has nothing that depends on how a region stores items: the receiver computes hash and size itself.
+ *
+ *     partition key · sort key · stamp · date minus stamp · JSON
+ *
+ * Numbers are varints, and the others have their lengths in front. Keys are encoded by `encodeKeyValue`. A deletion has no JSON.
+ */
+export interface SentChange {
+  readonly partition: Uint8Array;
+  readonly sort: Uint8Array;
+  readonly stamp: number;
+  readonly date: number;
+  readonly json: Uint8Array;
+}
+
+const NO_JSON = new Uint8Array(0);
+
+export function sentChange({ key, stamp, date, item }: ReplicatedChange): SentChange {
+  const { partition, sort } = splitStorageKey(key);
+  return { partition, sort, stamp, date, json: item ? itemJson(item) : NO_JSON };
+}
+
+export function writeSentChange(
+  writer: ByteWriter,
+  { partition, sort, stamp, date, json }: SentChange,
+): void {
+  writer
+    .bytes(partition)
+    .bytes(sort)
+    .varint(stamp)
+    .varint(date - stamp)
+    .bytes(json);
+}
+
+/** The bytes are views. */
+export function readSentChange(reader: ByteReader): SentChange {
+  const [partition, sort, stamp] = [reader.bytes(), reader.bytes(), reader.varint()];
+  return { partition, sort, stamp, date: stamp + reader.varint(), json: reader.bytes() };
+}
+
+/** The change in this region's table. Throws `MalformedError` unless a client could have made it there, since a bad item would stop a node. */
+export function receivedChange(table: Table, sent: SentChange): ReplicatedChange {
+  const { partition, sort, stamp, date, json } = sent;
+  const { partitionKey, sortKey } = table.spec;
+  const fits = ({ length }: Uint8Array, max: number) => length > 0 && length <= max;
+  if (
+    !fits(partition, MAX_PARTITION_KEY_BYTES) ||
+    (sortKey ? !fits(sort, MAX_SORT_KEY_BYTES) : sort.length > 0)
+  )
+    throw new MalformedError('a key does not fit the table');
+  if (date > STAMP_MAX || (json.length > 0 && date !== stamp))
+    throw new MalformedError('a change has an impossible date');
+  const key = storageKey(table.id, makeItemKey(partition, sortKey && sort));
+  if (json.length === 0) return { key, stamp, date, item: undefined };
+  const attributes = itemIn(json);
+  if (
+    !hasKey(attributes, partitionKey, partition) ||
+    (sortKey && !hasKey(attributes, sortKey, sort))
+  )
+    throw new MalformedError('an item does not have its key');
+  // A global index leaves out what does not fit it, since it may be newer than the item. A local one never is.
+  if (indexProblem(localIndexesOf(table), attributes) !== undefined)
+    throw new MalformedError('an item does not fit a local index');
+  const item = encodeStoredItem(attributes);
+  if (item.size > MAX_ITEM_BYTES) throw new MalformedError('an item is too large');
+  return { key, stamp, date, item };
+}
+
+function hasKey(item: Item, { name, type }: KeyAttribute, bytes: Uint8Array): boolean {
+  const value = item.get(name);
+  return value?.type === type && equalBytes(encodeKeyValue(value), bytes);
+}
+
+/** The parser of requests checks the values. Only that of stored items keeps the order of all names, on which ties depend. */
+function itemIn(json: Uint8Array): Item {
+  const text = utf8Text(json);
+  const parsed = parseAttributeMap(parsedJson(text, 'an item'));
+  const item = parsed.ok ? storedItemIn(json) : undefined;
+  const isExact =
+    parsed.ok &&
+    item &&
+    attributeMapText(item) === text &&
+    equalValues({ type: 'M', value: item }, { type: 'M', value: parsed.value });
+  if (!isExact)
+    throw new MalformedError('an item is not valid, or not in the form in which it is stored');
+  return item;
+}
+
+function storedItemIn(json: Uint8Array): Item | undefined {
+  try {
+    return decodeStoredItem(json);
+  } catch (error) {
+    if (error instanceof InvariantError || error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,79 @@
+import { MalformedError } from '../../base/bytes/index.ts';
+
+/** Returns a value of parsed JSON if it has the type. Otherwise it throws `MalformedError`, which names the place and never the value. */
+export type Shape<T> = (value: unknown, place: string) => T;
+
+function shape<T>(wanted: string, fits: (value: unknown) => boolean): Shape<T> {
+  return (value, place) => {
+    if (!fits(value)) throw new MalformedError(`${place} must be ${wanted}`);
+    return value as T;
+  };
+}
+
+export const truth = shape<boolean>('true or false', (value) => typeof value === 'boolean');
+
+export function text(pattern: RegExp): Shape<string> {
+  return shape(
+    `a text like ${pattern}`,
+    (value) => typeof value === 'string' && pattern.test(value),
+  );
+}
+
+export function whole(min: number, max = Number.MAX_SAFE_INTEGER): Shape<number> {
+  return shape(
+    `a whole number from ${min} to ${max}`,
+    (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
+  );
+}
+
+export function oneOf<const T extends string>(...names: readonly T[]): Shape<T> {
+  return shape(`one of ${names.join(', ')}`, (value) => names.includes(value as T));
+}
+
+export function optional<T>(inner: Shape<T>): Shape<T | undefined> {
+  return (value, place) => (value === undefined ? undefined : inner(value, place));
+}
+
+export function nullable<T>(inner: Shape<T>): Shape<T | null> {
+  return (value, place) => (value === null ? null : inner(value, place));
+}
+
+export function listOf<T>(inner: Shape<T>, min: number, max: number): Shape<readonly T[]> {
+  const list = shape<unknown[]>(
+    `a list of ${min} to ${max}`,
+    (value) => Array.isArray(value) && value.length >= min && value.length <= max,
+  );
+  return (value, place) => list(value, place).map((one, i) => inner(one, `${place}[${i}]`));
+}
+
+/** A further condition on a value that has the type. */
+export function such<T>(inner: Shape<T>, wanted: string, fits: (value: T) => boolean): Shape<T> {
+  return (value, place) => shape<T>(wanted, (one) => fits(one as T))(inner(value, place), place);
+}
+
+/** An unknown member is an error, since a region that ignored a setting would differ from the others. */
+export function record<T>(members: { readonly [Name in keyof T]-?: Shape<T[Name]> }): Shape<T> {
+  const names = Object.keys(members);
+  const object = shape<Readonly<Record<string, unknown>>>(
+    `an object with no other members than ${names.join(', ')}`,
+    (value) =>
+      typeof value === 'object' &&
+      value !== null &&
+      !Array.isArray(value) &&
+      Object.keys(value).every((name) => names.includes(name)),
+  );
+  return (value, place) => {
+    const given = object(value, place);
+    for (const [name, member] of Object.entries<Shape<unknown>>(members))
+      member(given[name], `${place}.${name}`);
+    return given as T;
+  };
+}
+
+export function parsedJson(json: string, place: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    throw new MalformedError(`${place} is not JSON`);
+  }
+}

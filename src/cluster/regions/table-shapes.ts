@@ -1,0 +1,187 @@
+import { MalformedError } from '../../base/bytes/index.ts';
+import {
+  type IndexProjection,
+  type IndexThroughput,
+  type KeyAttribute,
+  type LocalIndexSpec,
+  type ReplicaOverride,
+  type SharedIndex,
+  type SharedSetting,
+  sharedIndexesOf,
+  type TableSpec,
+} from '../../state/controller/index.ts';
+import {
+  listOf,
+  nullable,
+  oneOf,
+  optional,
+  parsedJson,
+  record,
+  type Shape,
+  such,
+  text,
+  truth,
+  whole,
+} from './shapes.ts';
+
+// The settings of a table as other regions send them.
+
+/** The year 2112. A write adds one to the stamp that it replaces, so that stamps must stay far below the largest safe integer. */
+export const STAMP_MAX = 2 ** 52;
+
+/** What a new replica takes over from its sponsor's table. Tags, policy, recovery and deletion protection belong to one region. */
+export interface ReplicaSpec
+  extends Pick<
+    TableSpec,
+    | 'partitionKey'
+    | 'sortKey'
+    | 'billingMode'
+    | 'readCapacity'
+    | 'writeCapacity'
+    | 'onDemandMaximum'
+    | 'tableClass'
+    | 'localIndexes'
+  > {
+  readonly globalIndexes: readonly SharedIndex[];
+  readonly stream: NonNullable<TableSpec['stream']>;
+  readonly expiry: string | null;
+}
+
+export function replicaSpecOf(spec: TableSpec): ReplicaSpec {
+  const {
+    partitionKey,
+    sortKey,
+    billingMode,
+    readCapacity,
+    writeCapacity,
+    onDemandMaximum,
+    tableClass,
+    localIndexes,
+  } = spec;
+  return {
+    partitionKey,
+    sortKey,
+    billingMode,
+    readCapacity,
+    writeCapacity,
+    onDemandMaximum,
+    tableClass,
+    localIndexes,
+    globalIndexes: sharedIndexesOf(spec),
+    stream: spec.stream ?? 'NEW_AND_OLD_IMAGES',
+    expiry: spec.timeToLive?.attribute ?? null,
+  };
+}
+
+export function tableSpecOf(
+  name: string,
+  { globalIndexes, expiry, ...common }: ReplicaSpec,
+): TableSpec {
+  return {
+    ...common,
+    name,
+    deletionProtection: false,
+    tags: [],
+    ...(globalIndexes.length > 0 && {
+      globalIndexes: globalIndexes.map((index) => ({ ...index, table: 0 })),
+    }),
+    ...(expiry !== null && { timeToLive: { attribute: expiry, id: 0 } }),
+  };
+}
+
+export const tableName = text(/^[\w.-]{1,255}$/);
+export const memberId = text(/^[\w/-]{1,100}$/);
+const attributeName = text(/^.{1,1024}$/s);
+const units = whole(0);
+const tableClass = oneOf('STANDARD', 'STANDARD_INFREQUENT_ACCESS');
+const key = record<KeyAttribute>({ name: attributeName, type: oneOf('S', 'N', 'B') });
+const maximum = optional(
+  record<{ read: number; write: number }>({ read: whole(-1), write: whole(-1) }),
+);
+
+const included = record<{ kind: 'INCLUDE'; names: readonly string[] }>({
+  kind: oneOf('INCLUDE'),
+  names: listOf(attributeName, 0, 100),
+});
+const whollyProjected = record<{ kind: 'ALL' | 'KEYS_ONLY' }>({ kind: oneOf('ALL', 'KEYS_ONLY') });
+const projection: Shape<IndexProjection> = (value, place) =>
+  (Object(value).kind === 'INCLUDE' ? included : whollyProjected)(value, place);
+
+const globalIndex = record<SharedIndex>({
+  name: tableName,
+  partitionKey: listOf(key, 1, 4),
+  sortKey: listOf(key, 0, 4),
+  projection,
+  throughput: record<IndexThroughput>({
+    readCapacity: units,
+    writeCapacity: units,
+    onDemandMaximum: maximum,
+    warmThroughput: optional(
+      record<NonNullable<IndexThroughput['warmThroughput']>>({
+        read: optional(units),
+        write: optional(units),
+      }),
+    ),
+  }),
+});
+
+const BILLING = {
+  billingMode: oneOf('PROVISIONED', 'PAY_PER_REQUEST'),
+  readCapacity: units,
+  writeCapacity: units,
+  onDemandMaximum: maximum,
+};
+
+export const replicaSpec = such(
+  record<ReplicaSpec>({
+    ...BILLING,
+    partitionKey: key,
+    sortKey: optional(key),
+    tableClass,
+    localIndexes: optional(
+      listOf(record<LocalIndexSpec>({ name: tableName, sortKey: key, projection }), 1, 5),
+    ),
+    // Regions that create indexes at the same time may together exceed the limit of the API.
+    globalIndexes: listOf(globalIndex, 0, 100),
+    stream: oneOf('NEW_IMAGE', 'OLD_IMAGE', 'NEW_AND_OLD_IMAGES', 'KEYS_ONLY'),
+    expiry: nullable(attributeName),
+  }),
+  'a table whose indexes have different names',
+  ({ localIndexes = [], globalIndexes }) =>
+    new Set([...localIndexes, ...globalIndexes].map(({ name }) => name)).size ===
+    localIndexes.length + globalIndexes.length,
+);
+
+const billing = record<Pick<ReplicaSpec, keyof typeof BILLING>>(BILLING);
+const override = record<ReplicaOverride>({
+  readCapacity: optional(whole(1)),
+  tableClass: optional(tableClass),
+  isProtected: optional(truth),
+  kmsKey: optional(text(/^.{1,2048}$/s)),
+});
+const setting = record<SharedSetting>({
+  name: text(/^.{1,300}$/),
+  stamp: whole(0, STAMP_MAX),
+  value: text(/^.{1,200000}$/s),
+});
+
+export const sharedSetting: Shape<SharedSetting> = (given, place) => {
+  const checked = setting(given, place);
+  shapeOfSetting(checked.name, place)(parsedJson(checked.value, place), `${place}.value`);
+  return checked;
+};
+
+function shapeOfSetting(name: string, place: string): Shape<unknown> {
+  if (name === 'billing') return billing;
+  if (name === 'class') return tableClass;
+  if (name === 'expiry') return nullable(attributeName);
+  if (name.startsWith('override/')) return override;
+  if (!name.startsWith('index/')) throw new MalformedError(`${place} is an unknown setting`);
+  return nullable(
+    such(
+      globalIndex,
+      'the index that the setting names',
+      (index) => `index/${index.name}` === name,
+    ),
+  );
+}

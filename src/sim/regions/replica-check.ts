@@ -1,0 +1,82 @@
+import { toHex, utf8Text } from '../../base/bytes/index.ts';
+import { lookupOf, NO_STAMP, nextSettingsStep, type Table } from '../../state/controller/index.ts';
+import { hashBound, hashFromHex } from '../../state/item/index.ts';
+import {
+  feedOf,
+  itemJson,
+  type ReplicatedChange,
+  type VersionSlice,
+  versionsAfter,
+} from '../../state/store/index.ts';
+import { unsettledIndexes } from '../check/global-indexes.ts';
+import type { World } from '../world.ts';
+
+export function tableIn(world: World, name: string): Table | undefined {
+  return lookupOf(world.map?.tables ?? []).named(name);
+}
+
+/** The items and tombstones of a table as its leaders have them. Undefined: some shard is not served as the map says. */
+export function versionsIn(world: World, name: string): ReplicatedChange[] | undefined {
+  const table = tableIn(world, name);
+  if (!table) return undefined;
+  const feeds = table.replication?.peers.map(({ feed }) => feed) ?? [];
+  const all: ReplicatedChange[] = [];
+  for (const { id, group, hashStart } of table.shards) {
+    const held = world.leader(group)?.node?.replicas.data(group);
+    for (let next: Uint8Array | undefined = hashBound(table.id, hashFromHex(hashStart)); next; ) {
+      const slice: VersionSlice | undefined = held?.machine.query(
+        versionsAfter(id, feeds, NO_STAMP, next),
+        held.replica.state,
+      );
+      if (!slice) return undefined;
+      all.push(...slice.changes);
+      next = slice.next;
+    }
+  }
+  return all;
+}
+
+/** What one region still has to do for a global table, in words. At rest it has no feed with records, no copy and no tombstone. */
+export function unsettledReplica(world: World, name: string): string[] {
+  const table = tableIn(world, name);
+  const versions = versionsIn(world, name);
+  if (table?.status !== 'ACTIVE' || !versions || !world.isReady) return ['the table is not served'];
+  const { members = [], peers = [] } = table.replication ?? {};
+  const machines = world.machines.flatMap(({ node }) =>
+    [...(node?.replicas.allData() ?? [])].map(({ machine }) => machine),
+  );
+  const segments = machines.flatMap(({ journal }) => [...journal.segments()]);
+  return [
+    ...members.flatMap(({ region, state }) =>
+      state === 'creating' || state === 'leaving' ? `${region} is ${state}` : [],
+    ),
+    ...peers.flatMap(({ region, copy }) => (copy ? `a copy to ${region} goes on` : [])),
+    ...(nextSettingsStep(table) ? ['the table lacks shared settings'] : []),
+    ...(segments.some((one) => feedOf(one) !== undefined && one.bytes > 0)
+      ? ['a feed has records']
+      : []),
+    ...(machines.some(({ ledger }) => ledger.lockCount > 0) ? ['items are locked'] : []),
+    ...(versions.some(({ item }) => !item) ? ['tombstones are left'] : []),
+    ...unsettledIndexes(world),
+  ];
+}
+
+/** The keys for which the regions hold different items or stamps, in words (U1). */
+export function unlikeReplicas(worlds: ReadonlyMap<string, World>, name: string): string[] {
+  const textOf = ({ stamp, item }: ReplicatedChange) =>
+    `${item ? utf8Text(itemJson(item)) : 'a tombstone'} of ${stamp}`;
+  // The table's id, with which a storage key begins, differs between regions.
+  const regions = Array.from(worlds, ([region, world]) => ({
+    region,
+    texts: new Map(
+      (versionsIn(world, name) ?? []).map((one) => [toHex(one.key.subarray(4)), textOf(one)]),
+    ),
+  }));
+  const keys = new Set(regions.flatMap(({ texts }) => [...texts.keys()]));
+  return [...keys].flatMap((key) => {
+    const isSame = regions.every(({ texts }) => texts.get(key) === regions[0]?.texts.get(key));
+    return isSame
+      ? []
+      : `[U1] ${regions.map(({ region, texts }) => `${region} has ${texts.get(key) ?? 'nothing'}`).join(', ')}`;
+  });
+}

@@ -1,0 +1,341 @@
+import { utf8Text } from '../../base/bytes/index.ts';
+import { ClusterClient, ControllerClient } from '../../cluster/router/index.ts';
+import type { ControllerCommand } from '../../state/controller/index.ts';
+import { itemJson } from '../../state/store/index.ts';
+import { differences, miscounted } from '../check/contents.ts';
+import { unlikeTheirTables } from '../check/global-indexes.ts';
+import { SimRandom } from '../random.ts';
+import { SimBuggify } from '../run/buggify.ts';
+import { StreamFollower } from '../streams/follower.ts';
+import { RebuiltTable } from '../streams/rebuilt-table.ts';
+import type { Host } from '../virtual-time.ts';
+import type { World } from '../world.ts';
+import { LIFE_SECONDS_MAX, RegionClients, TABLE } from './region-clients.ts';
+import { RegionWorlds } from './region-worlds.ts';
+import { tableIn, unlikeReplicas, unsettledReplica, versionsIn } from './replica-check.ts';
+import { WriteLedger } from './write-ledger.ts';
+
+const REGIONS = ['east', 'west', 'north'] as const;
+const FAULTY_MS = 30_000;
+const REST_MS_MAX = 180_000;
+const SKEW_MS_MAX = 5_000;
+const STREAM_ROUNDS = 16;
+
+export interface RegionRunReport {
+  /** In words. There must be none. */
+  readonly faults: readonly string[];
+  /** What has happened, with the times. */
+  readonly events: readonly string[];
+  readonly writes: number;
+  /** The copies that began because a journal had lost records. */
+  readonly gaps: number;
+}
+
+/**
+ * Runs three regions with one global table. Clients write to the same keys everywhere, while replicas are added, regions are cut off and
+ * lost, nodes die, and shards move, split and merge. Clocks are up to 5 s off, and half of the worlds have journals that no outage fits
+ * into. At rest all regions must hold the newest version of each key, and no tombstone.
+ */
+export function runRegionWorld(seed: number, host: Host): Promise<RegionRunReport> {
+  return new RegionRun(seed, host).run();
+}
+
+class RegionRun {
+  readonly #random: SimRandom;
+  readonly #regions: RegionWorlds;
+  readonly #ledger: WriteLedger;
+  readonly #clients: RegionClients;
+  readonly #buggify: SimBuggify;
+  readonly #hasSmallJournals: boolean;
+  readonly #events: string[] = [];
+  /** The change of members that is in progress. */
+  #change: Promise<void> | undefined;
+
+  constructor(seed: number, host: Host) {
+    const random = new SimRandom(seed, 'run of regions');
+    this.#hasSmallJournals = random.once(2);
+    this.#buggify = new SimBuggify(new SimRandom(seed, 'buggify'), random.once(2) ? [] : undefined);
+    this.#buggify.isOn = false;
+    const buggify = this.#buggify.ask;
+    const resharding = {
+      replicaRoundMs: random.pick([400, 2_000]),
+      ...(this.#hasSmallJournals && { journalBytes: 1_500, journalBytesMin: 1_500 }),
+    };
+    const large = random.pick(REGIONS);
+    const options = REGIONS.map(
+      (name) => [name, { nodes: name === large ? 3 : 1, groups: 2, resharding, buggify }] as const,
+    );
+    this.#random = random;
+    this.#regions = new RegionWorlds({ seed, host }, Object.fromEntries(options));
+    const skewMs = random.pick([0, 300, SKEW_MS_MAX]);
+    const offsets = new Map(
+      REGIONS.map((name) => [name, Math.round(random.between(-skewMs, skewMs))]),
+    );
+    for (const [name, offset] of offsets)
+      for (const machine of this.#regions.world(name).machines) machine.wallErrorMs = offset;
+    this.#ledger = new WriteLedger(offsets);
+    this.#clients = new RegionClients(
+      this.#regions,
+      this.#ledger,
+      new SimRandom(seed, 'clients of regions'),
+    );
+    this.#note(
+      `clocks ${[...offsets.values()].join(', ')}; ${large} has three nodes; ${JSON.stringify(resharding)}`,
+    );
+  }
+
+  async run(): Promise<RegionRunReport> {
+    const regions = this.#regions;
+    const { time } = regions;
+    await regions.start();
+    await time.settle(this.#createTable(), REST_MS_MAX);
+    this.#clients.start();
+    await time.pass(2_000);
+    this.#buggify.isOn = true;
+    regions.mishapOnceIn = this.#random.pick([0, 5, 30]);
+    for (
+      const end = time.now + FAULTY_MS;
+      time.now < end;
+      await time.pass(this.#random.between(0, 1_500))
+    )
+      this.#disturb();
+    const faults = await this.#comeToRest();
+    const failures = regions.failures.map((error) =>
+      error instanceof Error ? (error.stack ?? error.message) : String(error),
+    );
+    const notices = [...regions.worlds.values()].flatMap(({ machines }) =>
+      machines.flatMap((machine) => machine.notices),
+    );
+    const gaps = notices.filter((text) => text.includes('the journal has lost changes')).length;
+    return {
+      faults: [...failures, ...faults],
+      events: this.#events,
+      writes: this.#ledger.acknowledged,
+      gaps,
+    };
+  }
+
+  async #createTable(): Promise<void> {
+    const [first] = REGIONS;
+    const keyOf = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }];
+    await this.#regions.call(first, 'CreateTable', {
+      TableName: TABLE,
+      BillingMode: 'PAY_PER_REQUEST',
+      AttributeDefinitions: ['pk', 'kind'].map((AttributeName) => ({
+        AttributeName,
+        AttributeType: 'S',
+      })),
+      KeySchema: keyOf('pk'),
+      GlobalSecondaryIndexes: [
+        { IndexName: 'by-kind', KeySchema: keyOf('kind'), Projection: { ProjectionType: 'ALL' } },
+      ],
+    });
+    await this.#until(() => this.#tableIn(first)?.status === 'ACTIVE');
+    await this.#regions.call(first, 'UpdateTimeToLive', {
+      TableName: TABLE,
+      TimeToLiveSpecification: { Enabled: true, AttributeName: 'due' },
+    });
+    this.#clients.regions.add(first);
+  }
+
+  #disturb(): void {
+    const random = this.#random;
+    const regions = this.#regions;
+    const [region, other] = [random.pick(REGIONS), random.pick(REGIONS)];
+    const members = [...this.#clients.regions];
+    const absent = REGIONS.find((name) => !members.includes(name));
+    if (absent && !this.#change) this.#begin(this.#add(random.pick(members), absent));
+    const kind = random.pick([
+      'cut',
+      'cut',
+      'isolate',
+      'heal',
+      'heal',
+      'heal',
+      'kill',
+      'reshard',
+      'reshard',
+      'lose',
+    ] as const);
+    if (kind === 'cut') regions.cut(region, other);
+    else if (kind === 'isolate') regions.isolate(region);
+    else if (kind === 'heal') regions.heal();
+    else if (kind === 'kill') this.#kill(regions.world(region));
+    else if (kind === 'reshard') this.#reshard(regions.world(region));
+    else if (!absent && !this.#change && region !== other) this.#begin(this.#lose(region, other));
+    else return;
+    this.#note(`${kind} ${region}${kind === 'cut' ? ` to ${other}` : ''}`);
+  }
+
+  #kill(world: World): void {
+    const machine = this.#random.pick(world.machines);
+    if (!world.machines.every(({ isRunning }) => isRunning)) return;
+    if (this.#random.once(2)) machine.kill();
+    else machine.powerOff();
+    world.time.after(this.#random.between(0, 3_000), () => world.launch());
+  }
+
+  #reshard(world: World): void {
+    const random = this.#random;
+    const { node, process } = random.pick(world.machines);
+    const shards = tableIn(world, TABLE)?.shards ?? [];
+    if (!node || !process || shards.length === 0) return;
+    const at = random.below(shards.length);
+    const [shard, next] = [shards[at]?.id ?? 0, shards[at + 1]?.id ?? 0];
+    const command = random.pick<ControllerCommand>([
+      { kind: 'move-shard', shard, to: 3 - (shards[at]?.group ?? 1) },
+      { kind: 'split-shard', shard },
+      { kind: 'merge-shards', shard, next },
+    ]);
+    const controller = new ControllerClient(new ClusterClient(node, process.clock, random));
+    process.schedule('io', 0, () => void controller.command(command));
+  }
+
+  #begin(change: Promise<void>): void {
+    this.#change = change.then(() => {
+      this.#change = undefined;
+    });
+  }
+
+  async #add(via: string, region: string): Promise<void> {
+    this.#note(`${via} adds ${region}`);
+    const isThere = () => this.#tableIn(region)?.status === 'ACTIVE';
+    await this.#repeat(
+      via,
+      'UpdateTable',
+      { ReplicaUpdates: [{ Create: { RegionName: region } }] },
+      isThere,
+    );
+    this.#clients.regions.add(region);
+    this.#note(`${region} is active`);
+  }
+
+  /** The region reaches only one of the others for a while. It is removed while it is away, and its table is deleted when it has found out. */
+  async #lose(region: string, via: string): Promise<void> {
+    const uuid = this.#tableIn(region)?.uuid;
+    const isPeerOf = (name: string) =>
+      this.#tableIn(name)?.replication?.peers.some((peer) => peer.uuid === uuid) ?? true;
+    await this.#until(() => REGIONS.every((name) => name === region || isPeerOf(name)));
+    this.#regions.cut(region, via);
+    await this.#pause(this.#random.between(0, 4_000));
+    this.#clients.regions.delete(region);
+    this.#ledger.lose(region);
+    this.#regions.isolate(region);
+    await this.#repeat(
+      via,
+      'UpdateTable',
+      { ReplicaUpdates: [{ Delete: { RegionName: region } }] },
+      () => !isPeerOf(via),
+    );
+    this.#note(`${via} has removed ${region}`);
+    await this.#repeat(
+      region,
+      'DeleteTable',
+      {},
+      () => this.#regions.world(region).map !== undefined && !this.#tableIn(region),
+    );
+  }
+
+  async #comeToRest(): Promise<string[]> {
+    const regions = this.#regions;
+    const { time, worlds } = regions;
+    regions.mishapOnceIn = 0;
+    this.#buggify.isOn = false;
+    const stopped = this.#clients.stop();
+    const unsettled = () => {
+      const members = [...this.#clients.regions];
+      const isWhole = (name: string) =>
+        this.#tableIn(name)?.replication?.peers.length === members.length - 1;
+      return members.flatMap((name) =>
+        [
+          ...unsettledReplica(regions.world(name), TABLE),
+          ...(isWhole(name) ? [] : ['the members differ']),
+        ].map((text) => `${name}: ${text}`),
+      );
+    };
+    const rest = async () => {
+      await stopped;
+      await this.#until(() => {
+        regions.heal();
+        return !this.#change;
+      });
+      regions.heal();
+      await this.#pause(1000 * LIFE_SECONDS_MAX + SKEW_MS_MAX);
+      await this.#until(() => unsettled().length === 0 && !this.#hasDueItems());
+      regions.deliverDoubled();
+      await this.#pause(1_000);
+      await this.#until(() => unsettled().length === 0);
+    };
+    let isAtRest = false;
+    void rest().then(() => {
+      isAtRest = true;
+    });
+    if (!(await time.runUntil(() => isAtRest, REST_MS_MAX)))
+      return [`no rest: ${this.#change ? 'the members change' : unsettled().join(', ')}`];
+    const members = new Map([...worlds].filter(([name]) => this.#clients.regions.has(name)));
+    const [items = []] = Array.from(members.values(), itemsIn);
+    return [
+      ...unlikeReplicas(members, TABLE),
+      ...[...members.values()].flatMap((world) => [...unlikeTheirTables(world), ...differences(world), ...miscounted(world)]),
+      ...(await time.settle(Promise.all(Array.from(members.keys(), (name) => this.#unlikeItsStream(name))), REST_MS_MAX)).flat(),
+      ...this.#ledger.faults(new Map(items.map(({ pk, v }) => [pk.S, v.S]))),
+    ];
+  }
+
+  /** Each region has a stream of its own, with the changes of all regions. */
+  async #unlikeItsStream(region: string): Promise<readonly string[]> {
+    const ask = async (operation: string, input: object) => {
+      const { error, body } = await this.#regions.call(region, operation, input);
+      return error ?? body;
+    };
+    const { body } = await this.#regions.call<{ Table?: { LatestStreamArn?: string } }>(region, 'DescribeTable', { TableName: TABLE });
+    const arn = body.Table?.LatestStreamArn;
+    if (this.#hasSmallJournals || arn === undefined) return [];
+    const rebuilt = new RebuiltTable(['pk']);
+    const follower = new StreamFollower(arn, (record) => rebuilt.take(record));
+    // A shard is read after its parent, and a table has split and moved at most so many times.
+    for (let rounds = 0; rounds < STREAM_ROUNDS; rounds++) await follower.round(ask);
+    return [...rebuilt.faults, ...rebuilt.differences(itemsIn(this.#regions.world(region)))].map((text) => `${region}: ${text}`);
+  }
+
+  #hasDueItems(): boolean {
+    return [...this.#clients.regions].some((name) =>
+      itemsIn(this.#regions.world(name)).some((item) => 'due' in item),
+    );
+  }
+
+  /** Any call may fail, or may have taken effect although it has failed. */
+  async #repeat(
+    region: string,
+    operation: string,
+    input: object,
+    isDone: () => boolean,
+  ): Promise<void> {
+    while (!isDone()) {
+      await this.#regions.call(region, operation, { TableName: TABLE, ...input });
+      await this.#pause(300);
+    }
+  }
+
+  async #until(condition: () => boolean): Promise<void> {
+    while (!condition()) await this.#pause(200);
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#regions.time.after(ms, resolve));
+  }
+
+  #tableIn(region: string) {
+    return tableIn(this.#regions.world(region), TABLE);
+  }
+
+  #note(text: string): void {
+    this.#events.push(`${Math.round(this.#regions.time.now)} ms: ${text}`);
+  }
+}
+
+function itemsIn(world: World): readonly Readonly<Record<'pk' | 'v', { readonly S: string }>>[] {
+  return (versionsIn(world, TABLE) ?? []).flatMap(({ item }) =>
+    item ? JSON.parse(utf8Text(itemJson(item))) : [],
+  );
+}

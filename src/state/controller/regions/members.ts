@@ -1,0 +1,94 @@
+import type { Table } from '../types.ts';
+import {
+  MEMBER_STATES,
+  NO_STAMP,
+  type ReplicaMember,
+  type ReplicaPeer,
+  type TableReplication,
+} from './replication-types.ts';
+
+// Each region has its own list of the members. Lists are merged, and a removal is final, so that all come to agree without a leader (U6).
+
+/** Whether the table is a new replica that lacks items. It is CREATING until it has them all. */
+export function isJoining({ uuid, replication }: Pick<Table, 'uuid' | 'replication'>): boolean {
+  return replication !== undefined && stateOf(replication, uuid) === 'creating';
+}
+
+/** Whether the table is a new replica that can never be completed, since no member is left that has all items. */
+export function isStranded(table: Table): boolean {
+  const isSource = ({ state }: ReplicaMember) => state === 'active' || state === 'leaving';
+  return isJoining(table) && !table.replication?.members.some(isSource);
+}
+
+export function stateOf(
+  { members }: Pick<TableReplication, 'members'>,
+  uuid: string | undefined,
+): ReplicaMember['state'] | undefined {
+  return members.find((member) => member.uuid === uuid)?.state;
+}
+
+/** Names who is a member, and who has been one. */
+export function viewOf(members: readonly ReplicaMember[]): string {
+  return mergedMembers([], members)
+    .map(({ uuid, state }) => (state === 'removed' ? `-${uuid}` : `+${uuid}`))
+    .join();
+}
+
+export function mergedMembers(
+  own: readonly ReplicaMember[],
+  others: readonly ReplicaMember[],
+): readonly ReplicaMember[] {
+  const merged = new Map(own.map((member) => [member.uuid, member]));
+  for (const member of others) {
+    const known = merged.get(member.uuid) ?? member;
+    const isLater = MEMBER_STATES.indexOf(member.state) > MEMBER_STATES.indexOf(known.state);
+    merged.set(member.uuid, isLater ? { ...known, state: member.state } : known);
+  }
+  return [...merged.values()].sort((a, b) => (a.uuid < b.uuid ? -1 : 1));
+}
+
+/** The ids that a change of members may use up. */
+export interface Counters {
+  /** The number of the next map. */
+  readonly map: number;
+  nextShard: number;
+}
+
+/**
+ * Takes what another list says. A new peer gets a feed and a copy. After a removal all peers get one, since the lost region may have reached
+ * only some of them. What they had reported as delivered says nothing about such changes.
+ */
+export function withMembers(
+  uuid: string,
+  replication: TableReplication,
+  others: readonly ReplicaMember[],
+  counters: Counters,
+): TableReplication {
+  const members = mergedMembers(replication.members, others);
+  if (stateOf({ members }, uuid) === 'removed') return alone(uuid, replication, counters.map);
+  if (viewOf(members) === viewOf(replication.members)) return { ...replication, members };
+  const hasLost = replication.peers.some((peer) => stateOf({ members }, peer.uuid) === 'removed');
+  const copy = { attempt: counters.map, done: [] };
+  const peers = members.flatMap(({ uuid: other, region, state }): ReplicaPeer | [] => {
+    if (other === uuid || state === 'removed') return [];
+    const known = replication.peers.find((peer) => peer.uuid === other);
+    if (known) return { ...known, delivered: NO_STAMP, ...(hasLost && { copy }) };
+    return {
+      uuid: other,
+      region,
+      feed: counters.nextShard++,
+      delivered: NO_STAMP,
+      complete: NO_STAMP,
+      copy,
+    };
+  });
+  return { ...replication, members, peers };
+}
+
+/** The replica has left its global table, and keeps its items. Its former peers find that it has another id, and remove it. */
+export function alone(uuid: string, replication: TableReplication, map: number): TableReplication {
+  const members = replication.members
+    .filter((member) => member.uuid === uuid)
+    .map((own): ReplicaMember => (own.state === 'creating' ? own : { ...own, state: 'active' }));
+  return { ...replication, id: `${uuid}/${map}`, members, sponsor: undefined, peers: [] };
+}

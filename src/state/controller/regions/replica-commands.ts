@@ -1,0 +1,48 @@
+import type { HashRange } from '../backups/backup-types.ts';
+import type { TableSpec } from '../types.ts';
+import type {
+  ReplicaMember,
+  ReplicaOverride,
+  ReplicaProgress,
+  ReplicaReport,
+  TableReplication,
+} from './replication-types.ts';
+
+/** The controller's commands for global tables. `region` is always the name of this region. */
+export type ReplicaCommand =
+  /** Creates a table that is CREATING until the other members have copied their items to it. */
+  | (Pick<TableReplication, 'id' | 'members' | 'sponsor' | 'shared'> & {
+      readonly kind: 'create-replica';
+      readonly spec: TableSpec;
+      readonly uuid: string;
+      readonly region: string;
+      readonly createdAt: number;
+      readonly shards?: number | undefined;
+    })
+  /** Merges these members into those of the global table with this id. It may also change an override. */
+  | {
+      readonly kind: 'change-members';
+      readonly request: string;
+      readonly table: number;
+      readonly id: string;
+      readonly region: string;
+      readonly members: readonly ReplicaMember[];
+      readonly override?: { readonly uuid: string; readonly set: ReplicaOverride } | undefined;
+    }
+  | {
+      readonly kind: 'hear-replica';
+      readonly table: number;
+      readonly region: string;
+      readonly report: ReplicaReport;
+    }
+  | { readonly kind: 'advance-replicas'; readonly tables: readonly ReplicaProgress[] }
+  /** A feed has lost records. A copy that is in progress begins anew. */
+  | { readonly kind: 'begin-copy'; readonly table: number; readonly feed: number }
+  | ({
+      readonly kind: 'range-copied';
+      readonly table: number;
+      readonly feed: number;
+      readonly attempt: number;
+    } & HashRange)
+  /** Takes one step towards the shared settings. */
+  | { readonly kind: 'follow-settings'; readonly table: number };

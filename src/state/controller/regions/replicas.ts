@@ -1,0 +1,280 @@
+import { type Change, type ControllerState, DONE } from '../change.ts';
+import type { Command } from '../command.ts';
+import { recordWith } from '../records.ts';
+import { createTable } from '../tables/catalogue.ts';
+import { changed, FIRST_HASH, missingIn, united } from '../tables/indexes.ts';
+import { lookupOf } from '../tables/table-lookup.ts';
+import type { Table } from '../types.ts';
+import {
+  alone,
+  type Counters,
+  isJoining,
+  mergedMembers,
+  stateOf,
+  viewOf,
+  withMembers,
+} from './members.ts';
+import {
+  NO_STAMP,
+  type ReplicaMember,
+  type ReplicaPeer,
+  type ReplicaProgress,
+  type ReplicaReport,
+  type TableReplication,
+} from './replication-types.ts';
+import { firstSettings, mergedSettings, sharedValue, withSetting } from './shared-settings.ts';
+
+// The commands that keep a table's record of its replicas. test/cluster/regions/model/ has the same rules without the rest.
+
+const NO_PROGRESS = { peers: [], sealed: 0, floor: NO_STAMP, complete: NO_STAMP };
+
+/** The record that a table has, or would get with its first replica. */
+export function replicationOf(
+  { uuid, spec, replication }: Table,
+  region: string,
+): TableReplication {
+  return (
+    replication ?? {
+      id: uuid,
+      members: [{ uuid, region, state: 'active' }],
+      shared: firstSettings(spec),
+      ...NO_PROGRESS,
+    }
+  );
+}
+
+/** What the shards of a table have to know. */
+export function replicationSettingsOf({ replication }: Table) {
+  if (!replication) return undefined;
+  const { peers, sealed, floor } = replication;
+  return { feeds: peers.map(({ feed }) => feed), sealed, floor };
+}
+
+/**
+ * How a table takes a message of another region:
+ * - `gone`: it is no replica of that global table, so that the sender removes it.
+ * - `removed`: the sender is no member any more.
+ * - `stranger`: the sender is not known yet. Only its sponsor takes its word, since it may have changes of a removed region that are below
+ *   this one's floor.
+ */
+export function standingOf(
+  table: Table,
+  { id, from, sponsor }: Pick<ReplicaReport, 'id' | 'from' | 'sponsor'>,
+): 'member' | 'gone' | 'removed' | 'stranger' {
+  const replication = replicationOf(table, '');
+  if (table.status === 'DELETING' || replication.id !== id) return 'gone';
+  const state = stateOf(replication, from);
+  if (state !== undefined) return state === 'removed' ? 'removed' : 'member';
+  if (sponsor === table.uuid) return 'member';
+  return stateOf(replication, sponsor) === 'removed' ? 'removed' : 'stranger';
+}
+
+export function createReplica(state: ControllerState, command: Command<'create-replica'>): Change {
+  const { spec: given, uuid, region, createdAt, id, members, sponsor, shared } = command;
+  const { map } = state;
+  const existing = lookupOf(map.tables).named(given.name);
+  if (existing) {
+    const isIt =
+      existing.uuid === uuid || (existing.status === 'CREATING' && existing.replication?.id === id);
+    return { outcome: isIt ? { kind: 'created', table: existing } : { kind: 'exists' } };
+  }
+  const spec = given.timeToLive
+    ? { ...given, timeToLive: { ...given.timeToLive, id: map.number + 1 } }
+    : given;
+  const made = createTable(state, {
+    kind: 'create-table',
+    spec,
+    uuid,
+    createdAt,
+    ...(command.shards && { shards: command.shards }),
+  });
+  if (made.outcome.kind !== 'created') return made;
+  const counters = { map: map.number + 1, nextShard: made.head?.nextShard ?? state.nextShard };
+  const own = {
+    id,
+    members: [{ uuid, region, state: 'creating' } as const],
+    sponsor,
+    shared,
+    ...NO_PROGRESS,
+  };
+  const joined = withMembers(uuid, own, members, counters);
+  // Its feeds miss nothing, since its shards have them from the start.
+  const replication = {
+    ...joined,
+    peers: joined.peers.map((peer) => ({ ...peer, copy: undefined })),
+  };
+  const table = { ...made.outcome.table, replication };
+  return {
+    outcome: { kind: 'created', table },
+    head: { ...made.head, nextShard: counters.nextShard },
+    tables: (made.tables ?? []).map((one) =>
+      one.id === table.id ? { id: one.id, next: table } : one,
+    ),
+  };
+}
+
+export function changeMembers(state: ControllerState, command: Command<'change-members'>): Change {
+  const { table: id, region, members, override, time } = command;
+  return updated(state, id, (table, counters) => {
+    const replication = replicationOf(table, region);
+    if (replication.id !== command.id) return undefined;
+    const next = withMembers(table.uuid, replication, members, counters);
+    if (!override) return next;
+    const name = `override/${override.uuid}` as const;
+    return {
+      ...next,
+      shared: withSetting(
+        next.shared,
+        name,
+        { ...sharedValue(next.shared, name), ...override.set },
+        time,
+      ),
+    };
+  });
+}
+
+export function hearReplica(
+  state: ControllerState,
+  { table: id, region, report }: Command<'hear-replica'>,
+): Change {
+  return updated(state, id, (table, counters) => {
+    if (standingOf(table, report) !== 'member') return undefined;
+    const known = replicationOf(table, region);
+    // This region has returned to older disks, and lacks changes that it has confirmed.
+    if (report.heard > known.complete) return alone(table.uuid, known, counters.map);
+    const merged = withMembers(table.uuid, known, report.members, counters);
+    if (merged.id !== known.id) return merged;
+    const isCurrent = viewOf(report.members) === viewOf(merged.members);
+    const heard = withPeer(
+      merged,
+      ({ uuid }) => uuid === report.from,
+      ({ complete, delivered }) => ({
+        complete: Math.max(complete, report.complete),
+        delivered: isCurrent ? Math.max(delivered, report.delivered) : delivered,
+      }),
+    );
+    return { ...heard, shared: mergedSettings(known.shared, report.shared) };
+  });
+}
+
+export function advanceReplicas(
+  { map }: ControllerState,
+  { tables }: Command<'advance-replicas'>,
+): Change {
+  const next = tables.flatMap((progress) => {
+    const table = recordWith(map.tables, progress.table);
+    if (!table?.replication?.peers.length || table.status === 'DELETING') return [];
+    return advanced(table, table.replication, progress);
+  });
+  return { ...DONE, tables: changed(next) };
+}
+
+function advanced(
+  table: Table,
+  known: TableReplication,
+  { resolved, seal, refusing }: ReplicaProgress,
+): Table {
+  const completes = known.peers.map(({ complete }) => complete);
+  const delivered = Math.min(...known.peers.map((peer) => peer.delivered));
+  // With a slow clock, the writes of a new replica would otherwise be below the floor of the others.
+  const least = Math.max(...completes);
+  const sealed = Math.max(known.sealed, seal, least);
+  const complete = Math.max(known.complete, Math.min(sealed, delivered));
+  const floor = Math.max(known.floor, Math.min(complete, ...completes));
+  const peers = known.peers.map(
+    (peer): ReplicaPeer => ({ ...peer, refuses: refusing.includes(peer.region) || undefined }),
+  );
+  const replication = { ...known, peers, sealed, complete, floor };
+  const isFilled = delivered > NO_STAMP && resolved > NO_STAMP && resolved >= least;
+  const isServed = table.shards.every(({ state }) => state === 'serving');
+  if (!isJoining(table) || !isFilled || !isServed) return { ...table, replication };
+  const own: ReplicaMember = { uuid: table.uuid, region: '', state: 'active' };
+  return {
+    ...table,
+    status: 'ACTIVE',
+    replication: { ...replication, members: mergedMembers(known.members, [own]) },
+  };
+}
+
+export function beginCopy(state: ControllerState, { table, feed }: Command<'begin-copy'>): Change {
+  return updated(
+    state,
+    table,
+    ({ replication }, { map: attempt }) =>
+      replication &&
+      withPeer(
+        replication,
+        (peer) => peer.feed === feed,
+        () => ({ copy: { attempt, done: [] } }),
+      ),
+  );
+}
+
+export function rangeCopied(state: ControllerState, command: Command<'range-copied'>): Change {
+  const { table, feed, attempt, hashStart, hashEnd } = command;
+  const isIt = (peer: ReplicaPeer) => peer.feed === feed && peer.copy?.attempt === attempt;
+  return updated(
+    state,
+    table,
+    ({ replication }) =>
+      replication &&
+      withPeer(replication, isIt, ({ copy }) => {
+        const done = united([...(copy?.done ?? []), { hashStart, hashEnd }]);
+        return {
+          copy: missingIn({ hashStart: FIRST_HASH, hashEnd: '' }, done) && { attempt, done },
+        };
+      }),
+  );
+}
+
+/**
+ * After a recovery, a table may lack changes that it has confirmed to other regions, or that its feeds had for them. It then leaves its
+ * global table (U6).
+ */
+export function withoutLostReplicas(state: ControllerState): {
+  readonly state: ControllerState;
+  readonly findings: readonly string[];
+} {
+  const { map } = state;
+  const findings: string[] = [];
+  const tables = map.tables.map((table) => {
+    if (!table.replication?.peers.length) return table;
+    findings.push(
+      `table ${table.spec.name} has left its global table: delete it, and add this region again from another one`,
+    );
+    return { ...table, replication: alone(table.uuid, table.replication, map.number) };
+  });
+  return { state: findings.length > 0 ? { ...state, map: { ...map, tables } } : state, findings };
+}
+
+function withPeer(
+  replication: TableReplication,
+  isIt: (peer: ReplicaPeer) => boolean,
+  change: (peer: ReplicaPeer) => Partial<ReplicaPeer>,
+): TableReplication {
+  return {
+    ...replication,
+    peers: replication.peers.map((peer) => (isIt(peer) ? { ...peer, ...change(peer) } : peer)),
+  };
+}
+
+/** Replaces the record of a table's replicas, unless `change` returns none. A table gets a stream with its first replica, as in DynamoDB. */
+function updated(
+  { map, nextShard }: ControllerState,
+  id: number,
+  change: (table: Table, counters: Counters) => TableReplication | undefined,
+): Change {
+  const table = recordWith(map.tables, id);
+  if (!table || table.status === 'DELETING') return { outcome: { kind: 'no-table' } };
+  const counters = { map: map.number + 1, nextShard };
+  const replication = change(table, counters);
+  if (!replication || JSON.stringify(replication) === JSON.stringify(table.replication))
+    return DONE;
+  const needsStream = replication.peers.length > 0 && !table.spec.stream;
+  const spec = needsStream ? { ...table.spec, stream: 'NEW_AND_OLD_IMAGES' as const } : table.spec;
+  return {
+    ...DONE,
+    head: { nextShard: counters.nextShard },
+    tables: changed([{ ...table, spec, replication }]),
+  };
+}

@@ -1,0 +1,94 @@
+import type { HashRange } from '../backups/backup-types.ts';
+
+/** Stands for a stamp that is not known yet. It is below 0, the stamp of items that are older than their table's first replica. */
+export const NO_STAMP = -1;
+
+/** The states of a member, in the only order in which they follow each other. Of two opinions, the later state therefore holds. */
+export const MEMBER_STATES = ['creating', 'active', 'leaving', 'removed'] as const;
+
+/** One replica of a global table. A region that is added again is another member. */
+export interface ReplicaMember {
+  /** The uuid of the table in that region. */
+  readonly uuid: string;
+  readonly region: string;
+  readonly state: (typeof MEMBER_STATES)[number];
+}
+
+/** What this region keeps about another member that is not removed. Stamps are in microseconds since the Unix epoch. */
+export interface ReplicaPeer extends Pick<ReplicaMember, 'uuid' | 'region'> {
+  /** Names the segments of the journals that have the changes for the peer. It is counted together with the ids of shards. */
+  readonly feed: number;
+  /** This region has all changes of the peer up to this stamp, as reported for the present members. */
+  readonly delivered: number;
+  /** The peer has all changes of all members up to this stamp. */
+  readonly complete: number;
+  readonly copy?: ReplicaCopy | undefined;
+  /** The peer has refused this region's key. */
+  readonly refuses?: true | undefined;
+}
+
+/** All items and tombstones above the peer's `complete` are being sent to it, since its feed may lack some. */
+export interface ReplicaCopy {
+  /** The number of the map in which it began. */
+  readonly attempt: number;
+  /** In order. They do not touch each other. */
+  readonly done: readonly HashRange[];
+}
+
+/** A setting that all replicas have in common. The higher stamp wins, and then the greater value. */
+export interface SharedSetting {
+  readonly name: string;
+  readonly stamp: number;
+  /** JSON. See shared-settings.ts. */
+  readonly value: string;
+}
+
+/** The part of a table's record that makes it a replica of a global table. It stays when all other replicas are gone. */
+export interface TableReplication {
+  /** The same in all members. A replica that leaves takes another one. */
+  readonly id: string;
+  /** In the order of their uuids, with this replica and the removed ones. */
+  readonly members: readonly ReplicaMember[];
+  /** The uuid of the member that has asked for this replica. */
+  readonly sponsor?: string | undefined;
+  readonly peers: readonly ReplicaPeer[];
+  /** See `ReplicationSettings` in store/. These three never fall. */
+  readonly sealed: number;
+  readonly floor: number;
+  /** This region has all changes of all members up to this stamp. */
+  readonly complete: number;
+  /** In the order of their names. */
+  readonly shared: readonly SharedSetting[];
+}
+
+/** What each replica tells each other one in every round. */
+export interface ReplicaReport
+  extends Pick<TableReplication, 'id' | 'members' | 'sponsor' | 'complete' | 'shared'> {
+  /** The uuid of the sender. */
+  readonly from: string;
+  /** The receiver has all changes of the sender up to this stamp. */
+  readonly delivered: number;
+  /** The highest `complete` that the receiver has reported. */
+  readonly heard: number;
+}
+
+/** What a round has found out about one table. */
+export interface ReplicaProgress {
+  readonly table: number;
+  /** The lowest `sealed` among its shards, if all are known. */
+  readonly resolved: number;
+  /** The stamp up to which they may be sealed next. */
+  readonly seal: number;
+  /** The regions that refuse this region's key. */
+  readonly refusing: readonly string[];
+}
+
+/** What one replica has for itself, or instead of the shared values. */
+export interface ReplicaOverride {
+  readonly readCapacity?: number | undefined;
+  readonly tableClass?: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS' | undefined;
+  /** It is returned, and has no effect. */
+  readonly kmsKey?: string | undefined;
+  /** Whether the replica is protected against disassociation. By default it is. */
+  readonly isProtected?: boolean | undefined;
+}

@@ -1,0 +1,186 @@
+import { type Change, type ControllerState, DONE } from '../change.ts';
+import type { Command, ControllerCommand } from '../command.ts';
+import { changesIndexes } from '../placement/rest.ts';
+import { recordWith } from '../records.ts';
+import { alterTable } from '../tables/catalogue.ts';
+import { createIndex, deleteIndex } from '../tables/indexes.ts';
+import type { GlobalIndexSpec, Table, TableSpec } from '../types.ts';
+import type { ReplicaOverride, SharedSetting } from './replication-types.ts';
+
+// The settings that the replicas of a global table have in common. A client changes them in any region, where the change gets a stamp. The
+// rounds spread it, and each region then follows the newest value (U7).
+
+export type SharedBilling = Pick<
+  TableSpec,
+  'billingMode' | 'readCapacity' | 'writeCapacity' | 'onDemandMaximum'
+>;
+export type SharedIndex = Omit<GlobalIndexSpec, 'table' | 'filled' | 'isDeleted'>;
+
+/** The values by their names. An index that was deleted, and time to live that is off, have the value null. */
+export interface SharedValues {
+  readonly billing: SharedBilling;
+  readonly class: TableSpec['tableClass'];
+  readonly expiry: string | null;
+  readonly [index: `index/${string}`]: SharedIndex | null;
+  /** By the uuid of the member. */
+  readonly [override: `override/${string}`]: ReplicaOverride;
+}
+
+type Shared = readonly SharedSetting[];
+
+const INDEX = 'index/';
+
+export function sharedValue<Name extends keyof SharedValues>(
+  shared: Shared,
+  name: Name,
+): SharedValues[Name] | undefined {
+  const setting = shared.find((one) => one.name === name);
+  return setting && (JSON.parse(setting.value) as SharedValues[Name]);
+}
+
+export function sharedIndexesOf({ globalIndexes = [] }: TableSpec): readonly SharedIndex[] {
+  return globalIndexes.flatMap(({ table: _, filled: __, isDeleted, ...index }) =>
+    isDeleted ? [] : index,
+  );
+}
+
+function billingOf({
+  billingMode,
+  readCapacity,
+  writeCapacity,
+  onDemandMaximum,
+}: SharedBilling): SharedBilling {
+  return { billingMode, readCapacity, writeCapacity, onDemandMaximum };
+}
+
+/** The values that a table has now, as JSON. */
+function valuesOf(spec: TableSpec): ReadonlyMap<string, string> {
+  return new Map([
+    ['billing', textOf(billingOf(spec))],
+    ['class', textOf(spec.tableClass)],
+    ['expiry', textOf(spec.timeToLive?.attribute ?? null)],
+    ...sharedIndexesOf(spec).map((index) => [INDEX + index.name, textOf(index)] as const),
+  ]);
+}
+
+/** JSON with the members of each object in the order of their names, so that equal values have equal texts. */
+function textOf(value: unknown): string {
+  return JSON.stringify(value, (_, part: unknown) =>
+    typeof part === 'object' && part !== null && !Array.isArray(part)
+      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : part,
+  );
+}
+
+/** The settings of a table that gets its first replica. */
+export function firstSettings(spec: TableSpec): Shared {
+  return mergedSettings(
+    [],
+    Array.from(valuesOf(spec), ([name, value]) => ({ name, stamp: 0, value })),
+  );
+}
+
+export function mergedSettings(own: Shared, others: Shared): Shared {
+  const merged = new Map(own.map((setting) => [setting.name, setting]));
+  for (const setting of others) {
+    const known = merged.get(setting.name);
+    const isNewer =
+      !known ||
+      setting.stamp > known.stamp ||
+      (setting.stamp === known.stamp && setting.value > known.value);
+    if (isNewer) merged.set(setting.name, setting);
+  }
+  return [...merged.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The new value beats every one that this region has seen. `time` is in milliseconds since the Unix epoch. */
+export function withSetting(shared: Shared, name: string, value: unknown, time = 0): Shared {
+  const stamp = Math.max(1000 * time, (shared.find((one) => one.name === name)?.stamp ?? 0) + 1);
+  return mergedSettings(shared, [{ name, stamp, value: textOf(value) }]);
+}
+
+/** Completes the change that a client's command makes to a global table by the stamps of its settings. */
+export function withSharedSettings(
+  { map }: ControllerState,
+  change: Change,
+  { kind, time }: ControllerCommand,
+): Change {
+  if (kind !== 'alter-table' && kind !== 'create-index' && kind !== 'delete-index') return change;
+  if (!change.tables?.some(({ next }) => next?.replication)) return change;
+  const tables = change.tables.map(({ id, next }) => {
+    const before = recordWith(map.tables, id);
+    if (!before || !next?.replication) return { id, next };
+    const [old, values] = [valuesOf(before.spec), valuesOf(next.spec)];
+    let { shared } = next.replication;
+    for (const name of new Set([...old.keys(), ...values.keys()])) {
+      const value = values.get(name);
+      if (value !== old.get(name))
+        shared = withSetting(shared, name, JSON.parse(value ?? 'null'), time);
+    }
+    return { id, next: { ...next, replication: { ...next.replication, shared } } };
+  });
+  return { ...change, tables };
+}
+
+type Step = Command<'alter-table' | 'create-index' | 'delete-index'>;
+
+/** The next command that brings a table nearer to its shared settings. Undefined: there is none, or it has to wait. */
+export function nextSettingsStep(table: Table): Step | undefined {
+  if (!table.replication || table.status !== 'ACTIVE') return undefined;
+  return (
+    settingsStep(table, table.replication.shared) ?? indexStep(table, table.replication.shared)
+  );
+}
+
+export function followSettings(
+  state: ControllerState,
+  { table: id }: Command<'follow-settings'>,
+): Change {
+  const table = recordWith(state.map.tables, id);
+  const step = table && nextSettingsStep(table);
+  if (!step) return DONE;
+  if (step.kind === 'alter-table') return alterTable(state, step);
+  return step.kind === 'create-index' ? createIndex(state, step) : deleteIndex(state, step);
+}
+
+function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefined {
+  const alter = { kind: 'alter-table', request: '', table: id, set: {}, clear: [] } as const;
+  const override = sharedValue(shared, `override/${uuid}`);
+  const common = sharedValue(shared, 'billing') ?? spec;
+  const readCapacity =
+    (common.billingMode === 'PROVISIONED' && override?.readCapacity) || common.readCapacity;
+  const billing = billingOf({ ...common, readCapacity });
+  if (textOf(billing) !== textOf(billingOf(spec))) return { ...alter, set: billing };
+  const tableClass = override?.tableClass ?? sharedValue(shared, 'class') ?? spec.tableClass;
+  if (tableClass !== spec.tableClass) return { ...alter, set: { tableClass } };
+  const attribute = sharedValue(shared, 'expiry');
+  if (attribute === undefined || attribute === (spec.timeToLive?.attribute ?? null))
+    return undefined;
+  return attribute === null || spec.timeToLive
+    ? { ...alter, clear: ['timeToLive'] }
+    : { ...alter, set: { timeToLive: { attribute, id: 0 } } };
+}
+
+/** An index whose keys or projection differ is deleted, and then made again. */
+function indexStep({ id: table, spec }: Table, shared: Shared): Step | undefined {
+  const named = { request: '', table };
+  for (const { name: setting, value } of shared) {
+    if (!setting.startsWith(INDEX)) continue;
+    const name = setting.slice(INDEX.length);
+    const own = sharedIndexesOf(spec).find((index) => index.name === name);
+    const wanted = JSON.parse(value) as SharedIndex | null;
+    if (textOf(own ?? null) === textOf(wanted)) continue;
+    if (own && wanted && textOf({ ...own, throughput: wanted.throughput }) === textOf(wanted))
+      return {
+        kind: 'alter-table',
+        ...named,
+        set: {},
+        clear: [],
+        indexes: { [name]: wanted.throughput },
+      };
+    if (own) return { kind: 'delete-index', ...named, name };
+    if (wanted && !changesIndexes(spec))
+      return { kind: 'create-index', ...named, index: { ...wanted, table: 0 } };
+  }
+  return undefined;
+}

@@ -1,0 +1,98 @@
+import { levelFor } from '../../../base/levels/index.ts';
+import { readList } from '../../item/index.ts';
+import { readShardEpoch, type ShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
+import {
+  feedOf,
+  readSegmentId,
+  type Segment,
+  type SegmentId,
+  writeSegmentId,
+} from '../journal/segment.ts';
+import type { Shard } from '../shards.ts';
+import type { Query, QueryKind } from './query.ts';
+
+/** Asks how far the shards of global tables in a group are sealed, and how far their feeds are confirmed. */
+export interface FeedStateRequest {
+  readonly kind: 'feed-state';
+  readonly group: number;
+}
+
+export interface FeedState {
+  readonly kind: 'feed-state';
+  /** Those that the group serves. */
+  readonly shards: readonly SealedShard[];
+  readonly segments: readonly FeedSegment[];
+}
+
+export interface SealedShard extends ShardEpoch {
+  readonly sealed: number;
+  /** The stamp of the oldest transaction that is prepared in the shard. 0: there is none. */
+  readonly preparedAt: number;
+}
+
+export type FeedSegment = SegmentId & Readonly<Pick<Segment, 'archived' | 'last'>>;
+
+const stateOfFeeds: Query<FeedState> = ({ shards, ledger, journal }) => {
+  const prepared = new Map<Shard | undefined, number>();
+  for (const { place, vote, lock } of ledger.locks()) {
+    const stamp = vote.mark?.stamp;
+    const shard = shards.at(place);
+    if (lock.effect && stamp) prepared.set(shard, Math.min(stamp, prepared.get(shard) ?? stamp));
+  }
+  const served: SealedShard[] = [];
+  for (const shard of shards.all()) {
+    const { id, epoch, state, settings } = shard;
+    if (!settings.replication || state !== 'serving') continue;
+    served.push({
+      shard: id,
+      epoch,
+      sealed: settings.replication.sealed,
+      preparedAt: prepared.get(shard) ?? 0,
+    });
+  }
+  const segments = [...journal.segments()]
+    .filter((segment) => feedOf(segment) !== undefined)
+    .map(({ stream, shard, epoch, archived, last }) => ({ stream, shard, epoch, archived, last }));
+  return { kind: 'feed-state', shards: served, segments };
+};
+
+export const feedState: QueryKind<FeedStateRequest, FeedState> = {
+  kind: 'feed-state',
+  code: 40,
+  level: levelFor('global-tables'),
+  queue: 'none',
+  consistency: () => 'linearizable',
+  begin: () => stateOfFeeds,
+  write() {},
+  read: (_, group) => ({ kind: 'feed-state', group }),
+
+  reply: {
+    kind: 'feed-state',
+    code: 50,
+    write(writer, { shards, segments }) {
+      writer.varint(shards.length);
+      for (const shard of shards) {
+        writeShardEpoch(writer, shard);
+        writer.varint(shard.sealed).varint(shard.preparedAt);
+      }
+      writer.varint(segments.length);
+      for (const segment of segments) {
+        writeSegmentId(writer, segment);
+        writer.varint(segment.archived).varint(segment.last);
+      }
+    },
+    read: (reader) => ({
+      kind: 'feed-state',
+      shards: readList(reader, () => ({
+        ...readShardEpoch(reader),
+        sealed: reader.varint(),
+        preparedAt: reader.varint(),
+      })),
+      segments: readList(reader, () => ({
+        ...readSegmentId(reader),
+        archived: reader.varint(),
+        last: reader.varint(),
+      })),
+    }),
+  },
+};

@@ -1,0 +1,119 @@
+import { afterKey, compareBytes, copyBytes } from '../../../base/bytes/index.ts';
+import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
+import { inTable } from '../backups/cuts.ts';
+import { storageKeyOf } from '../keys.ts';
+import { isCollectable, tombstoneIn, tombstoneTable } from '../replication/tombstones.ts';
+import { type ReplicatedChange, type Version, versionOfItem } from '../replication/versions.ts';
+import type { Shard, Shards } from '../shards.ts';
+import { type Ahead, type Query, withAhead } from './query.ts';
+
+export interface VersionSlice {
+  /** In the order of their storage keys. The bytes are copies. */
+  readonly changes: readonly ReplicatedChange[];
+  /** The storage key from which to go on. Undefined at the end of the shard. */
+  readonly next: Uint8Array | undefined;
+  /** The size of what was read. */
+  readonly bytes: number;
+}
+
+const SLICE_KEYS = 250;
+const SLICE_BYTES = 128 * 1024;
+
+/**
+ * Reads the items and tombstones of a shard that are dated after a stamp, from a storage key on. Undefined: the shard is not served with
+ * exactly these feeds. It might then miss later changes, or still take some from a removed region (U4).
+ */
+export function versionsAfter(
+  id: number,
+  feeds: readonly number[],
+  stamp: number,
+  first: Uint8Array,
+): Query<VersionSlice | undefined> {
+  const ahead = aheadOf(id, first, (table) => [table, tombstoneTable(table)]);
+  return withAhead(ahead, ({ shards, sliceItems = SLICE_KEYS }, state) => {
+    const shard = shards.get(id);
+    if (shard?.state !== 'serving' || shard.settings.replication?.feeds.join() !== feeds.join())
+      return undefined;
+    const { table } = shard;
+    const slices = [
+      sliceOf(rangeOf(shards, shard, table, first), table, versionOfItem, sliceItems, state),
+      sliceOf(
+        rangeOf(shards, shard, tombstoneTable(table), first),
+        table,
+        tombstoneIn,
+        sliceItems,
+        state,
+      ),
+    ];
+    const [next] = slices.flatMap((slice) => slice.next ?? []).sort(compareBytes);
+    const changes = slices
+      .flatMap((slice) => slice.changes)
+      .filter(({ key, date }) => date > stamp && (!next || compareBytes(key, next) < 0))
+      .sort((a, b) => compareBytes(a.key, b.key));
+    return { changes, next, bytes: slices.reduce((sum, { bytes }) => sum + bytes, 0) };
+  });
+}
+
+/** The tombstones of a shard from a storage key on: all, or those that may be deleted. Undefined: it is no served shard of a global table. */
+export function tombstonesFrom(
+  id: number,
+  first: Uint8Array,
+  which: 'all' | 'collectable',
+): Query<VersionSlice | undefined> {
+  const ahead = aheadOf(id, first, (table) => [tombstoneTable(table)]);
+  return withAhead(ahead, ({ shards, sliceItems = SLICE_KEYS }, state) => {
+    const shard = shards.get(id);
+    const settings = shard?.settings.replication;
+    if (shard?.state !== 'serving' || !settings) return undefined;
+    const range = rangeOf(shards, shard, tombstoneTable(shard.table), first);
+    const slice = sliceOf(range, shard.table, tombstoneIn, sliceItems, state);
+    return {
+      ...slice,
+      changes: slice.changes.filter((one) => which === 'all' || isCollectable(one, settings)),
+    };
+  });
+}
+
+function rangeOf(shards: Shards, shard: Shard, table: number, first: Uint8Array): Range {
+  return shards.range(shard, inTable(table, first), table);
+}
+
+function aheadOf(
+  id: number,
+  first: Uint8Array,
+  tablesOf: (table: number) => readonly number[],
+): Ahead {
+  return ({ shards }) => {
+    const shard = shards.get(id);
+    const ranges = shard
+      ? tablesOf(shard.table).map((table) => rangeOf(shards, shard, table, first))
+      : [];
+    return [ranges.map((range) => ({ ...range, keys: SLICE_KEYS + 1, bytes: SLICE_BYTES }))];
+  };
+}
+
+/** The beginning of a range, with the keys that its items have in `table`. */
+function sliceOf(
+  range: Range,
+  table: number,
+  versionIn: (value: Uint8Array) => Version,
+  keys: number,
+  state: Reader,
+): VersionSlice {
+  const changes: ReplicatedChange[] = [];
+  const keyOf = (engineKey: Uint8Array) => inTable(table, storageKeyOf(engineKey));
+  const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
+  try {
+    for (let bytes = 0; ; ) {
+      const pair = cursor.next();
+      if (!pair)
+        return { changes, next: cursor.pausedAt && afterKey(keyOf(cursor.pausedAt)), bytes };
+      const key = keyOf(pair.key);
+      if (changes.length >= keys || bytes >= SLICE_BYTES) return { changes, next: key, bytes };
+      changes.push({ key, ...versionIn(copyBytes(pair.value)) });
+      bytes += key.length + pair.value.length;
+    }
+  } finally {
+    cursor.close();
+  }
+}

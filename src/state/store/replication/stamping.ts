@@ -1,0 +1,63 @@
+import type { Reader, Write } from '../../../storage/engine/index.ts';
+import type { Action, StoredItem, WriteEffect } from '../../item/index.ts';
+import type { GroupState } from '../group-state.ts';
+import type { ReplicationSettings } from '../settings.ts';
+import type { Shard } from '../shards.ts';
+import { stampIn } from '../stored-value.ts';
+import { appendToFeeds } from './feeds.ts';
+import { setTombstone, tombstoneOf } from './tombstones.ts';
+import type { Version } from './versions.ts';
+
+/** A change in a shard of a global table, before it is installed. */
+export interface UnstampedChange {
+  readonly shard: Shard;
+  readonly key: Uint8Array;
+  /** The stored value before the change. */
+  readonly before: Uint8Array | undefined;
+  readonly item: StoredItem | undefined;
+  readonly isExpiry: boolean;
+  /** When a transaction was prepared, as a stamp. 0 or undefined: the change is made now. */
+  readonly preparedAt: number | undefined;
+  /** Set if another region has made the change. */
+  readonly received: Version | undefined;
+}
+
+/** The effect of a successful action that has changed nothing. It must still beat the earlier writes of other regions (U2). */
+export function effectOfUnchanged(
+  { kind }: Action,
+  current: StoredItem | undefined,
+): WriteEffect | undefined {
+  if (kind === 'delete') return { kind };
+  return current && (kind === 'put' || kind === 'update')
+    ? { kind: 'put', item: current }
+    : undefined;
+}
+
+/** Returns the stamp of the change, and adds the writes for its tombstone and for the feeds. */
+export function stampChange(
+  change: UnstampedChange,
+  settings: ReplicationSettings,
+  group: GroupState,
+  state: Reader,
+  writes: Write[],
+): number {
+  const { shard, key, before, item, received } = change;
+  const tombstone = before ? undefined : tombstoneOf(key, state);
+  const replaced = before ? stampIn(before) : (tombstone?.stamp ?? 0);
+  const version = received ?? localVersion(change, replaced, settings, group);
+  const next = item || settings.feeds.length === 0 ? undefined : version;
+  if (next || tombstone) setTombstone(shard, key, next, group.changes, writes);
+  if (!received) appendToFeeds(shard, { ...version, key }, group, writes);
+  return version.stamp;
+}
+
+/** A write beats whatever it replaces, so that a fast clock wins concurrent conflicts and nothing else (U2). */
+function localVersion(
+  { item, isExpiry, preparedAt }: UnstampedChange,
+  replaced: number,
+  { sealed }: ReplicationSettings,
+  { journal }: GroupState,
+): Version {
+  const date = Math.max(preparedAt || journal.clock.present, sealed + 1, replaced + 1);
+  return { stamp: isExpiry ? replaced : date, date, item };
+}

@@ -1,0 +1,90 @@
+import { readU32 } from '../../../base/bytes/index.ts';
+import type { Reader, Write } from '../../../storage/engine/index.ts';
+import { inTable } from '../backups/cuts.ts';
+import type { ChangeLog, ChangeReaders } from '../change-log.ts';
+import { itemKey } from '../keys.ts';
+import type { ReplicationSettings, ShardSettings } from '../settings.ts';
+import { decodeStoredValue, encodeStoredValue, stampIn, versionIn } from '../stored-value.ts';
+import type { Version } from './versions.ts';
+
+/**
+ * A tombstone remembers the deletion of an item in a global table, until no older change can arrive (U5). It lies among the items, under the
+ * id of its table plus this number, so that moves carry it like an item. Its value is that of an empty item, with its date as the version.
+ * A key never has both an item and a tombstone.
+ */
+const FIRST_TOMBSTONE_TABLE = 0x4000_0000;
+const NO_ITEM = { json: new Uint8Array(0), size: 0 };
+
+/** The part of a shard that is needed here. */
+interface TombstoneShard {
+  readonly id: number;
+  readonly table: number;
+  readonly items: number;
+  readonly readers: ChangeReaders;
+  sequence: number;
+  settings: ShardSettings;
+}
+
+export function tombstoneTable(table: number): number {
+  return FIRST_TOMBSTONE_TABLE + table;
+}
+
+/** The tables in which a shard may have tombstones: one or none. */
+export function tombstoneTables({
+  table,
+  settings,
+}: Pick<TombstoneShard, 'table' | 'settings'>): number[] {
+  return settings.replication ? [tombstoneTable(table)] : [];
+}
+
+/** False for the storage key of a tombstone or of a saved image. */
+export function isKeyOfItem(key: Uint8Array): boolean {
+  return readU32(key, 0) < FIRST_TOMBSTONE_TABLE;
+}
+
+/** The storage key of the tombstone for an item's storage key. */
+export function tombstoneKey(key: Uint8Array): Uint8Array {
+  return inTable(tombstoneTable(readU32(key, 0)), key);
+}
+
+export function tombstoneIn(value: Uint8Array): Version {
+  decodeStoredValue(value);
+  return { stamp: stampIn(value), date: versionIn(value), item: undefined };
+}
+
+export function tombstoneOf(key: Uint8Array, state: Reader): Version | undefined {
+  const value = state.get(itemKey(tombstoneKey(key)));
+  return value && tombstoneIn(value);
+}
+
+/** Without peers, no older change can arrive. */
+export function isCollectable({ date }: Version, { feeds, floor }: ReplicationSettings): boolean {
+  return date <= floor || feeds.length === 0;
+}
+
+/** Writes or deletes the tombstone for an item's storage key. */
+export function setTombstone(
+  shard: TombstoneShard,
+  key: Uint8Array,
+  version: Version | undefined,
+  changes: ChangeLog,
+  writes: Write[],
+): void {
+  const own = tombstoneKey(key);
+  const value = version && encodeStoredValue(NO_ITEM, version.date, version.stamp);
+  writes.push({ key: itemKey(own), value });
+  shard.sequence += 1;
+  changes.add(shard, own, writes);
+}
+
+/** A table may get its first replica during a move. The new group then learns it from the tombstones, so that a purge deletes them. */
+export function noteTombstones(
+  shard: Pick<TombstoneShard, 'table' | 'settings'>,
+  pieces: readonly { readonly key: Uint8Array }[],
+): void {
+  const { table, settings } = shard;
+  if (settings.replication || !pieces.some(({ key }) => readU32(key, 0) === tombstoneTable(table)))
+    return;
+  const replication = { feeds: [], sealed: 0, floor: -1 };
+  shard.settings = { ...settings, map: Math.max(1, settings.map), replication };
+}

@@ -1,0 +1,38 @@
+import { compareBytes } from '../../../base/bytes/index.ts';
+import type { StoredItem } from '../../item/index.ts';
+import { decodeStoredValue, stampIn } from '../stored-value.ts';
+
+/** What a key of a global table holds: an item, or the tombstone of one. Stamps are in microseconds since the Unix epoch. */
+export interface Version {
+  readonly stamp: number;
+  /**
+   * The stamp by which the version is delivered, copied and collected. It equals `stamp`, except after an expiry: that keeps the stamp of
+   * the item, so that a refresh in any other region wins, and has the date of its own time.
+   */
+  readonly date: number;
+  readonly item: StoredItem | undefined;
+}
+
+export interface ReplicatedChange extends Version {
+  /** Storage key (item/key.ts). */
+  readonly key: Uint8Array;
+}
+
+/** The item as other regions get it, and as ties are decided: DynamoDB's JSON without white space, in the order of its attributes. */
+export function itemJson(item: StoredItem): Uint8Array {
+  return item.json;
+}
+
+/** The higher stamp wins, then a deletion, then the greater JSON. Every region decides alike, whatever has arrived first (U1). */
+export function compareVersions(a: Version, b: Version): number {
+  if (a.stamp !== b.stamp) return a.stamp - b.stamp;
+  if (!a.item || !b.item) return Number(!a.item) - Number(!b.item);
+  return compareBytes(itemJson(a.item), itemJson(b.item));
+}
+
+/** The version in the stored value of an item. Its bytes are a view. */
+export function versionOfItem(value: Uint8Array): Version {
+  const item = decodeStoredValue(value);
+  const stamp = stampIn(value);
+  return { stamp, date: stamp, item };
+}
