@@ -50,6 +50,13 @@ export interface ClusterOptions {
   readonly waitForIndexes?: boolean | undefined;
   /** The region in ARNs and in `clientConfig`. The default is `local`. */
   readonly region?: string | undefined;
+  /**
+   * Runs a cluster of `nodes` nodes for each of these regions, for global tables. `tables` are created in the first one, and in those that
+   * their `Replicas` name. It takes the place of `region`.
+   */
+  readonly regions?: readonly string[] | undefined;
+  /** The time that each message between `regions` takes, in milliseconds. The default is 0. */
+  readonly replicationDelay?: number | undefined;
   /** The account in ARNs, 12 digits. The default is `000000000000`. */
   readonly account?: string | undefined;
   /** The status of `GET /` on a node that is ready. The default is 200. Tools that wait for DynamoDB Local need its 400. */
@@ -87,6 +94,8 @@ export interface TableDefinition {
   readonly DeletionProtectionEnabled?: boolean | undefined;
   readonly ResourcePolicy?: string | undefined;
   readonly Tags?: readonly object[] | undefined;
+  /** As in CloudFormation: `[{ Region }]`. It has an effect with the option `regions`. */
+  readonly Replicas?: readonly object[] | undefined;
 }
 
 /** The argument for `new DynamoDBClient()` of the AWS SDK. */
@@ -103,6 +112,9 @@ export interface Cluster {
   readonly clientConfig: ClientConfig;
   /** The nodes, in the order of `endpoints`. */
   readonly nodes: readonly ClusterNode[];
+  /** The cluster of each region, by its name. The other members, apart from `reset`, `advanceTime` and `stop`, concern only the first one. */
+  readonly regions: Readonly<Record<string, ClusterRegion>>;
+  readonly replication: Replication;
   /**
    * Brings the cluster back to its first state. All nodes run and are connected, all tables are
    * deleted, and those of the option `tables` are created again with their items. Faults
@@ -124,6 +136,19 @@ export interface Cluster {
   stop(): Promise<void>;
   /** The same as `stop`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+export type ClusterRegion = Pick<Cluster, 'endpoints' | 'clientConfig' | 'nodes' | 'addFault' | 'faults' | 'recordRequests'>;
+
+/** Controls the messages between the regions. A reset ends all pauses, and restores the delay of the options. */
+export interface Replication {
+  /** Cuts a region off from the others, or all from each other. Each goes on serving its clients. */
+  pause(region?: string): void;
+  resume(region?: string): void;
+  /** Sets the time that each message takes, in milliseconds. */
+  setDelay(ms: number): void;
+  /** Resolves when every region has all writes that were acknowledged before the call. Rejects while a region is paused. */
+  caughtUp(): Promise<void>;
 }
 
 export type FaultName =

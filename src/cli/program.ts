@@ -128,6 +128,8 @@ program
   .option(...ENFORCE_THROUGHPUT)
   .option(...REGION)
   .option(...ACCOUNT)
+  .option('--regions <names>', 'run a cluster for each of these regions in one process, for global tables: NAME,…', (text) => text.split(','))
+  .option('--replication-delay <ms>', 'delay of the messages between --regions', wholeNumber(0, 3_600_000))
   .option('--no-wait-for-indexes', 'let reads of global indexes miss recent writes, as in DynamoDB')
   .option(
     '--root-status <code>',
@@ -181,6 +183,7 @@ const start = program
   .option(...ENFORCE_THROUGHPUT)
   .option(...REGION)
   .option(...ACCOUNT)
+  .option('--peers <file>', 'TOML file with the clusters of other regions, for global tables (docs/global-tables.md)')
   .option(
     '--wait-for-indexes',
     'let reads of global indexes wait for the writes that this node has acknowledged',

@@ -4,7 +4,9 @@ import { CONSOLE_PATH, isLoopback } from '../server/http/index.ts';
 import type { ServerOptions } from '../server/startup/index.ts';
 import { withGroupBytes } from '../state/controller/index.ts';
 import { type AuditFlags, auditOf } from './audit.ts';
+import { fail } from './fail.ts';
 import type { NodeLog } from './node-log.ts';
+import { readPeers } from './peers-file.ts';
 import { bucketsOf, type StoreFlags, storeOf } from './store-flags.ts';
 import { type TlsFlags, tlsOf } from './tls-flags.ts';
 
@@ -24,6 +26,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
   readonly masterKey?: string;
   readonly encryptBackups?: boolean;
   readonly authRegion?: string;
+  readonly peers?: string;
   readonly peer: string;
   readonly initialCluster?: readonly { readonly name: string; readonly address: string }[];
   readonly initialGroups?: number;
@@ -68,6 +71,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     masterKey: options.masterKey,
     authRegion: options.authRegion,
     place: placeOf(options),
+    peers: peersOf(options),
     peer: options.peer,
     zone: options.zone,
     initialCluster: options.initialCluster ?? [],
@@ -94,7 +98,19 @@ export function settingsOf(options: StartOptions): NodeSettings {
   };
 }
 
-export function warnOfOpenPorts({ auth, http, peer, tls }: NodeSettings, { warn }: NodeLog): void {
+function peersOf(options: StartOptions): NodeSettings['peers'] {
+  try {
+    return options.peers === undefined ? undefined : readPeers(options.peers, placeOf(options).region);
+  } catch (error) {
+    return fail((error as Error).message);
+  }
+}
+
+export function warnOfOpenPorts({ auth, http, peer, tls, peers = [] }: NodeSettings, { warn }: NodeLog): void {
+  for (const { region, endpoints } of peers) {
+    const isPlain = (url: URL) => url.protocol === 'http:' && !isLoopback(`${url.hostname}:${url.port || 80}`);
+    if (endpoints.some((endpoint) => isPlain(new URL(endpoint)))) warn(`items travel to the region ${region} unencrypted, since its endpoints are not https`);
+  }
   if (!auth && !isLoopback(http)) {
     warn(
       `the API on ${http} is open to everybody who reaches it: there is no authentication without --auth`,

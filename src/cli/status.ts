@@ -1,3 +1,4 @@
+import { worstByRegion } from '../base/monitor/index.ts';
 import type { ClusterStatus } from '../cluster/node/index.ts';
 import { backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
@@ -92,6 +93,10 @@ function background(cluster: ClusterStatus): string[] {
     ),
   ]);
   lines.push(...backupLines(cluster));
+  for (const { region, lagMs, trouble } of worstByRegion(nodes.flatMap(({ vitals }) => vitals?.regions ?? []))) {
+    const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
+    lines.push(trouble === undefined ? lag : styled('yellow', `${lag}: ${trouble}`));
+  }
   if (backgroundLimit)
     lines.push(`background work is limited to ${sizeText(backgroundLimit)}/s on each node`);
   if (leaderZone !== undefined) lines.push(`leaders are preferred in the zone ${leaderZone}`);

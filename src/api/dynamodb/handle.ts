@@ -4,6 +4,7 @@ import { Trail } from './access/trail.ts';
 import type { ApiContext, Call } from './call.ts';
 import { JsonBody } from './encode/body.ts';
 import { ApiError, CancellationError, ERRORS, type ErrorName, notBuilt } from './errors.ts';
+import { type Forwarding, forwarded } from './forwarding.ts';
 import { OPERATIONS, type OperationTraits, SERVICES } from './operations.ts';
 
 /** A request as HTTP brings it. */
@@ -18,6 +19,8 @@ export interface ApiRequest
    * that.
    */
   readonly body: Uint8Array;
+  /** Set if the request is signed for the region of a peer. */
+  readonly forwarding?: Forwarding | undefined;
 }
 
 export interface ApiResponse {
@@ -107,7 +110,7 @@ function respond(
       batchReads,
     };
     if (access.scope === 'account') authorizeAccount(call);
-    const answer = operation.answer(call);
+    const answer = request.forwarding ? forwarded(call, request.forwarding) : operation.answer(call);
     call.body = RELEASED;
     return answer.then(success, failure);
   } catch (error) {

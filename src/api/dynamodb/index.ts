@@ -26,3 +26,4 @@ export { BatchReads } from './plan/batch-reads.ts';
 export { decodeIterator, END_POSITION } from './streams/names.ts';
 export { throttled } from './throttled-database.ts';
 export { cancellation, errorFor } from './transactions/cancellation.ts';
+export { mayReplicate } from './access/regions.ts';

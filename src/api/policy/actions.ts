@@ -124,6 +124,9 @@ export const BACKUP_ACTIONS = [
 
 export type BackupAction = (typeof BACKUP_ACTIONS)[number];
 
+/** What another region needs on a table, to keep its replica here. */
+export const REPLICATE = 'flotilla:Replicate';
+
 /** The only actions of another service that have an effect: exports and imports need them. */
 export const BUCKET_ACTIONS = ['s3:GetObject', 's3:PutObject'] as const;
 
@@ -148,6 +151,10 @@ export function actionPattern(text: string, needs: Needs): Pattern | undefined {
   if (ACTIONS.some((action) => matches(pattern, action))) return pattern;
   needs.widerFor(`the action ${text}`);
   if (WIDER.some((action) => matches(pattern, action))) return pattern;
+  if (matches(pattern, REPLICATE.toLowerCase())) {
+    needs.replicates = true;
+    return pattern;
+  }
   if (isOfOtherService(lower)) return isOfBuckets(lower) ? pattern : undefined;
   throw new PolicyError(`The action ${text} is unknown`);
 }

@@ -5,6 +5,8 @@
 export class Needs {
   /** The first part that only the wider grammar has, in words. */
   wider: string | undefined;
+  /** Whether it names the action of other regions, which builds below level 5 cannot read. */
+  replicates = false;
   /** The keys that are named as principals. */
   readonly keys = new Set<string>();
   /** The values with which conditions compare the account or the ARN of the caller. */

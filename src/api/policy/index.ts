@@ -6,6 +6,7 @@
  * is refused when it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has been authenticated.
  */
 export type { AdminAction, BackupAction, BucketAction, DynamoDbAction } from './actions.ts';
+export { REPLICATE } from './actions.ts';
 export { type Caller, principalArn, ROOT, type Source } from './caller.ts';
 export { EVERY, type Facts, type Values } from './condition-keys.ts';
 export { accountMistake, checkPolicy, policyMistake, storedPolicy } from './document.ts';

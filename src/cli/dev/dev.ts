@@ -1,3 +1,4 @@
+import { REGION } from '../../api/policy/index.ts';
 import type { RecordedRequest } from '../../public-types.ts';
 import { layOut, startLocalCluster } from '../../server/library/index.ts';
 import { clientOn, connect, reasonOf, type Send } from '../../tools/client/index.ts';
@@ -19,6 +20,8 @@ export interface DevOptions extends DevSupervisorOptions, ConsoleOptions {
   readonly functionUrls?: Readonly<Record<string, string>>;
   readonly parameters?: Readonly<Record<string, string>>;
   readonly memory?: boolean;
+  readonly regions?: readonly string[];
+  readonly replicationDelay?: number;
   readonly strict?: boolean | number;
   readonly logRequests?: boolean;
 }
@@ -29,7 +32,9 @@ const UNTIL_READY = { pauseMsFirst: 50, pauseMsMax: 50, waitMsMax: 30_000 };
 /** `flotilla dev`: runs each node in a process of its own, so that one can be killed to see what the cluster does. */
 export async function dev(flags: DevOptions): Promise<void> {
   const { template } = flags;
-  const options = { ...flags, tables: template ?? flags.tables };
+  const isLocal = flags.region === undefined || flags.region === REGION;
+  const region = (isLocal && flags.regions?.[0]) || (flags.region ?? REGION);
+  const options = { ...flags, region, tables: template ?? flags.tables };
   if (options.parameters && options.tables === undefined)
     fail('--parameters needs --tables or --template');
   if (options.functionUrls && template === undefined) fail('--function-urls needs --template');
@@ -37,7 +42,8 @@ export async function dev(flags: DevOptions): Promise<void> {
     template === undefined
       ? undefined
       : await (await import('./template.ts')).stackOf({ ...options, template }).catch(giveUp);
-  if (options.memory) return devInMemory(options, stack);
+  if (options.replicationDelay !== undefined && !options.regions) fail('--replication-delay needs --regions');
+  if (options.memory || options.regions) return devInMemory(options, stack);
   const tables = await declareTables(options, say).catch(giveUp);
   const nodes = await layOut(options.nodes, options.port, options.data, options.host).catch(giveUp);
   say(`starting ${nodes.length} node${nodes.length > 1 ? 's' : ''}, data in ${options.data}`);
@@ -68,13 +74,14 @@ export async function dev(flags: DevOptions): Promise<void> {
 }
 
 async function devInMemory(options: DevOptions, stack: Stack | undefined): Promise<void> {
-  say(
-    `starting ${options.nodes} ${options.nodes === 1 ? 'node' : 'nodes'} in memory: nothing is kept`,
-  );
+  const { nodes: count, regions, memory, data } = options;
+  const each = regions ? ` for each of ${regions.join(', ')}` : '';
+  say(`starting ${count} ${count === 1 ? 'node' : 'nodes'}${each}${memory ? ' in memory: nothing is kept' : `, data in ${data}`}`);
   let pending = stack && 'the triggers are being started';
   const cluster = await startLocalCluster(
     {
       ...options,
+      directory: memory ? undefined : data,
       notice: say,
       logRequest: logOf(options),
       notReady: () => pending,
@@ -83,8 +90,9 @@ async function devInMemory(options: DevOptions, stack: Stack | undefined): Promi
     options.host,
   ).catch(giveUp);
   stopOnSignals(stack, () => cluster.stop().then(() => 0));
-  await stack?.start(cluster.clientConfig.endpoint).catch(giveUp);
+  await stack?.start(cluster.clientConfig.endpoint, memory ? undefined : data).catch(giveUp);
   pending = undefined;
+  for (const name of regions ?? []) say(`${name} is on ${cluster.regions[name]?.endpoints.join(', ')}`);
   const nodes = nodesInMemory(cluster, (error) => say(reasonOf(error)));
   welcome(cluster.endpoints, await serveConsole(nodes, options).catch(giveUp));
 }

@@ -8,6 +8,7 @@ import {
 } from '../../state/controller/index.ts';
 import { type FeedSegment, type FeedState, feedOf } from '../../state/store/index.ts';
 import type { ClusterClient } from '../router/index.ts';
+import { feedsOfTable } from './feeds.ts';
 
 const DRAIN_LOOK_MS = 50;
 
@@ -84,13 +85,17 @@ export async function drainFeeds(
 ): Promise<boolean> {
   const { clock, cluster } = client;
   const until = clock.monotonic() + msMax;
+  const since = 1000 * client.timeOfDay();
   let first: FeedSurvey | undefined;
   for (; clock.monotonic() < until && !cluster.isStopped; await wait(clock, DRAIN_LOOK_MS)) {
     const survey = await surveyFeeds(client);
-    first ??= survey?.stampsOf(table) && survey;
+    // A transaction that was acknowledged before the call reaches the feeds only with its commit.
+    if ((survey?.stampsOf(table)?.preparedAt ?? 0) > since) first ??= survey;
     const [earlier, map] = [first, await client.refreshMap()];
+    const record = map && recordWith(map.tables, table);
+    const peers = record ? feedsOfTable(record).map(({ peer }) => peer) : [];
+    if (map && peers.length === 0) return true;
     if (!survey || !earlier || !map) continue;
-    const peers = recordWith(map.tables, table)?.replication?.peers ?? [];
     if (peers.every(({ feed, copy }) => !copy && survey.confirms(feed, earlier))) return true;
   }
   return false;

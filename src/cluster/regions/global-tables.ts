@@ -1,6 +1,7 @@
 import {
   type ReplicaMember,
   type ReplicaOverride,
+  lookupOf,
   recordWith,
   replicationOf,
   type Table,
@@ -119,6 +120,14 @@ export class GlobalTables {
     if (!map) return { kind: 'unavailable', reason: 'the controller does not answer' };
     const changed = recordWith(map.tables, table.id);
     return changed ? { kind: 'done', table: changed } : { kind: 'no-table' };
+  }
+
+  /** Waits until the other regions have all changes that this one has made before the call. Resolves with false if that takes longer. */
+  async drain(msMax: number): Promise<boolean> {
+    const map = await this.#client.refreshMap();
+    const tables = map ? lookupOf(map.tables).replicated() : [];
+    const drained = await Promise.all(tables.map(({ id }) => drainFeeds(this.#client, id, msMax)));
+    return map !== undefined && !drained.includes(false);
   }
 
   /** Deletes the replica of this region, after a moment for its last writes. */

@@ -11,6 +11,7 @@ import {
   checkDisks,
   checkFiles,
 } from './machine-checks.ts';
+import { checkRegions } from './region-checks.ts';
 
 export type CheckFinding = Finding & { readonly check: CheckName };
 
@@ -26,6 +27,7 @@ const OF_STATUS = {
   access: (status: ClusterStatus) => [...checkAccess(status), ...checkEncryption(status)],
   ttl: checkExpiry,
   backups: checkBackups,
+  regions: checkRegions,
 };
 
 /** The only finding for a status whose `configNumber` is 0. */

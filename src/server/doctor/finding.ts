@@ -10,6 +10,7 @@ export const CHECKS = [
   'access',
   'ttl',
   'backups',
+  'regions',
   'indexes',
 ] as const;
 

@@ -15,6 +15,7 @@ import { history } from './handlers/history.ts';
 import { compareIndex, listIndexes } from './handlers/indexes.ts';
 import { changeKeys, listKeys } from './handlers/keys.ts';
 import { metrics } from './handlers/metrics.ts';
+import { REGIONS_PATH, receiveMessage } from './handlers/regions.ts';
 import { status } from './handlers/status.ts';
 import { testCommand } from './handlers/test.ts';
 import type { AdminService, ConsoleService, Handler, Service } from './service.ts';
@@ -76,6 +77,7 @@ export const ROUTES: readonly Route[] = [
   { path: '/', method: 'GET', ...CLIENT, access: 'anybody', handler: root },
   { path: '/livez', method: 'GET', ...CLIENT, access: 'anybody', handler: alive },
   { path: '/readyz', method: 'GET', ...CLIENT, access: 'anybody', handler: ready },
+  { path: REGIONS_PATH, method: 'POST', ...CLIENT, pages: 'own', access: 'key', handler: receiveMessage },
   {
     path: '/metrics',
     method: 'GET',

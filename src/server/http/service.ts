@@ -3,8 +3,10 @@ import type { Place } from '../../api/policy/index.ts';
 import type { TestSettings } from '../../base/ports/index.ts';
 import type { BackupAdministration } from '../../cluster/backup/index.ts';
 import type { StatusPage } from '../../cluster/node/index.ts';
+import type { RegionReceiver } from '../../cluster/regions/index.ts';
 import type { IndexCheck } from '../../cluster/service/index.ts';
 import type { ControllerOutcome } from '../../state/controller/index.ts';
+import type { Send } from '../../tools/client/index.ts';
 import type { KeyCommands } from '../auth/index.ts';
 import type { Intercepted, Outcome, Serve, TestReport } from '../testing/index.ts';
 import type { DevControls } from './console/dev-controls.ts';
@@ -29,7 +31,18 @@ export interface Service {
   readonly place?: Place | undefined;
   /** The status of `GET /` while the node is ready. The default is 200, as in DynamoDB. */
   readonly rootStatus?: 200 | 400 | undefined;
+  /** Undefined if the node has no peers in other regions. */
+  readonly regions?: PeerRegions | undefined;
   readonly tests?: TestLink | undefined;
+}
+
+/** The other regions, as the API's listener needs them. */
+export interface PeerRegions {
+  readonly receiver: Pick<RegionReceiver, 'receive'>;
+  /** Sends requests of the API to each region, with the key that the operator has named for it. */
+  readonly forwarders: ReadonlyMap<string, Send>;
+  /** All requests are forwarded, and need no right here. Only the regions of a local cluster do that. */
+  readonly sharesPort: boolean;
 }
 
 /** The way from a node of a local cluster to the controls that tests have over it. See `TestControls` and `runTestCommand`. */

@@ -19,6 +19,8 @@ export type SharedOptions = Pick<
   | 'streamShards'
   | 'rootStatus'
   | 'place'
+  | 'peers'
+  | 'wrapRegions'
   | 'notice'
   | 'notReady'
   | 'backupStore'
@@ -124,6 +126,11 @@ export class Member {
   /** See `CatchUp`. Undefined unless the node is connected. */
   catchUp(since: number): JobProgress | undefined {
     return this.isConnected ? this.#run?.server.catchUp(since) : undefined;
+  }
+
+  /** See `GlobalTables.drain`. */
+  drain(msMax: number): Promise<boolean> {
+    return this.#running().server.globalTables.drain(msMax);
   }
 
   /** See `Server.forgetPast`. */

@@ -24,3 +24,4 @@ export {
 } from './process-directories.ts';
 export { type Server, type ServerState, startServer } from './start-server.ts';
 export type { TlsOptions } from './tls.ts';
+export type { PeerRegion } from './peer-regions.ts';

@@ -18,6 +18,7 @@ import {
   type Health,
   type HttpCounters,
   type HttpServer,
+  type PeerRegions,
   startHttpServer,
 } from '../http/index.ts';
 import type { ServerOptions } from './options.ts';
@@ -35,6 +36,8 @@ interface ListenerParts {
   readonly tls: ServerTls | undefined;
   readonly authentication: Authentication | undefined;
   readonly audit: Audit | undefined;
+  /** Undefined if the node has no peers in other regions. */
+  readonly forwarders: PeerRegions['forwarders'] | undefined;
 }
 
 /**
@@ -43,14 +46,15 @@ interface ListenerParts {
  */
 export async function startListeners(
   options: ServerOptions,
-  { router, backups }: Service,
-  { administration, health, counters, connections, tls, authentication, audit }: ListenerParts,
+  { router, backups, globalTables, receiver }: Service,
+  { administration, health, counters, connections, tls, authentication, audit, forwarders }: ListenerParts,
 ): Promise<readonly HttpServer[]> {
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);
   const context: ApiContext = {
     database,
     backups,
+    globalTables,
     address: options.http,
     place: options.place,
     batchReads: new BatchReads(budgets.batchReads),
@@ -84,6 +88,7 @@ export async function startListeners(
     corsOrigins: options.corsOrigins,
     rootStatus: options.rootStatus,
     tests: options.tests,
+    regions: forwarders && { receiver, forwarders, sharesPort: options.tests !== undefined },
     handle: (request) => handle(request, context),
     ...(options.admin === undefined && { administration, site }),
   });

@@ -1,10 +1,11 @@
 import type { Place } from '../../api/policy/index.ts';
-import type { BackupStore, Clock, Disk, Network } from '../../base/ports/index.ts';
+import type { BackupStore, Clock, Disk, Network, Regions } from '../../base/ports/index.ts';
 import type { ServiceOptions } from '../../cluster/service/index.ts';
 import type { StoreOptions } from '../../platform/object-store/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import type { Audit, ProcessReport, SharedPort, TestLink } from '../http/index.ts';
 import type { MemoryStorage } from './memory-storage.ts';
+import type { PeerRegion } from './peer-regions.ts';
 import type { TlsOptions } from './tls.ts';
 
 export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBroken'> {
@@ -37,6 +38,8 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   /** See `Service` of http/. */
   readonly place?: Place | undefined;
   readonly rootStatus?: 200 | 400 | undefined;
+  /** The clusters of other regions, in which tables may have replicas. The region of `place` is the name of this one. */
+  readonly peers?: readonly PeerRegion[] | undefined;
   /** Refuse requests above the throughput of their table, as DynamoDB does. */
   readonly enforceThroughput?: boolean | undefined;
   /**
@@ -69,6 +72,7 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly wrapClock?: (clock: Clock) => Clock;
   readonly wrapNetwork?: (network: Network) => Network;
   readonly wrapEngine?: (engine: Engine) => Engine;
+  readonly wrapRegions?: ((regions: Regions) => Regions) | undefined;
 }
 
 export interface SharedHost {

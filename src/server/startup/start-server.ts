@@ -1,6 +1,7 @@
 import { type ApiRequest, type ApiResponse, handle } from '../../api/dynamodb/index.ts';
+import { REGION } from '../../api/policy/index.ts';
 import { FIRST_LEVEL } from '../../base/levels/index.ts';
-import { wait } from '../../base/ports/index.ts';
+import { type Regions, wait } from '../../base/ports/index.ts';
 import { BackupAdministration, type Backups } from '../../cluster/backup/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { forgetPast, IndexCheck, openService, type Service } from '../../cluster/service/index.ts';
@@ -22,6 +23,7 @@ import { sampleHistory } from './history-sampler.ts';
 import { HostWatch } from './host-watch.ts';
 import { startListeners } from './listeners.ts';
 import type { ServerOptions } from './options.ts';
+import { PeerConnections } from './peer-regions.ts';
 import { loadProtection, type Protection } from './protection.ts';
 import { openStorage, type Storage } from './storage.ts';
 import type { ServerTls } from './tls.ts';
@@ -41,6 +43,7 @@ export interface Server {
   readonly node: Node;
   readonly backups: Backups;
   readonly catchUp: Service['catchUp'];
+  readonly globalTables: Service['globalTables'];
   /** Answers a request of the API from this process, which is neither authenticated nor throttled. */
   handle(request: ApiRequest): Promise<ApiResponse>;
   /** See `forgetPast` in service/. */
@@ -87,7 +90,10 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       options.audit && (await (await import('./audit.ts')).openAudit(options.audit, options));
     if (audit) opened.push(audit.close);
     if (tls) opened.push(tls.watch());
-    const service = await openOn(storage, options, opened, protection, stores);
+    const peers = options.peers?.length ? new PeerConnections(options.place?.region ?? REGION, options.peers) : undefined;
+    opened.push(() => peers?.close());
+    const regions = peers && (options.wrapRegions?.(peers) ?? peers);
+    const service = await openOn(storage, options, opened, protection, { ...stores, regions });
     opened.push(() => service.node.stop());
     const { node } = service;
     started = node;
@@ -105,7 +111,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const counters = new HttpCounters(node.monitor.slowRequests);
     opened.push(sampleHistory(node.monitor, counters));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
-    const listeners = await startListeners(options, service, parts);
+    const listeners = await startListeners(options, service, { ...parts, forwarders: peers?.forwarders });
     opened.push(async () => {
       await Promise.all(listeners.map((listener) => listener.close()));
       await shared?.drained();
@@ -123,10 +129,12 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       node,
       backups: service.backups,
       catchUp: service.catchUp,
+      globalTables: service.globalTables,
       handle: (request) =>
         handle(request, {
           database: service.router,
           backups: service.backups,
+          globalTables: service.globalTables,
           address: options.http,
           place: options.place,
         }),
@@ -151,7 +159,7 @@ async function openOn(
   options: ServerOptions,
   opened: Close[],
   { tls, vitals }: Protection,
-  stores: Stores,
+  stores: Stores & { readonly regions: Regions | undefined },
 ): Promise<Service> {
   const host = new HostWatch(options.directory);
   opened.push(async () => host.stop());

@@ -14,6 +14,8 @@ export interface DeclaredTable {
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
   readonly timeToLive: string | undefined;
+  /** The further regions in which it has replicas. */
+  readonly replicas?: readonly string[];
   /** Typed items, in the JSON of the API. */
   readonly items: readonly Members[];
 }
@@ -26,6 +28,7 @@ interface Declaration {
   readonly parameters?: Parameters | undefined;
   readonly items?: unknown;
   readonly region?: string | undefined;
+  readonly regions?: readonly string[] | undefined;
   readonly account?: string | undefined;
 }
 
@@ -43,7 +46,7 @@ export async function declareTables(
   declaration: Declaration,
   notice: (message: string) => void,
 ): Promise<DeclaredTable[]> {
-  const { tables = [], items = {} } = declaration;
+  const { tables = [], items = {}, regions } = declaration;
   const parameters = parametersOf(declaration);
   const ignored = new Ignored();
   const isFile = typeof tables === 'string';
@@ -51,8 +54,8 @@ export async function declareTables(
   const directory = isFile ? dirname(tables) : '.';
   const inputs = new Map<string, Definition>();
   try {
-    for (const table of await tablesIn(documents, directory, parameters, ignored)) {
-      const definition = definitionOf(table);
+    for (const table of await tablesIn(documents, directory, parameters, ignored, regions !== undefined)) {
+      const definition = definitionOf(table, regions);
       const name = definition.input['TableName'];
       if (typeof name !== 'string') throw new Error(`table ${inputs.size + 1} has no TableName`);
       if (inputs.has(name)) throw new Error(`there are two tables of the name ${name}`);
@@ -102,11 +105,12 @@ async function tablesIn(
   directory: string,
   parameters: Parameters,
   ignored: Ignored,
+  hasRegions: boolean,
 ): Promise<Members[]> {
   if (Array.isArray(document)) {
     const tables: Members[] = [];
     for (const one of document)
-      tables.push(...(await tablesIn(one, directory, parameters, ignored)));
+      tables.push(...(await tablesIn(one, directory, parameters, ignored, hasRegions)));
     return tables;
   }
   if (!isMembers(document)) {
@@ -114,7 +118,7 @@ async function tablesIn(
   }
   const template =
     'TableName' in document ? undefined : await templateIn(document, directory, parameters);
-  if (template) return tablesOfTemplate(template, ignored);
+  if (template) return tablesOfTemplate(template, ignored, hasRegions);
   // These are the outputs of DescribeTable and CreateTable.
   const described = document['Table'] ?? document['TableDescription'];
   return [isMembers(described) ? described : document];
@@ -130,10 +134,10 @@ function withItems(inputs: ReadonlyMap<string, Definition>, items: unknown): Dec
       `items.${unknown} is for a table that is not in tables, which has ${known}`,
     );
   }
-  return [...inputs].map(([name, { input, timeToLive }]) => {
+  return [...inputs].map(([name, { input, timeToLive, replicas }]) => {
     const keyNames = objectsOf(input['KeySchema']).map((key) => String(key['AttributeName']));
     // Without a key, CreateTable will say what is wrong.
     const list = keyNames.length > 0 ? (lists.get(name) ?? []) : [];
-    return { name, input, timeToLive, items: typedItems(list, keyNames, `items.${name}`) };
+    return { name, input, timeToLive, ...(replicas.length > 0 && { replicas }), items: typedItems(list, keyNames, `items.${name}`) };
   });
 }

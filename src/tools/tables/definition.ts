@@ -1,4 +1,4 @@
-import { isMembers, type Members, mapMembers, membersOf } from '../formats/index.ts';
+import { isMembers, type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
 
 /** The members of the input of CreateTable that are passed on. */
 export const CREATE_TABLE_MEMBERS: readonly string[] = [
@@ -21,6 +21,9 @@ export const CREATE_TABLE_MEMBERS: readonly string[] = [
 
 /** CloudFormation has this beside them. It takes a call of UpdateTimeToLive. */
 export const TIME_TO_LIVE = 'TimeToLiveSpecification';
+
+/** The regions of a global table, in CloudFormation and in descriptions. Each takes a call of UpdateTable. */
+export const REPLICAS = 'Replicas';
 
 /** The members of a description that report the state of a table, and are no settings. */
 const REPORTED = [
@@ -51,16 +54,21 @@ export interface Definition {
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
   readonly timeToLive: string | undefined;
+  /** The other regions of the cluster in which the table has replicas. */
+  readonly replicas: readonly string[];
   /** The names of the settings that have no effect. */
   readonly ignored: readonly string[];
 }
 
-/** Reads the input of CreateTable, or the description of a table. The result shares no object with it. */
-export function definitionOf(given: Members): Definition {
+/** Reads the input of CreateTable, or the description of a table. The result shares no object with it. `regions` are those of the cluster. */
+export function definitionOf(given: Members, regions: readonly string[] = []): Definition {
   const table = typed(given, '') as Members;
+  const named = objectsOf(table[REPLICAS]).map((replica) => String(replica['Region'] ?? replica['RegionName']));
+  const absent = regions.length > 0 ? named.filter((region) => !regions.includes(region)) : [];
+  const used = [TIME_TO_LIVE, ...(regions.length > 0 ? [REPLICAS] : [])];
   const ignored = Object.keys(table).filter(
     (name) =>
-      !CREATE_TABLE_MEMBERS.includes(name) && !REPORTED.includes(name) && name !== TIME_TO_LIVE,
+      !CREATE_TABLE_MEMBERS.includes(name) && !REPORTED.includes(name) && !used.includes(name),
   );
   const input = mapMembers(table, (value, name) =>
     CREATE_TABLE_MEMBERS.includes(name) ? value : undefined,
@@ -68,7 +76,8 @@ export function definitionOf(given: Members): Definition {
   return {
     input: { ...input, ...summarized(table), ...billingOf(table) },
     timeToLive: timeToLiveOf(table[TIME_TO_LIVE]),
-    ignored,
+    replicas: regions.slice(1).filter((region) => named.includes(region)),
+    ignored: [...ignored, ...absent.map((region) => `the replica in ${region}`)],
   };
 }
 

@@ -13,5 +13,6 @@ export { Ignored } from './ignored.ts';
 export { type Attributes, Intrinsics, TABLE_TYPE, UNRESOLVED } from './intrinsics.ts';
 export { localClient } from './local-client.ts';
 export { createTables, deleteAllTables, TABLES_PENDING } from './provision.ts';
+export { createReplicas } from './replicas.ts';
 export { merged, sectionOf } from './service.ts';
 export type { Template } from './template.ts';

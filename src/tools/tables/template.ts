@@ -1,5 +1,5 @@
-import { type Members, mapMembers, membersOf } from '../formats/index.ts';
-import { CREATE_TABLE_MEMBERS, TIME_TO_LIVE } from './definition.ts';
+import { type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
+import { CREATE_TABLE_MEMBERS, REPLICAS, TIME_TO_LIVE } from './definition.ts';
 import { errorAt } from './error-at.ts';
 import type { Ignored } from './ignored.ts';
 import { Intrinsics, nameFor, UNRESOLVED } from './intrinsics.ts';
@@ -38,7 +38,7 @@ export function isTemplate(document: Members): boolean {
 }
 
 /** The tables of a CloudFormation template as inputs of CreateTable. A table without a name gets the logical id of its resource. */
-export function tablesOfTemplate({ body, parameters }: Template, ignored: Ignored): Members[] {
+export function tablesOfTemplate({ body, parameters }: Template, ignored: Ignored, hasRegions = false): Members[] {
   const intrinsics = new Intrinsics(body, parameters);
   return Object.entries(membersOf(body['Resources'])).flatMap(([id, resource]) => {
     const { Type, Condition, Properties, [UNRESOLVED]: reason } = membersOf(resource);
@@ -49,8 +49,10 @@ export function tablesOfTemplate({ body, parameters }: Template, ignored: Ignore
     if (!convert) return [];
     try {
       if (Condition !== undefined && !intrinsics.holds(Condition)) return [];
-      const table = convert(evaluated(intrinsics.members(Properties), intrinsics, id, ignored));
-      return [{ ...table, TableName: table['TableName'] ?? nameFor(id) }];
+      const all = intrinsics.members(Properties);
+      const { [REPLICAS]: replicas, ...others } = all;
+      const table = convert(evaluated(hasRegions ? others : all, intrinsics, id, ignored));
+      return [{ ...table, ...(hasRegions && { [REPLICAS]: regionsOf(replicas, intrinsics, id, ignored) }), TableName: table['TableName'] ?? nameFor(id) }];
     } catch (error) {
       throw errorAt(`the resource ${id}`, error);
     }
@@ -72,6 +74,16 @@ function evaluated(properties: Members, intrinsics: Intrinsics, id: string, igno
   });
   for (const name of unused) ignored.add(name, String(result['TableName'] ?? id));
   return result;
+}
+
+/** Only the region of each replica has an effect. */
+function regionsOf(replicas: unknown, intrinsics: Intrinsics, id: string, ignored: Ignored): Members[] {
+  const listed = Array.isArray(replicas) ? replicas : intrinsics.evaluate(replicas);
+  return objectsOf(listed).flatMap((replica) => {
+    const { Region, ...settings } = intrinsics.members(replica);
+    for (const name of Object.keys(settings)) ignored.add(`${name} of a replica`, id);
+    return Region === undefined ? [] : { Region: intrinsics.evaluate(Region) };
+  });
 }
 
 function ofTable(table: Members): Members {

@@ -32,6 +32,8 @@ export async function bindPolicy(
   { text, needs }: PlannedPolicy,
   old?: TablePolicy,
 ): Promise<TablePolicy> {
+  const unready = needs.replicates && (await database.oldNodes('global-tables'));
+  if (unready) throw oldNodesError('Policies for other regions', unready);
   const oldNodes = needs.wider !== undefined && (await database.oldNodes('wider-policies'));
   if (oldNodes) {
     const level = levelFor('wider-policies');

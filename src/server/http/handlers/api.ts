@@ -4,6 +4,7 @@ import { errorReply, JSON_TYPE } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Service } from '../service.ts';
 import { targetOf } from '../target.ts';
+import { callPeer, peerOf } from './regions.ts';
 import { intercepted } from './test.ts';
 
 const JSON_TYPES = [JSON_TYPE, 'application/x-amz-json-1.1', 'application/json'];
@@ -29,6 +30,8 @@ export function callApi(request: HttpRequest, api: Service): HttpReply | Promise
   const target = caller ? targetOf(request) : request.header('x-amz-target');
   const host = target?.endsWith('.DescribeEndpoints') ? request.header('host') : undefined;
   const asked = { target, invocationId, attempt, body, caller, source, host, onBackoff };
+  const peer = api.regions && peerOf(request, api.regions);
+  if (api.regions && peer !== undefined) return callPeer(asked, peer, api.regions, api.handle);
   const answer: Promise<HttpReply> =
     api.tests?.settings.intercepts && request.headerValues('user-agent') !== TRIGGER_AGENT
       ? intercepted(asked, api.tests, api.handle)

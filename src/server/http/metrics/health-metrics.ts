@@ -7,6 +7,7 @@ import {
   type NodeName,
 } from '../../../state/controller/index.ts';
 import { expiryMetrics } from './expiry-metrics.ts';
+import { regionMetrics } from './region-metrics.ts';
 import { jobMetrics } from './job-metrics.ts';
 import { gauge, histogram, type Metric } from './metric.ts';
 import { streamMetrics } from './stream-metrics.ts';
@@ -18,6 +19,7 @@ export function healthMetrics(node: Node): readonly Metric[] {
     ...machineMetrics(node),
     ...jobMetrics(node),
     ...expiryMetrics(node),
+    ...regionMetrics(node),
     ...streamMetrics(node),
   ];
 }

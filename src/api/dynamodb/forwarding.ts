@@ -1,0 +1,78 @@
+import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import type { Call } from './call.ts';
+import { parseBody } from './decode/json.ts';
+import { isTableName } from './decode/table-name.ts';
+import { ApiError, ERRORS, type ErrorName, validationError } from './errors.ts';
+import { describedTable, tableNotFound } from './plan/table.ts';
+
+/** The way to the region for which a request is signed, if that is a peer of this one. */
+export interface Forwarding {
+  readonly region: string;
+  /** Sends the request with the key that this cluster has for the peer. Resolves with undefined if there is no response. */
+  send(body: string): Promise<{ readonly status: number; readonly text: string } | undefined>;
+}
+
+/**
+ * Tools such as Terraform configure a replica by changing only their client's region. With a custom endpoint, these calls arrive here, and must
+ * not act on this region's table (U8). The caller needs the same right as for that table.
+ */
+const FORWARDED: ReadonlySet<string> = new Set([
+  'DescribeContinuousBackups',
+  'DescribeContributorInsights',
+  'DescribeTable',
+  'DescribeTimeToLive',
+  'GetResourcePolicy',
+  'ListTagsOfResource',
+  'TagResource',
+  'UntagResource',
+  'UpdateContinuousBackups',
+  'UpdateContributorInsights',
+  'UpdateTable',
+  'UpdateTimeToLive',
+]);
+
+/** Answers a request that is signed for a peer's region. */
+export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uint8Array> {
+  const { operation } = call;
+  const parameters: Readonly<Record<string, unknown>> = FORWARDED.has(operation) ? Object(parseBody(call.body)) : {};
+  // Changes of the members need further rights, which the peer would not ask of this caller.
+  if (!FORWARDED.has(operation) || parameters['ReplicaUpdates'] !== undefined)
+    throw validationError(`The request is signed for ${region}, and this endpoint serves ${call.place.region}. Send ${operation} to an endpoint of ${region}`);
+  const body = utf8Text(call.body);
+  const name = tableNameIn(parameters);
+  const answer = async () => {
+    const table = await describedTable(call, name, factsOf(parameters));
+    if (!table.replication?.peers.some((peer) => peer.region === region)) throw tableNotFound(name);
+    const response = await send(body);
+    if (response?.status === 200) return utf8(response.text);
+    throw errorIn(response?.text, region);
+  };
+  return answer();
+}
+
+/** The peer must not be able to find another table in the request than the one that was authorized. */
+function tableNameIn({ TableName, ResourceArn }: Readonly<Record<string, unknown>>): string {
+  const names = [TableName, ResourceArn].flatMap((given) => (given === undefined ? [] : String(given).replace(/^arn:[^/]*:table\//, '')));
+  const [name = ''] = names;
+  if (names.length !== 1 || !isTableName(name)) throw validationError('A request for another region must name one table');
+  return name;
+}
+
+/** Conditions on the tags of a request hold as they do for this region. */
+function factsOf({ Tags, TagKeys }: Readonly<Record<string, unknown>>) {
+  if (Array.isArray(TagKeys)) return { tagKeys: TagKeys.map(String) };
+  if (!Array.isArray(Tags)) return {};
+  const requestTags = Tags.map((tag) => ({ key: String(tag?.Key), value: String(tag?.Value) }));
+  return { requestTags, tagKeys: requestTags.map(({ key }) => key) };
+}
+
+function errorIn(text: string | undefined, region: string): ApiError {
+  try {
+    const { __type: type, message, Message } = JSON.parse(text ?? '');
+    const name = String(type).replace(/.*#/, '');
+    if (Object.hasOwn(ERRORS, name)) return new ApiError(name as ErrorName, String(message ?? Message));
+  } catch {
+    // It is no response of the API.
+  }
+  return new ApiError('InternalServerError', `The region ${region} did not answer, and a change may have taken effect: try again`);
+}

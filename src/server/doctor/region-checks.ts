@@ -1,0 +1,29 @@
+import { type RegionReport, worstByRegion } from '../../base/monitor/index.ts';
+import type { ClusterStatus } from '../../cluster/node/index.ts';
+import { type Finding, ok, warning } from './finding.ts';
+
+const LAG_MS_MAX = 10_000;
+const SKEW_MS_MAX = 1_000;
+
+/** A cluster without global tables has no findings. */
+export function checkRegions({ nodes }: ClusterStatus): readonly Finding[] {
+  return worstByRegion(nodes.flatMap(({ vitals }) => vitals?.regions ?? [])).flatMap((report) => {
+    const findings = [...deliveryOf(report), ...clockOf(report)];
+    return findings.length > 0 ? findings : ok(`${report.region} lags by ${report.lagMs} ms`);
+  });
+}
+
+function deliveryOf({ region, lagMs, table, trouble }: RegionReport): Finding[] {
+  const lag = `changes of ${table} have waited ${Math.round(lagMs / 1000)} s for ${region}`;
+  if (trouble !== undefined) {
+    const advice = 'Look at that region, and at its entry in --peers. It catches up by itself. If it is lost for good, delete its replicas with UpdateTable.';
+    return [warning(`messages to ${region} fail: ${trouble}${lagMs > 0 ? `; ${lag}` : ''}`, advice)];
+  }
+  return lagMs < LAG_MS_MAX ? [] : [warning(lag, 'This passes after an outage. Otherwise that region, or the way to it, cannot keep up with the writes.')];
+}
+
+function clockOf({ region, skewMs = 0 }: RegionReport): Finding[] {
+  if (Math.abs(skewMs) < SKEW_MS_MAX) return [];
+  const text = `the clock of ${region} is ${(Math.abs(skewMs) / 1000).toFixed(1)} s ${skewMs > 0 ? 'ahead' : 'behind'}`;
+  return [warning(text, 'Synchronize the clocks of both regions. Of two writes within that time, the earlier one may win.')];
+}

@@ -1,0 +1,261 @@
+import { type Place } from '../../api/policy/index.ts';
+import { NO_TEST } from '../../base/ports/index.ts';
+import type {
+  ClientConfig,
+  ClusterNode,
+  ClusterOptions,
+  ClusterRegion,
+  Fault,
+  RecordedRequest,
+} from '../../public-types.ts';
+import type { ApiClient } from '../../tools/client/index.ts';
+import {
+  createTables,
+  type DeclaredTable,
+  deleteAllTables,
+  localClient,
+  TABLES_PENDING,
+} from '../../tools/tables/index.ts';
+import type { TestLink } from '../http/index.ts';
+import { type ServerOptions, storeInMemory } from '../startup/index.ts';
+import { runTestCommand, TestControls } from '../testing/index.ts';
+import {
+  LOCAL_ARCHIVE_MS,
+  LOCAL_STREAM_SHARDS,
+  type LocalNode,
+  localStoreIn,
+} from './local-layout.ts';
+import { Member } from './member.ts';
+
+/** `flotilla dev --memory` has more options than the library. */
+export interface LocalOptions extends Omit<ClusterOptions, 'directory' | 'notice'>, Pick<ServerOptions, 'peers' | 'wrapRegions'> {
+  readonly directory?: string | undefined;
+  readonly notice?: ((message: string) => void) | undefined;
+  readonly consoleHosts?: readonly string[];
+  /** Why the nodes are not ready although the tables are there. */
+  readonly notReady?: () => string | undefined;
+  readonly logRequest?: ((request: RecordedRequest) => void) | undefined;
+  /** Lets readers of streams get the records that an advance of the clock would delete. */
+  readonly beforeAdvance?: (() => Promise<void>) | undefined;
+}
+
+/** The nodes of one region. */
+export class LocalCluster {
+  readonly #members: readonly Member[];
+  readonly #tables: readonly DeclaredTable[];
+  readonly #notice: (message: string) => void;
+  readonly #place: Place;
+  readonly #controls: TestControls;
+  readonly #logRequest: LocalOptions['logRequest'];
+  readonly #beforeAdvance: LocalOptions['beforeAdvance'];
+  readonly #strict: ClusterOptions['strict'];
+  #hasTables = false;
+  /** Settles when all calls so far have taken effect. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #stopping: Promise<void> | undefined;
+
+  constructor(
+    layout: readonly LocalNode[],
+    tables: readonly DeclaredTable[],
+    place: Place,
+    {
+      corsOrigins,
+      consoleHosts,
+      enforceThroughput,
+      waitForIndexes = true,
+      rootStatus,
+      directory,
+      buckets,
+      strict,
+      logRequest,
+      beforeAdvance,
+      notReady,
+      peers,
+      wrapRegions,
+      notice: given,
+    }: LocalOptions,
+  ) {
+    const notice = given ?? (() => {});
+    const tests: { -readonly [Name in keyof TestLink]: TestLink[Name] } = {
+      settings: NO_TEST,
+      intercept: (request, serve) => this.#controls.intercept({ ...request, place }, serve),
+      command: (command, requestsMax) => runTestCommand(this.#controls, command, requestsMax),
+    };
+    this.#controls = new TestControls(
+      {
+        publish: async (settings) => {
+          tests.settings = settings;
+        },
+        catchUp: async (since) => this.#members.flatMap((member) => member.catchUp(since) ?? []),
+      },
+      given ?? ((message) => console.warn(`flotilla: ${message}`)),
+    );
+    this.#strict = strict;
+    this.#logRequest = logRequest;
+    this.#beforeAdvance = beforeAdvance;
+    const shared = {
+      tests,
+      initialCluster: layout.map(({ name, peer }) => ({ name, address: peer })),
+      corsOrigins,
+      consoleHosts,
+      enforceThroughput,
+      waitForIndexes,
+      streamShards: LOCAL_STREAM_SHARDS,
+      rootStatus,
+      place,
+      notice,
+      peers,
+      wrapRegions,
+      backupStore:
+        directory === undefined ? storeInMemory() : { location: localStoreIn(directory) },
+      buckets:
+        buckets && new Map(Object.entries(buckets).map(([name, location]) => [name, { location }])),
+      resharding: { archiveMs: LOCAL_ARCHIVE_MS },
+      notReady: () => (this.#hasTables ? notReady?.() : TABLES_PENDING),
+    };
+    this.#members = layout.map((node) => new Member(node, shared));
+    this.#tables = tables;
+    this.#place = place;
+    this.#notice = notice;
+  }
+
+  async start(): Promise<void> {
+    await this.#startAll();
+    await createTables(this.#apis(), this.#tables, this.#notice);
+    await this.#controls.begin(this.#strict, this.#logRequest, this.#beforeAdvance);
+    this.#hasTables = true;
+  }
+
+  stop(): Promise<void> {
+    this.#controls.close();
+    this.#stopping ??= this.#inTurn(() => all(this.#members.map((member) => member.stop(false))));
+    return this.#stopping;
+  }
+
+  reset(): Promise<void> {
+    return this.#inTurn(() => this.#reset());
+  }
+
+  advanceTime(duration: string | number): Promise<void> {
+    return this.#inTurn(() => this.#controls.advanceTime(duration));
+  }
+
+  /** See `GlobalTables.drain`. */
+  async drain(msMax: number): Promise<boolean> {
+    return this.#someMember().drain(msMax);
+  }
+
+  api(): ApiClient {
+    return localClient(this.#someMember().send);
+  }
+
+  #someMember(): Member {
+    return this.#members.find(({ isConnected }) => isConnected) ?? (this.#members[0] as Member);
+  }
+
+  handle(): ClusterRegion {
+    const nodes = this.#members.map((member) => this.#handleOf(member));
+    const endpoints = nodes.map(({ endpoint }) => endpoint);
+    return {
+      endpoints,
+      clientConfig: clientConfigOf(endpoints[0] as string, this.#place),
+      nodes,
+      addFault: (rule) =>
+        this.#inTurn(async () => this.#handleOfFault(await this.#controls.addFault(rule))),
+      faults: () => this.#controls.rules.map((rule) => this.#handleOfFault(rule)),
+      recordRequests: () => this.#inTurn(() => this.#controls.record()),
+    };
+  }
+
+  #handleOf(member: Member): ClusterNode {
+    const { name, endpoint } = member.layout;
+    return {
+      name,
+      endpoint,
+      clientConfig: clientConfigOf(endpoint, this.#place),
+      stop: () => this.#stopping ?? this.#inTurn(() => this.#stopOne(member)),
+      restart: () =>
+        this.#inTurn(async () => {
+          await this.#stopOne(member);
+          await member.start();
+          await this.#whenServing(member);
+        }),
+      isolate: () => this.#inTurn(async () => member.isolation.begin()),
+      reconnect: () =>
+        this.#inTurn(async () => {
+          member.isolation.end();
+          await this.#whenServing(member);
+        }),
+    };
+  }
+
+  #handleOfFault(active: TestControls['rules'][number]): Fault {
+    return {
+      rule: active.rule,
+      get hits() {
+        return active.hits;
+      },
+      remove: async () => {
+        await this.#controls.removeFault(active.id);
+      },
+    };
+  }
+
+  async #reset(): Promise<void> {
+    await this.#controls.clear(false);
+    for (const { isolation } of this.#members) isolation.end();
+    await this.#startAll();
+    const apis = this.#apis();
+    await this.#members[0]?.forgetPast(() => deleteAllTables(apis));
+    const [made] = await createTables(apis, this.#tables, this.#notice);
+    if (made) throw new Error(`a client has created the table ${made} during the reset`);
+    await this.#controls.clear();
+  }
+
+  async #startAll(): Promise<void> {
+    await all(this.#members.map((member) => member.start()));
+    await Promise.all(this.#members.map((member) => member.whenReady()));
+  }
+
+  #stopOne(member: Member): Promise<void> {
+    return member.stop(member.isConnected && this.#connected() > 2);
+  }
+
+  #connected(): number {
+    return this.#members.filter(({ isConnected }) => isConnected).length;
+  }
+
+  async #whenServing(member: Member): Promise<void> {
+    if (!member.isConnected || !this.#hasMajorities(this.#connected())) return;
+    await member.whenReady();
+    // This read is linearizable. The node may still have believed in the leaders from before its isolation.
+    await localClient(member.send).call('ListTables', { Limit: 1 });
+  }
+
+  /** A group has at most three replicas, on any of the nodes. If two nodes are away, it may therefore have lost its majority. */
+  #hasMajorities(connected: number): boolean {
+    const { length } = this.#members;
+    return connected >= (length < 3 ? length : length - 1);
+  }
+
+  #apis(): ApiClient[] {
+    return this.#members.map(({ send }) => localClient(send));
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#stopping) return Promise.reject(new Error('the cluster has been stopped'));
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+}
+
+function clientConfigOf(endpoint: string, { region }: Place): ClientConfig {
+  return { endpoint, region, credentials: { accessKeyId: 'any', secretAccessKey: 'any' } };
+}
+
+/** Like `Promise.all`, but it rejects only when nothing is in flight any more. */
+export async function all(promises: readonly Promise<void>[]): Promise<void> {
+  await Promise.allSettled(promises);
+  await Promise.all(promises);
+}

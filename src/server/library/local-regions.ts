@@ -1,0 +1,114 @@
+import { join } from 'node:path';
+import { placeOf, REGION } from '../../api/policy/index.ts';
+import type { Cluster, ClusterOptions, ClusterRegion } from '../../public-types.ts';
+import { createReplicas, type DeclaredTable } from '../../tools/tables/index.ts';
+import { all, LocalCluster, type LocalOptions } from './local-cluster.ts';
+import { type LocalNode, layOut } from './local-layout.ts';
+import { LocalReplication } from './local-replication.ts';
+
+const REGIONS_MAX = 9;
+/** `caughtUp` waits for so many milliseconds, in addition to the delays of the messages. */
+const CATCH_UP_MS = 60_000;
+
+/** TypeScript and Babel use the second symbol for `await using` where the first is missing. */
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+
+/** The names of the regions, of which there is one unless `regions` is set. Throws RangeError if the options do not fit. */
+export function regionsOf({ regions, region = REGION, replicationDelay }: Pick<ClusterOptions, 'regions' | 'region' | 'replicationDelay'>): readonly string[] {
+  if (regions === undefined && replicationDelay !== undefined) throw new RangeError('a delay of replication needs regions');
+  if (regions === undefined) return [region];
+  const isList = Array.isArray(regions) && regions.length >= 2 && regions.length <= REGIONS_MAX;
+  if (!isList || new Set(regions).size < regions.length || regions.includes(REGION))
+    throw new RangeError(`regions must be 2 to ${REGIONS_MAX} different names other than ${REGION}, not ${JSON.stringify(regions)}`);
+  for (const name of regions) placeOf({ region: name ?? '' });
+  if (region !== REGION && region !== regions[0]) throw new RangeError('region must be the first of the regions');
+  return regions;
+}
+
+/** A cluster for each region, in this process. Without the option `regions`, there is one. */
+export class LocalRegions {
+  readonly #clusters: ReadonlyMap<string, LocalCluster>;
+  readonly #first: LocalCluster;
+  readonly #replication: LocalReplication;
+  readonly #tables: readonly DeclaredTable[];
+
+  /** The regions take their ports one after the other. Each has a folder in `directory`. */
+  static async layOut(count: number, tables: readonly DeclaredTable[], options: LocalOptions, host?: string): Promise<LocalRegions> {
+    const { port, directory, regions } = options;
+    const layouts = new Map<string, readonly LocalNode[]>();
+    for (const [i, name] of regionsOf(options).entries()) {
+      const own = regions && directory !== undefined ? join(directory, name) : directory;
+      layouts.set(name, await layOut(count, port === undefined ? undefined : port + i * count, own, host));
+    }
+    return new LocalRegions(layouts, tables, options);
+  }
+
+  private constructor(layouts: ReadonlyMap<string, readonly LocalNode[]>, tables: readonly DeclaredTable[], options: LocalOptions) {
+    const { regions, directory, notice } = options;
+    const replication = new LocalReplication([...layouts.keys()], options.replicationDelay);
+    const everyone = Array.from(layouts, ([region, nodes]) => ({ region, endpoints: nodes.map(({ endpoint }) => endpoint) }));
+    const clusters = Array.from(layouts, ([region, layout], i) => {
+      const own = regions && {
+        directory: directory === undefined ? undefined : join(directory, region),
+        notice: notice && ((message: string) => notice(`${region}: ${message}`)),
+        peers: everyone.filter((peer) => peer.region !== region),
+        wrapRegions: replication.wrap.bind(replication),
+      };
+      return [region, new LocalCluster(layout, i === 0 ? tables : [], placeOf({ ...options, region }), { ...options, ...own })] as const;
+    });
+    this.#clusters = new Map(clusters);
+    this.#first = clusters[0]?.[1] as LocalCluster;
+    this.#replication = replication;
+    this.#tables = tables;
+  }
+
+  start(): Promise<void> {
+    return this.#withReplicas(() => this.#inAll((cluster) => cluster.start()));
+  }
+
+  stop(): Promise<void> {
+    this.#replication.close();
+    return this.#inAll((cluster) => cluster.stop());
+  }
+
+  /** The members of the result need no `this`, so that they can be passed on, as in `afterAll(cluster.stop)`. */
+  handle(): Cluster {
+    const replication = this.#replication;
+    const handles = Array.from(this.#clusters, ([name, cluster]): [string, ClusterRegion] => [name, cluster.handle()]);
+    return {
+      ...(handles[0]?.[1] as ClusterRegion),
+      regions: Object.fromEntries(handles),
+      replication: {
+        pause: (region) => replication.pause(region),
+        resume: (region) => replication.resume(region),
+        setDelay: (ms) => replication.setDelay(ms),
+        caughtUp: () => this.#caughtUp(),
+      },
+      reset: () => this.#withReplicas(() => this.#inAll((cluster) => cluster.reset())),
+      advanceTime: (duration) => this.#inAll((cluster) => cluster.advanceTime(duration)),
+      stop: () => this.stop(),
+      [ASYNC_DISPOSE]: () => this.stop(),
+    };
+  }
+
+  /** The tables and their replicas are made without a delay. */
+  async #withReplicas(createTables: () => Promise<void>): Promise<void> {
+    this.#replication.reset(0);
+    await createTables();
+    await createReplicas(this.#first.api(), this.#tables);
+    this.#replication.reset();
+  }
+
+  async #caughtUp(): Promise<void> {
+    const { paused, delayMs } = this.#replication;
+    if (paused.length > 0) throw new Error(`replication is paused for ${paused.join(', ')}`);
+    const msMax = CATCH_UP_MS + 4 * delayMs;
+    await this.#inAll(async (cluster) => {
+      if (!(await cluster.drain(msMax))) throw new Error(`the regions have not caught up within ${Math.round(msMax / 1000)} seconds`);
+    });
+  }
+
+  #inAll(work: (cluster: LocalCluster) => Promise<void>): Promise<void> {
+    return all(Array.from(this.#clusters.values(), work));
+  }
+}
