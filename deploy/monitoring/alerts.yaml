@@ -108,6 +108,15 @@ groups:
           summary: The archive of table {{ $labels.table }} is {{ $value | humanizeDuration }} behind.
           description: Newer changes could not be restored. flotilla doctor names the store, the group or the shard.
 
+      - alert: FlotillaRegionBehind
+        expr: max by (job, region) (flotilla_region_lag_seconds) > 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The region {{ $labels.region }} is {{ $value | humanizeDuration }} behind.
+          description: Newer changes would be lost with this cluster. flotilla doctor says why messages fail.
+
       - alert: FlotillaStreamRetention
         expr: min by (job, group) (flotilla_stream_retention_seconds) < 23 * 3600
         labels:

@@ -395,6 +395,14 @@ asking(shards.command('reopen'))
   .action(reopenShard);
 
 addBackupCommands(program);
+asking(program.command('regions').description('global tables').command('compare'))
+  .description('compare the replicas of a global table; the exit code is 1 if they differ')
+  .argument('<table>', 'name of the table')
+  .requiredOption('--peers <file>', 'the file that the nodes have as --peers')
+  .addOption(new Option('--patience <time>', 'how long items that differ are read again').argParser(duration).default(10_000, '10s'))
+  .option('--json', 'print the result as JSON')
+  .action(lazily(async () => (await import('./regions.ts')).compare));
+
 addStreamsCommands(program);
 addTransferCommands(program);
 addCertsCommand(program);

@@ -258,14 +258,17 @@ export class Router implements Database {
     });
   }
 
-  createIndex({ id: table, spec }: Table, index: GlobalIndexSpec): Promise<AlterTableOutcome> {
-    const request = this.#uuid();
-    return this.#alter(spec.name, { kind: 'create-index', request, table, index });
+  createIndex(of: Table, index: GlobalIndexSpec): Promise<AlterTableOutcome> {
+    return this.#alter(of.spec.name, { kind: 'create-index', ...this.#indexChange(of), index });
   }
 
-  deleteIndex({ id: table, spec }: Table, name: string): Promise<AlterTableOutcome> {
-    const request = this.#uuid();
-    return this.#alter(spec.name, { kind: 'delete-index', request, table, name });
+  deleteIndex(of: Table, name: string): Promise<AlterTableOutcome> {
+    return this.#alter(of.spec.name, { kind: 'delete-index', ...this.#indexChange(of), name });
+  }
+
+  /** In a global table, the time decides between the changes of different regions. */
+  #indexChange({ id: table, replication }: Table) {
+    return { request: this.#uuid(), table, ...(replication && { time: this.#client.timeOfDay() }) };
   }
 
   async #alter(name: string, command: ControllerCommand): Promise<AlterTableOutcome> {

@@ -5,8 +5,10 @@ import { SimRandom } from '../random.ts';
 import { VirtualTime } from '../virtual-time.ts';
 import { World, type WorldOptions } from '../world.ts';
 
-/** As in production, in milliseconds. */
+/** A request of the API ends sooner. Milliseconds. */
 const TIMEOUT_MS = 12_000;
+/** It is shorter than in production, so that a region often gives up a message that is still being carried out. */
+const MESSAGE_TIMEOUT_MS = 2_000;
 
 /** The response to a call of the API. `error` is the name of the exception, or `Unreachable`. */
 export interface ApiAnswer<Output> {
@@ -141,7 +143,7 @@ export class RegionWorlds {
   ): Promise<Uint8Array | RegionFailure> {
     return new Promise((resolve) => {
       // A broken connection is often noticed at once.
-      const patienceMs = this.#isCut(from, to) && !this.#random.once(4) ? 100 : TIMEOUT_MS;
+      const patienceMs = this.#isCut(from, to) && !this.#random.once(4) ? 100 : MESSAGE_TIMEOUT_MS;
       const timer = sender.clock.after(patienceMs, () =>
         resolve({ kind: 'unreachable', reason: 'timed out' }),
       );

@@ -16,8 +16,8 @@ import { tableIn, unlikeReplicas, unsettledReplica, versionsIn } from './replica
 import { WriteLedger } from './write-ledger.ts';
 
 const REGIONS = ['east', 'west', 'north'] as const;
-const FAULTY_MS = 30_000;
-const REST_MS_MAX = 180_000;
+const FAULTY_MS = 20_000;
+const REST_MS_MAX = 90_000;
 const SKEW_MS_MAX = 5_000;
 const STREAM_ROUNDS = 16;
 
@@ -58,7 +58,7 @@ class RegionRun {
     this.#buggify.isOn = false;
     const buggify = this.#buggify.ask;
     const resharding = {
-      replicaRoundMs: random.pick([400, 2_000]),
+      replicaRoundMs: random.pick([600, 2_000]),
       ...(this.#hasSmallJournals && { journalBytes: 1_500, journalBytesMin: 1_500 }),
     };
     const large = random.pick(REGIONS);
@@ -90,7 +90,10 @@ class RegionRun {
     await regions.start();
     await time.settle(this.#createTable(), REST_MS_MAX);
     this.#clients.start();
-    await time.pass(2_000);
+    await time.pass(1_000);
+    // In the other worlds, the first replicas are added under faults.
+    if (!this.#random.once(3))
+      for (const region of REGIONS.slice(1)) await time.settle(this.#add(REGIONS[0], region), REST_MS_MAX);
     this.#buggify.isOn = true;
     regions.mishapOnceIn = this.#random.pick([0, 5, 30]);
     for (
@@ -271,7 +274,7 @@ class RegionRun {
       isAtRest = true;
     });
     if (!(await time.runUntil(() => isAtRest, REST_MS_MAX)))
-      return [`no rest: ${this.#change ? 'the members change' : unsettled().join(', ')}`];
+      return [`no rest: ${[...unsettled(), ...REGIONS.map((name) => JSON.stringify(this.#tableIn(name)?.replication))].join(', ')}`];
     const members = new Map([...worlds].filter(([name]) => this.#clients.regions.has(name)));
     const [items = []] = Array.from(members.values(), itemsIn);
     return [

@@ -139,11 +139,9 @@ test('an operation that is to come says where to read about it', async () => {
 describe('a parameter that is to come says so, too', () => {
   /** A value of its type; the other types are texts. */
   const VALUES: Readonly<Record<string, unknown>> = {
-    DisassociationProtectionEnabled: true,
     FilterSpecification: {},
     GlobalTableWitnessUpdates: [{}],
     IncrementalExportSpecification: {},
-    ReplicaUpdates: [{}],
     StreamSpecification: { StreamEnabled: true },
     VectorIndexes: [{}],
     VectorIndexOverride: [{}],

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import type { Administration, DevControls, HeaderName } from '../../../src/server/http/index.ts';
+import { MESSAGE_TYPE, REGIONS_PATH } from '../../../src/server/http/index.ts';
 import { Origins } from '../../../src/server/http/origins.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from '../../../src/server/http/routes.ts';
 import { dispatched, type PlainRequest } from './helpers.ts';
@@ -24,7 +25,8 @@ const dev: DevControls = {
   state: () => ({ isInMemory: false, nodes: [], events: [], load: null }),
   run: () => Promise.resolve(undefined),
 };
-const NODE = { administration, site, dev, handle: () => Promise.resolve(ANSWERED) };
+const regions = { receiver: { receive: () => Promise.resolve(utf8('{}')) }, forwarders: new Map(), sharesPort: false };
+const NODE = { administration, site, dev, regions, handle: () => Promise.resolve(ANSWERED) };
 const SITE = 'https://app.example';
 /** A node whose operator has named a site for `--cors-origins`. */
 const OPEN_NODE = { ...NODE, origins: new Origins([SITE], 'node:8000') };
@@ -35,7 +37,8 @@ function request(
   path: string,
   headers: Readonly<Partial<Record<HeaderName, string>>> = {},
 ): PlainRequest {
-  const all = { 'content-type': 'application/json', 'x-amz-target': 'X', ...headers };
+  const type = path === REGIONS_PATH ? MESSAGE_TYPE : 'application/json';
+  const all = { 'content-type': type, 'x-amz-target': 'X', ...headers };
   const body = utf8(
     path === '/_flotilla/indexes'
       ? '{"table":"t","index":"i","side":"items"}'
@@ -63,7 +66,7 @@ describe.each(ROUTES.map((route) => [`${route.method} ${route.path}`, route] as 
     });
 
     test('is only there for administrators where administration is', async () => {
-      const { status } = await dispatched(requestOf(route), { handle: NODE.handle });
+      const { status } = await dispatched(requestOf(route), { handle: NODE.handle, regions });
       expect(status === 200).toBe(route.caller === 'client');
     });
 

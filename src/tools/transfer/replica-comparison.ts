@@ -1,0 +1,84 @@
+import { compareBytes } from '../../base/bytes/index.ts';
+import { performance } from '../../platform/timers/index.ts';
+import { encodeKeyValue, makeItemKey, parseAttributeValue, storageKey } from '../../state/item/index.ts';
+import { type ApiClient, forEach, pause } from '../client/index.ts';
+import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+
+/** So many keys are kept to be read again. Further ones count as different at once. */
+const SUSPECTS_MAX = 100_000;
+const READS_IN_FLIGHT = 16;
+const PAUSE_MS = 250;
+
+export interface Comparison {
+  /** The number of items in each region, as they were scanned. */
+  readonly items: Readonly<Record<string, number>>;
+  /** The number of keys for which the regions have never held the same. */
+  readonly different: number;
+  /** Some of them, or all. */
+  readonly keys: readonly Members[];
+}
+
+interface Scanned {
+  /** Decides the order in which Flotilla scans. */
+  readonly place: Uint8Array;
+  readonly key: Members;
+  readonly text: string;
+}
+
+/**
+ * Scans the replicas of a global table side by side, so that memory does not grow with the table. Keys that differ are read again for so many
+ * milliseconds, since their changes may be on their way.
+ */
+export async function compareReplicas(TableName: string, regions: ReadonlyMap<string, ApiClient>, patienceMs: number): Promise<Comparison> {
+  const apis = [...regions.values()];
+  const { KeySchema } = membersOf((await apis[0]?.call('DescribeTable', { TableName }))?.['Table']);
+  const names = objectsOf(KeySchema).map(({ AttributeName }) => String(AttributeName));
+  const scans = await Promise.all(
+    Array.from(regions, async ([region, api]) => {
+      const rest = scanned(api, TableName, names);
+      return { region, rest, items: 0, head: (await rest.next()).value };
+    }),
+  );
+  let suspects: Members[] = [];
+  let unchecked = 0;
+  for (;;) {
+    const [first] = scans.flatMap(({ head }) => head ?? []).sort((a, b) => compareBytes(a.place, b.place));
+    if (!first) break;
+    const holders = scans.filter(({ head }) => head && compareBytes(head.place, first.place) === 0);
+    const isSame = holders.length === scans.length && holders.every(({ head }) => head?.text === first.text);
+    if (!isSame && suspects.length < SUSPECTS_MAX) suspects.push(first.key);
+    else if (!isSame) unchecked++;
+    for (const scan of holders) Object.assign(scan, { items: scan.items + 1, head: (await scan.rest.next()).value });
+  }
+  for (const until = performance.now() + patienceMs; suspects.length > 0; await pause(PAUSE_MS)) {
+    suspects = await stillDifferent(apis, TableName, suspects);
+    if (suspects.length === 0 || performance.now() >= until) break;
+  }
+  const items = Object.fromEntries(scans.map(({ region, items: count }) => [region, count]));
+  return { items, different: suspects.length + unchecked, keys: suspects };
+}
+
+async function* scanned(api: ApiClient, TableName: string, names: readonly string[]): AsyncGenerator<Scanned, undefined> {
+  for await (const { Items } of api.pages<{ Items: Members[] }>('Scan', { TableName, ConsistentRead: true })) {
+    for (const item of Items) {
+      const [partition = new Uint8Array(0), sort] = names.map((name) => keyBytes(item[name]));
+      const key = Object.fromEntries(names.map((name) => [name, item[name]]));
+      yield { place: storageKey(0, makeItemKey(partition, sort)), key, text: JSON.stringify(item) };
+    }
+  }
+}
+
+function keyBytes(value: unknown): Uint8Array {
+  const parsed = parseAttributeValue(value);
+  if (!parsed.ok) throw new Error('a region has returned an item without its key');
+  return encodeKeyValue(parsed.value);
+}
+
+async function stillDifferent(apis: readonly ApiClient[], TableName: string, keys: readonly Members[]): Promise<Members[]> {
+  const different = new Set<Members>();
+  await forEach(keys, READS_IN_FLIGHT, async (Key) => {
+    const found = await Promise.all(apis.map((api) => api.call('GetItem', { TableName, Key, ConsistentRead: true })));
+    if (new Set(found.map(({ Item }) => JSON.stringify(Item))).size > 1) different.add(Key);
+  });
+  return keys.filter((key) => different.has(key));
+}
