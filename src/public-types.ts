@@ -138,7 +138,10 @@ export interface Cluster {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-export type ClusterRegion = Pick<Cluster, 'endpoints' | 'clientConfig' | 'nodes' | 'addFault' | 'faults' | 'recordRequests'>;
+export type ClusterRegion = Pick<
+  Cluster,
+  'endpoints' | 'clientConfig' | 'nodes' | 'addFault' | 'faults' | 'recordRequests'
+>;
 
 /** Controls the messages between the regions. A reset ends all pauses, and restores the delay of the options. */
 export interface Replication {

@@ -128,8 +128,16 @@ program
   .option(...ENFORCE_THROUGHPUT)
   .option(...REGION)
   .option(...ACCOUNT)
-  .option('--regions <names>', 'run a cluster for each of these regions in one process, for global tables: NAME,…', (text) => text.split(','))
-  .option('--replication-delay <ms>', 'delay of the messages between --regions', wholeNumber(0, 3_600_000))
+  .option(
+    '--regions <names>',
+    'run a cluster for each of these regions in one process, for global tables: NAME,…',
+    (text) => text.split(','),
+  )
+  .option(
+    '--replication-delay <ms>',
+    'delay of the messages between --regions',
+    wholeNumber(0, 3_600_000),
+  )
   .option('--no-wait-for-indexes', 'let reads of global indexes miss recent writes, as in DynamoDB')
   .option(
     '--root-status <code>',
@@ -183,7 +191,10 @@ const start = program
   .option(...ENFORCE_THROUGHPUT)
   .option(...REGION)
   .option(...ACCOUNT)
-  .option('--peers <file>', 'TOML file with the clusters of other regions, for global tables (docs/global-tables.md)')
+  .option(
+    '--peers <file>',
+    'TOML file with the clusters of other regions, for global tables (docs/global-tables.md)',
+  )
   .option(
     '--wait-for-indexes',
     'let reads of global indexes wait for the writes that this node has acknowledged',
@@ -399,7 +410,11 @@ asking(program.command('regions').description('global tables').command('compare'
   .description('compare the replicas of a global table; the exit code is 1 if they differ')
   .argument('<table>', 'name of the table')
   .requiredOption('--peers <file>', 'the file that the nodes have as --peers')
-  .addOption(new Option('--patience <time>', 'how long items that differ are read again').argParser(duration).default(10_000, '10s'))
+  .addOption(
+    new Option('--patience <time>', 'how long items that differ are read again')
+      .argParser(duration)
+      .default(10_000, '10s'),
+  )
   .option('--json', 'print the result as JSON')
   .action(lazily(async () => (await import('./regions.ts')).compare));
 

@@ -1,4 +1,10 @@
-import { type ApiClient, clientOn, connect, type Endpoint, reasonOf } from '../tools/client/index.ts';
+import {
+  type ApiClient,
+  clientOn,
+  connect,
+  type Endpoint,
+  reasonOf,
+} from '../tools/client/index.ts';
 import { membersOf, objectsOf } from '../tools/formats/index.ts';
 import { compareReplicas } from '../tools/transfer/index.ts';
 import { credentialsOf } from './credentials.ts';
@@ -22,28 +28,45 @@ interface CompareOptions {
 /** `flotilla regions compare` */
 export async function compare(table: string, options: CompareOptions): Promise<void> {
   const regions = await replicasOf(table, options).catch(giveUp);
-  const { items, different, keys } = await compareReplicas(table, regions, options.patience).catch(giveUp);
+  const { items, different, keys } = await compareReplicas(table, regions, options.patience).catch(
+    giveUp,
+  );
   for (const api of regions.values()) api.close();
   const shown = keys.slice(0, KEYS_SHOWN);
   const lines = [
     ...Object.entries(items).map(([region, count]) => `${region}: ${count} items`),
     ...shown.map((key) => `differs: ${JSON.stringify(key)}`),
-    different === 0 ? 'the replicas agree' : `the replicas differ in ${different} ${different === 1 ? 'item' : 'items'}`,
+    different === 0
+      ? 'the replicas agree'
+      : `the replicas differ in ${different} ${different === 1 ? 'item' : 'items'}`,
   ];
   console.log(options.json ? JSON.stringify({ items, different, keys: shown }) : lines.join('\n'));
   if (different > 0) process.exitCode = 1;
 }
 
 /** A client for each region that has a replica, beginning with that of the endpoint. */
-async function replicasOf(TableName: string, { endpoint, masterKey, tlsCa, peers: file }: CompareOptions): Promise<Map<string, ApiClient>> {
+async function replicasOf(
+  TableName: string,
+  { endpoint, masterKey, tlsCa, peers: file }: CompareOptions,
+): Promise<Map<string, ApiClient>> {
   const peers = readPeers(file);
-  const own = clientOf({ endpoint, credentials: await credentialsOf(masterKey), ca: tlsCa === undefined ? undefined : readText(tlsCa) });
-  const { TableArn, Replicas } = membersOf((await own.call('DescribeTable', { TableName }))['Table']);
+  const own = clientOf({
+    endpoint,
+    credentials: await credentialsOf(masterKey),
+    ca: tlsCa === undefined ? undefined : readText(tlsCa),
+  });
+  const { TableArn, Replicas } = membersOf(
+    (await own.call('DescribeTable', { TableName }))['Table'],
+  );
   const regions = new Map([[String(TableArn).split(':')[3] ?? '', own]]);
   for (const { RegionName } of objectsOf(Replicas)) {
     const peer = peers.find(({ region }) => region === RegionName);
-    if (!peer) throw new Error(`${TableName} has a replica in ${RegionName}, which ${file} does not name`);
-    regions.set(peer.region, clientOf({ ...peer, region: undefined, endpoint: peer.endpoints[0] ?? '' }));
+    if (!peer)
+      throw new Error(`${TableName} has a replica in ${RegionName}, which ${file} does not name`);
+    regions.set(
+      peer.region,
+      clientOf({ ...peer, region: undefined, endpoint: peer.endpoints[0] ?? '' }),
+    );
   }
   if (regions.size === 1) throw new Error(`${TableName} has no replicas`);
   return regions;

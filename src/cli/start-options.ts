@@ -100,16 +100,23 @@ export function settingsOf(options: StartOptions): NodeSettings {
 
 function peersOf(options: StartOptions): NodeSettings['peers'] {
   try {
-    return options.peers === undefined ? undefined : readPeers(options.peers, placeOf(options).region);
+    return options.peers === undefined
+      ? undefined
+      : readPeers(options.peers, placeOf(options).region);
   } catch (error) {
     return fail((error as Error).message);
   }
 }
 
-export function warnOfOpenPorts({ auth, http, peer, tls, peers = [] }: NodeSettings, { warn }: NodeLog): void {
+export function warnOfOpenPorts(
+  { auth, http, peer, tls, peers = [] }: NodeSettings,
+  { warn }: NodeLog,
+): void {
   for (const { region, endpoints } of peers) {
-    const isPlain = (url: URL) => url.protocol === 'http:' && !isLoopback(`${url.hostname}:${url.port || 80}`);
-    if (endpoints.some((endpoint) => isPlain(new URL(endpoint)))) warn(`items travel to the region ${region} unencrypted, since its endpoints are not https`);
+    const isPlain = (url: URL) =>
+      url.protocol === 'http:' && !isLoopback(`${url.hostname}:${url.port || 80}`);
+    if (endpoints.some((endpoint) => isPlain(new URL(endpoint))))
+      warn(`items travel to the region ${region} unencrypted, since its endpoints are not https`);
   }
   if (!auth && !isLoopback(http)) {
     warn(

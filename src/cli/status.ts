@@ -93,7 +93,9 @@ function background(cluster: ClusterStatus): string[] {
     ),
   ]);
   lines.push(...backupLines(cluster));
-  for (const { region, lagMs, trouble } of worstByRegion(nodes.flatMap(({ vitals }) => vitals?.regions ?? []))) {
+  for (const { region, lagMs, trouble } of worstByRegion(
+    nodes.flatMap(({ vitals }) => vitals?.regions ?? []),
+  )) {
     const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
     lines.push(trouble === undefined ? lag : styled('yellow', `${lag}: ${trouble}`));
   }

@@ -1,6 +1,8 @@
 /** Runs worlds of the simulator as it was built to the directory named, from a seed on, until one of them is not clean. */
 
+import { join } from 'node:path';
 import { built } from '../../bench/harness/built.ts';
+import type * as regions from '../../src/sim/regions/run.ts';
 import { WORLDS, type WorldKind } from './worlds.ts';
 
 const [directory = '', nodes = '3', seeds = '1', from = '1', kind = 'any'] = process.argv.slice(2);
@@ -15,6 +17,12 @@ const found = (what: string) => {
 process.on('unhandledRejection', (error) => found(`crash: ${String(error)}`));
 process.on('uncaughtException', (error) => found(`crash: ${String(error)}`));
 for (current = Number(from); current < Number(from) + Number(seeds); current++) {
+  if (kind === 'regions') {
+    const { runRegionWorld }: typeof regions = await import(join(directory, 'sim/regions/run.js'));
+    const [fault] = (await runRegionWorld(current, nodeHost())).faults;
+    if (fault !== undefined) found(fault);
+    continue;
+  }
   const options = { seed: current, nodes: Number(nodes), minutes: 1, host: nodeHost() };
   const { outcome, wrong } = await (kind === 'outside'
     ? runOutsideWorld(options)

@@ -3,6 +3,7 @@ import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
 import { OUTSIDE_MUTANTS } from './outside.ts';
+import { REGION_MUTANTS } from './regions.ts';
 import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
 
@@ -714,4 +715,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...STREAM_LOSS_MUTANTS,
   ...BACKUP_MUTANTS,
   ...OUTSIDE_MUTANTS,
+  ...REGION_MUTANTS,
 ];

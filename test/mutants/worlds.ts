@@ -22,6 +22,7 @@ const PLAIN = {
 export const WORLDS = {
   any: {},
   outside: {},
+  regions: {},
   partitions: {
     ...PLAIN,
     faults: ['isolate-leader', 'cut-at-transfer', 'kill-leaders', 'power-at-commit', 'pause'],

@@ -19,16 +19,27 @@ export class Regions {
     this.worlds = worlds;
   }
 
-  static async start(regions: Readonly<Record<string, Partial<WorldOptions>>>, table: object = {}): Promise<Regions> {
-    const options = Object.entries(regions).map(([name, own]) => [name, { nodes: 1, ...own, resharding: { replicaRoundMs: 1_000, ...own.resharding } }]);
-    const started = new Regions(new RegionWorlds({ seed: 1, host: nodeHost() }, Object.fromEntries(options)));
+  static async start(
+    regions: Readonly<Record<string, Partial<WorldOptions>>>,
+    table: object = {},
+  ): Promise<Regions> {
+    const options = Object.entries(regions).map(([name, own]) => [
+      name,
+      { nodes: 1, ...own, resharding: { replicaRoundMs: 1_000, ...own.resharding } },
+    ]);
+    const started = new Regions(
+      new RegionWorlds({ seed: 1, host: nodeHost() }, Object.fromEntries(options)),
+    );
     await started.worlds.start();
     await started.createTable('east', table);
     return started;
   }
 
   async createTable(region: string, table: object = {}): Promise<void> {
-    const key = { AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }], KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }] };
+    const key = {
+      AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
+      KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+    };
     await this.ok(region, 'CreateTable', { BillingMode: 'PAY_PER_REQUEST', ...key, ...table });
     await this.until(() => this.table(region)?.status === 'ACTIVE');
   }
@@ -45,7 +56,11 @@ export class Regions {
     return this.worlds.time.pass(ms);
   }
 
-  async ok<Output = Readonly<Record<string, unknown>>>(region: string, operation: string, input: object = {}): Promise<Output> {
+  async ok<Output = Readonly<Record<string, unknown>>>(
+    region: string,
+    operation: string,
+    input: object = {},
+  ): Promise<Output> {
     const { error, body } = await this.#call<Output>(region, operation, input);
     expect(error, body.message).toBeUndefined();
     return body;
@@ -63,8 +78,14 @@ export class Regions {
 
   /** Waits until all members know that the replica is active. */
   async add(region: string, more: object = {}): Promise<void> {
-    await this.ok('east', 'UpdateTable', { ReplicaUpdates: [{ Create: { RegionName: region, ...more } }] });
-    await this.until(() => [...this.worlds.worlds.keys()].every((name) => !this.table(name)?.replication?.members.some(({ state }) => state === 'creating')));
+    await this.ok('east', 'UpdateTable', {
+      ReplicaUpdates: [{ Create: { RegionName: region, ...more } }],
+    });
+    await this.until(() =>
+      [...this.worlds.worlds.keys()].every(
+        (name) => !this.table(name)?.replication?.members.some(({ state }) => state === 'creating'),
+      ),
+    );
   }
 
   put(region: string, key: string, value: string, more: object = {}) {
@@ -77,21 +98,30 @@ export class Regions {
 
   /** The attribute `v` of each item. */
   async values(region: string, more: object = {}): Promise<Record<string, string>> {
-    const { Items } = await this.ok<{ Items: Record<'pk' | 'v', { S: string }>[] }>(region, 'Scan', { ConsistentRead: true, ...more });
+    const { Items } = await this.ok<{ Items: Record<'pk' | 'v', { S: string }>[] }>(
+      region,
+      'Scan',
+      { ConsistentRead: true, ...more },
+    );
     return Object.fromEntries(Items.map(({ pk, v }) => [pk.S, v.S]));
   }
 
   /** Waits until these regions have nothing left to send or to collect, and expects them to hold the same. */
   async agree(...names: readonly string[]): Promise<void> {
     const worlds = new Map(names.map((name) => [name, this.worlds.world(name)]));
-    const unsettled = () => [...worlds.values()].flatMap((world) => unsettledReplica(world, TableName));
-    for (let looks = 0; looks === 0 || (looks < 200 && unsettled().length > 0); looks++) await this.pass(300);
+    const unsettled = () =>
+      [...worlds.values()].flatMap((world) => unsettledReplica(world, TableName));
+    for (let looks = 0; looks === 0 || (looks < 200 && unsettled().length > 0); looks++)
+      await this.pass(300);
     expect(unsettled()).toEqual([]);
     expect(unlikeReplicas(worlds, TableName)).toEqual([]);
     expect(this.worlds.failures).toEqual([]);
   }
 
   #call<Output>(region: string, operation: string, input: object) {
-    return this.worlds.time.settle(this.worlds.call<Output>(region, operation, { TableName, ...input }), 60_000);
+    return this.worlds.time.settle(
+      this.worlds.call<Output>(region, operation, { TableName, ...input }),
+      60_000,
+    );
   }
 }

@@ -10,9 +10,14 @@ import { statusOf } from '../support/world.ts';
 
 const TWO = { east: {}, west: {} };
 const THREE = { ...TWO, north: {} };
-const updates = (action: string, RegionName: string, more: object = {}) => ({ ReplicaUpdates: [{ [action]: { RegionName, ...more } }] });
+const updates = (action: string, RegionName: string, more: object = {}) => ({
+  ReplicaUpdates: [{ [action]: { RegionName, ...more } }],
+});
 
-async function pair(regions: Parameters<typeof Regions.start>[0] = TWO, table?: object): Promise<Regions> {
+async function pair(
+  regions: Parameters<typeof Regions.start>[0] = TWO,
+  table?: object,
+): Promise<Regions> {
   const started = await Regions.start(regions, table);
   for (const name of Object.keys(regions).slice(1)) await started.add(name);
   return started;
@@ -20,11 +25,16 @@ async function pair(regions: Parameters<typeof Regions.start>[0] = TWO, table?: 
 
 describe('items', () => {
   test('[U4] a new replica gets the items that were there, of every type and size, with a local index', async () => {
-    const keys = (...names: string[]) => names.map((AttributeName, i) => ({ AttributeName, KeyType: i === 0 ? 'HASH' : 'RANGE' }));
+    const keys = (...names: string[]) =>
+      names.map((AttributeName, i) => ({ AttributeName, KeyType: i === 0 ? 'HASH' : 'RANGE' }));
     const regions = await Regions.start(TWO, {
-      AttributeDefinitions: Object.entries({ pk: 'B', sk: 'N', at: 'S' }).map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
+      AttributeDefinitions: Object.entries({ pk: 'B', sk: 'N', at: 'S' }).map(
+        ([AttributeName, AttributeType]) => ({ AttributeName, AttributeType }),
+      ),
       KeySchema: keys('pk', 'sk'),
-      LocalSecondaryIndexes: [{ IndexName: 'by-at', KeySchema: keys('pk', 'at'), Projection: { ProjectionType: 'ALL' } }],
+      LocalSecondaryIndexes: [
+        { IndexName: 'by-at', KeySchema: keys('pk', 'at'), Projection: { ProjectionType: 'ALL' } },
+      ],
       Tags: [{ Key: 'team', Value: 'a' }],
       DeletionProtectionEnabled: true,
     });
@@ -33,34 +43,55 @@ describe('items', () => {
       '{"z":{"NULL":true},"7":{"NS":["1E125","-0.50"]},"__proto__":{"SS":["\\ud83d\\ude00","\\uffff","\\"\\n"]},"m":{"M":{"b":{"BS":["AQ==",""]},"1":{"L":[{"BOOL":false},{"S":""}]}}}}',
     );
     const putAll = async (from: number, fill: string) => {
-      await regions.ok('east', 'PutItem', { Item: { pk, sk: { N: `${from}.5` }, at: { S: 'x' }, ...odd } });
-      for (let i = 0; i < 4; i++) await regions.ok('east', 'PutItem', { Item: { pk, sk: { N: `${from + i}` }, v: { S: fill.repeat(400_000) } } });
+      await regions.ok('east', 'PutItem', {
+        Item: { pk, sk: { N: `${from}.5` }, at: { S: 'x' }, ...odd },
+      });
+      for (let i = 0; i < 4; i++)
+        await regions.ok('east', 'PutItem', {
+          Item: { pk, sk: { N: `${from + i}` }, v: { S: fill.repeat(400_000) } },
+        });
     };
     await putAll(0, 'a');
     const { TableDescription } = await regions.ok('east', 'UpdateTable', updates('Create', 'west'));
-    expect(TableDescription).toMatchObject({ GlobalTableVersion: '2019.11.21', Replicas: [{ RegionName: 'west', ReplicaStatus: 'CREATING' }] });
+    expect(TableDescription).toMatchObject({
+      GlobalTableVersion: '2019.11.21',
+      Replicas: [{ RegionName: 'west', ReplicaStatus: 'CREATING' }],
+    });
     expect(await regions.refusal('west', 'Scan')).toMatch(/^ResourceNotFound/);
     await putAll(10, 'b');
     await regions.agree('east', 'west');
     // Small changes in one message replace large items.
     regions.worlds.isolate('west');
-    for (const sk of [0, 1, 2, 3, 10]) await regions.ok('east', 'DeleteItem', { Key: { pk, sk: { N: `${sk}` } } });
+    for (const sk of [0, 1, 2, 3, 10])
+      await regions.ok('east', 'DeleteItem', { Key: { pk, sk: { N: `${sk}` } } });
     regions.worlds.heal();
     await regions.agree('east', 'west');
 
     const scan = (region: string) => regions.ok(region, 'Scan', { IndexName: 'by-at' });
     expect(await scan('west')).toEqual({ ...(await scan('east')), Count: 2 });
     const [east, west] = [await regions.describe('east'), await regions.describe('west')];
-    expect(west).toMatchObject({ ItemCount: 5, DeletionProtectionEnabled: false, Replicas: [{ RegionName: 'east', ReplicaStatus: 'ACTIVE' }] });
+    expect(west).toMatchObject({
+      ItemCount: 5,
+      DeletionProtectionEnabled: false,
+      Replicas: [{ RegionName: 'east', ReplicaStatus: 'ACTIVE' }],
+    });
     expect(west['TableId']).not.toBe(east['TableId']);
-    for (const one of [east, west]) expect(one['StreamSpecification']).toEqual({ StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' });
+    for (const one of [east, west])
+      expect(one['StreamSpecification']).toEqual({
+        StreamEnabled: true,
+        StreamViewType: 'NEW_AND_OLD_IMAGES',
+      });
   });
 
   test('[U2] the later write wins, also if it changes nothing, and a refresh beats an expiry', async () => {
     const regions = await pair();
-    await regions.ok('west', 'UpdateTimeToLive', { TimeToLiveSpecification: { Enabled: true, AttributeName: 'due' } });
+    await regions.ok('west', 'UpdateTimeToLive', {
+      TimeToLiveSpecification: { Enabled: true, AttributeName: 'due' },
+    });
     await regions.put('east', 'same', 'old');
-    await regions.put('east', 'login', 'old', { due: { N: `${Math.floor(regions.worlds.time.wall / 1000) + 4}` } });
+    await regions.put('east', 'login', 'old', {
+      due: { N: `${Math.floor(regions.worlds.time.wall / 1000) + 4}` },
+    });
     await regions.pass(1_000);
     regions.worlds.isolate('west');
     for (const key of ['plain', 'same', 'absent', 'login']) await regions.put('west', key, 'west');
@@ -86,7 +117,10 @@ describe('items', () => {
     await regions.agree('east', 'west', 'north');
     expect(await regions.values('west')).toEqual({ seen: 'north', new: 'north' });
     const findings = checkStatus(await statusOf(regions.worlds.world('east'), 'n1'), ['regions']);
-    expect(findings.map(({ message }) => message)).toEqual([expect.stringMatching(/^the clock of north is (29|30)\.\d s behind$/), 'west lags by 0 ms']);
+    expect(findings.map(({ message }) => message)).toEqual([
+      expect.stringMatching(/^the clock of north is (29|30)\.\d s behind$/),
+      'west lags by 0 ms',
+    ]);
   });
 
   test('[U4] [U5] an outage beyond the journal heals, its lag keeps rising, and no deleted item returns', async () => {
@@ -99,23 +133,36 @@ describe('items', () => {
     regions.worlds.isolate('west');
     for (const key of ['a', 'b', 'c']) await regions.delete('east', key);
     for (const key of ['d', 'e', 'f']) await regions.delete('west', key);
-    for (let i = 0; i < 12; i++) for (const region of ['east', 'west']) await regions.put(region, region, `${i}`, { pad: { S: 'x'.repeat(1_000) } });
+    for (let i = 0; i < 12; i++)
+      for (const region of ['east', 'west'])
+        await regions.put(region, region, `${i}`, { pad: { S: 'x'.repeat(1_000) } });
     await regions.pass(20_000);
     const [finding] = checkStatus(await statusOf(regions.worlds.world('east'), 'n1'), ['regions']);
-    expect(finding?.message).toMatch(/^messages to west fail: timed out; changes of orders have waited 2\d s for west$/);
-    expect(versionsIn(regions.worlds.world('east'), TableName)?.filter(({ item }) => !item)).toHaveLength(3);
+    expect(finding?.message).toMatch(
+      /^messages to west fail: timed out; changes of orders have waited 2\d s for west$/,
+    );
+    expect(
+      versionsIn(regions.worlds.world('east'), TableName)?.filter(({ item }) => !item),
+    ).toHaveLength(3);
 
     regions.worlds.heal();
     await regions.agree('east', 'west');
-    expect(regions.worlds.world('east').machine('n1').notices).toContain('table orders is copied to west, since the journal has lost changes for it');
+    expect(regions.worlds.world('east').machine('n1').notices).toContain(
+      'table orders is copied to west, since the journal has lost changes for it',
+    );
     regions.worlds.deliverDoubled();
     await regions.agree('east', 'west');
     expect(await regions.values('west')).toEqual({ east: '11', west: '11' });
   });
 
   test('[P5] a restore to a time has the changes that had arrived by then, and is an ordinary table', async () => {
-    const regions = await pair({ east: {}, west: { store: new SimStore(1), resharding: { archiveMs: 1_000 } } });
-    await regions.ok('west', 'UpdateContinuousBackups', { PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });
+    const regions = await pair({
+      east: {},
+      west: { store: new SimStore(1), resharding: { archiveMs: 1_000 } },
+    });
+    await regions.ok('west', 'UpdateContinuousBackups', {
+      PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+    });
     await regions.put('east', 'early', 'a');
     await regions.pass(4_000);
     regions.worlds.isolate('west');
@@ -126,10 +173,16 @@ describe('items', () => {
     await regions.pass(1_000);
     regions.worlds.heal();
     await regions.agree('east', 'west');
-    await regions.ok('west', 'RestoreTableToPointInTime', { SourceTableName: TableName, TargetTableName: 'before', RestoreDateTime });
+    await regions.ok('west', 'RestoreTableToPointInTime', {
+      SourceTableName: TableName,
+      TargetTableName: 'before',
+      RestoreDateTime,
+    });
     await regions.pass(5_000);
     expect(await regions.values('west', { TableName: 'before' })).toEqual({ early: 'a' });
-    expect((await regions.ok('west', 'DescribeTable', { TableName: 'before' }))['Table']).not.toHaveProperty('Replicas');
+    expect(
+      (await regions.ok('west', 'DescribeTable', { TableName: 'before' }))['Table'],
+    ).not.toHaveProperty('Replicas');
   });
 });
 
@@ -153,7 +206,9 @@ describe('members', () => {
     await regions.agree('north');
     expect(await regions.describe('north')).not.toHaveProperty('Replicas');
     expect(await regions.values('north')).toEqual({ half: 'a', unsent: 'a' });
-    expect(await regions.refusal('east', 'UpdateTable', updates('Create', 'north'))).toContain('because one or more replicas already existed as tables');
+    expect(await regions.refusal('east', 'UpdateTable', updates('Create', 'north'))).toContain(
+      'because one or more replicas already existed as tables',
+    );
     await regions.ok('north', 'DeleteTable');
     await regions.add('north');
     await regions.agree('east', 'west', 'north');
@@ -162,16 +217,21 @@ describe('members', () => {
 
   test('a replica that is deleted or disassociated sends its last writes first', async () => {
     const regions = await pair(THREE);
-    const protect = (DeletionProtectionEnabled: boolean) => regions.ok('north', 'UpdateTable', { DeletionProtectionEnabled });
+    const protect = (DeletionProtectionEnabled: boolean) =>
+      regions.ok('north', 'UpdateTable', { DeletionProtectionEnabled });
     await protect(true);
-    expect(await regions.refusal('east', 'UpdateTable', updates('Delete', 'north'))).toContain('protected against deletion');
+    expect(await regions.refusal('east', 'UpdateTable', updates('Delete', 'north'))).toContain(
+      'protected against deletion',
+    );
     await protect(false);
     await regions.put('north', 'north', 'last');
     await regions.ok('north', 'DeleteTable');
     await regions.agree('east', 'west');
 
     const leave = updates('Disassociate', 'west', { DisassociationMode: 'WAIT_FOR_REPLICATION' });
-    expect(await regions.refusal('west', 'UpdateTable', leave)).toContain('protected against disassociation');
+    expect(await regions.refusal('west', 'UpdateTable', leave)).toContain(
+      'protected against disassociation',
+    );
     await regions.ok('west', 'UpdateTable', { DisassociationProtectionEnabled: false });
     regions.worlds.isolate('west');
     await regions.put('west', 'west', 'last');
@@ -179,7 +239,9 @@ describe('members', () => {
     await regions.pass(5_000);
     expect((await regions.describe('west')).Replicas).toHaveLength(1);
     regions.worlds.heal();
-    await regions.until(() => ['east', 'west'].every((name) => regions.table(name)?.replication?.peers.length === 0));
+    await regions.until(() =>
+      ['east', 'west'].every((name) => regions.table(name)?.replication?.peers.length === 0),
+    );
     await regions.delete('west', 'north');
     await regions.agree('east');
     expect(await regions.values('east')).toEqual({ north: 'last', west: 'last' });
@@ -188,6 +250,7 @@ describe('members', () => {
 
   test('a new replica deletes itself if its only source goes', async () => {
     const regions = await Regions.start(TWO);
+    await regions.put('east', 'a', 'a');
     await regions.ok('east', 'UpdateTable', updates('Create', 'west'));
     regions.worlds.isolate('west');
     await regions.ok('east', 'DeleteTable');
@@ -212,18 +275,30 @@ describe('members', () => {
     const north = regions.worlds.world('north');
     for (const name of ['n2', 'n3']) north.takeAway(name);
     await regions.pass(5_000);
-    expect(await forget(north, 'n1', ['n2', 'n3'], true)).toMatchObject({ findings: expect.arrayContaining([expect.stringContaining('has left its global table')]) });
+    expect(await forget(north, 'n1', ['n2', 'n3'], true)).toMatchObject({
+      findings: expect.arrayContaining([expect.stringContaining('has left its global table')]),
+    });
     await regions.until(() => regions.table('east')?.replication?.peers.length === 0);
   });
 
   test('requests that do not fit are refused with the words of DynamoDB', async () => {
     const regions = await Regions.start(THREE);
     const refusal = (input: object) => regions.refusal('east', 'UpdateTable', input);
-    expect(await refusal(updates('Create', 'east'))).toContain('Cannot add or delete the local region through ReplicaUpdates');
-    expect(await refusal(updates('Create', 'south'))).toContain('Region south is not supported. The peers of this cluster are: west, north');
-    expect(await refusal(updates('Delete', 'west'))).toContain('because one or more replicas were not part of the global table');
-    expect(await refusal({ ...updates('Create', 'west'), MultiRegionConsistency: 'STRONG' })).toContain('docs/sites.md');
-    expect(await refusal({ ...updates('Create', 'west'), DeletionProtectionEnabled: true })).toContain('must be the only operation');
+    expect(await refusal(updates('Create', 'east'))).toContain(
+      'Cannot add or delete the local region through ReplicaUpdates',
+    );
+    expect(await refusal(updates('Create', 'south'))).toContain(
+      'Region south is not supported. The peers of this cluster are: west, north',
+    );
+    expect(await refusal(updates('Delete', 'west'))).toContain(
+      'because one or more replicas were not part of the global table',
+    );
+    expect(
+      await refusal({ ...updates('Create', 'west'), MultiRegionConsistency: 'STRONG' }),
+    ).toContain('docs/sites.md');
+    expect(
+      await refusal({ ...updates('Create', 'west'), DeletionProtectionEnabled: true }),
+    ).toContain('must be the only operation');
     expect(await refusal({ ReplicaUpdates: [{}] })).toContain('exactly one of');
     for (const machine of regions.worlds.world('north').machines) machine.wallErrorMs = 120_000;
     await regions.pass(5_000);
@@ -233,16 +308,31 @@ describe('members', () => {
     await regions.ok('east', 'UpdateTable', updates('Create', 'west'));
     expect(await refusal(updates('Create', 'north'))).toMatch(/^ResourceInUseException/);
     await regions.agree('east', 'west');
-    expect(await refusal(updates('Update', 'west'))).toContain('There are no actions specified in the Replica Update Action of the request.');
-    expect(await refusal({ StreamSpecification: { StreamEnabled: false } })).toContain('Disabling Stream is not allowed for a Global Table replica.');
+    expect(await refusal(updates('Update', 'west'))).toContain(
+      'There are no actions specified in the Replica Update Action of the request.',
+    );
+    expect(await refusal({ StreamSpecification: { StreamEnabled: false } })).toContain(
+      'Disabling Stream is not allowed for a Global Table replica.',
+    );
   });
 });
 
 test('[U7] shared settings reach all regions, the newest wins, and an override stays with its replica', async () => {
-  const units = (read: number, write: number) => ({ ProvisionedThroughput: { ReadCapacityUnits: read, WriteCapacityUnits: write } });
+  const units = (read: number, write: number) => ({
+    ProvisionedThroughput: { ReadCapacityUnits: read, WriteCapacityUnits: write },
+  });
   const index = (AttributeName: string) => ({
     AttributeDefinitions: [{ AttributeName, AttributeType: 'S' }],
-    GlobalSecondaryIndexUpdates: [{ Create: { IndexName: 'by-x', KeySchema: [{ AttributeName, KeyType: 'HASH' }], Projection: { ProjectionType: 'ALL' }, ...units(1, 1) } }],
+    GlobalSecondaryIndexUpdates: [
+      {
+        Create: {
+          IndexName: 'by-x',
+          KeySchema: [{ AttributeName, KeyType: 'HASH' }],
+          Projection: { ProjectionType: 'ALL' },
+          ...units(1, 1),
+        },
+      },
+    ],
   });
   const regions = await Regions.start(TWO, { BillingMode: 'PROVISIONED', ...units(5, 5) });
   await regions.add('west', { ProvisionedThroughputOverride: { ReadCapacityUnits: 9 } });
@@ -257,15 +347,39 @@ test('[U7] shared settings reach all regions, the newest wins, and an override s
   regions.worlds.heal();
   await regions.pass(4_000);
   await regions.agree('east', 'west');
-  for (const [region, read] of [['east', 7], ['west', 9]] as const) {
-    expect(await regions.describe(region)).toMatchObject({ ...units(read, 7), ItemCount: 2, GlobalSecondaryIndexes: [{ KeySchema: [{ AttributeName: 'kind' }] }] });
-    expect(await regions.values(region, { IndexName: 'by-x', ConsistentRead: false })).toEqual({ fit: 'a' });
+  for (const [region, read] of [
+    ['east', 7],
+    ['west', 9],
+  ] as const) {
+    expect(await regions.describe(region)).toMatchObject({
+      ...units(read, 7),
+      ItemCount: 2,
+      GlobalSecondaryIndexes: [{ KeySchema: [{ AttributeName: 'kind' }] }],
+    });
+    expect(await regions.values(region, { IndexName: 'by-x', ConsistentRead: false })).toEqual({
+      fit: 'a',
+    });
   }
-  await regions.ok('west', 'UpdateTable', { GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: 'by-x' } }] });
-  await regions.ok('east', 'UpdateTable', updates('Update', 'west', { TableClassOverride: 'STANDARD_INFREQUENT_ACCESS' }));
-  await regions.until(() => !regions.table('east')?.spec.globalIndexes && regions.table('west')?.spec.tableClass !== 'STANDARD');
+  await regions.ok('west', 'UpdateTable', {
+    GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: 'by-x' } }],
+  });
+  await regions.ok(
+    'east',
+    'UpdateTable',
+    updates('Update', 'west', { TableClassOverride: 'STANDARD_INFREQUENT_ACCESS' }),
+  );
+  await regions.until(
+    () =>
+      !regions.table('east')?.spec.globalIndexes &&
+      regions.table('west')?.spec.tableClass !== 'STANDARD',
+  );
   expect(await regions.describe('east')).toMatchObject({
-    Replicas: [{ ProvisionedThroughputOverride: { ReadCapacityUnits: 9 }, ReplicaTableClassSummary: { TableClass: 'STANDARD_INFREQUENT_ACCESS' } }],
+    Replicas: [
+      {
+        ProvisionedThroughputOverride: { ReadCapacityUnits: 9 },
+        ReplicaTableClassSummary: { TableClass: 'STANDARD_INFREQUENT_ACCESS' },
+      },
+    ],
   });
   expect(regions.table('east')?.spec.tableClass).toBe('STANDARD');
 });
@@ -273,42 +387,109 @@ test('[U7] shared settings reach all regions, the newest wins, and an override s
 test('[U8] malformed messages, strangers and refused keys change nothing', async () => {
   const regions = await pair();
   const [east, west] = [regions.table('east'), regions.table('west')];
-  const address = { sender: 'east', receiver: 'west', table: TableName, id: east?.replication?.id ?? '', from: east?.uuid ?? '' };
-  const stamp = 1000 * (regions.worlds.time.wall + 60_000);
-  const change = (json: string, more: Partial<SentChange> = {}) => ({ partition: utf8('k'), sort: utf8(''), stamp, date: stamp, json: utf8(json), ...more });
-  const good = change('{"pk":{"S":"k"},"v":{"S":"a"}}');
-  const message: Message = { address, body: { kind: 'changes', to: west?.uuid ?? '' }, changes: [good] };
-  const send = async (bytes: Uint8Array) => {
-    const answer = regions.worlds.world('west').machine('n1').receiver?.receive(bytes, () => true);
-    return JSON.parse(utf8Text((await regions.worlds.time.settle(Promise.resolve(answer), 10_000)) ?? utf8('{}'))).kind;
+  const address = {
+    sender: 'east',
+    receiver: 'west',
+    table: TableName,
+    id: east?.replication?.id ?? '',
+    from: east?.uuid ?? '',
   };
-  const values = ['{"N":"1.0"}', '{"N":"x"}', '{"SS":[]}', '{"SS":["b","a"]}', '{"SS":["a","a"]}', '{"S":"a","N":"1"}', '{"S": "a"}', `{"S":"${'x'.repeat(410_000)}"}`];
+  const stamp = 1000 * (regions.worlds.time.wall + 60_000);
+  const change = (json: string, more: Partial<SentChange> = {}) => ({
+    partition: utf8('k'),
+    sort: utf8(''),
+    stamp,
+    date: stamp,
+    json: utf8(json),
+    ...more,
+  });
+  const good = change('{"pk":{"S":"k"},"v":{"S":"a"}}');
+  const message: Message = {
+    address,
+    body: { kind: 'changes', to: west?.uuid ?? '' },
+    changes: [good],
+  };
+  const send = async (bytes: Uint8Array) => {
+    const answer = regions.worlds
+      .world('west')
+      .machine('n1')
+      .receiver?.receive(bytes, () => true);
+    return JSON.parse(
+      utf8Text((await regions.worlds.time.settle(Promise.resolve(answer), 10_000)) ?? utf8('{}')),
+    ).kind;
+  };
+  const values = [
+    '{"N":"1.0"}',
+    '{"N":"x"}',
+    '{"SS":[]}',
+    '{"SS":["b","a"]}',
+    '{"SS":["a","a"]}',
+    '{"S":"a","N":"1"}',
+    '{"S": "a"}',
+    `{"S":"${'x'.repeat(410_000)}"}`,
+  ];
   const changes = [
-    ...['{', '[]', '{}', '{"pk":{"S":"other"}}', '{"pk":{"N":"1"}}', '{"pk":{"S":"k"},"pk":{"S":"k"}}'].map((json) => change(json)),
+    ...[
+      '{',
+      '[]',
+      '{}',
+      '{"pk":{"S":"other"}}',
+      '{"pk":{"N":"1"}}',
+      '{"pk":{"S":"k"},"pk":{"S":"k"}}',
+    ].map((json) => change(json)),
     ...values.map((value) => change(`{"pk":{"S":"k"},"v":${value}}`)),
     change('', { partition: utf8('') }),
     change('', { sort: utf8('s') }),
     change('', { partition: new Uint8Array(5_000) }),
     change('', { stamp: 2 ** 53 - 1, date: 2 ** 53 - 1 }),
   ];
-  for (const bad of changes) expect(await send(encodeMessage({ ...message, changes: [good, bad] }))).toBe('invalid');
+  for (const bad of changes)
+    expect(await send(encodeMessage({ ...message, changes: [good, bad] }))).toBe('invalid');
   const bytes = encodeMessage(message);
   for (const at of bytes.keys()) {
     expect(await send(bytes.slice(0, at))).toBe('invalid');
     expect(await send(bytes.map((byte, i) => (i === at ? byte ^ 1 : byte)))).toBe('invalid');
   }
-  const from = (other: object) => send(encodeMessage({ ...message, address: { ...address, ...other } }));
-  expect([await from({ sender: 'south' }), await from({ receiver: 'north' }), await from({ from: 'stranger' }), await from({ id: 'other' })]).toEqual(['invalid', 'invalid', 'busy', 'gone']);
-  const report = { kind: 'report', to: west?.uuid ?? '', members: east?.replication?.members ?? [], delivered: 0, complete: 0, heard: 0 } as const;
-  for (const [name, value] of [['index/x', '{"name":"x"}'], ['billing', '7'], ['unknown', '1'], ['expiry', '{']] as const)
-    expect(await send(encodeMessage({ address, body: { ...report, shared: [{ name, stamp, value }] }, changes: [] }))).toBe('invalid');
+  const from = (other: object) =>
+    send(encodeMessage({ ...message, address: { ...address, ...other } }));
+  expect([
+    await from({ sender: 'south' }),
+    await from({ receiver: 'north' }),
+    await from({ from: 'stranger' }),
+    await from({ id: 'other' }),
+  ]).toEqual(['invalid', 'invalid', 'busy', 'gone']);
+  const report = {
+    kind: 'report',
+    to: west?.uuid ?? '',
+    members: east?.replication?.members ?? [],
+    delivered: 0,
+    complete: 0,
+    heard: 0,
+  } as const;
+  for (const [name, value] of [
+    ['index/x', '{"name":"x"}'],
+    ['billing', '7'],
+    ['unknown', '1'],
+    ['expiry', '{'],
+  ] as const)
+    expect(
+      await send(
+        encodeMessage({
+          address,
+          body: { ...report, shared: [{ name, stamp, value }] },
+          changes: [],
+        }),
+      ),
+    ).toBe('invalid');
   expect(await regions.values('west')).toEqual({});
   expect(regions.table('west')?.replication?.shared).toEqual(west?.replication?.shared);
 
   regions.worlds.refusing.add('west');
   await regions.put('east', 'waiting', 'a');
   await regions.pass(5_000);
-  expect((await regions.describe('east')).Replicas).toMatchObject([{ ReplicaStatus: 'REPLICATION_NOT_AUTHORIZED' }]);
+  expect((await regions.describe('east')).Replicas).toMatchObject([
+    { ReplicaStatus: 'REPLICATION_NOT_AUTHORIZED' },
+  ]);
   expect(await regions.values('west')).toEqual({});
   regions.worlds.refusing.clear();
   await regions.agree('east', 'west');

@@ -4,8 +4,11 @@ import { runRegionWorld } from '../../src/sim/regions/run.ts';
 
 const SEEDS = Array.from({ length: Number(process.env['REGION_SEEDS'] ?? 2) }, (_, i) => i + 1);
 
-test.each(SEEDS)('[U1] [U2] [U3] [U4] [U5] [U6] three regions agree on the newest versions after faults, seed %i', async (seed) => {
-  const { faults, events, writes } = await runRegionWorld(seed, nodeHost());
-  expect(faults, events.join('\n')).toEqual([]);
-  expect(writes).toBeGreaterThan(100);
-});
+test.each(SEEDS)(
+  '[U1] [U2] [U3] [U4] [U5] [U6] three regions agree on the newest versions after faults, seed %i',
+  async (seed) => {
+    const { faults, events, writes } = await runRegionWorld(seed, nodeHost());
+    expect(faults, events.join('\n')).toEqual([]);
+    expect(writes).toBeGreaterThan(100);
+  },
+);

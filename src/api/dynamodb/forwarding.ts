@@ -34,10 +34,14 @@ const FORWARDED: ReadonlySet<string> = new Set([
 /** Answers a request that is signed for a peer's region. */
 export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uint8Array> {
   const { operation } = call;
-  const parameters: Readonly<Record<string, unknown>> = FORWARDED.has(operation) ? Object(parseBody(call.body)) : {};
+  const parameters: Readonly<Record<string, unknown>> = FORWARDED.has(operation)
+    ? Object(parseBody(call.body))
+    : {};
   // Changes of the members need further rights, which the peer would not ask of this caller.
   if (!FORWARDED.has(operation) || parameters['ReplicaUpdates'] !== undefined)
-    throw validationError(`The request is signed for ${region}, and this endpoint serves ${call.place.region}. Send ${operation} to an endpoint of ${region}`);
+    throw validationError(
+      `The request is signed for ${region}, and this endpoint serves ${call.place.region}. Send ${operation} to an endpoint of ${region}`,
+    );
   const body = utf8Text(call.body);
   const name = tableNameIn(parameters);
   const answer = async () => {
@@ -52,9 +56,12 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
 
 /** The peer must not be able to find another table in the request than the one that was authorized. */
 function tableNameIn({ TableName, ResourceArn }: Readonly<Record<string, unknown>>): string {
-  const names = [TableName, ResourceArn].flatMap((given) => (given === undefined ? [] : String(given).replace(/^arn:[^/]*:table\//, '')));
+  const names = [TableName, ResourceArn].flatMap((given) =>
+    given === undefined ? [] : String(given).replace(/^arn:[^/]*:table\//, ''),
+  );
   const [name = ''] = names;
-  if (names.length !== 1 || !isTableName(name)) throw validationError('A request for another region must name one table');
+  if (names.length !== 1 || !isTableName(name))
+    throw validationError('A request for another region must name one table');
   return name;
 }
 
@@ -70,9 +77,13 @@ function errorIn(text: string | undefined, region: string): ApiError {
   try {
     const { __type: type, message, Message } = JSON.parse(text ?? '');
     const name = String(type).replace(/.*#/, '');
-    if (Object.hasOwn(ERRORS, name)) return new ApiError(name as ErrorName, String(message ?? Message));
+    if (Object.hasOwn(ERRORS, name))
+      return new ApiError(name as ErrorName, String(message ?? Message));
   } catch {
     // It is no response of the API.
   }
-  return new ApiError('InternalServerError', `The region ${region} did not answer, and a change may have taken effect: try again`);
+  return new ApiError(
+    'InternalServerError',
+    `The region ${region} did not answer, and a change may have taken effect: try again`,
+  );
 }

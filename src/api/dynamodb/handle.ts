@@ -110,7 +110,9 @@ function respond(
       batchReads,
     };
     if (access.scope === 'account') authorizeAccount(call);
-    const answer = request.forwarding ? forwarded(call, request.forwarding) : operation.answer(call);
+    const answer = request.forwarding
+      ? forwarded(call, request.forwarding)
+      : operation.answer(call);
     call.body = RELEASED;
     return answer.then(success, failure);
   } catch (error) {

@@ -14,6 +14,7 @@
  * http/, and JSON depth, expression length, operators and nesting here.
  */
 
+export { mayReplicate } from './access/regions.ts';
 export type { Trail } from './access/trail.ts';
 export { defaultArn, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';
@@ -26,4 +27,3 @@ export { BatchReads } from './plan/batch-reads.ts';
 export { decodeIterator, END_POSITION } from './streams/names.ts';
 export { throttled } from './throttled-database.ts';
 export { cancellation, errorFor } from './transactions/cancellation.ts';
-export { mayReplicate } from './access/regions.ts';

@@ -42,7 +42,8 @@ export async function dev(flags: DevOptions): Promise<void> {
     template === undefined
       ? undefined
       : await (await import('./template.ts')).stackOf({ ...options, template }).catch(giveUp);
-  if (options.replicationDelay !== undefined && !options.regions) fail('--replication-delay needs --regions');
+  if (options.replicationDelay !== undefined && !options.regions)
+    fail('--replication-delay needs --regions');
   if (options.memory || options.regions) return devInMemory(options, stack);
   const tables = await declareTables(options, say).catch(giveUp);
   const nodes = await layOut(options.nodes, options.port, options.data, options.host).catch(giveUp);
@@ -76,7 +77,9 @@ export async function dev(flags: DevOptions): Promise<void> {
 async function devInMemory(options: DevOptions, stack: Stack | undefined): Promise<void> {
   const { nodes: count, regions, memory, data } = options;
   const each = regions ? ` for each of ${regions.join(', ')}` : '';
-  say(`starting ${count} ${count === 1 ? 'node' : 'nodes'}${each}${memory ? ' in memory: nothing is kept' : `, data in ${data}`}`);
+  say(
+    `starting ${count} ${count === 1 ? 'node' : 'nodes'}${each}${memory ? ' in memory: nothing is kept' : `, data in ${data}`}`,
+  );
   let pending = stack && 'the triggers are being started';
   const cluster = await startLocalCluster(
     {
@@ -92,7 +95,8 @@ async function devInMemory(options: DevOptions, stack: Stack | undefined): Promi
   stopOnSignals(stack, () => cluster.stop().then(() => 0));
   await stack?.start(cluster.clientConfig.endpoint, memory ? undefined : data).catch(giveUp);
   pending = undefined;
-  for (const name of regions ?? []) say(`${name} is on ${cluster.regions[name]?.endpoints.join(', ')}`);
+  for (const name of regions ?? [])
+    say(`${name} is on ${cluster.regions[name]?.endpoints.join(', ')}`);
   const nodes = nodesInMemory(cluster, (error) => say(reasonOf(error)));
   welcome(cluster.endpoints, await serveConsole(nodes, options).catch(giveUp));
 }

@@ -1,7 +1,7 @@
 import {
+  lookupOf,
   type ReplicaMember,
   type ReplicaOverride,
-  lookupOf,
   recordWith,
   replicationOf,
   type Table,

@@ -1,8 +1,8 @@
 import {
-  REPLICATE,
   accountMistake,
   checkPolicy,
   DEFAULT_PLACE,
+  REPLICATE,
   storedPolicy,
 } from '../../api/policy/index.ts';
 import { levelFor, supports } from '../../base/levels/index.ts';
@@ -78,8 +78,15 @@ export class KeyCommands {
       );
     const needs = 'policy' in request && request.policy && checkPolicy(request.policy, 'identity');
     const wider = needs && typeof needs !== 'string' ? needs.wider : undefined;
-    if (needs && typeof needs !== 'string' && needs.replicates && !supports(before.level, 'global-tables'))
-      return refused(`a policy with ${REPLICATE} needs a cluster of level ${levelFor('global-tables')}: see flotilla status`);
+    if (
+      needs &&
+      typeof needs !== 'string' &&
+      needs.replicates &&
+      !supports(before.level, 'global-tables')
+    )
+      return refused(
+        `a policy with ${REPLICATE} needs a cluster of level ${levelFor('global-tables')}: see flotilla status`,
+      );
     if (wider !== undefined && !supports(before.level, 'wider-policies')) {
       return refused(
         `a policy with ${wider} needs a cluster of level ${levelFor('wider-policies')}: see flotilla status`,

@@ -16,14 +16,29 @@ export function checkRegions({ nodes }: ClusterStatus): readonly Finding[] {
 function deliveryOf({ region, lagMs, table, trouble }: RegionReport): Finding[] {
   const lag = `changes of ${table} have waited ${Math.round(lagMs / 1000)} s for ${region}`;
   if (trouble !== undefined) {
-    const advice = 'Look at that region, and at its entry in --peers. It catches up by itself. If it is lost for good, delete its replicas with UpdateTable.';
-    return [warning(`messages to ${region} fail: ${trouble}${lagMs > 0 ? `; ${lag}` : ''}`, advice)];
+    const advice =
+      'Look at that region, and at its entry in --peers. It catches up by itself. If it is lost for good, delete its replicas with UpdateTable.';
+    return [
+      warning(`messages to ${region} fail: ${trouble}${lagMs > 0 ? `; ${lag}` : ''}`, advice),
+    ];
   }
-  return lagMs < LAG_MS_MAX ? [] : [warning(lag, 'This passes after an outage. Otherwise that region, or the way to it, cannot keep up with the writes.')];
+  return lagMs < LAG_MS_MAX
+    ? []
+    : [
+        warning(
+          lag,
+          'This passes after an outage. Otherwise that region, or the way to it, cannot keep up with the writes.',
+        ),
+      ];
 }
 
 function clockOf({ region, skewMs = 0 }: RegionReport): Finding[] {
   if (Math.abs(skewMs) < SKEW_MS_MAX) return [];
   const text = `the clock of ${region} is ${(Math.abs(skewMs) / 1000).toFixed(1)} s ${skewMs > 0 ? 'ahead' : 'behind'}`;
-  return [warning(text, 'Synchronize the clocks of both regions. Of two writes within that time, the earlier one may win.')];
+  return [
+    warning(
+      text,
+      'Synchronize the clocks of both regions. Of two writes within that time, the earlier one may win.',
+    ),
+  ];
 }

@@ -77,7 +77,14 @@ export const ROUTES: readonly Route[] = [
   { path: '/', method: 'GET', ...CLIENT, access: 'anybody', handler: root },
   { path: '/livez', method: 'GET', ...CLIENT, access: 'anybody', handler: alive },
   { path: '/readyz', method: 'GET', ...CLIENT, access: 'anybody', handler: ready },
-  { path: REGIONS_PATH, method: 'POST', ...CLIENT, pages: 'own', access: 'key', handler: receiveMessage },
+  {
+    path: REGIONS_PATH,
+    method: 'POST',
+    ...CLIENT,
+    pages: 'own',
+    access: 'key',
+    handler: receiveMessage,
+  },
   {
     path: '/metrics',
     method: 'GET',

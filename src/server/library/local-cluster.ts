@@ -1,4 +1,4 @@
-import { type Place } from '../../api/policy/index.ts';
+import type { Place } from '../../api/policy/index.ts';
 import { NO_TEST } from '../../base/ports/index.ts';
 import type {
   ClientConfig,
@@ -28,7 +28,9 @@ import {
 import { Member } from './member.ts';
 
 /** `flotilla dev --memory` has more options than the library. */
-export interface LocalOptions extends Omit<ClusterOptions, 'directory' | 'notice'>, Pick<ServerOptions, 'peers' | 'wrapRegions'> {
+export interface LocalOptions
+  extends Omit<ClusterOptions, 'directory' | 'notice'>,
+    Pick<ServerOptions, 'peers' | 'wrapRegions'> {
   readonly directory?: string | undefined;
   readonly notice?: ((message: string) => void) | undefined;
   readonly consoleHosts?: readonly string[];

@@ -11,17 +11,26 @@ const REGIONS_MAX = 9;
 const CATCH_UP_MS = 60_000;
 
 /** TypeScript and Babel use the second symbol for `await using` where the first is missing. */
-const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
+  Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
 /** The names of the regions, of which there is one unless `regions` is set. Throws RangeError if the options do not fit. */
-export function regionsOf({ regions, region = REGION, replicationDelay }: Pick<ClusterOptions, 'regions' | 'region' | 'replicationDelay'>): readonly string[] {
-  if (regions === undefined && replicationDelay !== undefined) throw new RangeError('a delay of replication needs regions');
+export function regionsOf({
+  regions,
+  region = REGION,
+  replicationDelay,
+}: Pick<ClusterOptions, 'regions' | 'region' | 'replicationDelay'>): readonly string[] {
+  if (regions === undefined && replicationDelay !== undefined)
+    throw new RangeError('a delay of replication needs regions');
   if (regions === undefined) return [region];
   const isList = Array.isArray(regions) && regions.length >= 2 && regions.length <= REGIONS_MAX;
   if (!isList || new Set(regions).size < regions.length || regions.includes(REGION))
-    throw new RangeError(`regions must be 2 to ${REGIONS_MAX} different names other than ${REGION}, not ${JSON.stringify(regions)}`);
+    throw new RangeError(
+      `regions must be 2 to ${REGIONS_MAX} different names other than ${REGION}, not ${JSON.stringify(regions)}`,
+    );
   for (const name of regions) placeOf({ region: name ?? '' });
-  if (region !== REGION && region !== regions[0]) throw new RangeError('region must be the first of the regions');
+  if (region !== REGION && region !== regions[0])
+    throw new RangeError('region must be the first of the regions');
   return regions;
 }
 
@@ -33,20 +42,35 @@ export class LocalRegions {
   readonly #tables: readonly DeclaredTable[];
 
   /** The regions take their ports one after the other. Each has a folder in `directory`. */
-  static async layOut(count: number, tables: readonly DeclaredTable[], options: LocalOptions, host?: string): Promise<LocalRegions> {
+  static async layOut(
+    count: number,
+    tables: readonly DeclaredTable[],
+    options: LocalOptions,
+    host?: string,
+  ): Promise<LocalRegions> {
     const { port, directory, regions } = options;
     const layouts = new Map<string, readonly LocalNode[]>();
     for (const [i, name] of regionsOf(options).entries()) {
       const own = regions && directory !== undefined ? join(directory, name) : directory;
-      layouts.set(name, await layOut(count, port === undefined ? undefined : port + i * count, own, host));
+      layouts.set(
+        name,
+        await layOut(count, port === undefined ? undefined : port + i * count, own, host),
+      );
     }
     return new LocalRegions(layouts, tables, options);
   }
 
-  private constructor(layouts: ReadonlyMap<string, readonly LocalNode[]>, tables: readonly DeclaredTable[], options: LocalOptions) {
+  private constructor(
+    layouts: ReadonlyMap<string, readonly LocalNode[]>,
+    tables: readonly DeclaredTable[],
+    options: LocalOptions,
+  ) {
     const { regions, directory, notice } = options;
     const replication = new LocalReplication([...layouts.keys()], options.replicationDelay);
-    const everyone = Array.from(layouts, ([region, nodes]) => ({ region, endpoints: nodes.map(({ endpoint }) => endpoint) }));
+    const everyone = Array.from(layouts, ([region, nodes]) => ({
+      region,
+      endpoints: nodes.map(({ endpoint }) => endpoint),
+    }));
     const clusters = Array.from(layouts, ([region, layout], i) => {
       const own = regions && {
         directory: directory === undefined ? undefined : join(directory, region),
@@ -54,7 +78,13 @@ export class LocalRegions {
         peers: everyone.filter((peer) => peer.region !== region),
         wrapRegions: replication.wrap.bind(replication),
       };
-      return [region, new LocalCluster(layout, i === 0 ? tables : [], placeOf({ ...options, region }), { ...options, ...own })] as const;
+      return [
+        region,
+        new LocalCluster(layout, i === 0 ? tables : [], placeOf({ ...options, region }), {
+          ...options,
+          ...own,
+        }),
+      ] as const;
     });
     this.#clusters = new Map(clusters);
     this.#first = clusters[0]?.[1] as LocalCluster;
@@ -74,7 +104,10 @@ export class LocalRegions {
   /** The members of the result need no `this`, so that they can be passed on, as in `afterAll(cluster.stop)`. */
   handle(): Cluster {
     const replication = this.#replication;
-    const handles = Array.from(this.#clusters, ([name, cluster]): [string, ClusterRegion] => [name, cluster.handle()]);
+    const handles = Array.from(this.#clusters, ([name, cluster]): [string, ClusterRegion] => [
+      name,
+      cluster.handle(),
+    ]);
     return {
       ...(handles[0]?.[1] as ClusterRegion),
       regions: Object.fromEntries(handles),
@@ -104,7 +137,10 @@ export class LocalRegions {
     if (paused.length > 0) throw new Error(`replication is paused for ${paused.join(', ')}`);
     const msMax = CATCH_UP_MS + 4 * delayMs;
     await this.#inAll(async (cluster) => {
-      if (!(await cluster.drain(msMax))) throw new Error(`the regions have not caught up within ${Math.round(msMax / 1000)} seconds`);
+      if (!(await cluster.drain(msMax)))
+        throw new Error(
+          `the regions have not caught up within ${Math.round(msMax / 1000)} seconds`,
+        );
     });
   }
 

@@ -88,7 +88,10 @@ export class LocalReplication {
 
   #named(region: string | undefined): readonly string[] {
     if (region === undefined) return this.#regions;
-    if (!this.#regions.includes(region)) throw new RangeError(`there is no region ${region}: the cluster has ${this.#regions.join(', ')}`);
+    if (!this.#regions.includes(region))
+      throw new RangeError(
+        `there is no region ${region}: the cluster has ${this.#regions.join(', ')}`,
+      );
     return [region];
   }
 }

@@ -16,6 +16,7 @@ export {
 } from './checks.ts';
 export { MemoryStorage } from './memory-storage.ts';
 export type { ServerOptions } from './options.ts';
+export type { PeerRegion } from './peer-regions.ts';
 export {
   directoryOfProcess,
   furtherProcessesIn,
@@ -24,4 +25,3 @@ export {
 } from './process-directories.ts';
 export { type Server, type ServerState, startServer } from './start-server.ts';
 export type { TlsOptions } from './tls.ts';
-export type { PeerRegion } from './peer-regions.ts';

@@ -47,7 +47,16 @@ interface ListenerParts {
 export async function startListeners(
   options: ServerOptions,
   { router, backups, globalTables, receiver }: Service,
-  { administration, health, counters, connections, tls, authentication, audit, forwarders }: ListenerParts,
+  {
+    administration,
+    health,
+    counters,
+    connections,
+    tls,
+    authentication,
+    audit,
+    forwarders,
+  }: ListenerParts,
 ): Promise<readonly HttpServer[]> {
   const database = options.enforceThroughput ? throttled(router) : router;
   const budgets = budgetsOf(options.memoryLimit);

@@ -22,7 +22,8 @@ const TIMEOUT_MS = 12_000;
 const RESPONSE_BYTES_MAX = 64 * 1024;
 /** An endpoint that has not answered is passed over for so many milliseconds, while there are others. */
 const AVOID_MS = 10_000;
-const REFUSALS = /#(AccessDenied|InvalidSignature|UnrecognizedClient|MissingAuthenticationToken|IncompleteSignature|ExpiredToken)Exception$/;
+const REFUSALS =
+  /#(AccessDenied|InvalidSignature|UnrecognizedClient|MissingAuthenticationToken|IncompleteSignature|ExpiredToken)Exception$/;
 
 interface Endpoint {
   readonly url: URL;
@@ -36,13 +37,20 @@ export class PeerConnections implements Regions {
   readonly own: string;
   readonly peers: readonly string[];
   readonly forwarders: ReadonlyMap<string, Send>;
-  readonly #peers: ReadonlyMap<string, PeerRegion & { readonly open: readonly Endpoint[]; turn: number }>;
+  readonly #peers: ReadonlyMap<
+    string,
+    PeerRegion & { readonly open: readonly Endpoint[]; turn: number }
+  >;
 
   constructor(own: string, peers: readonly PeerRegion[]) {
     this.own = own;
     this.peers = peers.map(({ region }) => region);
-    this.#peers = new Map(peers.map((peer) => [peer.region, { ...peer, open: endpointsOf(peer), turn: 0 }]));
-    this.forwarders = new Map(this.peers.map((region) => [region, (...request) => this.#forward(region, request)]));
+    this.#peers = new Map(
+      peers.map((peer) => [peer.region, { ...peer, open: endpointsOf(peer), turn: 0 }]),
+    );
+    this.forwarders = new Map(
+      this.peers.map((region) => [region, (...request) => this.#forward(region, request)]),
+    );
   }
 
   async send(region: string, body: Uint8Array): Promise<Uint8Array | RegionFailure> {
@@ -51,16 +59,27 @@ export class PeerConnections implements Regions {
     const { url, agent } = endpoint;
     const credentials = this.#peers.get(region)?.credentials;
     const unsigned = { method: 'POST', url, headers: { 'content-type': MESSAGE_TYPE }, body };
-    const headers = credentials ? signedHeaders(unsigned, credentials, RealDate.now(), 'local') : unsigned.headers;
+    const headers = credentials
+      ? signedHeaders(unsigned, credentials, RealDate.now(), 'local')
+      : unsigned.headers;
     try {
-      const response = await exchange({ ...unsigned, headers, agent, timeoutMs: TIMEOUT_MS, bytesMax: () => RESPONSE_BYTES_MAX });
+      const response = await exchange({
+        ...unsigned,
+        headers,
+        agent,
+        timeoutMs: TIMEOUT_MS,
+        bytesMax: () => RESPONSE_BYTES_MAX,
+      });
       if (response.status === 200) return response.body;
       const { __type: type = '', message, Message } = Object(jsonIn(response.body.toString()));
       const reason = `${url.origin} answers ${response.status}: ${String(message ?? Message ?? 'it is no node').slice(0, 200)}`;
       return { kind: REFUSALS.test(String(type)) ? 'refused' : 'unreachable', reason };
     } catch (error) {
       endpoint.failedAt = RealDate.now();
-      return { kind: 'unreachable', reason: `no node answers at ${url.origin}: ${reasonOf(error)}` };
+      return {
+        kind: 'unreachable',
+        reason: `no node answers at ${url.origin}: ${reasonOf(error)}`,
+      };
     }
   }
 
@@ -84,7 +103,9 @@ export class PeerConnections implements Regions {
   #next(region: string): Endpoint | undefined {
     const peer = this.#peers.get(region);
     if (!peer) return undefined;
-    const well = peer.open.filter(({ failedAt }) => Math.abs(RealDate.now() - failedAt) >= AVOID_MS);
+    const well = peer.open.filter(
+      ({ failedAt }) => Math.abs(RealDate.now() - failedAt) >= AVOID_MS,
+    );
     const candidates = well.length > 0 ? well : peer.open;
     return candidates[peer.turn++ % candidates.length];
   }
@@ -94,7 +115,11 @@ function endpointsOf({ endpoints, credentials, ca }: PeerRegion): Endpoint[] {
   return endpoints.map((endpoint) => {
     const url = new URL(REGIONS_PATH, endpoint);
     // Named credentials keep the client from looking for those of AWS.
-    const api = connect({ endpoint, credentials: credentials ?? { accessKeyId: 'local', secretAccessKey: 'local' }, ca });
+    const api = connect({
+      endpoint,
+      credentials: credentials ?? { accessKeyId: 'local', secretAccessKey: 'local' },
+      ca,
+    });
     return { url, agent: agentFor(url, { ca }), api, failedAt: 0 };
   });
 }

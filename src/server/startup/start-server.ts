@@ -90,7 +90,9 @@ export async function startServer(options: ServerOptions): Promise<Server> {
       options.audit && (await (await import('./audit.ts')).openAudit(options.audit, options));
     if (audit) opened.push(audit.close);
     if (tls) opened.push(tls.watch());
-    const peers = options.peers?.length ? new PeerConnections(options.place?.region ?? REGION, options.peers) : undefined;
+    const peers = options.peers?.length
+      ? new PeerConnections(options.place?.region ?? REGION, options.peers)
+      : undefined;
     opened.push(() => peers?.close());
     const regions = peers && (options.wrapRegions?.(peers) ?? peers);
     const service = await openOn(storage, options, opened, protection, { ...stores, regions });
@@ -111,7 +113,10 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     const counters = new HttpCounters(node.monitor.slowRequests);
     opened.push(sampleHistory(node.monitor, counters));
     const parts = { administration, health, counters, connections, tls, authentication, audit };
-    const listeners = await startListeners(options, service, { ...parts, forwarders: peers?.forwarders });
+    const listeners = await startListeners(options, service, {
+      ...parts,
+      forwarders: peers?.forwarders,
+    });
     opened.push(async () => {
       await Promise.all(listeners.map((listener) => listener.close()));
       await shared?.drained();

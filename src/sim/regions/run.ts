@@ -93,7 +93,8 @@ class RegionRun {
     await time.pass(1_000);
     // In the other worlds, the first replicas are added under faults.
     if (!this.#random.once(3))
-      for (const region of REGIONS.slice(1)) await time.settle(this.#add(REGIONS[0], region), REST_MS_MAX);
+      for (const region of REGIONS.slice(1))
+        await time.settle(this.#add(REGIONS[0], region), REST_MS_MAX);
     this.#buggify.isOn = true;
     regions.mishapOnceIn = this.#random.pick([0, 5, 30]);
     for (
@@ -215,6 +216,7 @@ class RegionRun {
 
   /** The region reaches only one of the others for a while. It is removed while it is away, and its table is deleted when it has found out. */
   async #lose(region: string, via: string): Promise<void> {
+    await this.#until(() => this.#tableIn(region) !== undefined);
     const uuid = this.#tableIn(region)?.uuid;
     const isPeerOf = (name: string) =>
       this.#tableIn(name)?.replication?.peers.some((peer) => peer.uuid === uuid) ?? true;
@@ -274,13 +276,24 @@ class RegionRun {
       isAtRest = true;
     });
     if (!(await time.runUntil(() => isAtRest, REST_MS_MAX)))
-      return [`no rest: ${[...unsettled(), ...REGIONS.map((name) => JSON.stringify(this.#tableIn(name)?.replication))].join(', ')}`];
+      return [
+        `no rest: ${[...unsettled(), ...REGIONS.map((name) => JSON.stringify(this.#tableIn(name)?.replication))].join(', ')}`,
+      ];
     const members = new Map([...worlds].filter(([name]) => this.#clients.regions.has(name)));
     const [items = []] = Array.from(members.values(), itemsIn);
     return [
       ...unlikeReplicas(members, TABLE),
-      ...[...members.values()].flatMap((world) => [...unlikeTheirTables(world), ...differences(world), ...miscounted(world)]),
-      ...(await time.settle(Promise.all(Array.from(members.keys(), (name) => this.#unlikeItsStream(name))), REST_MS_MAX)).flat(),
+      ...[...members.values()].flatMap((world) => [
+        ...unlikeTheirTables(world),
+        ...differences(world),
+        ...miscounted(world),
+      ]),
+      ...(
+        await time.settle(
+          Promise.all(Array.from(members.keys(), (name) => this.#unlikeItsStream(name))),
+          REST_MS_MAX,
+        )
+      ).flat(),
       ...this.#ledger.faults(new Map(items.map(({ pk, v }) => [pk.S, v.S]))),
     ];
   }
@@ -291,14 +304,20 @@ class RegionRun {
       const { error, body } = await this.#regions.call(region, operation, input);
       return error ?? body;
     };
-    const { body } = await this.#regions.call<{ Table?: { LatestStreamArn?: string } }>(region, 'DescribeTable', { TableName: TABLE });
+    const { body } = await this.#regions.call<{ Table?: { LatestStreamArn?: string } }>(
+      region,
+      'DescribeTable',
+      { TableName: TABLE },
+    );
     const arn = body.Table?.LatestStreamArn;
     if (this.#hasSmallJournals || arn === undefined) return [];
     const rebuilt = new RebuiltTable(['pk']);
     const follower = new StreamFollower(arn, (record) => rebuilt.take(record));
     // A shard is read after its parent, and a table has split and moved at most so many times.
     for (let rounds = 0; rounds < STREAM_ROUNDS; rounds++) await follower.round(ask);
-    return [...rebuilt.faults, ...rebuilt.differences(itemsIn(this.#regions.world(region)))].map((text) => `${region}: ${text}`);
+    return [...rebuilt.faults, ...rebuilt.differences(itemsIn(this.#regions.world(region)))].map(
+      (text) => `${region}: ${text}`,
+    );
   }
 
   #hasDueItems(): boolean {

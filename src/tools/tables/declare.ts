@@ -54,7 +54,13 @@ export async function declareTables(
   const directory = isFile ? dirname(tables) : '.';
   const inputs = new Map<string, Definition>();
   try {
-    for (const table of await tablesIn(documents, directory, parameters, ignored, regions !== undefined)) {
+    for (const table of await tablesIn(
+      documents,
+      directory,
+      parameters,
+      ignored,
+      regions !== undefined,
+    )) {
       const definition = definitionOf(table, regions);
       const name = definition.input['TableName'];
       if (typeof name !== 'string') throw new Error(`table ${inputs.size + 1} has no TableName`);
@@ -138,6 +144,12 @@ function withItems(inputs: ReadonlyMap<string, Definition>, items: unknown): Dec
     const keyNames = objectsOf(input['KeySchema']).map((key) => String(key['AttributeName']));
     // Without a key, CreateTable will say what is wrong.
     const list = keyNames.length > 0 ? (lists.get(name) ?? []) : [];
-    return { name, input, timeToLive, ...(replicas.length > 0 && { replicas }), items: typedItems(list, keyNames, `items.${name}`) };
+    return {
+      name,
+      input,
+      timeToLive,
+      ...(replicas.length > 0 && { replicas }),
+      items: typedItems(list, keyNames, `items.${name}`),
+    };
   });
 }

@@ -63,7 +63,9 @@ export interface Definition {
 /** Reads the input of CreateTable, or the description of a table. The result shares no object with it. `regions` are those of the cluster. */
 export function definitionOf(given: Members, regions: readonly string[] = []): Definition {
   const table = typed(given, '') as Members;
-  const named = objectsOf(table[REPLICAS]).map((replica) => String(replica['Region'] ?? replica['RegionName']));
+  const named = objectsOf(table[REPLICAS]).map((replica) =>
+    String(replica['Region'] ?? replica['RegionName']),
+  );
   const absent = regions.length > 0 ? named.filter((region) => !regions.includes(region)) : [];
   const used = [TIME_TO_LIVE, ...(regions.length > 0 ? [REPLICAS] : [])];
   const ignored = Object.keys(table).filter(

@@ -38,7 +38,11 @@ export function isTemplate(document: Members): boolean {
 }
 
 /** The tables of a CloudFormation template as inputs of CreateTable. A table without a name gets the logical id of its resource. */
-export function tablesOfTemplate({ body, parameters }: Template, ignored: Ignored, hasRegions = false): Members[] {
+export function tablesOfTemplate(
+  { body, parameters }: Template,
+  ignored: Ignored,
+  hasRegions = false,
+): Members[] {
   const intrinsics = new Intrinsics(body, parameters);
   return Object.entries(membersOf(body['Resources'])).flatMap(([id, resource]) => {
     const { Type, Condition, Properties, [UNRESOLVED]: reason } = membersOf(resource);
@@ -52,7 +56,13 @@ export function tablesOfTemplate({ body, parameters }: Template, ignored: Ignore
       const all = intrinsics.members(Properties);
       const { [REPLICAS]: replicas, ...others } = all;
       const table = convert(evaluated(hasRegions ? others : all, intrinsics, id, ignored));
-      return [{ ...table, ...(hasRegions && { [REPLICAS]: regionsOf(replicas, intrinsics, id, ignored) }), TableName: table['TableName'] ?? nameFor(id) }];
+      return [
+        {
+          ...table,
+          ...(hasRegions && { [REPLICAS]: regionsOf(replicas, intrinsics, id, ignored) }),
+          TableName: table['TableName'] ?? nameFor(id),
+        },
+      ];
     } catch (error) {
       throw errorAt(`the resource ${id}`, error);
     }
@@ -77,7 +87,12 @@ function evaluated(properties: Members, intrinsics: Intrinsics, id: string, igno
 }
 
 /** Only the region of each replica has an effect. */
-function regionsOf(replicas: unknown, intrinsics: Intrinsics, id: string, ignored: Ignored): Members[] {
+function regionsOf(
+  replicas: unknown,
+  intrinsics: Intrinsics,
+  id: string,
+  ignored: Ignored,
+): Members[] {
   const listed = Array.isArray(replicas) ? replicas : intrinsics.evaluate(replicas);
   return objectsOf(listed).flatMap((replica) => {
     const { Region, ...settings } = intrinsics.members(replica);

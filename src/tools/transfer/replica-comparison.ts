@@ -1,6 +1,11 @@
 import { compareBytes } from '../../base/bytes/index.ts';
 import { performance } from '../../platform/timers/index.ts';
-import { encodeKeyValue, makeItemKey, parseAttributeValue, storageKey } from '../../state/item/index.ts';
+import {
+  encodeKeyValue,
+  makeItemKey,
+  parseAttributeValue,
+  storageKey,
+} from '../../state/item/index.ts';
 import { type ApiClient, forEach, pause } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 
@@ -29,7 +34,11 @@ interface Scanned {
  * Scans the replicas of a global table side by side, so that memory does not grow with the table. Keys that differ are read again for so many
  * milliseconds, since their changes may be on their way.
  */
-export async function compareReplicas(TableName: string, regions: ReadonlyMap<string, ApiClient>, patienceMs: number): Promise<Comparison> {
+export async function compareReplicas(
+  TableName: string,
+  regions: ReadonlyMap<string, ApiClient>,
+  patienceMs: number,
+): Promise<Comparison> {
   const apis = [...regions.values()];
   const { KeySchema } = membersOf((await apis[0]?.call('DescribeTable', { TableName }))?.['Table']);
   const names = objectsOf(KeySchema).map(({ AttributeName }) => String(AttributeName));
@@ -42,13 +51,17 @@ export async function compareReplicas(TableName: string, regions: ReadonlyMap<st
   let suspects: Members[] = [];
   let unchecked = 0;
   for (;;) {
-    const [first] = scans.flatMap(({ head }) => head ?? []).sort((a, b) => compareBytes(a.place, b.place));
+    const [first] = scans
+      .flatMap(({ head }) => head ?? [])
+      .sort((a, b) => compareBytes(a.place, b.place));
     if (!first) break;
     const holders = scans.filter(({ head }) => head && compareBytes(head.place, first.place) === 0);
-    const isSame = holders.length === scans.length && holders.every(({ head }) => head?.text === first.text);
+    const isSame =
+      holders.length === scans.length && holders.every(({ head }) => head?.text === first.text);
     if (!isSame && suspects.length < SUSPECTS_MAX) suspects.push(first.key);
     else if (!isSame) unchecked++;
-    for (const scan of holders) Object.assign(scan, { items: scan.items + 1, head: (await scan.rest.next()).value });
+    for (const scan of holders)
+      Object.assign(scan, { items: scan.items + 1, head: (await scan.rest.next()).value });
   }
   for (const until = performance.now() + patienceMs; suspects.length > 0; await pause(PAUSE_MS)) {
     suspects = await stillDifferent(apis, TableName, suspects);
@@ -58,8 +71,15 @@ export async function compareReplicas(TableName: string, regions: ReadonlyMap<st
   return { items, different: suspects.length + unchecked, keys: suspects };
 }
 
-async function* scanned(api: ApiClient, TableName: string, names: readonly string[]): AsyncGenerator<Scanned, undefined> {
-  for await (const { Items } of api.pages<{ Items: Members[] }>('Scan', { TableName, ConsistentRead: true })) {
+async function* scanned(
+  api: ApiClient,
+  TableName: string,
+  names: readonly string[],
+): AsyncGenerator<Scanned, undefined> {
+  for await (const { Items } of api.pages<{ Items: Members[] }>('Scan', {
+    TableName,
+    ConsistentRead: true,
+  })) {
     for (const item of Items) {
       const [partition = new Uint8Array(0), sort] = names.map((name) => keyBytes(item[name]));
       const key = Object.fromEntries(names.map((name) => [name, item[name]]));
@@ -74,10 +94,16 @@ function keyBytes(value: unknown): Uint8Array {
   return encodeKeyValue(parsed.value);
 }
 
-async function stillDifferent(apis: readonly ApiClient[], TableName: string, keys: readonly Members[]): Promise<Members[]> {
+async function stillDifferent(
+  apis: readonly ApiClient[],
+  TableName: string,
+  keys: readonly Members[],
+): Promise<Members[]> {
   const different = new Set<Members>();
   await forEach(keys, READS_IN_FLIGHT, async (Key) => {
-    const found = await Promise.all(apis.map((api) => api.call('GetItem', { TableName, Key, ConsistentRead: true })));
+    const found = await Promise.all(
+      apis.map((api) => api.call('GetItem', { TableName, Key, ConsistentRead: true })),
+    );
     if (new Set(found.map(({ Item }) => JSON.stringify(Item))).size > 1) different.add(Key);
   });
   return keys.filter((key) => different.has(key));

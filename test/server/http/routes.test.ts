@@ -25,7 +25,11 @@ const dev: DevControls = {
   state: () => ({ isInMemory: false, nodes: [], events: [], load: null }),
   run: () => Promise.resolve(undefined),
 };
-const regions = { receiver: { receive: () => Promise.resolve(utf8('{}')) }, forwarders: new Map(), sharesPort: false };
+const regions = {
+  receiver: { receive: () => Promise.resolve(utf8('{}')) },
+  forwarders: new Map(),
+  sharesPort: false,
+};
 const NODE = { administration, site, dev, regions, handle: () => Promise.resolve(ANSWERED) };
 const SITE = 'https://app.example';
 /** A node whose operator has named a site for `--cors-origins`. */

@@ -121,7 +121,8 @@ async function updateReplicas(
   if (Disassociate) {
     authorize(call, 'DeleteTableReplica', table.spec);
     const member = memberIn(table, Disassociate.RegionName);
-    if (member.uuid !== table.uuid) throw validationError('Only the replica of the local region can be disassociated.');
+    if (member.uuid !== table.uuid)
+      throw validationError('Only the replica of the local region can be disassociated.');
     requireRest(table);
     if (
       sharedValue(table.replication?.shared ?? [], `override/${member.uuid}`)?.isProtected ??

@@ -7,9 +7,9 @@ import {
   type NodeName,
 } from '../../../state/controller/index.ts';
 import { expiryMetrics } from './expiry-metrics.ts';
-import { regionMetrics } from './region-metrics.ts';
 import { jobMetrics } from './job-metrics.ts';
 import { gauge, histogram, type Metric } from './metric.ts';
+import { regionMetrics } from './region-metrics.ts';
 import { streamMetrics } from './stream-metrics.ts';
 
 /** The metrics that tell whether the members, the groups and the machine are well. */

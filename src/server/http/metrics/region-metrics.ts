@@ -12,7 +12,10 @@ export function regionMetrics({ monitor }: Node): readonly Metric[] {
     gauge(
       'flotilla_region_failing',
       '1 while the messages of this node to another `region` fail.',
-      reports.map(({ region, trouble }) => ({ labels: { region }, value: Number(trouble !== undefined) })),
+      reports.map(({ region, trouble }) => ({
+        labels: { region },
+        value: Number(trouble !== undefined),
+      })),
     ),
   ];
 }

@@ -1,0 +1,119 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { afterAll, expect, test } from 'vitest';
+import { startCluster } from '../../../src/index.ts';
+import { clientOn, connect } from '../../../src/tools/client/index.ts';
+import { compareReplicas } from '../../../src/tools/transfer/index.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'flotilla-regions-'));
+const tables = join(root, 'template.yaml');
+await writeFile(
+  tables,
+  `Resources:
+  Orders:
+    Type: AWS::DynamoDB::GlobalTable
+    Properties:
+      TableName: orders
+      AttributeDefinitions: [{ AttributeName: id, AttributeType: S }]
+      KeySchema: [{ AttributeName: id, KeyType: HASH }]
+      Replicas:
+        - Region: !Ref AWS::Region
+        - { Region: eu-west-1, DeletionProtectionEnabled: true }
+        - Region: ap-south-1
+`,
+);
+const notices: string[] = [];
+const cluster = await startCluster({
+  nodes: 1,
+  regions: ['us-east-1', 'eu-west-1'],
+  tables,
+  items: { orders: [{ id: 'seed', by: 'us' }] },
+  notice: (message) => notices.push(message),
+});
+const america = new DynamoDB(cluster.clientConfig);
+const europe = new DynamoDB(cluster.regions['eu-west-1']?.clientConfig ?? cluster.clientConfig);
+afterAll(async () => {
+  await cluster.stop();
+  await rm(root, { recursive: true });
+});
+
+const TableName = 'orders';
+const put = (client: DynamoDB, id: string, by: string) =>
+  client.putItem({ TableName, Item: { id: { S: id }, by: { S: by } } });
+
+async function authors(client: DynamoDB): Promise<Record<string, string | undefined>> {
+  const { Items = [] } = await client.scan({ TableName, ConsistentRead: true });
+  return Object.fromEntries(Items.map(({ id, by }) => [id?.S, by?.S]));
+}
+
+async function compare(patienceMs: number) {
+  const apis = Object.entries(cluster.regions).map(
+    ([region, { clientConfig }]) =>
+      [
+        region,
+        clientOn(connect(clientConfig), { pauseMsFirst: 10, pauseMsMax: 100, attemptsMax: 3 }),
+      ] as const,
+  );
+  return compareReplicas(TableName, new Map(apis), patienceMs).finally(() => {
+    for (const [, api] of apis) api.close();
+  });
+}
+
+test('the replicas of a template are there with their items, and what has no effect is named', async () => {
+  expect(await authors(europe)).toEqual({ seed: 'us' });
+  expect((await europe.describeTable({ TableName })).Table).toMatchObject({
+    TableArn: 'arn:aws:dynamodb:eu-west-1:000000000000:table/orders',
+    Replicas: [{ RegionName: 'us-east-1', ReplicaStatus: 'ACTIVE' }],
+  });
+  expect(notices).toContain(
+    'these settings are ignored: DeletionProtectionEnabled of a replica (Orders); the replica in ap-south-1 (orders)',
+  );
+});
+
+test('a pause makes a conflict repeatable, and a comparison shows it until it is resolved', async () => {
+  cluster.replication.pause('eu-west-1');
+  await put(europe, 'both', 'eu');
+  // The first port serves the region for which a request is signed.
+  const viaAmerica = new DynamoDB({ ...cluster.clientConfig, region: 'eu-west-1' });
+  await put(viaAmerica, 'only', 'eu');
+  await put(america, 'both', 'us');
+  expect(await authors(europe)).toEqual({ seed: 'us', both: 'eu', only: 'eu' });
+  await expect(cluster.replication.caughtUp()).rejects.toThrow(
+    'replication is paused for eu-west-1',
+  );
+  const { keys, ...counts } = await compare(0);
+  expect(counts).toEqual({ items: { 'us-east-1': 2, 'eu-west-1': 3 }, different: 2 });
+  expect(keys).toEqual(expect.arrayContaining([{ id: { S: 'both' } }, { id: { S: 'only' } }]));
+
+  cluster.replication.setDelay(20);
+  cluster.replication.resume();
+  await cluster.replication.caughtUp();
+  for (const client of [america, europe])
+    expect(await authors(client)).toEqual({ seed: 'us', both: 'us', only: 'eu' });
+  expect(await compare(0)).toMatchObject({ different: 0 });
+});
+
+test('a reset ends a pause, and brings the first state back in all regions', async () => {
+  cluster.replication.pause();
+  await put(europe, 'unsent', 'eu');
+  await cluster.reset();
+  await put(europe, 'new', 'eu');
+  await cluster.replication.caughtUp();
+  for (const client of [america, europe])
+    expect(await authors(client)).toEqual({ seed: 'us', new: 'eu' });
+});
+
+test('wrong options are refused', async () => {
+  for (const regions of [['a'], ['a', 'a'], ['a', 'local']])
+    await expect(startCluster({ regions })).rejects.toThrow(
+      'regions must be 2 to 9 different names',
+    );
+  await expect(startCluster({ regions: ['a', '../b'] })).rejects.toThrow(
+    'region must be a name such as',
+  );
+  await expect(startCluster({ replicationDelay: 5 })).rejects.toThrow('needs regions');
+  expect(() => cluster.replication.pause('mars')).toThrow('there is no region mars');
+  expect(() => cluster.replication.setDelay(-1)).toThrow(RangeError);
+});
