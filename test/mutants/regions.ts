@@ -111,7 +111,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     worlds: 'regions',
     rule: 'K1',
     file: 'state/store/queries/read-part.ts',
-    from: '...tombstoneTables(shard), ',
+    from: '...tombstoneTables(shard),',
     to: '',
   },
 ];

@@ -27,6 +27,9 @@ import {
 } from './local-layout.ts';
 import { Member } from './member.ts';
 
+/** After a pause, the settings of global tables spread within so many milliseconds. */
+const LOCAL_ROUND_MS = 2_000;
+
 /** `flotilla dev --memory` has more options than the library. */
 export interface LocalOptions
   extends Omit<ClusterOptions, 'directory' | 'notice'>,
@@ -112,7 +115,7 @@ export class LocalCluster {
         directory === undefined ? storeInMemory() : { location: localStoreIn(directory) },
       buckets:
         buckets && new Map(Object.entries(buckets).map(([name, location]) => [name, { location }])),
-      resharding: { archiveMs: LOCAL_ARCHIVE_MS },
+      resharding: { archiveMs: LOCAL_ARCHIVE_MS, replicaRoundMs: LOCAL_ROUND_MS },
       notReady: () => (this.#hasTables ? notReady?.() : TABLES_PENDING),
     };
     this.#members = layout.map((node) => new Member(node, shared));

@@ -1,9 +1,10 @@
 import type { Agent } from 'node:http';
+import { REGION } from '../../api/policy/index.ts';
 import type { RegionFailure, Regions } from '../../base/ports/index.ts';
-import { agentFor, exchange } from '../../platform/exchange/index.ts';
+import { agentFor, exchange, type Response } from '../../platform/exchange/index.ts';
 import { type Credentials, signedHeaders } from '../../platform/sigv4/index.ts';
 import { RealDate } from '../../platform/timers/index.ts';
-import { connect, jsonIn, reasonOf, type Send } from '../../tools/client/index.ts';
+import { apiHeaders, jsonIn, reasonOf, type Send } from '../../tools/client/index.ts';
 import { MESSAGE_TYPE, REGIONS_PATH } from '../http/index.ts';
 
 /** The cluster of another region, as the operator has named it. */
@@ -19,16 +20,16 @@ export interface PeerRegion {
 
 /** A node gives up a request after 8 s. */
 const TIMEOUT_MS = 12_000;
-const RESPONSE_BYTES_MAX = 64 * 1024;
+/** The regions of a local cluster forward all requests, whose responses may be large. */
+const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 /** An endpoint that has not answered is passed over for so many milliseconds, while there are others. */
 const AVOID_MS = 10_000;
 const REFUSALS =
   /#(AccessDenied|InvalidSignature|UnrecognizedClient|MissingAuthenticationToken|IncompleteSignature|ExpiredToken)Exception$/;
 
 interface Endpoint {
-  readonly url: URL;
+  readonly origin: string;
   readonly agent: Agent;
-  readonly api: ReturnType<typeof connect>;
   failedAt: number;
 }
 
@@ -53,50 +54,56 @@ export class PeerConnections implements Regions {
     );
   }
 
-  async send(region: string, body: Uint8Array): Promise<Uint8Array | RegionFailure> {
-    const endpoint = this.#next(region);
-    if (!endpoint) return { kind: 'unreachable', reason: `${region} is not among the peers` };
-    const { url, agent } = endpoint;
-    const credentials = this.#peers.get(region)?.credentials;
-    const unsigned = { method: 'POST', url, headers: { 'content-type': MESSAGE_TYPE }, body };
-    const headers = credentials
-      ? signedHeaders(unsigned, credentials, RealDate.now(), 'local')
-      : unsigned.headers;
+  async send(region: string, message: Uint8Array): Promise<Uint8Array | RegionFailure> {
     try {
-      const response = await exchange({
+      const headers = { 'content-type': MESSAGE_TYPE };
+      const { status, body } = await this.#post(region, REGIONS_PATH, headers, message);
+      if (status === 200) return body;
+      const { __type: type, message: lower, Message: upper } = Object(jsonIn(body.toString()));
+      const text = String(lower ?? upper ?? 'it is no node').slice(0, 200);
+      const kind = REFUSALS.test(String(type)) ? 'refused' : 'unreachable';
+      return { kind, reason: `the response has the status ${status}: ${text}` };
+    } catch (error) {
+      return { kind: 'unreachable', reason: reasonOf(error) };
+    }
+  }
+
+  close(): void {
+    for (const { open } of this.#peers.values()) for (const { agent } of open) agent.destroy();
+  }
+
+  async #forward(region: string, [target, text, id]: Parameters<Send>): ReturnType<Send> {
+    const { status, body } = await this.#post(region, '/', apiHeaders(target, id), text);
+    return { status, text: body.toString() };
+  }
+
+  /** Every cluster takes signatures for the region `local` as its own. */
+  async #post(
+    region: string,
+    path: string,
+    given: Readonly<Record<string, string>>,
+    body: Uint8Array | string,
+  ): Promise<Response> {
+    const endpoint = this.#next(region);
+    if (!endpoint) throw new RangeError(`${region} is not among the peers`);
+    const { origin, agent } = endpoint;
+    const credentials = this.#peers.get(region)?.credentials;
+    const unsigned = { method: 'POST', url: new URL(path, origin), headers: given, body };
+    const headers = credentials
+      ? signedHeaders(unsigned, credentials, RealDate.now(), REGION)
+      : given;
+    try {
+      return await exchange({
         ...unsigned,
         headers,
         agent,
         timeoutMs: TIMEOUT_MS,
         bytesMax: () => RESPONSE_BYTES_MAX,
       });
-      if (response.status === 200) return response.body;
-      const { __type: type = '', message, Message } = Object(jsonIn(response.body.toString()));
-      const reason = `${url.origin} answers ${response.status}: ${String(message ?? Message ?? 'it is no node').slice(0, 200)}`;
-      return { kind: REFUSALS.test(String(type)) ? 'refused' : 'unreachable', reason };
     } catch (error) {
       endpoint.failedAt = RealDate.now();
-      return {
-        kind: 'unreachable',
-        reason: `no node answers at ${url.origin}: ${reasonOf(error)}`,
-      };
+      throw new Error(`no node answers at ${origin}: ${reasonOf(error)}`);
     }
-  }
-
-  close(): void {
-    for (const { agent, api } of [...this.#peers.values()].flatMap(({ open }) => open)) {
-      agent.destroy();
-      api.close();
-    }
-  }
-
-  async #forward(region: string, request: Parameters<Send>): ReturnType<Send> {
-    const endpoint = this.#next(region);
-    if (!endpoint) throw new RangeError(`${region} is not among the peers`);
-    return endpoint.api.send(...request).catch((error: unknown) => {
-      endpoint.failedAt = RealDate.now();
-      throw error;
-    });
   }
 
   /** The endpoints take turns, so that all nodes of the peer share the work. */
@@ -111,15 +118,10 @@ export class PeerConnections implements Regions {
   }
 }
 
-function endpointsOf({ endpoints, credentials, ca }: PeerRegion): Endpoint[] {
-  return endpoints.map((endpoint) => {
-    const url = new URL(REGIONS_PATH, endpoint);
-    // Named credentials keep the client from looking for those of AWS.
-    const api = connect({
-      endpoint,
-      credentials: credentials ?? { accessKeyId: 'local', secretAccessKey: 'local' },
-      ca,
-    });
-    return { url, agent: agentFor(url, { ca }), api, failedAt: 0 };
-  });
+function endpointsOf({ endpoints, ca }: PeerRegion): Endpoint[] {
+  return endpoints.map((origin) => ({
+    origin,
+    agent: agentFor(new URL(origin), { ca }),
+    failedAt: 0,
+  }));
 }

@@ -63,14 +63,14 @@ export class RegionWorlds {
     return world;
   }
 
-  /** Starts all machines that do not run, and waits until every cluster has leaders and the newest level. */
+  /** Starts all machines that do not run, and waits until every cluster has leaders and, unless its build is old, the newest level. */
   async start(): Promise<void> {
     for (const world of this.worlds.values()) world.launch();
     for (const world of this.worlds.values())
       await world.until(
         () =>
           world.isReady &&
-          world.machines.every(({ node }) => node?.map.level === world.newestLevel),
+          world.machines.every(({ node, isOld }) => isOld || node?.map.level === world.newestLevel),
       );
   }
 

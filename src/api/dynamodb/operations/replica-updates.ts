@@ -8,31 +8,32 @@ import {
 import { authorize } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
-import { type Decoded, integer, oneOf, string } from '../decode/shape.ts';
+import { type Decoded, long, oneOf, string } from '../decode/shape.ts';
 import { ApiError, invalidValue, notBuilt, validationError } from '../errors.ts';
 import { oldNodesError, tableInUse, tableNotFound } from '../plan/table.ts';
+import { capacity } from '../plan/throughput.ts';
 
 const region = { RegionName: required(string()) };
+
+const throughputOverride = structure('ProvisionedThroughputOverride', {
+  ReadCapacityUnits: optional(long({ min: 1 })),
+});
+const maximumOverride = structure('OnDemandThroughputOverride', {
+  MaxReadRequestUnits: optional(long()),
+});
 
 const overrides = {
   ...region,
   KMSMasterKeyId: optional(string({ min: 1, max: 2048 })),
-  ProvisionedThroughputOverride: optional(
-    structure('ProvisionedThroughputOverride', {
-      ReadCapacityUnits: optional(integer({ min: 1 })),
-    }),
-  ),
+  ProvisionedThroughputOverride: optional(throughputOverride),
   TableClassOverride: optional(oneOf('STANDARD', 'STANDARD_INFREQUENT_ACCESS')),
-  OnDemandThroughputOverride: optional(structure('OnDemandThroughputOverride', {}), 'later'),
+  OnDemandThroughputOverride: optional(maximumOverride, 'later'),
   GlobalSecondaryIndexes: optional(
     list(
       structure('ReplicaGlobalSecondaryIndex', {
         IndexName: required(string()),
-        ProvisionedThroughputOverride: optional(
-          structure('ProvisionedThroughputOverride', {}),
-          'later',
-        ),
-        OnDemandThroughputOverride: optional(structure('OnDemandThroughputOverride', {}), 'later'),
+        ProvisionedThroughputOverride: optional(throughputOverride, 'later'),
+        OnDemandThroughputOverride: optional(maximumOverride, 'later'),
       }),
     ),
   ),
@@ -225,6 +226,7 @@ function overrideOf(action: Overrides, { spec }: Table): ReplicaOverride | undef
   )
     throw notBuilt('An override for an index of a replica');
   const readCapacity = action.ProvisionedThroughputOverride?.ReadCapacityUnits;
+  if (readCapacity !== undefined) capacity('ReadCapacityUnits', readCapacity);
   if (readCapacity !== undefined && spec.billingMode !== 'PROVISIONED')
     throw invalidValue(
       'ProvisionedThroughputOverride cannot be specified when BillingMode is PAY_PER_REQUEST',

@@ -5,6 +5,7 @@ import {
   changeIn,
   encodeCommand,
   feedOf,
+  type JournalRecord,
   readRecords,
   recordsAfter,
   type Segment,
@@ -25,8 +26,10 @@ const IDLE_MS = 50;
 /** How far this leader has come in a segment. The group knows it only up to the last note. */
 interface Progress {
   position: number;
-  /** The time of the record after the position, once that has been read. */
+  /** About the time of the record after the position, once that has been looked for. */
   nextAt: number | undefined;
+  /** Whether this leader has sent records. Later ones are then noticed as they come. */
+  hasSent?: true;
 }
 
 /** Sends the changes in the journals of the groups that this node leads to the other regions (U4). Writes never wait for it. */
@@ -84,16 +87,18 @@ export class FeedPusher {
   async #send(group: LedGroup, feed: Feed, segments: readonly Readonly<Segment>[]): Promise<void> {
     const { links, runner } = this.#context;
     const body = { kind: 'changes', to: feed.peer.uuid } as const;
+    const waiting = segments
+      .map((segment) => ({ segment, since: this.#oldestIn(segment, feed) }))
+      .sort((a, b) => a.since - b.since);
     // Nothing is read or copied for a region that is away, until it answers again.
     const isAway = links.troubleOf(feed.peer.feed)?.failure.kind === 'unreachable';
     if (isAway && !(await links.tell(feed, body))) return;
     const gaps = segments.filter((one) => one.trimmed > this.#progressIn(one).position);
     if (gaps.length > 0) return this.#bridge(feed, gaps);
     const changes: SentChange[] = [];
-    const reached = new Map<Progress, number>();
+    const reached = new Map<Readonly<Segment>, JournalRecord>();
     let bytes = 0;
-    const waitedLongest = (one: Readonly<Segment>) => this.#oldestIn(one, feed);
-    for (const segment of segments.toSorted((a, b) => waitedLongest(a) - waitedLongest(b))) {
+    for (const { segment } of waiting) {
       if (changes.length >= BATCH_CHANGES || bytes >= BATCH_BYTES) break;
       const progress = this.#progressIn(segment);
       const page = await group.inSlices(
@@ -102,13 +107,14 @@ export class FeedPusher {
       const records = page ? readRecords(page.records) : [];
       progress.nextAt = records[0]?.time ?? progress.nextAt;
       for (const record of records) changes.push(sentChange(changeIn(record)));
-      reached.set(progress, records.at(-1)?.position ?? progress.position);
+      const last = records.at(-1);
+      if (last) reached.set(segment, last);
       bytes += page?.records.length ?? 0;
     }
     if (changes.length === 0 || !(await links.tell(feed, body, changes))) return;
-    for (const [progress, position] of reached) {
-      progress.position = Math.max(progress.position, position);
-      progress.nextAt = undefined;
+    for (const [segment, { position, time }] of reached) {
+      const nextAt = position < segment.last ? time : undefined;
+      Object.assign(this.#progressIn(segment), { position, nextAt, hasSent: true });
     }
     // A feed has to keep up with the writes, like an index.
     await runner.spend('index', bytes);
@@ -149,10 +155,12 @@ export class FeedPusher {
     return progress;
   }
 
-  /** The time of the oldest record that is not confirmed, as far as it is known without reading. It is never too late. */
+  /** The time of the oldest record that is not confirmed, as far as it is known without reading. */
   #oldestIn(segment: Readonly<Segment>, feed: Feed): number {
-    const { position, nextAt } = this.#progressIn(segment);
-    return nextAt ?? (segment.trimmed > position ? completeAt(feed) : segment.oldestTime);
+    const progress = this.#progressIn(segment);
+    const kept = progress.hasSent ? segment.lastTime : segment.oldestTime;
+    progress.nextAt ??= segment.trimmed > progress.position ? completeAt(feed) : kept;
+    return progress.nextAt;
   }
 
   #reports(): readonly RegionReport[] {

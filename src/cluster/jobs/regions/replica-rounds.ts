@@ -77,6 +77,7 @@ export class ReplicaRounds {
   #review(table: Table): void {
     const { runner, controller, client, clock } = this.#context;
     const { id, uuid, replication, status } = table;
+    if (status === 'DELETING') this.#told.delete(id);
     if (!replication || status === 'DELETING') return;
     this.#tell(table);
     const timed = { table: id, time: client.timeOfDay() };

@@ -74,8 +74,9 @@ export function createReplica(state: ControllerState, command: Command<'create-r
   const { map } = state;
   const existing = lookupOf(map.tables).named(given.name);
   if (existing) {
+    const isBegun = existing.status === 'CREATING' && existing.replication?.id === id;
     const isIt =
-      existing.uuid === uuid || (existing.status === 'CREATING' && existing.replication?.id === id);
+      existing.uuid === uuid || (isBegun && stateOf(command, existing.uuid) !== 'removed');
     return { outcome: isIt ? { kind: 'created', table: existing } : { kind: 'exists' } };
   }
   const spec = given.timeToLive
