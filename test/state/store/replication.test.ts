@@ -1,0 +1,209 @@
+import { expect, test } from 'vitest';
+import { utf8Text } from '../../../src/base/bytes/index.ts';
+import {
+  encodeAction,
+  encodeStoredItem,
+  hashBound,
+  splitStorageKey,
+  storageKey,
+  storagePlace,
+} from '../../../src/state/item/index.ts';
+import {
+  type DataCommand,
+  encodeCommand,
+  encodeShardPart,
+  isApplicable,
+  itemJson,
+  type Shard,
+  versionsAfter,
+} from '../../../src/state/store/index.ts';
+import { partOf } from '../../../src/state/store/queries/read-part.ts';
+import { itemOf, keyOf, putOf } from '../../support/world.ts';
+import { contentOf, install, TestReplica, WHOLE, write } from './machine.ts';
+
+const FEED = 9;
+const stored = (name: string) => storageKey(1, keyOf(name));
+const DELETION = {
+  kind: 'delete',
+  returnValues: 'NONE',
+  condition: undefined,
+  returnItemOnConditionFailure: false,
+} as const;
+
+/** A group with one shard of a global table. Its entries have no time, so that stamps are small. */
+class Group {
+  replica: TestReplica;
+  #map = 1;
+  #sequence = 0;
+
+  private constructor(replica: TestReplica) {
+    this.replica = replica;
+    this.apply({ kind: 'raise-level', level: 5 });
+  }
+
+  static async empty(): Promise<Group> {
+    return new Group(await TestReplica.open());
+  }
+
+  static async serving(): Promise<Group> {
+    const group = await Group.empty();
+    group.apply(install());
+    group.configure(0, -1);
+    return group;
+  }
+
+  /** The value and the stamp of each key, or `-` and the stamp of its tombstone. */
+  get versions(): Record<string, string> {
+    const query = versionsAfter(1, [FEED], -1, hashBound(1, { high: 0, low: 0 }));
+    const { changes = [] } = this.replica.machine.query(query, this.replica.state) ?? {};
+    return Object.fromEntries(
+      changes.map(({ key, stamp, item }) => [
+        utf8Text(splitStorageKey(key).partition),
+        `${item ? JSON.parse(utf8Text(itemJson(item))).v.S : '-'} ${stamp}`,
+      ]),
+    );
+  }
+
+  /** The number of keys among the items, whichever table they belong to. */
+  get keys(): number {
+    return contentOf(this.replica).filter(([key]) => key.startsWith('01')).length;
+  }
+
+  apply(command: DataCommand): string {
+    expect(isApplicable(encodeCommand(command), 5)).toBe(true);
+    return this.replica.apply(0, command).kind;
+  }
+
+  configure(sealed: number, floor: number): void {
+    const settings = {
+      map: ++this.#map,
+      localIndexes: [],
+      globalIndexes: [],
+      replication: { feeds: [FEED], sealed, floor },
+    };
+    expect(
+      isApplicable(encodeCommand({ kind: 'configure-shard', shard: 1, epoch: 1, settings }), 4),
+    ).toBe(false);
+    this.apply({ kind: 'configure-shard', shard: 1, epoch: 1, settings });
+  }
+
+  write(name: string, value?: string): void {
+    const operation = value === undefined ? DELETION : putOf(name, value);
+    expect(this.apply(write(1, ++this.#sequence, name, { operation }))).toBe('done');
+  }
+
+  receive(name: string, stamp: number, value?: string, feed = FEED): string {
+    const item = value === undefined ? undefined : encodeStoredItem(itemOf(name, value));
+    return this.apply({
+      kind: 'apply-changes',
+      feed,
+      changes: [{ key: stored(name), stamp, date: stamp, item }],
+    });
+  }
+
+  sweep(...names: readonly string[]): void {
+    this.apply({ kind: 'forget-tombstones', shard: 1, epoch: 1, keys: names.map(stored) });
+  }
+}
+
+test('[U1] the higher stamp wins, then a deletion, then the greater item, and only the feeds of the shard are heard', async () => {
+  const group = await Group.serving();
+  for (const value of ['a', 'c', 'b']) group.receive('tie', 5, value);
+  for (const value of ['a', undefined, 'b']) group.receive('deleted', 5, value);
+  for (const stamp of [5, 7, 6]) group.receive('raised', stamp);
+  expect(group.receive('tie', 9, 'x', FEED + 1)).toBe('wrong-shard');
+  expect(group.versions).toEqual({ tie: 'c 5', deleted: '- 5', raised: '- 7' });
+  expect(group.replica.machine.shard(1)?.items).toBe(1);
+  expect(group.replica.machine.journal.isEmpty).toBe(true);
+});
+
+test('[U2] [U3] a write is stamped above what it replaces and above the seal, even if it changes nothing', async () => {
+  const group = await Group.serving();
+  group.receive('seen', 500, 'a');
+  group.receive('revived', 600);
+  group.configure(100, -1);
+  group.replica = await group.replica.restart();
+  for (const name of ['seen', 'revived', 'new']) group.write(name, 'a');
+  group.write('absent');
+  expect(group.versions).toEqual({
+    seen: 'a 501',
+    revived: 'a 601',
+    new: 'a 101',
+    absent: '- 101',
+  });
+  expect(group.keys).toBe(4);
+  expect([...group.replica.machine.journal.segments()].map(({ last }) => last)).toEqual([4]);
+});
+
+test('[U4] a change of a locked item has to be sent again', async () => {
+  const group = await Group.serving();
+  const [key, place] = [stored('locked'), storagePlace(stored('locked'))];
+  group.apply({
+    kind: 'prepare',
+    attempt: { router: 7, sequence: 1, age: 1, places: [place, { table: 2, hash: place.hash }] },
+    floor: 1,
+    deadline: 10_000,
+    givesUp: false,
+    token: undefined,
+    call: undefined,
+    items: [{ position: 0, key, action: encodeAction(putOf('locked', 'own')) }],
+  });
+  expect(group.receive('locked', 50, 'other')).toBe('locked');
+  group.apply({
+    kind: 'settle',
+    steps: [{ kind: 'commit', id: { router: 7, sequence: 1, position: 0 }, place }],
+    floors: [],
+  });
+  expect(group.versions).toEqual({ locked: 'own 1' });
+  expect(group.receive('locked', 50, 'other')).toBe('done');
+  expect(group.versions).toEqual({ locked: 'other 50' });
+});
+
+test('[U5] tombstones go up to the floor, which then keeps older changes out', async () => {
+  const group = await Group.serving();
+  group.receive('old', 0, 'a');
+  group.receive('low', 10);
+  group.receive('high', 11);
+  group.configure(20, 10);
+  group.sweep('old', 'low', 'high');
+  group.receive('low', 9, 'late');
+  expect(group.versions).toEqual({ old: 'a 0', high: '- 11' });
+});
+
+test.each([true, false])(
+  '[K1] tombstones move with their shard, and no group keeps any (the move ends: %s)',
+  async (ends) => {
+    const [from, to] = [await Group.serving(), await Group.empty()];
+    from.write('kept', 'a');
+    for (const name of ['early', 'revived']) from.write(name);
+    to.apply({ kind: 'receive-shard', shard: 1, table: 1, epoch: 2, config: 1, ...WHOLE });
+    from.apply({ kind: 'list-changes', shard: 1, epoch: 1 });
+    const sendPart = () => {
+      const { cursor, parts: number } = to.replica.machine.shard(1) as Shard;
+      const made = from.replica.machine.query(partOf(1, 1, cursor, 10_000), from.replica.state);
+      if (!made || made === 'begin-anew') throw new Error('no part');
+      to.apply({
+        kind: 'receive-part',
+        shard: 1,
+        epoch: 2,
+        number,
+        from: cursor,
+        part: encodeShardPart(made.part),
+      });
+    };
+    sendPart();
+    expect(to.keys).toBe(3);
+    from.write('revived', 'a');
+    from.write('late');
+    if (ends) {
+      from.apply({ kind: 'fence-shard', shard: 1, epoch: 1 });
+      sendPart();
+      expect(to.versions).toEqual({ kept: 'a 1', early: '- 1', revived: 'a 2', late: '- 1' });
+      expect(to.keys).toBe(4);
+    }
+    const [purged, epoch] = ends ? [from, 1] : [to, 2];
+    while (purged.replica.machine.shard(1))
+      purged.apply({ kind: 'purge-shard', shard: 1, epoch, keys: 2, config: 9 });
+    expect(purged.keys).toBe(0);
+  },
+);
