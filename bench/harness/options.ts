@@ -1,5 +1,8 @@
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
+import type { ShapePlan } from '../items/measure.ts';
+import { ROW_NAMES } from '../items/rows.ts';
+import { ITEMS_PER_PARTITION, SHAPE_NAMES } from '../shapes.ts';
 import { isRival, type Rival } from '../systems/rivals.ts';
 import type { Plan } from './alternate.ts';
 import { giveUp } from './processes.ts';
@@ -16,19 +19,34 @@ const USAGE = `npm run bench -- [options]
   --profile          processor time of a request by part
   --counts           system calls, frames, log writes and allocated bytes of a request
   --transactions     transactions of several sizes beside single writes
+  --shape NAME       processor time and disk for items of one of the shapes ${SHAPE_NAMES.join(',')};
+                     goes with --compare, --vs mongodb and --profile, and alone has these two:
+  --rows LIST        of ${ROW_NAMES.join(',')}
+  --consistent       its reads are consistent
+  --vectors          vector search on one node beside pgvector; with --scale N, alone with N times the data
   --actions LIST     of ${Object.keys(WORKS).join(',')}
   --rate N           offers so many requests a second in an open loop
   --connections LIST  --seconds N  --rounds N  --keys N  --size BYTES  --data DIR  --port N`;
 
-const MODES = ['report', 'regenerate', 'memory', 'profile', 'counts', 'transactions'] as const;
+const MODES = [
+  'report',
+  'regenerate',
+  'memory',
+  'profile',
+  'counts',
+  'transactions',
+  'vectors',
+] as const;
 
 export interface Options {
   readonly mode: 'compare' | (typeof MODES)[number];
   readonly rivals: readonly Rival[];
   readonly revision: string | undefined;
   readonly plan: Plan;
+  readonly shapePlan: ShapePlan | undefined;
   readonly isYcsb: boolean;
   readonly keys: number;
+  readonly scale: number;
   readonly valueBytes: number;
   /** The directory in which the run makes its own. */
   readonly parent: string;
@@ -52,6 +70,7 @@ const DEFAULTS = {
   report: { rounds: '5', seconds: '2', vs: 'etcd,mongodb' },
   regenerate: {},
   memory: {},
+  vectors: {},
   transactions: { actions: 'put', connections: '1,16,64' },
   profile: { connections: '64' },
   counts: { actions: 'put,get', connections: '1,64' },
@@ -88,8 +107,10 @@ export function readOptions(): Options {
       seconds: count(chosen.seconds),
       rounds: count(chosen.rounds),
     },
+    shapePlan: shapePlanOf(given, rivals),
     isYcsb: actions.some(isYcsb),
     keys: count(given.keys),
+    scale: count(given.scale ?? '1'),
     valueBytes: count(given.size),
     parent: given.data,
     port: count(given.port),
@@ -108,6 +129,11 @@ function parse() {
     transactions: flag,
     profile: flag,
     counts: flag,
+    shape: text,
+    rows: text,
+    consistent: flag,
+    vectors: flag,
+    scale: text,
     actions: text,
     connections: text,
     rate: text,
@@ -137,15 +163,49 @@ const REFUSED: Readonly<Record<(typeof MODES)[number], readonly (keyof Given)[]>
   regenerate: ['vs', 'ycsb', 'compare'],
   memory: ['vs', 'ycsb', 'compare'],
   profile: ['vs', 'ycsb', 'compare'],
+  vectors: ['vs', 'ycsb', 'compare', 'actions', 'connections', 'rate', 'seconds'],
   counts: ['vs', 'ycsb', 'compare'],
   transactions: ['vs', 'ycsb', 'compare', 'actions', 'rate'],
 };
 
 function modeOf(given: Given): Options['mode'] {
   const [mode, ...more] = MODES.filter((name) => given[name]);
+  if (given.scale !== undefined && mode !== 'vectors') giveUp('--scale needs --vectors');
   if (mode === undefined) return 'compare';
   const refused = [...more, ...REFUSED[mode]].find((name) => given[name] !== undefined);
   return refused ? giveUp(`--${mode} does not go with --${refused}`) : mode;
+}
+
+function shapePlanOf(given: Given, rivals: readonly Rival[]): ShapePlan | undefined {
+  if (given.shape === undefined) {
+    if (given.rows || given.consistent) giveUp('--rows and --consistent need --shape');
+    return undefined;
+  }
+  const others = [
+    ...MODES.filter((mode) => mode !== 'profile'),
+    'ycsb',
+    'actions',
+    'rate',
+  ] as const;
+  const refused = others.find((name) => given[name] !== undefined);
+  if (refused) giveUp(`--shape does not go with --${refused}`);
+  if (rivals.some((name) => name !== 'mongodb')) giveUp('--shape runs only beside mongodb');
+  if (count(given.keys) % ITEMS_PER_PARTITION !== 0)
+    giveUp(`--shape needs a multiple of ${ITEMS_PER_PARTITION} as --keys`);
+  return {
+    shape: oneOf(SHAPE_NAMES, 'shape', given.shape),
+    rows: given.rows ? list(given.rows).map((text) => oneOf(ROW_NAMES, 'rows', text)) : ROW_NAMES,
+    clients: count(given.connections ?? '32'),
+    seconds: count(given.seconds ?? '1'),
+    rounds: count(given.rounds ?? '5'),
+    isConsistent: given.consistent ?? false,
+    isProfiled: given.profile ?? false,
+    hasMongoDb: rivals.length > 0,
+  };
+}
+
+function oneOf<Name extends string>(names: readonly Name[], option: string, text: string): Name {
+  return names.find((name) => name === text) ?? giveUp(`--${option} ${text} is not known`);
 }
 
 function list(text: string): string[] {

@@ -1,4 +1,5 @@
 import { BACKUP_MUTANTS } from './backups.ts';
+import { COMPACT_MUTANTS } from './compact-items.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { NEIGHBOUR_MUTANTS } from './neighbours.ts';
@@ -6,6 +7,7 @@ import { OUTSIDE_MUTANTS } from './outside.ts';
 import { REGION_MUTANTS } from './regions.ts';
 import { STREAM_LOSS_MUTANTS, STREAM_MUTANTS } from './streams.ts';
 import { TRANSACTION_MUTANTS } from './transactions.ts';
+import { VECTOR_MUTANTS } from './vectors.ts';
 
 /** Mistakes that real implementations made, and some that this one could: the simulator has to find each of them. */
 export const MUTANTS: readonly Mutant[] = [
@@ -218,6 +220,14 @@ export const MUTANTS: readonly Mutant[] = [
     to: 'const first = retry && retry.length < 0 && retries',
   },
   {
+    name: 'a batch acknowledges items that it has not stored',
+    rule: 'D1',
+    file: 'state/store/commands/write-batch.ts',
+    from: 'change.install(group, writes)',
+    to: 'i === 0 ? change.install(group, writes) : undefined',
+    worlds: 'batches',
+  },
+  {
     name: 'a router numbers its command anew when it sends it again',
     rule: 'G18',
     file: 'cluster/router/pending-write.ts',
@@ -375,8 +385,8 @@ export const MUTANTS: readonly Mutant[] = [
     worlds: 'moves',
     rule: 'S2',
     file: 'state/store/queries/read-page.ts',
-    from: "return gone ? 'wrong-shard' : reader.step(state);",
-    to: "const seen = reader as { begun?: boolean };\n        if (gone && !seen.begun) return 'wrong-shard';\n        seen.begun = true;\n        return reader.step(state);",
+    from: "return gone ? 'wrong-shard' : reader.step(state, layouts);",
+    to: "const seen = reader as { begun?: boolean };\n        if (gone && !seen.begun) return 'wrong-shard';\n        seen.begun = true;\n        return reader.step(state, layouts);",
   },
   {
     name: 'a page goes on in the next shard though it is full',
@@ -709,6 +719,8 @@ export const MUTANTS: readonly Mutant[] = [
     to: 'isRescued ? 0 : missed',
   },
   ...EXPIRY_MUTANTS,
+  ...COMPACT_MUTANTS,
+  ...VECTOR_MUTANTS,
   ...NEIGHBOUR_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...STREAM_MUTANTS,

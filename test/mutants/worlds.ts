@@ -1,5 +1,6 @@
 import type { Drawn } from '../../src/sim/index.ts';
 import { TRANSACTING } from '../support/transacting.ts';
+import { UPGRADING } from '../support/upgrading.ts';
 
 /** Only reads and writes of single items, so that a world takes little time. */
 const PLAIN = {
@@ -71,6 +72,14 @@ export const WORLDS = {
     sliceItems: 1,
     listedMax: 8,
   },
+  batches: {
+    ...PLAIN,
+    faults: ['move-shard', 'split-shard', 'kill-leaders'],
+    buggify: ['node: a map is late', 'router: miss the answer'],
+    operationsPerSecond: 100,
+    bulkPerSecond: 50,
+    keys: 8,
+  },
   'short-lists': {
     ...PLAIN,
     faults: ['move-shard'],
@@ -120,6 +129,27 @@ export const WORLDS = {
     indexesPerSecond: 1,
     operationsPerSecond: 10,
   },
+  vectors: {
+    ...PLAIN,
+    faults: [
+      'move-shard',
+      'split-shard',
+      'merge-shards',
+      'move-replica',
+      'kill-leaders',
+      'power',
+      'isolate-leader',
+    ],
+    searchesPerSecond: 10,
+    keys: 1,
+    diskLatencyMs: [0.1, 1],
+    networkLatencyMs: [0.1, 2],
+    splitPerSecond: 1_000,
+    clients: 1,
+    operationsPerSecond: 1,
+    transactionsPerSecond: 0,
+    splitBytes: 3_000,
+  },
   shrinking: {
     ...PLAIN,
     faults: ['join-node', 'drain-node', 'split-shard'],
@@ -144,6 +174,7 @@ export const WORLDS = {
   disaster: { ...PLAIN, endsInDisaster: true, operationsPerSecond: 30 },
   large: { hasLargeItems: true, beginsOld: false },
   transactions: TRANSACTING,
+  upgrading: UPGRADING,
   expiry: {
     expiringPerSecond: 30,
     operationsPerSecond: 10,

@@ -2,6 +2,7 @@ import { compareBytes, toHex } from '../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import type {
   AlterTableOutcome,
+  BatchWrite,
   ClientAttempt,
   CreateTableOutcome,
   Database,
@@ -18,6 +19,7 @@ import type {
   TransactionIdentity,
   TransactionOutcome,
 } from '../../src/cluster/router/index.ts';
+import { memberAttempt } from '../../src/cluster/router/index.ts';
 import type { Insights } from '../../src/state/controller/index.ts';
 import {
   changesIndexes,
@@ -123,6 +125,17 @@ export class MemoryDatabase implements Database {
     return outcome;
   }
 
+  writeBatch(
+    writes: readonly BatchWrite[],
+    retry?: ClientAttempt,
+  ): Promise<(WriteOutcome | Failure)[]> {
+    return Promise.all(
+      writes.map(({ table, key, operation, position }) =>
+        this.write(table, key, operation, retry && memberAttempt(retry, position)),
+      ),
+    );
+  }
+
   async transact(
     actions: readonly ItemAction[],
     { token }: TransactionIdentity,
@@ -203,9 +216,14 @@ export class MemoryDatabase implements Database {
     if (operation.reverse) entries.reverse();
     const collector = new PageCollector(operation);
     for (const [key, item] of entries) {
-      if (collector.add(key, item) === 'full') return { kind: 'page', ...collector.finish(key) };
+      if (collector.add(item) === 'full') return { kind: 'page', ...collector.finish(key) };
     }
     return { kind: 'page', ...collector.finish(undefined) };
+  }
+
+  /** Searches need the shards of an index. test/worlds/vectors.test.ts tests them on a cluster. */
+  async search(): Promise<Failure> {
+    return { kind: 'unavailable', message: 'no searches in memory' };
   }
 
   /** The entries of a global index, made from all items of its table. Each comes with its key attributes as the last key. */

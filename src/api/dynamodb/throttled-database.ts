@@ -1,5 +1,6 @@
 import type { Database, Failure, Page } from '../../cluster/router/index.ts';
 import type { IndexThroughput, Table, TableId } from '../../state/controller/index.ts';
+import type { WriteOutcome } from '../../state/item/index.ts';
 import {
   type Cost,
   partsOf,
@@ -46,6 +47,17 @@ export function throttled(database: Database): Database {
       units.useForWrite(table, outcome.kind === 'written' ? writeCost(table, outcome) : 1);
       return outcome;
     },
+    async writeBatch(writes, retry, onBackoff) {
+      const exceeded = await Promise.all(writes.map(({ table }) => units.writeExceeds(table)));
+      const admitted = writes.filter((_, i) => !exceeded[i]);
+      const outcomes = await database.writeBatch(admitted, retry, onBackoff);
+      for (const [i, { table }] of admitted.entries()) {
+        const outcome = outcomes[i];
+        units.useForWrite(table, outcome?.kind === 'written' ? writeCost(table, outcome) : 1);
+      }
+      let next = 0;
+      return exceeded.map((failure) => failure ?? (outcomes[next++] as WriteOutcome | Failure));
+    },
     async read(table, key, consistent, onBackoff) {
       const exceeded = await units.readExceeds(table);
       if (exceeded) return exceeded;
@@ -61,6 +73,7 @@ export function throttled(database: Database): Database {
       units.use(table.id, 'read', readUnits(page.kind === 'page' ? page.bytesRead : 0, consistent));
       return page;
     },
+    search: (table, operation, onBackoff) => database.search(table, operation, onBackoff),
     nextTurn: () => database.nextTurn(),
     async transact(actions, identity, onBackoff) {
       for (const { table } of actions) {

@@ -77,6 +77,7 @@ export const FEATURES = {
   backups: [4, 'backups, point-in-time recovery and restores'],
 
   'wrong-clocks': [5, 'streams, archives and the schedule of backups recover from a wrong clock'],
+  'vector-indexes': [5, 'vector indexes'],
   'store-claims': [5, 'a cluster notices another backup store, and copies of its data directories'],
   'partial-backups': [
     5,
@@ -85,7 +86,9 @@ export const FEATURES = {
   'encrypted-backups': [5, '`--encrypt-backups`'],
   'journal-room': [5, "the smallest disk among a group's members bounds its stream records"],
   'flush-waits': [5, 'a write waits, and is not refused, while stream records are flushed'],
+  'write-batches': [5, 'the items of a BatchWriteItem for one shard are one entry of its log'],
   'stream-policies': [5, 'policies of streams'],
+  'compact-items': [5, 'items are stored in a compact form, and older ones are rewritten'],
   insights: [5, 'the setting for contributor insights'],
   'leader-zone': [5, '`nodes prefer`'],
   'global-tables': [5, 'tables with replicas in other regions'],

@@ -15,9 +15,10 @@ import {
 import {
   type DataCommand,
   encodeCommand,
-  hasTaggedSettings,
+  featureOf,
   haveSameTaggedSettings,
   isIncomplete,
+  isRewritable,
   lacksExpiryEntries,
   lacksIndexSizes,
   type PurgeShardCommand,
@@ -100,8 +101,8 @@ export class ShardSteps {
       globalIndexes: globalIndexesOf(table),
     };
     // The cluster has the level, or the table would have no such setting. In a new cluster, the group may be about to follow.
-    const feature = settings.replication ? 'global-tables' : 'tagged-settings';
-    if (hasTaggedSettings(settings) && !supports(group.level, feature))
+    const feature = featureOf(settings);
+    if (feature && !supports(group.level, feature))
       await group.propose(encodeCommand({ kind: 'raise-level', level: levelFor(feature) }));
     const command = { kind: 'configure-shard', shard, epoch, settings } as const;
     return (await group.propose(encodeCommand(command))) && isConfigured(group, table, shard);
@@ -135,6 +136,12 @@ export class ShardSteps {
   listExpiry(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
     const command = (keys: number) => ({ kind: 'list-expiry', ...shard, keys }) as const;
     return this.#take(group, shard, command, lacksExpiryEntries);
+  }
+
+  /** Gives the items of a shard that are stored as JSON the compact form. */
+  rewrite(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'rewrite-items', ...shard, keys }) as const;
+    return this.#take(group, shard, command, isRewritable);
   }
 
   /**

@@ -10,6 +10,7 @@ import {
   sharedIndexesOf,
   type TableSpec,
 } from '../../state/controller/index.ts';
+import { DIMENSIONS_MAX, type VectorSettings } from '../../state/item/index.ts';
 import {
   listOf,
   nullable,
@@ -107,9 +108,17 @@ const whollyProjected = record<{ kind: 'ALL' | 'KEYS_ONLY' }>({ kind: oneOf('ALL
 const projection: Shape<IndexProjection> = (value, place) =>
   (Object(value).kind === 'INCLUDE' ? included : whollyProjected)(value, place);
 
-const globalIndex = record<SharedIndex>({
+const vector = record<VectorSettings>({
+  attribute: attributeName,
+  dimensions: whole(1, DIMENSIONS_MAX),
+  distance: oneOf('COSINE', 'EUCLIDEAN', 'DOT_PRODUCT'),
+  filters: listOf(key, 0, 18),
+});
+
+const anyIndex = record<SharedIndex>({
   name: tableName,
-  partitionKey: listOf(key, 1, 4),
+  vector: optional(vector),
+  partitionKey: listOf(key, 0, 4),
   sortKey: listOf(key, 0, 4),
   projection,
   throughput: record<IndexThroughput>({
@@ -124,6 +133,12 @@ const globalIndex = record<SharedIndex>({
     ),
   }),
 });
+
+const globalIndex = such(anyIndex, 'an index whose keys suit its kind', (index) =>
+  index.vector
+    ? index.partitionKey.length <= 1 && index.sortKey.length === 0
+    : index.partitionKey.length > 0,
+);
 
 const BILLING = {
   billingMode: oneOf('PROVISIONED', 'PAY_PER_REQUEST'),

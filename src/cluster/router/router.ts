@@ -5,6 +5,7 @@ import {
   type ControllerCommand,
   type GlobalIndexSpec,
   type GroupId,
+  hasVectorIndex,
   type IndexThroughput,
   type Insights,
   lookupOf,
@@ -24,7 +25,13 @@ import type {
   WriteOperation,
   WriteOutcome,
 } from '../../state/item/index.ts';
-import type { ClientAttempt, GroupReply } from '../../state/store/index.ts';
+import {
+  type ClientAttempt,
+  type GroupReply,
+  memberAttempt,
+  type SearchOperation,
+} from '../../state/store/index.ts';
+import { type BatchOutcome, BatchRequest, inCommands } from './batch-request.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
 import { GroupSessions } from './group-session.ts';
@@ -36,17 +43,20 @@ import { PageRequest } from './page-request.ts';
 import { ReadRequest } from './read-request.ts';
 import { ResponseRelease } from './response-release.ts';
 import { AGAIN, type RetriedRequest } from './retried-request.ts';
+import { REQUEST_TIMEOUT_MS, type RetryState } from './retry-state.ts';
 import { NO_TABLE, type RouterMemory, UNAVAILABLE } from './shard-request.ts';
 import { StreamReader } from './stream-reader.ts';
 import { tableSettled } from './table-settled.ts';
 import { Coordinator } from './transactions/coordinator.ts';
 import type {
   AlterTableOutcome,
+  BatchWrite,
   CreateTableOutcome,
   Database,
   DeleteTableOutcome,
   Failure,
   Found,
+  Hits,
   ItemAction,
   ItemAddress,
   OldNodes,
@@ -60,6 +70,7 @@ import type {
   TransactionOutcome,
 } from './types.ts';
 import { newUuid } from './uuid.ts';
+import { VectorSearch } from './vector-search.ts';
 import { WriteRequest } from './write-request.ts';
 
 /** The whole database, on top of all groups. */
@@ -108,7 +119,7 @@ export class Router implements Database {
     return isIt ? table : this.#findInFreshMap(name);
   }
 
-  async write(
+  write(
     table: Table,
     key: ItemKey,
     operation: WriteOperation,
@@ -116,14 +127,79 @@ export class Router implements Database {
     onBackoff?: OnBackoff,
   ): Promise<WriteOutcome | Failure> {
     this.#hotKeys?.use(table.id, key.hash);
+    return this.#write(table, key, operation, retry, onBackoff);
+  }
+
+  async #write(
+    table: Table,
+    key: ItemKey,
+    operation: WriteOperation,
+    retry: ClientAttempt | undefined,
+    onBackoff: OnBackoff | undefined,
+    attempts?: RetryState,
+  ): Promise<WriteOutcome | Failure> {
     const request = new WriteRequest(this.#memory, table, key, operation, retry);
     try {
-      const outcome = await this.#client.run(request, UNAVAILABLE, undefined, onBackoff);
+      const outcome = await this.#client.run(request, UNAVAILABLE, attempts, onBackoff);
       if (outcome.kind === 'written') this.#indexWaits?.acknowledged(table.id, key.hash, false);
       return outcome;
     } finally {
       request.end();
     }
+  }
+
+  async writeBatch(
+    writes: readonly BatchWrite[],
+    retry?: ClientAttempt,
+    onBackoff?: OnBackoff,
+  ): Promise<(WriteOutcome | Failure)[]> {
+    for (const { table, key } of writes) this.#hotKeys?.use(table.id, key.hash);
+    const commands = this.supports('write-batches')
+      ? inCommands(writes, this.#client.routing)
+      : writes.map((write) => [write]);
+    const ended = await Promise.all(
+      commands.map((some) => this.#writeTogether(some, retry, onBackoff)),
+    );
+    const outcomes: (WriteOutcome | Failure)[] = [];
+    commands.forEach((some, i) => {
+      some.forEach((write, j) => {
+        outcomes[writes.indexOf(write)] = ended[i]?.[j] as WriteOutcome | Failure;
+      });
+    });
+    return outcomes;
+  }
+
+  /** Sends the writes as one command, and then each that it has left out, within the same deadline. */
+  async #writeTogether(
+    writes: readonly BatchWrite[],
+    retry: ClientAttempt | undefined,
+    onBackoff: OnBackoff | undefined,
+  ): Promise<(WriteOutcome | Failure)[]> {
+    const client = this.#client;
+    const deadline = client.time.now() + REQUEST_TIMEOUT_MS;
+    let members: BatchOutcome['members'] = [];
+    if (writes.length > 1) {
+      const request = new BatchRequest(this.#memory, writes, retry);
+      const ended = await client
+        .run<GroupReply, BatchOutcome | WriteOutcome | Failure>(
+          request,
+          UNAVAILABLE,
+          client.begin(deadline),
+          onBackoff,
+        )
+        .finally(() => request.end());
+      if (ended.kind !== 'members') return writes.map(() => ended);
+      members = ended.members;
+    }
+    return Promise.all(
+      writes.map(async ({ position, table, key, operation }, i) => {
+        const outcome = members[i]?.outcome;
+        if (outcome?.kind === 'written') this.#indexWaits?.acknowledged(table.id, key.hash, false);
+        if (outcome) return outcome;
+        const own = retry && memberAttempt(retry, position);
+        return this.#write(table, key, operation, own, onBackoff, client.begin(deadline));
+      }),
+    );
   }
 
   read(
@@ -164,6 +240,17 @@ export class Router implements Database {
     return { kind: 'page', ...joinPages(pages) };
   }
 
+  async search(
+    table: Table,
+    operation: SearchOperation,
+    onBackoff?: OnBackoff,
+  ): Promise<Hits | Failure> {
+    const hash = onlyHash(operation.from, operation.to);
+    if (hash) this.#hotKeys?.use(table.id, hash);
+    const wait = await this.#indexWaits?.before(table.id, onBackoff);
+    return new VectorSearch(this.#memory, table, operation).run(wait, onBackoff);
+  }
+
   transact(
     actions: readonly ItemAction[],
     identity: TransactionIdentity,
@@ -197,6 +284,7 @@ export class Router implements Database {
   async createTable(spec: TableSpec): Promise<CreateTableOutcome> {
     const hasIndexes = spec.localIndexes ?? spec.globalIndexes;
     const old =
+      (hasVectorIndex(spec) ? await this.oldNodes('vector-indexes') : undefined) ??
       (spec.policy && (await this.oldNodes('table-policies'))) ??
       (hasIndexes && (await this.oldNodes('indexes')));
     if (old) return old;
@@ -258,7 +346,9 @@ export class Router implements Database {
     });
   }
 
-  createIndex(of: Table, index: GlobalIndexSpec): Promise<AlterTableOutcome> {
+  async createIndex(of: Table, index: GlobalIndexSpec): Promise<AlterTableOutcome> {
+    const old = index.vector && (await this.oldNodes('vector-indexes'));
+    if (old) return old;
     return this.#alter(of.spec.name, { kind: 'create-index', ...this.#indexChange(of), index });
   }
 

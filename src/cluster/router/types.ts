@@ -25,8 +25,10 @@ import type {
 } from '../../state/item/index.ts';
 import type {
   ClientAttempt,
+  Hit,
   JournalRecord,
   RequestToken,
+  SearchOperation,
   TransactionCall,
 } from '../../state/store/index.ts';
 
@@ -58,6 +60,12 @@ export interface Found {
 
 export interface Page extends PageOutcome {
   readonly kind: 'page';
+}
+
+export interface Hits {
+  readonly kind: 'hits';
+  /** The best comes first. */
+  readonly hits: readonly Hit[];
 }
 
 /**
@@ -104,6 +112,13 @@ export interface TableStatistics {
 export interface ItemAddress {
   readonly table: Table;
   readonly key: ItemKey;
+}
+
+/** A put or a delete without a condition, which returns nothing. */
+export interface BatchWrite extends ItemAddress {
+  readonly operation: WriteOperation;
+  /** Its place in the client's request, below 256. */
+  readonly position: number;
 }
 
 export interface ItemAction extends ItemAddress {
@@ -244,6 +259,15 @@ export interface Database {
     onBackoff?: OnBackoff,
   ): Promise<WriteOutcome | Failure>;
   /**
+   * Carries out up to 25 writes of different items, each like {@link write} with the `memberAttempt` of its position. Resolves with their
+   * outcomes in their order.
+   */
+  writeBatch(
+    writes: readonly BatchWrite[],
+    retry?: ClientAttempt,
+    onBackoff?: OnBackoff,
+  ): Promise<(WriteOutcome | Failure)[]>;
+  /**
    * With `consistent`, the read is linearizable (D1). Otherwise it returns the state of any replica
    * that has all writes which this node has acknowledged (D2).
    */
@@ -260,6 +284,8 @@ export interface Database {
     consistent: boolean,
     onBackoff?: OnBackoff,
   ): Promise<Page | Failure>;
+  /** Finds the best entries of a vector index, whose id `table` has. It waits like a page. The result is exact and complete. */
+  search(table: Table, operation: SearchOperation, onBackoff?: OnBackoff): Promise<Hits | Failure>;
   /** Carries out all actions at one moment, or none (T2). There are 1 to 100 of them, each for another item. */
   transact(
     actions: readonly ItemAction[],

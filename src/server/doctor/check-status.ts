@@ -11,6 +11,7 @@ import {
   checkDisks,
   checkFiles,
 } from './machine-checks.ts';
+import { findingOfPartition } from './partition-checks.ts';
 import { checkRegions } from './region-checks.ts';
 
 export type CheckFinding = Finding & { readonly check: CheckName };
@@ -18,7 +19,10 @@ export type CheckFinding = Finding & { readonly check: CheckName };
 const OF_STATUS = {
   nodes: checkNodes,
   groups: checkGroups,
-  shards: checkShards,
+  shards: (status: ClusterStatus) => [
+    ...checkShards(status),
+    ...(status.largePartitions ?? []).map(findingOfPartition),
+  ],
   levels: checkLevels,
   clocks: checkClocks,
   disks: checkDisks,

@@ -2,7 +2,7 @@ import { FIRST_LEVEL, supports } from '../../base/levels/index.ts';
 import { THRESHOLDS } from '../../state/controller/index.ts';
 import { SimStore } from '../backups/sim-store.ts';
 import { Checks } from '../check/checks.ts';
-import { differences, miscounted, misindexed } from '../check/contents.ts';
+import { differences, miscounted, misindexed, unrewritten } from '../check/contents.ts';
 import { mislisted } from '../check/expiry.ts';
 import { unlikeTheirTables } from '../check/global-indexes.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
@@ -18,7 +18,15 @@ import type { Host } from '../virtual-time.ts';
 import { World } from '../world.ts';
 import { SimBuggify } from './buggify.ts';
 import { Clients } from './clients.ts';
-import { type Drawn, draw, drawBackups, drawLarge, drawStreams, withHosts } from './drawn.ts';
+import {
+  type Drawn,
+  draw,
+  drawBackups,
+  drawLarge,
+  drawStreams,
+  drawVectorCache,
+  withHosts,
+} from './drawn.ts';
 import { GLOBAL_INDEX, globalIndex, INDEX, Layout, TABLE } from './items.ts';
 import { LargeClient } from './large-client.ts';
 import { Neighbours } from './neighbours.ts';
@@ -82,6 +90,7 @@ const LYING_DISK = /damaged|injected|refused/;
 /** This is never expected if a disk only lost unsynced data, since an unfinished write at the end of a log is not damage (L2). */
 const STANDS_BACK = /is quarantined/;
 const FORMATION_MS_MAX = 60_000;
+const UPGRADE_MS_MAX = 600_000;
 const HOUR_MS = 3_600_000;
 const PROGRESS_MS = 10_000;
 /** Merges, new bases and the deletion of unused files all happen within a run. */
@@ -138,6 +147,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       diskReserveBytes: drawn.diskReserveBytes,
       flushPartBytes: memtableBytes >> 3,
       replica: { logBytesKept: 8 * 1024, uncommittedBytesMax, awayTicksMax: drawn.awayTicksMax },
+      vectorCache: drawVectorCache(new SimRandom(seed, 'vector cache')),
       machine: {
         changes: { min: listedMax, perItem: 0 },
         retryBlockBytes,
@@ -187,7 +197,12 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     if (clients.expiry && drawn.faults.includes('clock-jump') && wrongClock.once(2))
       wrongClock.pick(world.machines).wallErrorMs = wrongClock.between(-HOUR_MS, HOUR_MS);
     faults = new Faults(world, new SimRandom(seed, 'faults'), drawn.faults, operator, chronicle);
-    const end = world.time.now + 60_000 * minutes;
+    if (drawn.isUpgradedMidway) {
+      await world.run(30_000 * minutes);
+      operator.upgrade();
+      await world.until(() => world.map?.level === world.newestLevel, UPGRADE_MS_MAX);
+    }
+    const end = world.time.now + (drawn.isUpgradedMidway ? 30_000 : 60_000) * minutes;
     while (world.time.now < end) {
       await world.run(Math.min(PROGRESS_MS, end - world.time.now));
       onProgress?.(world.time.now);
@@ -241,6 +256,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
       ...occurred(world, checks, buggify, operator, faults, clients),
       ...disaster.counts,
       ...(clients?.expiry?.counts ?? []),
+      ...(clients?.vectors?.counts ?? []),
       ...(clients?.backups?.counts ?? []),
       ...(neighbours?.counts ?? []),
     ]),
@@ -257,6 +273,7 @@ function blameContents(
   for (const difference of differences(world)) blame('correctness', `[S3] ${difference}`);
   for (const count of miscounted(world)) blame('correctness', `[C3] ${count}`);
   for (const entry of isAtRest ? mislisted(world) : []) blame('correctness', `[X3] ${entry}`);
+  for (const shard of unrewritten(world)) blame('correctness', `[E4] ${shard}`);
   const unlike = isAtRest ? unlikeTheirTables(world) : [];
   for (const entry of [...misindexed(world), ...unlike]) blame('correctness', `[I7] ${entry}`);
 }

@@ -22,6 +22,7 @@ import { StoredResponses } from './stored-responses.ts';
 import type { LedgerView } from './transactions/ledger.ts';
 import { locksOn, type WantedItems } from './transactions/reads.ts';
 import type { ItemRecord, PreparedRecord } from './transactions/record.ts';
+import type { VectorCache } from './vectors/cache.ts';
 import { type WrittenItem, writtenItems } from './write-cost.ts';
 
 /** The state as of the entry `appliedIndex`. */
@@ -57,8 +58,8 @@ export class DataMachine {
   #ahead: ReadAhead | undefined;
   #digests: StateDigest[] = [];
 
-  constructor(limits: MachineLimits = {}) {
-    this.#group = new GroupState(limits);
+  constructor(limits: MachineLimits = {}, vectors?: VectorCache) {
+    this.#group = new GroupState(limits, vectors);
     this.responses = new StoredResponses(this.#group);
   }
 
@@ -164,7 +165,7 @@ export class DataMachine {
 
   /** Makes the digest as of the last entry that was applied here. Throws unless {@link isCounted}. */
   digest(): StateDigest {
-    const { sessions, retries, shards, level, ledger, tokens, journal } = this.#group;
+    const { sessions, retries, shards, level, ledger, tokens, journal, layouts } = this.#group;
     const size = sessions.size;
     const writer = new ByteWriter(256)
       .u64(sessions.time)
@@ -178,6 +179,7 @@ export class DataMachine {
       for (const word of shards.digest()) writer.u32(word);
       writer.varint(level).varint(ledger.bytes).varint(ledger.lockCount).varint(tokens.count);
       if (!journal.isEmpty || journal.stamp > 0) for (const sum of journal.sums) writer.varint(sum);
+      if (layouts.bytes > 0) writer.varint(layouts.bytes);
     } else {
       const sorted = [...shards.all()].sort((a, b) => a.id - b.id);
       for (const shard of sorted) writer.bytes(encodeShard(shard));

@@ -1,7 +1,6 @@
 import { afterKey, equalBytes, nameOf } from '../../base/bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../storage/engine/index.ts';
 import {
-  decodeStoredItem,
   encodeStoredItem,
   entryOf,
   globalEntryKey,
@@ -11,9 +10,15 @@ import {
   splitStorageKey,
 } from '../item/index.ts';
 import type { IndexEntry } from './commands/update-entries.ts';
+import {
+  attributesFor,
+  type IndexedAttributes,
+  indexedAttributesOf,
+} from './indexed-attributes.ts';
 import { itemKey, storageKeyOf } from './keys.ts';
 import type { ChangedIndex, PendingChange } from './pending-changes.ts';
-import { decodeStoredValue, versionIn } from './stored-value.ts';
+import type { ShardSettings } from './settings.ts';
+import { type Layouts, openStoredValue, versionIn, weightOf } from './stored-value.ts';
 
 /** An entry of a global index, with the id of the index. */
 export interface GlobalEntry extends IndexEntry {
@@ -34,7 +39,7 @@ export function changedIndex(
   return { index: index.id, left: hasLeft ? from : undefined };
 }
 
-/** An item as it is stored, decoded once for all indexes. */
+/** An item as it is stored, with the attributes that the indexes need. */
 interface FoundItem {
   /** The storage key of the item. */
   readonly key: Uint8Array;
@@ -46,6 +51,7 @@ interface FoundItem {
 /** Finds what indexes have to apply because of changes. An item that has changed often is read once. */
 export class ChangeReader {
   readonly #state: Reader;
+  readonly #layouts: Layouts;
   /** The entries of the items that were read, by the names of the items' keys and the ids of the indexes. */
   readonly #items = new Map<
     string,
@@ -54,31 +60,35 @@ export class ChangeReader {
   /** The size of everything that was read and made, in bytes. */
   bytes = 0;
 
-  constructor(state: Reader) {
+  constructor(state: Reader, layouts: Layouts) {
     this.#state = state;
+    this.#layouts = layouts;
   }
 
   /** The entry that the item has left, and the one that it has, in each index. */
-  entriesAfter(change: PendingChange, indexes: readonly SecondaryIndex[]): readonly GlobalEntry[] {
+  entriesAfter(change: PendingChange, settings: ShardSettings): readonly GlobalEntry[] {
     const entries: GlobalEntry[] = [];
     for (const { index: id, left } of change.indexes) {
-      const index = indexes.find((one) => one.id === id);
+      const index = settings.globalIndexes.find((one) => one.id === id);
       // The index was deleted.
       if (!index) continue;
       if (left) entries.push({ index: id, key: left, version: change.version, item: undefined });
-      const entry = this.#entry(index, change.item);
+      const entry = this.#entry(index, change.item, settings);
       if (entry) entries.push(entry);
     }
     return entries;
   }
 
-  #entry(index: SecondaryIndex, key: Uint8Array): GlobalEntry | undefined {
+  #entry(index: SecondaryIndex, key: Uint8Array, settings: ShardSettings): GlobalEntry | undefined {
     const name = nameOf(key);
     let read = this.#items.get(name);
     if (!read) {
       const value = this.#state.get(itemKey(key));
-      this.bytes += value?.length ?? 0;
-      read = { found: value && foundItem(key, value), entries: new Map() };
+      this.bytes += value ? weightOf(value) : 0;
+      read = {
+        found: value && foundItem(key, value, this.#layouts, indexedAttributesOf(settings)),
+        entries: new Map(),
+      };
       this.#items.set(name, read);
     }
     const { found, entries } = read;
@@ -91,9 +101,14 @@ export class ChangeReader {
   }
 }
 
-function foundItem(key: Uint8Array, value: Uint8Array): FoundItem {
-  const stored = decodeStoredValue(value);
-  return { key, version: versionIn(value), stored, item: decodeStoredItem(stored.json) };
+function foundItem(
+  key: Uint8Array,
+  value: Uint8Array,
+  layouts: Layouts,
+  { read }: IndexedAttributes,
+): FoundItem {
+  const stored = openStoredValue(value, layouts);
+  return { key, version: versionIn(value), stored, item: read(stored) };
 }
 
 /** The entry that the item has in the index; undefined if it is not in the index. */
@@ -108,7 +123,7 @@ function entryFor(
     index: index.id,
     key: entry,
     version,
-    item: index.projected ? encodeStoredItem(content) : stored,
+    item: content === item ? { json: stored.json, size: stored.size } : encodeStoredItem(content),
   };
 }
 
@@ -130,8 +145,10 @@ export function entriesIn(
   index: SecondaryIndex,
   limits: FillLimits,
   state: Reader,
+  layouts: Layouts,
 ): FilledPart {
   const entries: GlobalEntry[] = [];
+  const attributes = attributesFor([index]);
   const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
   try {
     for (let items = 0, bytes = 0; ; items++) {
@@ -142,9 +159,9 @@ export function entriesIn(
       }
       const key = storageKeyOf(pair.key);
       if (items === limits.items || bytes >= limits.bytes) return { entries, next: key.slice() };
-      const entry = entryFor(index, foundItem(key, pair.value));
+      const entry = entryFor(index, foundItem(key, pair.value, layouts, attributes));
       if (entry) entries.push(entry);
-      bytes += pair.value.length;
+      bytes += weightOf(pair.value);
     }
   } finally {
     cursor.close();

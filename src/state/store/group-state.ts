@@ -9,11 +9,13 @@ import { IndexOutbox } from './index-outbox.ts';
 import { IndexTombstones } from './index-tombstones.ts';
 import { Journal } from './journal/journal.ts';
 import { LEVEL_KEY } from './keys.ts';
+import { LayoutDictionary } from './layout-dictionary.ts';
 import { Sessions } from './sessions.ts';
 import { Shards } from './shards.ts';
 import { Deletions } from './transactions/deletions.ts';
 import { Ledger } from './transactions/ledger.ts';
 import { REQUEST_TOKENS } from './transactions/request-token.ts';
+import { GroupCodes, type VectorCache } from './vectors/cache.ts';
 
 /** Limits that must be the same on every replica, except for the first. */
 export interface MachineLimits {
@@ -36,7 +38,9 @@ export interface MachineLimits {
  */
 export class GroupState {
   readonly sliceItems: number | undefined;
-  readonly shards = new Shards();
+  readonly shards = new Shards((id) => this.codes.forget(id));
+  /** A cache, which differs between replicas. */
+  readonly codes: GroupCodes;
   readonly sessions: Sessions;
   readonly retries: IdempotencyStore;
   readonly changes: ChangeLog;
@@ -46,7 +50,8 @@ export class GroupState {
     return shard.settings.globalIndexes.length * Math.ceil(shard.bytes / Math.max(1, shard.items));
   });
   readonly removed: IndexTombstones;
-  readonly expiry = new ExpiryIndex();
+  readonly layouts: LayoutDictionary = new LayoutDictionary(this);
+  readonly expiry = new ExpiryIndex(this.layouts);
   readonly journal: Journal;
   readonly ledger = new Ledger();
   readonly tokens: IdempotencyStore;
@@ -55,19 +60,23 @@ export class GroupState {
   index = 0;
   /** The rules by which the next entry is applied (V3). */
   level: FeatureLevel = FIRST_LEVEL;
-  /** Writes of the current entry to what is remembered for clients. They follow the writes that the command returns. */
+  /** Writes of the current entry to what is remembered for clients, and to the dictionary. They follow the writes that the command returns. */
   extra: Write[] = [];
   /** Called when a feed gets a record after the other region had confirmed all earlier ones. */
   onFed: () => void = () => {};
 
-  constructor({
-    answerBytesMax,
-    retryBlockBytes,
-    journalBlockBytes,
-    changes,
-    entryLifeMs,
-    sliceItems,
-  }: MachineLimits) {
+  constructor(
+    {
+      answerBytesMax,
+      retryBlockBytes,
+      journalBlockBytes,
+      changes,
+      entryLifeMs,
+      sliceItems,
+    }: MachineLimits,
+    vectors?: VectorCache,
+  ) {
+    this.codes = new GroupCodes(vectors);
     this.sliceItems = sliceItems;
     this.sessions = new Sessions(answerBytesMax);
     this.retries = new IdempotencyStore(retryBlockBytes);
@@ -84,6 +93,8 @@ export class GroupState {
     this.sessions.restore(state);
     this.retries.restore(state);
     this.shards.restore(state);
+    this.layouts.restore(state);
+    this.codes.clear();
     this.outbox.restore(state, this.sessions.time);
     this.removed.restore(state);
     this.expiry.restore(state, this.shards.all());

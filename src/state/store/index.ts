@@ -13,7 +13,7 @@
  * Begin with `data-machine.ts`. `commands/` has one file for each kind of command, `queries/` one for each kind of read, and `sections/`
  * one for each kind of state that moves with a shard. `transactions/` has the locks and votes of transactions, `expiry/`
  * the index of the items that have a time to live, `journal/` the records of streams, archives and feeds, `backups/` the cuts of
- * backups, and `replication/` the stamps and tombstones of global tables.
+ * backups, `replication/` the stamps and tombstones of global tables, and `vectors/` the search of vector indexes.
  */
 
 export type { Mark } from './backups/mark.ts';
@@ -38,11 +38,15 @@ export {
   decodeResult,
   encodeResult,
   isLockedResult,
+  type MemberOutcome,
 } from './commands/result.ts';
+export { isRewritable } from './commands/rewrite-items.ts';
 export type { ArchivedPosition } from './commands/seal-journal.ts';
 export type { SettleCommand, SettleStep } from './commands/settle.ts';
 export { keysOfCommand } from './commands/wanted.ts';
 export type { WriteCommand } from './commands/write.ts';
+export { BATCH_BYTES_MAX, type BatchMember } from './commands/write-batch.ts';
+export type { WriteHead } from './commands/write-head.ts';
 export { type Contents, contentsText, isSameContents } from './contents.ts';
 export { DataMachine, type StateDigest } from './data-machine.ts';
 export { dueSeconds } from './expiry/entries.ts';
@@ -86,12 +90,15 @@ export {
 } from './queries/index-entries.ts';
 export { type QueryRequest, queryKindOf } from './queries/kinds.ts';
 export { oldestRecords } from './queries/oldest-records.ts';
+export { onlyPartitionOf } from './queries/only-partition.ts';
 export { type Blocked, type Query, withAhead } from './queries/query.ts';
 export type { PartRequest } from './queries/read-part.ts';
 export { recordsAfter } from './queries/read-records.ts';
 export { tombstonesFrom, type VersionSlice, versionsAfter } from './queries/replica-versions.ts';
+export { type SearchRequest, scannedBytes } from './queries/search-vectors.ts';
 export {
   contentsWith,
+  countJsonItems,
   isVacant,
   itemsOf,
   localIndexFaults,
@@ -101,12 +108,18 @@ export { splitExcessOf } from './queries/split-excess.ts';
 export { splitPointOf } from './queries/split-point-finder.ts';
 export { changeIn } from './replication/feeds.ts';
 export { compareVersions, itemJson, type ReplicatedChange } from './replication/versions.ts';
-export { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from './retry-token.ts';
+export {
+  type ClientAttempt,
+  memberAttempt,
+  RETRY_TOKEN_BYTES,
+  type RetryToken,
+  tokenOf,
+} from './retry-token.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart } from './sections/shard-part.ts';
 export { DEADLINE_AHEAD_MAX_MS, LARGE_RESPONSE_BYTES, type SessionTag } from './sessions.ts';
 export {
-  hasTaggedSettings,
+  featureOf,
   haveSameTaggedSettings,
   NO_SETTINGS,
   type TaggedSettings,
@@ -136,4 +149,8 @@ export {
   type Vote,
   voteOf,
 } from './transactions/vote.ts';
+export { VectorCache } from './vectors/cache.ts';
+export { scoreOf } from './vectors/codes.ts';
+export { type Hit, Ranking, SEARCH_BYTES_MAX } from './vectors/ranking.ts';
+export { SEARCH_PART_MS, type SearchOperation, type SearchOutcome } from './vectors/search.ts';
 export { returnsItem, WorkEstimator, type WrittenItem } from './write-cost.ts';

@@ -1,6 +1,7 @@
 import type { Reader, Write } from '../../storage/engine/index.ts';
 import {
   type Action,
+  billedItemSize,
   decodeStoredItem,
   type IndexUnits,
   type Item,
@@ -12,6 +13,7 @@ import {
   type SecondaryIndex,
   type StoragePlace,
   sortKeyIn,
+  type WholeItems,
   WRITE_UNIT_BYTES,
   type WriteEffect,
   type WriteOutcome,
@@ -23,21 +25,25 @@ import { assertCounted, countIn, countOut, itemHash } from './contents.ts';
 import { changedIndex } from './global-indexes.ts';
 import type { GroupState } from './group-state.ts';
 import { assertEntriesCounted, countEntries } from './index-sizes.ts';
-import { changeFor } from './journal/change.ts';
+import { indexedAttributesOf } from './indexed-attributes.ts';
+import { changeFor, isSameItem } from './journal/change.ts';
 import { archiveStream } from './journal/segment.ts';
 import { itemKey } from './keys.ts';
+import type { LayoutDictionary } from './layout-dictionary.ts';
 import { indexWrites, itemIn } from './local-indexes.ts';
 import { effectOfUnchanged, stampChange } from './replication/stamping.ts';
 import type { Version } from './replication/versions.ts';
 import type { StreamSettings } from './settings.ts';
 import { countersOf, type Shard } from './shards.ts';
-import { decodeStoredValue, encodeStoredValue, uncheckedItem } from './stored-value.ts';
+import { type Layouts, openStoredValue, uncheckedItem, weightOf } from './stored-value.ts';
 
 /** An item before and after a change, with the indexes of its table. */
 interface Indexed {
   readonly indexes: readonly SecondaryIndex[];
   readonly before: Item | undefined;
   readonly after: Item | undefined;
+  /** Set if only the attributes that the indexes need are decoded. */
+  readonly whole: WholeItems | undefined;
 }
 
 /** Who makes a change: a client, or the database itself, as when an item expires. The record of a stream shows it. */
@@ -75,24 +81,27 @@ export class ItemChange {
     return this.#value;
   }
 
-  /** The length of the item as it is stored now. */
+  /** The {@link weightOf} the item as it is stored now. */
   get storedBytes(): number {
-    return this.#value?.length ?? 0;
+    return this.#value ? weightOf(this.#value) : 0;
   }
 
   /** Runs the action on the item as it is now, and keeps its effect. Changes nothing. */
-  evaluate(action: Action, { level }: GroupState, meter?: Meter): WriteOutcome {
-    const decode = isBlind(action) ? uncheckedItem : decodeStoredValue;
-    const current = this.#value && decode(this.#value);
+  evaluate(action: Action, { level, layouts }: GroupState, meter?: Meter): WriteOutcome {
+    const decode = isBlind(action) ? uncheckedItem : openStoredValue;
+    const current = this.#value && decode(this.#value, layouts);
     const { outcome, effect } = runAction(action, current, level, meter);
-    const indexed = effect && this.#indexedWith(effect);
+    const indexed = effect && this.#indexedWith(effect, layouts);
     const message = indexed && newProblem(indexed);
     if (message !== undefined) return { kind: 'invalid', message };
     this.effect = effect;
     if (!effect && this.#shard.settings.replication && outcome.kind === 'written')
       this.effect = effectOfUnchanged(action, current);
-    if (!indexed || outcome.kind !== 'written') return outcome;
-    const { kind, attributes, sizeBefore, sizeAfter } = outcome;
+    if (outcome.kind !== 'written') return outcome;
+    if (!indexed) return action.kind === 'get' ? outcome : this.#billedUnchanged(outcome, layouts);
+    const { kind, attributes } = outcome;
+    const sizeBefore = billedItemSize(indexed.indexes, indexed.before, outcome.sizeBefore);
+    const sizeAfter = billedItemSize(indexed.indexes, indexed.after, outcome.sizeAfter);
     return { kind, attributes, sizeBefore, sizeAfter, indexUnits: this.#unitsOf(indexed) };
   }
 
@@ -113,16 +122,12 @@ export class ItemChange {
     const stamp = shard.settings.replication ? this.#stamp(author, mark, group, writes) : 0;
     if (effect.kind === 'delete' && !this.#value) return undefined;
     if (shard.cuts.length > 0)
-      saveImages(
-        shard,
-        { key: storageKey, value: this.#value, mark },
-        group.changes,
-        this.#state,
-        writes,
-      );
+      saveImages(shard, { key: storageKey, value: this.#value, mark }, group, this.#state, writes);
     shard.sequence += 1;
     const next =
-      effect.kind === 'put' ? encodeStoredValue(effect.item, shard.sequence, stamp) : undefined;
+      effect.kind === 'put'
+        ? group.layouts.encode(effect.item, shard.sequence, shard.table, stamp)
+        : undefined;
     const keyHash = itemHash(this.#place.hash, sortKeyIn(storageKey));
     for (const contents of countersOf(shard, storageKey)) {
       if (this.#value) countOut(contents, keyHash, this.#value);
@@ -134,7 +139,7 @@ export class ItemChange {
     group.changes.add(shard, storageKey, writes);
     group.expiry.change(shard, storageKey, this.#value, next, writes);
     if (shard.settings.stream) this.#journal(shard.settings.stream, author, group, writes);
-    const indexed = this.#indexedWith(effect);
+    const indexed = this.#indexedWith(effect, group.layouts);
     if (indexed) this.#index(indexed, group, writes);
     const { archive } = shard.settings;
     return archive === undefined ? undefined : this.#archive(archive, mark, group, writes);
@@ -155,6 +160,17 @@ export class ItemChange {
     return replication ? stampChange(change, replication, group, this.#state, writes) : 0;
   }
 
+  /** An action that leaves an item as it is pays for its vectors like any other. */
+  #billedUnchanged(
+    outcome: Extract<WriteOutcome, { kind: 'written' }>,
+    layouts: Layouts,
+  ): WriteOutcome {
+    const { globalIndexes } = this.#shard.settings;
+    if (!this.#value || !globalIndexes.some(({ vector }) => vector)) return outcome;
+    const size = billedItemSize(globalIndexes, itemIn(this.#value, layouts), outcome.sizeBefore);
+    return { ...outcome, sizeBefore: size, sizeAfter: size };
+  }
+
   #index(indexed: Indexed, group: GroupState, writes: Write[]): void {
     const storageKey = this.#storageKey;
     const shard = this.#shard;
@@ -168,16 +184,22 @@ export class ItemChange {
     const units = this.#unitsOf(indexed);
     const changed = globalIndexes.filter(({ id }) => units.some(([index]) => index === id));
     const left = changed.map((index) => changedIndex(index, storageKey, before, after));
-    const isOwed = ([index]: IndexUnits) => changed.some(({ id }) => id === index);
-    const owedBytes = WRITE_UNIT_BYTES * units.filter(isOwed).reduce((sum, [, n]) => sum + n, 0);
+    const bytesOf = ({ id, vector }: SecondaryIndex) =>
+      (units.find(([index]) => index === id)?.[1] ?? 0) * (vector ? 1 : WRITE_UNIT_BYTES);
+    const owedBytes = changed.reduce((sum, index) => sum + bytesOf(index), 0);
     const change = { item: storageKey, version: shard.sequence, indexes: left };
     group.outbox.add(change, owedBytes, group.sessions.time, writes);
   }
 
-  #journal(stream: StreamSettings, author: Author, { journal }: GroupState, writes: Write[]): void {
+  #journal(
+    stream: StreamSettings,
+    author: Author,
+    { journal, layouts }: GroupState,
+    writes: Write[],
+  ): void {
     const { id, epoch, sequence: version } = this.#shard;
     const write = { key: this.#storageKey, version, isByService: author === 'service' };
-    const before = this.#value && decodeStoredValue(this.#value);
+    const before = this.#value && openStoredValue(this.#value, layouts);
     const after = this.effect?.kind === 'put' ? this.effect.item : undefined;
     const change = changeFor(stream, write, before, after);
     if (change) journal.append(stream.id, id, epoch, change, writes);
@@ -208,20 +230,33 @@ export class ItemChange {
   }
 
   /** Undefined: the table has no indexes. */
-  #indexedWith(effect: WriteEffect): Indexed | undefined {
+  #indexedWith(effect: WriteEffect, layouts: LayoutDictionary): Indexed | undefined {
     const { localIndexes, globalIndexes } = this.#shard.settings;
     if (localIndexes.length + globalIndexes.length === 0) return undefined;
-    this.#indexed ??= {
-      indexes: [...localIndexes, ...globalIndexes],
-      before: this.#value && itemIn(this.#value),
-      after: effect.kind === 'put' ? decodeStoredItem(effect.item.json) : undefined,
-    };
+    this.#indexed ??= this.#readForIndexes(effect, layouts);
     return this.#indexed;
   }
 
+  #readForIndexes(effect: WriteEffect, layouts: LayoutDictionary): Indexed {
+    const { indexes, read } = indexedAttributesOf(this.#shard.settings);
+    const old = this.#value && openStoredValue(this.#value, layouts);
+    const next = effect.kind === 'put' ? effect.item : undefined;
+    if (!layouts.isInUse) {
+      const [before, after] = [old, next].map((item) => item && decodeStoredItem(item.json));
+      return { indexes, before, after, whole: undefined };
+    }
+    const hasAll = indexes.some(({ projected }) => !projected);
+    const whole = {
+      sizeBefore: old?.size ?? 0,
+      sizeAfter: next?.size ?? 0,
+      areEqual: hasAll && old !== undefined && next !== undefined && isSameItem(old, next),
+    };
+    return { indexes, before: old && read(old), after: next && read(next), whole };
+  }
+
   /** The costs in the indexes that change. */
-  #unitsOf({ indexes, before, after }: Indexed): readonly IndexUnits[] {
-    this.#units ??= indexUnits(indexes, before, after);
+  #unitsOf({ indexes, before, after, whole }: Indexed): readonly IndexUnits[] {
+    this.#units ??= indexUnits(indexes, before, after, whole);
     return this.#units;
   }
 }

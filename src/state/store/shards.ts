@@ -44,6 +44,8 @@ export interface Shard extends Contents {
   indexSizes: IndexSizes | undefined;
   /** The items from this storage key on may lack their entries in the expiry index. Undefined: none does. */
   unlisted: Uint8Array | undefined;
+  /** The items from this storage key on may still be stored as JSON. Undefined: none is, or the group's level has no other form. */
+  jsonFrom: Uint8Array | undefined;
   /** Those of the backups in progress, in the order of their spaces. */
   cuts: readonly Cut[];
 }
@@ -77,6 +79,8 @@ const STATES = ['serving', 'fenced', 'receiving', 'purging', 'closing', 'reclaim
 
 /** Added to the number of the state in a shard's record if cuts follow. */
 const WITH_CUTS = 0x80;
+/** Likewise for `jsonFrom`. */
+const WITH_JSON = 0x40;
 
 /** A shard without its contents and state. */
 export type ShardRange = Pick<Shard, 'id' | 'table' | 'epoch' | 'hashStart' | 'hashEnd'>;
@@ -100,6 +104,12 @@ export class Shards {
   #digests = new ShardDigests(encodeShard);
   #sums = new ShardSums(this.#shards);
   #config = 0;
+  readonly #onRemove: (id: number) => void;
+
+  /** `onRemove` is called when a shard goes, or is replaced by another one with its id. */
+  constructor(onRemove: (id: number) => void = () => {}) {
+    this.#onRemove = onRemove;
+  }
 
   get summed(): Omit<ShardSums, 'touch'> {
     return this.#sums;
@@ -150,8 +160,9 @@ export class Shards {
       sequence,
       settings,
       unlisted,
+      jsonFrom,
       cuts,
-    }: Pick<Shard, 'sequence' | 'settings' | 'unlisted' | 'cuts'>,
+    }: Pick<Shard, 'sequence' | 'settings' | 'unlisted' | 'jsonFrom' | 'cuts'>,
     indexSizes?: IndexSizes,
   ): void {
     this.#add({
@@ -159,14 +170,23 @@ export class Shards {
       settings,
       indexSizes,
       unlisted,
+      jsonFrom,
       cuts,
     });
   }
 
   /** Adds a shard that consists of items that the group has, and that are not counted yet. */
-  reclaim(range: ShardRange, { sequence, settings }: Pick<Shard, 'sequence' | 'settings'>): void {
+  reclaim(
+    range: ShardRange,
+    { sequence, settings, jsonFrom }: Pick<Shard, 'sequence' | 'settings' | 'jsonFrom'>,
+  ): void {
     const unlisted = allUnlisted(settings);
-    this.#add({ ...newShard(range, 'reclaiming', noContents(), sequence), settings, unlisted });
+    this.#add({
+      ...newShard(range, 'reclaiming', noContents(), sequence),
+      settings,
+      unlisted,
+      jsonFrom,
+    });
   }
 
   /** A command may have changed this shard. */
@@ -189,6 +209,7 @@ export class Shards {
   remove(id: number): void {
     const shard = this.#shards.get(id);
     if (!shard) return;
+    this.#onRemove(id);
     this.#digests.touch(id);
     this.#sums.touch(id);
     this.#shards.delete(id);
@@ -269,6 +290,12 @@ export class Shards {
     };
   }
 
+  /** The range of the items that a job has yet to reach. After a split, its place may lie beyond the lower shard. */
+  rest(shard: Shard, first: Uint8Array | undefined): Range {
+    const { from, to } = this.range(shard, first);
+    return { from: compareBytes(from, to) < 0 ? from : to, to };
+  }
+
   /** A flush writes the records that have changed since the last one, however many shards there are. */
   cacheWrites(persisted: Reader): Write[] {
     const writes: Write[] = [];
@@ -340,6 +367,7 @@ function newShard(
     settings: NO_SETTINGS,
     indexSizes: undefined,
     unlisted: undefined,
+    jsonFrom: undefined,
     cuts: NO_CUTS,
   };
 }
@@ -380,8 +408,13 @@ export function encodeShard(shard: Shard): Uint8Array {
     .varint(shard.epoch)
     .text(shard.hashStart)
     .text(shard.hashEnd)
-    .u8(STATES.indexOf(shard.state) + (shard.cuts.length > 0 ? WITH_CUTS : 0));
+    .u8(
+      STATES.indexOf(shard.state) +
+        (shard.cuts.length > 0 ? WITH_CUTS : 0) +
+        (shard.jsonFrom ? WITH_JSON : 0),
+    );
   if (shard.cuts.length > 0) writeCuts(writer, shard.cuts);
+  if (shard.jsonFrom) writer.bytes(shard.jsonFrom);
   writeContents(writer, shard);
   writer
     .varint(shard.sequence)
@@ -412,7 +445,7 @@ function decodeShard(bytes: Uint8Array): Shard {
     epoch: reader.varint(),
     hashStart: reader.text(),
     hashEnd: reader.text(),
-    ...readStateAndCuts(reader),
+    ...readFlagged(reader),
     ...readContents(reader),
     sequence: reader.varint(),
     readers: { move: placeOf(reader.varint()) },
@@ -430,11 +463,12 @@ function decodeShard(bytes: Uint8Array): Shard {
   return shard;
 }
 
-function readStateAndCuts(reader: ByteReader): Pick<Shard, 'state' | 'cuts'> {
+function readFlagged(reader: ByteReader): Pick<Shard, 'state' | 'cuts' | 'jsonFrom'> {
   const code = reader.u8();
   return {
-    state: STATES[code % WITH_CUTS] as ShardState,
+    state: STATES[code % WITH_JSON] as ShardState,
     cuts: code < WITH_CUTS ? NO_CUTS : readCuts(reader),
+    jsonFrom: code & WITH_JSON ? reader.bytes().slice() : undefined,
   };
 }
 

@@ -12,6 +12,7 @@ import {
   type IndexChanges,
   indexUpdates,
   planIndexChanges,
+  vectorIndexUpdates,
 } from '../plan/index-changes.ts';
 import { attributeDefinitions } from '../plan/key-schema.ts';
 import { planStreamChange, streamSpecification } from '../plan/stream.ts';
@@ -24,7 +25,6 @@ import { checkReplicaChange, replicaChange, replicaUpdates } from './replica-upd
 
 /** These changes are not built yet, so that only their presence is checked. */
 const later = {
-  VectorIndexUpdates: optional(list(structure('VectorIndexUpdate', {})), 'later'),
   GlobalTableWitnessUpdates: optional(
     list(structure('GlobalTableWitnessGroupUpdate', {})),
     'later',
@@ -40,6 +40,7 @@ const input = ofTable(
     ProvisionedThroughput: optional(throughput),
     DeletionProtectionEnabled: optional(boolean()),
     GlobalSecondaryIndexUpdates: optional(indexUpdates),
+    VectorIndexUpdates: optional(vectorIndexUpdates),
     StreamSpecification: optional(streamSpecification),
     ReplicaUpdates: optional(replicaUpdates),
     MultiRegionConsistency: optional(oneOf('EVENTUAL', 'STRONG')),
@@ -66,7 +67,13 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   const { BillingMode: billingMode = table.spec.billingMode } = parameters;
   const changes = planChanges(parameters, table);
   const types = defined && new Map(defined.map((one) => [one.AttributeName, one.AttributeType]));
-  const indexes = planIndexChanges(updates, table, types, billingMode);
+  const indexes = planIndexChanges(
+    updates,
+    parameters.VectorIndexUpdates ?? [],
+    table,
+    types,
+    billingMode,
+  );
   const altered = await change(call.database, table, changes, indexes);
   if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
     await call.database.settled(altered);
@@ -91,7 +98,8 @@ async function change(
     const clear = names.filter((setting) => changes[setting] === undefined);
     altered = changed(await database.alterTable(table, changes, clear, throughput));
   }
-  if (create) altered = changed(await database.createIndex(table, create));
+  if (create)
+    altered = changed(await database.createIndex(table, create), create.vector && 'Vector indexes');
   if (remove !== undefined) altered = changed(await database.deleteIndex(table, remove));
   return altered;
 }
@@ -111,14 +119,14 @@ function asBegun(before: Table, altered: Table, { create, remove }: IndexChanges
 }
 
 /** Throws an ApiError if the change was not made. */
-function changed(outcome: AlterTableOutcome): Table {
+function changed(outcome: AlterTableOutcome, feature = 'Changes of tables'): Table {
   switch (outcome.kind) {
     case 'altered':
       return outcome.table;
     case 'busy':
       throw tableInUse(outcome.table);
     case 'old-nodes':
-      throw oldNodesError('Changes of tables', outcome);
+      throw oldNodesError(feature, outcome);
     default:
       throw failureError(outcome);
   }
@@ -143,7 +151,7 @@ function requireChange(parameters: Parameters): void {
     MultiRegionConsistency: ___,
     ...others
   } = parameters;
-  checkIndexUpdates(updates ?? []);
+  checkIndexUpdates(updates ?? [], others.VectorIndexUpdates ?? []);
   const asked = Object.values({ ...others, updates }).filter(isChange).length;
   checkReplicaChange(parameters, asked);
   if (asked === 0) {
@@ -162,7 +170,11 @@ function requireChange(parameters: Parameters): void {
   if (parameters.TableClass) {
     throw invalidValue('TableClass modification must be the only operation in the request');
   }
-  if (!updates?.some(({ Create, Delete }) => Create ?? Delete)) return;
+  if (
+    !updates?.some(({ Create, Delete }) => Create ?? Delete) &&
+    !isChange(others.VectorIndexUpdates)
+  )
+    return;
   if (parameters.ProvisionedThroughput) {
     throw invalidValue('You cannot create or delete index while updating table IOPS');
   }

@@ -6,6 +6,7 @@ import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { isKeyOfItem, tombstoneKey, tombstoneOf } from '../replication/tombstones.ts';
 import { compareVersions, type ReplicatedChange, versionOfItem } from '../replication/versions.ts';
+import type { Layouts } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { READ_BYTES_MAX } from './prepare.ts';
 
@@ -72,7 +73,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
       if (bytes > READ_BYTES_MAX) return refused(group, 'too-heavy');
       const change = new ItemChange(received.key, place, shard, state);
       bytes += change.storedBytes;
-      if (isNewer(received, change.stored, settings.floor, state))
+      if (isNewer(received, change.stored, settings.floor, state, group.layouts))
         newer.push({ received, change, shard });
     }
     // The commit of a transaction would overwrite the change with an effect that was computed before.
@@ -96,7 +97,8 @@ function isNewer(
   value: Uint8Array | undefined,
   floor: number,
   state: Reader,
+  layouts: Layouts,
 ): boolean {
-  const held = value ? versionOfItem(value) : tombstoneOf(received.key, state);
+  const held = value ? versionOfItem(value, layouts) : tombstoneOf(received.key, state);
   return held ? compareVersions(received, held) > 0 : received.stamp > floor;
 }

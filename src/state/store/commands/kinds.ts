@@ -25,16 +25,19 @@ import { receiveShard } from './receive-shard.ts';
 import { reclaimShards } from './reclaim-shards.ts';
 import { recountShard } from './recount-shard.ts';
 import { releaseResponses } from './release-responses.ts';
+import { rewriteItems } from './rewrite-items.ts';
 import { sealJournal } from './seal-journal.ts';
 import { settle } from './settle.ts';
 import { splitShard } from './split-shard.ts';
 import { trimJournal } from './trim-journal.ts';
 import { updateEntries } from './update-entries.ts';
 import { write } from './write.ts';
+import { writeBatch } from './write-batch.ts';
 
 /** Every kind of command that a data group applies. */
 const KINDS = [
   write,
+  writeBatch,
   installShard,
   purgeShard,
   listChanges,
@@ -59,6 +62,7 @@ const KINDS = [
   listExpiry,
   expireItems,
   countIndexes,
+  rewriteItems,
   cutShards,
   forgetImages,
   applyChanges,

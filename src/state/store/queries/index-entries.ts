@@ -8,6 +8,7 @@ import {
   type GlobalEntry,
 } from '../global-indexes.ts';
 import { itemKey } from '../keys.ts';
+import { NO_SETTINGS } from '../settings.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** A change that global indexes have yet to apply, and what they have to apply because of it. */
@@ -26,14 +27,14 @@ export function pendingEntries(
   table: number,
   skippedItems: number,
 ): Query<Iterable<PendingEntries>> {
-  return function* ({ outbox, shards }, state) {
-    const reader = new ChangeReader(state);
+  return function* ({ outbox, shards, layouts }, state) {
+    const reader = new ChangeReader(state, layouts);
     for (const change of outbox.changesOf(table, skippedItems, state)) {
       const shard = shards.at(storagePlace(change.item));
       // Without a shard, the table was deleted, or another group has taken the change over.
-      const indexes = shard?.settings.globalIndexes ?? [];
+      const settings = shard?.settings ?? NO_SETTINGS;
       const isHere = !shard || shard.state === 'serving';
-      const entries = isHere ? reader.entriesAfter(change, indexes) : undefined;
+      const entries = isHere ? reader.entriesAfter(change, settings) : undefined;
       yield { change: change.id, isLastOfItem: change.isLastOfItem, entries, bytes: reader.bytes };
     }
   };
@@ -52,11 +53,11 @@ export function entriesFrom(
       ? [[{ ...shards.range(shard, first), keys: limits.items + 1, bytes: limits.bytes }]]
       : [];
   };
-  return withAhead(ahead, ({ shards }, state) => {
+  return withAhead(ahead, ({ shards, layouts }, state) => {
     const shard = shards.get(id);
     const found = shard?.settings.globalIndexes.find((one) => one.id === index);
     if (!found || shard?.state !== 'serving') return undefined;
-    return entriesIn(shards.range(shard, first), found, limits, state);
+    return entriesIn(shards.range(shard, first), found, limits, state, layouts);
   });
 }
 

@@ -5,6 +5,7 @@ import { storageKeyOf } from '../keys.ts';
 import { isCollectable, tombstoneIn, tombstoneTable } from '../replication/tombstones.ts';
 import { type ReplicatedChange, type Version, versionOfItem } from '../replication/versions.ts';
 import type { Shard, Shards } from '../shards.ts';
+import { weightOf } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 export interface VersionSlice {
@@ -30,13 +31,19 @@ export function versionsAfter(
   first: Uint8Array,
 ): Query<VersionSlice | undefined> {
   const ahead = aheadOf(id, first, (table) => [table, tombstoneTable(table)]);
-  return withAhead(ahead, ({ shards, sliceItems = SLICE_KEYS }, state) => {
+  return withAhead(ahead, ({ shards, layouts, sliceItems = SLICE_KEYS }, state) => {
     const shard = shards.get(id);
     if (shard?.state !== 'serving' || shard.settings.replication?.feeds.join() !== feeds.join())
       return undefined;
     const { table } = shard;
     const slices = [
-      sliceOf(rangeOf(shards, shard, table, first), table, versionOfItem, sliceItems, state),
+      sliceOf(
+        rangeOf(shards, shard, table, first),
+        table,
+        (value) => versionOfItem(value, layouts),
+        sliceItems,
+        state,
+      ),
       sliceOf(
         rangeOf(shards, shard, tombstoneTable(table), first),
         table,
@@ -111,7 +118,7 @@ function sliceOf(
       const key = keyOf(pair.key);
       if (changes.length >= keys || bytes >= SLICE_BYTES) return { changes, next: key, bytes };
       changes.push({ key, ...versionIn(copyBytes(pair.value)) });
-      bytes += key.length + pair.value.length;
+      bytes += key.length + weightOf(pair.value);
     }
   } finally {
     cursor.close();

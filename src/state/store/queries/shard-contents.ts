@@ -1,22 +1,22 @@
 import type { StoredItem } from '../../item/index.ts';
 import { type Contents, countIn, itemHashIn, noContents } from '../contents.ts';
 import { storageKeyOf } from '../keys.ts';
-import { indexFaults } from '../local-indexes.ts';
+import { indexFaults, pairsIn } from '../local-indexes.ts';
 import { takeItems } from '../sections/items.ts';
 import type { ShardPart } from '../sections/shard-part.ts';
 import type { ShardRange } from '../shards.ts';
-import { decodeStoredValue } from '../stored-value.ts';
+import { decodeStoredValue, isJsonValue } from '../stored-value.ts';
 import type { Query } from './query.ts';
 
 /** The items of a shard, by their storage keys. The bytes are views. */
 export function itemsOf(id: number): Query<Iterable<{ readonly key: Uint8Array } & StoredItem>> {
-  return function* ({ shards }, state) {
+  return function* ({ shards, layouts }, state) {
     const shard = shards.get(id);
     if (!shard) return;
     const cursor = state.range(shards.range(shard));
     try {
       for (let pair = cursor.next(); pair; pair = cursor.next()) {
-        yield { key: storageKeyOf(pair.key), ...decodeStoredValue(pair.value) };
+        yield { key: storageKeyOf(pair.key), ...decodeStoredValue(pair.value, layouts) };
       }
     } finally {
       cursor.close();
@@ -39,11 +39,22 @@ export function recount(id: number): Query<Contents> {
   };
 }
 
-/** Compares the local indexes of a shard with its items at once, and returns what is wrong, in words (I7). */
-export function localIndexFaults(id: number): Query<readonly string[]> {
+/** Counts at once the items of a shard that are stored as JSON. */
+export function countJsonItems(id: number): Query<number> {
   return ({ shards }, state) => {
     const shard = shards.get(id);
-    return shard ? indexFaults(shard, (table) => shards.range(shard, undefined, table), state) : [];
+    const pairs = shard ? [...pairsIn(state, shards.range(shard))] : [];
+    return pairs.filter(({ value }) => isJsonValue(value)).length;
+  };
+}
+
+/** Compares the local indexes of a shard with its items at once, and returns what is wrong, in words (I7). */
+export function localIndexFaults(id: number): Query<readonly string[]> {
+  return ({ shards, layouts }, state) => {
+    const shard = shards.get(id);
+    return shard
+      ? indexFaults(shard, (table) => shards.range(shard, undefined, table), state, layouts)
+      : [];
   };
 }
 

@@ -4,7 +4,13 @@ import { inTable } from '../backups/cuts.ts';
 import type { ChangeLog, ChangeReaders } from '../change-log.ts';
 import { itemKey } from '../keys.ts';
 import type { ReplicationSettings, ShardSettings } from '../settings.ts';
-import { decodeStoredValue, encodeStoredValue, stampIn, versionIn } from '../stored-value.ts';
+import {
+  decodeStoredValue,
+  encodeJsonValue,
+  NO_LAYOUTS,
+  stampIn,
+  versionIn,
+} from '../stored-value.ts';
 import type { Version } from './versions.ts';
 
 /**
@@ -48,7 +54,7 @@ export function tombstoneKey(key: Uint8Array): Uint8Array {
 }
 
 export function tombstoneIn(value: Uint8Array): Version {
-  decodeStoredValue(value);
+  decodeStoredValue(value, NO_LAYOUTS);
   return { stamp: stampIn(value), date: versionIn(value), item: undefined };
 }
 
@@ -71,7 +77,7 @@ export function setTombstone(
   writes: Write[],
 ): void {
   const own = tombstoneKey(key);
-  const value = version && encodeStoredValue(NO_ITEM, version.date, version.stamp);
+  const value = version && encodeJsonValue(NO_ITEM, version.date, version.stamp);
   writes.push({ key: itemKey(own), value });
   shard.sequence += 1;
   changes.add(shard, own, writes);

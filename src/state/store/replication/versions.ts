@@ -1,6 +1,6 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
 import type { StoredItem } from '../../item/index.ts';
-import { decodeStoredValue, stampIn } from '../stored-value.ts';
+import { decodeStoredValue, type Layouts, stampIn } from '../stored-value.ts';
 
 /** What a key of a global table holds: an item, or the tombstone of one. Stamps are in microseconds since the Unix epoch. */
 export interface Version {
@@ -31,8 +31,8 @@ export function compareVersions(a: Version, b: Version): number {
 }
 
 /** The version in the stored value of an item. Its bytes are a view. */
-export function versionOfItem(value: Uint8Array): Version {
-  const item = decodeStoredValue(value);
+export function versionOfItem(value: Uint8Array, layouts: Layouts): Version {
+  const item = decodeStoredValue(value, layouts);
   const stamp = stampIn(value);
   return { stamp, date: stamp, item };
 }

@@ -1,4 +1,4 @@
-import { foldedName, rowOf } from '../keys.ts';
+import { columnTypeOf, foldedName, rowOf } from '../keys.ts';
 import type { Column, ReadOptions } from '../options.ts';
 import { type Row, shown } from '../rows.ts';
 import { SyntaxFault, type TextWindow } from '../text-window.ts';
@@ -20,7 +20,7 @@ export async function* csvRows(window: TextWindow, options: ReadOptions): AsyncG
   if (!header) return;
   const { keys, isStrict } = options;
   const columns = header.names.map((name): Column => {
-    const type = keys.find((key) => key.name === name)?.type ?? 'S';
+    const type = columnTypeOf(keys, name) ?? 'S';
     return options.columns?.get(name) ?? { type, decimal: 'point' };
   });
   for await (const record of recordsOf(window, header, options)) {
@@ -34,9 +34,10 @@ export async function* csvRows(window: TextWindow, options: ReadOptions): AsyncG
       const [name, cell] = [header.names[i] as string, record.cells[i] as string];
       if (cell === '' || (!isStrict && (name === '' || column.type !== 'S') && isBlank(cell)))
         continue;
-      const value = isStrict
-        ? { [column.type]: cell }
-        : typedCell(textAt(record, i, window, options), column);
+      const value =
+        isStrict && column.type !== 'JSON'
+          ? { [column.type]: cell }
+          : typedCell(textAt(record, i, window, options), column);
       if (typeof value === 'string') problem ??= `${shown(name)}: ${shown(cell)} is not ${value}`;
       else typed[name] = value;
     }
