@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import type { nodeHost } from '../../src/platform/system/index.ts';
-import type { PRESENT, runOutsideWorld, runWorld } from '../../src/sim/index.ts';
+import type { PRESENT, runOutsideWorld, runRegionWorld, runWorld } from '../../src/sim/index.ts';
 
 /** The simulator from the built files (`npm run build`). Running the source through tsx would make it a third slower. */
 export interface Built {
   readonly nodeHost: typeof nodeHost;
   readonly runWorld: typeof runWorld;
   readonly runOutsideWorld: typeof runOutsideWorld;
+  readonly runRegionWorld: typeof runRegionWorld;
   readonly PRESENT: typeof PRESENT;
 }
 

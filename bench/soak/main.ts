@@ -19,6 +19,8 @@ import { readOptions, type Scenario } from './options.ts';
 import { overload } from './overload.ts';
 import { RACES_ARGUMENTS, races } from './races.ts';
 import { reconnect } from './reconnect.ts';
+import { regions } from './regions/regions.ts';
+import { upgradeReplica } from './regions/upgrade-replica.ts';
 import { restart } from './restart.ts';
 import { rolling } from './rolling.ts';
 import { saturation } from './saturation.ts';
@@ -32,7 +34,10 @@ import { upgrade } from './upgrade.ts';
 import { worlds } from './worlds.ts';
 
 const PLAYS: Readonly<
-  Record<Exclude<Scenario, 'transactions' | 'neighbours'>, (stage: Stage) => Promise<void>>
+  Record<
+    Exclude<Scenario, 'transactions' | 'neighbours' | 'regions'>,
+    (stage: Stage) => Promise<void>
+  >
 > = {
   'catch-up': catchUp,
   restart,
@@ -48,6 +53,7 @@ const PLAYS: Readonly<
   grow,
   hosts,
   upgrade,
+  'upgrade-replica': upgradeReplica,
   away,
   large,
   'large-items': largeItems,
@@ -66,6 +72,7 @@ if (options.scenario === 'neighbours') {
   console.log(`soak neighbours: ${machine}`);
   process.exit((await neighbours(options)) ? 0 : 1);
 }
+if (options.scenario === 'regions') process.exit((await regions(options, machine)) ? 0 : 1);
 console.log(`soak ${options.scenario}: ${options.valueBytes}-byte values, ${machine}`);
 if (options.scenario === 'transactions')
   process.exit((await transactionsUnderFaults(options)) ? 0 : 1);
@@ -76,7 +83,7 @@ const NODE_ARGUMENTS: Partial<Record<Scenario, readonly string[]>> = {
   hosts: HOSTS_ARGUMENTS,
   races: RACES_ARGUMENTS,
 };
-const tree = options.scenario === 'upgrade' ? releasedTree(options.release) : options.tree;
+const tree = options.scenario.startsWith('upgrade') ? releasedTree(options.release) : options.tree;
 const shape = options.scenario === 'hosts' ? HOSTS_SHAPE : undefined;
 const stage = await Stage.set(options, NODE_ARGUMENTS[options.scenario], tree, shape);
 await PLAYS[options.scenario](stage);

@@ -5,9 +5,10 @@ import { RELEASED } from '../../test/support/released.ts';
 import { giveUp } from '../harness/processes.ts';
 import type { Work } from './load/load.ts';
 
-const USAGE = `npm run soak -- --hours H, or --seeds N [--from 1] [--minutes 1] [--keep FILE] [--released | --transactions]
+const USAGE = `npm run soak -- --hours H, or --seeds N [--from 1] [--minutes 1] [--keep FILE] [--released | --transactions | --regions]
   simulated worlds with all faults, until stopped; the ones that failed are kept; with --released they begin with nodes of the
-  released build, which are upgraded; with --transactions most requests are transactions
+  released build, which are upgraded; with --transactions most requests are transactions; with --regions each is
+  three regions with a global table
 npm run soak -- SCENARIO [options]
   catch-up    a node is away while --items 200000 are written, and comes back under load; it gets what it
               lacks --by snapshot, for its peers keep a short log, or --by log, which they have all of
@@ -38,6 +39,9 @@ npm run soak -- SCENARIO [options]
               that as much as a shard holds before it splits: 1 GiB
   upgrade     three nodes of the released build --release 85d7bc4 are replaced one by one by the present one under a load on
               --items 100000, put back, and replaced for good; then authentication and TLS are switched on
+  upgrade-replica  three nodes of --release ac16dfd5 are upgraded under a load on --items 100000; a table then gets a replica
+  regions     two clusters of --nodes 3 in network namespaces, 50 ms apart each way, write the same --items 10000: the lag for
+              --seconds 30, then kills, and a cut that outlasts the journal (needs root)
   grow        two nodes join, one is drained and removed, one is killed and replaced, under a load on --items 100000
   hosts       of three hosts with two processes each, one is killed just after the formation, and one for --seconds 10, which is
               longer than --replace-after, under 1000 requests a second on --items 1000
@@ -59,6 +63,8 @@ export const SCENARIOS = [
   'grow',
   'hosts',
   'upgrade',
+  'upgrade-replica',
+  'regions',
   'away',
   'large',
   'large-items',
@@ -86,6 +92,8 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   grow: 100_000,
   hosts: 1_000,
   upgrade: 100_000,
+  'upgrade-replica': 100_000,
+  regions: 10_000,
   away: 100_000,
   large: 1,
   'large-items': 1_000,
@@ -121,6 +129,8 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   grow: 10,
   hosts: 10,
   upgrade: 10,
+  'upgrade-replica': 10,
+  regions: 30,
   away: 60,
   large: 8,
   'large-items': 12,
@@ -155,6 +165,8 @@ export interface Options {
   readonly tree: string;
   /** The revision that the cluster is upgraded from. */
   readonly release: string;
+  /** The nodes of each cluster in `regions`. */
+  readonly nodes: number;
   /** How a node that was down gets what it lacks. */
   readonly by: 'snapshot' | 'log';
   /** The rows of `neighbours` or `large` to play. Undefined means all. */
@@ -190,7 +202,8 @@ export function readOptions(): Options {
     port: positive(values.port),
     tree: values.tree,
     by: way(values.by),
-    release: values.release,
+    release: values.release ?? RELEASED[scenario === 'upgrade-replica' ? 4 : 1],
+    nodes: positive(values.nodes),
     times: positive(values.times),
     isIdle: values.idle,
     rows: values.rows?.split(','),
@@ -215,7 +228,8 @@ function parse() {
     data: { type: 'string', default: tmpdir() },
     port: { type: 'string', default: '9800' },
     by: { type: 'string', default: 'snapshot' },
-    release: { type: 'string', default: RELEASED[1] },
+    release: { type: 'string' },
+    nodes: { type: 'string', default: '3' },
     tree: { type: 'string', default: join(import.meta.dirname, '..', '..') },
     times: { type: 'string', default: '1000' },
     idle: { type: 'boolean', default: false },

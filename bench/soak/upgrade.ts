@@ -8,12 +8,12 @@ import { Play } from './play.ts';
 import { progress, type Stage } from './stage.ts';
 
 /** The longest time without a success while nodes are stopped and replaced one by one. */
-const PAUSE_MS_MAX = 1_000;
+export const PAUSE_MS_MAX = 1_000;
 /**
  * In the released build, consistent reads wait for a lost leader for about 1.1 seconds. Clients notice this while some of the nodes run
  * that build.
  */
-const MIXED = { ofAllMax: PAUSE_MS_MAX, ofOneClientMax: 2_000 };
+export const MIXED = { ofAllMax: PAUSE_MS_MAX, ofOneClientMax: 2_000 };
 /** A node has caught up if it is at most this many entries behind. */
 const LAG_MAX = 50;
 const POLL_MS = 100;
@@ -80,7 +80,7 @@ async function protect(
   );
 }
 
-async function replace({ cluster }: Stage, node: SoakNode): Promise<void> {
+export async function replace({ cluster }: Stage, node: SoakNode): Promise<void> {
   await cluster.terminate(node);
   cluster.startNode(node);
   await cluster.ready(node);

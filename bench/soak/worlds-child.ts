@@ -14,6 +14,7 @@ export interface WorldKind {
   readonly transactions: boolean;
   readonly large: boolean;
   readonly midway: boolean;
+  readonly regions: boolean;
   /** The released build with which the worlds begin. */
   readonly released: ReleasedLevel | undefined;
   /** The released build that runs in the place of the present one. */
@@ -35,8 +36,8 @@ export interface WorldResult {
 process.on('SIGINT', () => {});
 process.stdout.on('error', () => process.exit(1));
 
-const { nodeHost, runWorld, runOutsideWorld, PRESENT } = await built();
-const { minutes, transactions, large, midway, released, build } = JSON.parse(
+const { nodeHost, runWorld, runOutsideWorld, runRegionWorld, PRESENT } = await built();
+const { minutes, transactions, large, midway, regions, released, build } = JSON.parse(
   process.argv[2] ?? '',
 ) as WorldKind;
 const builds = {
@@ -51,6 +52,10 @@ const drawn = {
 };
 for await (const line of createInterface({ input: process.stdin })) {
   const [seed = 0, nodes = 3] = line.split(' ').map(Number);
+  if (regions) {
+    console.log(JSON.stringify(await regionWorld(seed, nodes)));
+    continue;
+  }
   const options = { seed, nodes, minutes, host: nodeHost(), ...builds };
   const report = await (line.endsWith('outside')
     ? runOutsideWorld(options)
@@ -67,4 +72,27 @@ for await (const line of createInterface({ input: process.stdin })) {
     occurred: happened,
   };
   console.log(JSON.stringify(result));
+}
+
+async function regionWorld(seed: number, nodes: number): Promise<WorldResult> {
+  const { faults, events, writes, gaps, losses, simulatedMs } = await runRegionWorld(
+    seed,
+    nodeHost(),
+  );
+  const occurred = Object.entries({
+    'writes were acknowledged': writes,
+    'a journal had lost changes for a region': gaps,
+    'a region was lost': losses,
+  });
+  const isClean = faults.length === 0;
+  const wrong = isClean ? [] : [...faults, ...events];
+  return {
+    seed,
+    nodes,
+    outcome: isClean ? 'clean' : 'correctness',
+    wrong,
+    simulatedMs,
+    trace: '',
+    occurred,
+  };
 }

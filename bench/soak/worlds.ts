@@ -6,7 +6,7 @@
  * `--released --midway` the level rises in the middle of the faults, beside moves, streams and backups. With
  * `--transactions` most requests are transactions, from the beginning on. With `--large` all worlds have large items, not one in four.
  * With `--backups` the seeds of worlds without backups are skipped, and do not count. With `--outside` all worlds have wrong clocks, stores
- * and directories, which one in seven has without any of these flags.
+ * and directories, which one in seven has without any of these flags. With `--regions` all worlds are three regions with a global table.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
@@ -89,6 +89,7 @@ export async function worlds(): Promise<boolean> {
       level: { type: 'string', default: Object.keys(RELEASED).at(-1) as string },
       outside: { type: 'boolean', default: false },
       backups: { type: 'boolean', default: false },
+      regions: { type: 'boolean', default: false },
     },
   });
   const hours = Number(values.hours ?? Number.POSITIVE_INFINITY);
@@ -101,12 +102,15 @@ export async function worlds(): Promise<boolean> {
     transactions: values.transactions,
     large: values.large,
     midway: values.midway,
+    regions: values.regions,
     released: values.released && !values['never-upgraded'] ? level : undefined,
     build: values['never-upgraded'] ? level : undefined,
   };
   const flags: string[] = (
-    ['released', 'midway', 'never-upgraded', 'transactions', 'large', 'outside'] as const
+    ['released', 'midway', 'never-upgraded', 'transactions', 'large', 'outside', 'regions'] as const
   ).filter((flag) => values[flag]);
+  if (values.regions && (flags.length > 1 || values.backups || values.write))
+    giveUp('--regions goes with no other kind of worlds, and not with --write');
   if (kind.released ?? kind.build) {
     flags.push(`level ${level}`);
     // Otherwise each child would build it.
@@ -177,7 +181,7 @@ export async function worlds(): Promise<boolean> {
   for (const [what, count] of [...occurred].sort(([a], [b]) => (a < b ? -1 : 1))) {
     console.log(`${String(count).padStart(10)}  ${what}`);
   }
-  const never = RARE.filter((what) => !occurred.has(what));
+  const never = (values.regions ? [] : RARE).filter((what) => !occurred.has(what));
   if (never.length > 0) console.log(`never occurred: ${never.join(', ')}`);
   if (values.write) {
     const realMinutes = (performance.now() - began) / 60_000;

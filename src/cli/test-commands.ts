@@ -40,8 +40,27 @@ export function addTestCommands(program: Command): void {
   asking(test.command('record-requests'))
     .description('forget the recorded requests, and record all further ones')
     .action((options: Asked) => run(options, { kind: 'record-requests' }).then());
+  asking(test.command('pause-replication'))
+    .description('cut a region of --regions off from the others')
+    .argument('[region]', 'by default, all from each other')
+    .action((region: string | undefined, options: Asked) =>
+      run(options, { kind: 'pause-replication', region }).then(),
+    );
+  asking(test.command('resume-replication'))
+    .description('end the pause of a region')
+    .argument('[region]', 'by default, of all')
+    .action((region: string | undefined, options: Asked) =>
+      run(options, { kind: 'resume-replication', region }).then(),
+    );
+  asking(test.command('delay-replication'))
+    .description('set the time that each message between regions takes')
+    .argument('<ms>', 'milliseconds', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .action((ms: number, options: Asked) => run(options, { kind: 'delay-replication', ms }).then());
+  asking(test.command('await-replication'))
+    .description('wait until every region has all earlier writes')
+    .action((options: Asked) => run(options, { kind: 'await-replication' }).then());
   asking(test.command('clear'))
-    .description('remove all rules, end the recording, and set the clock back')
+    .description('remove all rules, end the recording and pauses, and set the clock back')
     .action((options: Asked) => run(options, { kind: 'clear' }).then());
   asking(test.command('show'))
     .description('list the rules with their hits, and the recorded requests')

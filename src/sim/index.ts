@@ -47,6 +47,7 @@ export {
 } from './outside/run.ts';
 export { SimProcess, type SimProcessOptions } from './process.ts';
 export { SimRandom } from './random.ts';
+export { type RegionRunReport, runRegionWorld } from './regions/run.ts';
 export { SimBuggify } from './run/buggify.ts';
 export type { Drawn } from './run/drawn.ts';
 export {

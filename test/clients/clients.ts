@@ -23,6 +23,13 @@ type Version = { readonly version: string } | { readonly missing: string };
 /** Debian's Python, which has the packages of Debian. */
 const PYTHON = '/usr/bin/python3';
 
+const OPENTOFU = tool(
+  'install opentofu and terraform-provider-aws from conda-forge',
+  'env',
+  ['CHECKPOINT_DISABLE=1', 'tofu', 'version'],
+  /^OpenTofu v(\S+)/,
+);
+
 export const CLIENTS: readonly Client[] = [
   {
     name: 'AWS CLI',
@@ -41,16 +48,18 @@ export const CLIENTS: readonly Client[] = [
   },
   {
     name: 'OpenTofu',
-    version: tool(
-      'install opentofu and terraform-provider-aws from conda-forge',
-      'env',
-      ['CHECKPOINT_DISABLE=1', 'tofu', 'version'],
-      /^OpenTofu v(\S+)/,
-    ),
+    version: OPENTOFU,
     session: ['bash', 'sessions/opentofu.sh'],
     isOnRequest: true,
     flags: ['--region', 'us-east-1', '--account', '123456789012'],
     usesBuckets: true,
+  },
+  {
+    name: 'OpenTofu, a replica',
+    version: OPENTOFU,
+    session: [process.execPath, 'sessions/opentofu-replica.mjs'],
+    isOnRequest: true,
+    isOnlyForDev: true,
   },
   library('AWS SDK v3', '@aws-sdk/lib-dynamodb', 'aws-sdk-v3'),
   library('AWS SDK v3, streams', '@aws-sdk/client-dynamodb-streams', 'aws-sdk-streams'),

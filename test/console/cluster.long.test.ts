@@ -3,8 +3,9 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { startCluster } from '../../src/index.ts';
 import { type Credentials, signedHeaders } from '../../src/platform/sigv4/index.ts';
 import type { DevState } from '../../src/server/http/index.ts';
 import {
@@ -317,6 +318,39 @@ describe('with flotilla dev', () => {
     await click('Go');
     await see('3 of 59 tables');
   });
+});
+
+test('the overview has the lag of each other region, and says why its messages fail', async () => {
+  const cluster = await startCluster({
+    nodes: 1,
+    regions: ['us-east-1', 'eu-west-1'],
+    tables: [
+      {
+        TableName: 'orders',
+        AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
+        KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+        Replicas: [{ Region: 'eu-west-1' }],
+      },
+    ],
+  });
+  onTestFinished(cluster.stop);
+  const { endpoint } = cluster.clientConfig;
+  tab = await openConsole(browser, endpoint, '#/cluster');
+  onTestFinished(() => tab.close());
+  ({ page } = tab);
+  const row = page
+    .getByRole('table', { name: 'Other regions' })
+    .getByRole('row', { name: /eu-west-1/ });
+  await row.getByText('Arrive').waitFor();
+  cluster.replication.pause();
+  await call(Number(new URL(endpoint).port), 'PutItem', {
+    TableName: 'orders',
+    Item: { pk: { S: 'a' } },
+  });
+  await row.getByText('Fail: replication is paused').waitFor();
+  await row.getByText(/^[\d.]+ s$/).waitFor();
+  await row.getByText('orders').waitFor();
+  await expectClean();
 });
 
 describe('with --auth and --admin', () => {

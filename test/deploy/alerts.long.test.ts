@@ -12,6 +12,7 @@ import { makeSmallFileSystem } from '../platform/lmdb/small-file-system.ts';
 import { type ClusterNode, call, PROGRAM, ProcessCluster, until } from '../process/processes.ts';
 import { ScriptedLog } from '../server/audit/scripted-log.ts';
 import { post, RawClient, startTestServer } from '../server/http/helpers.ts';
+import { Regions } from '../support/regions.ts';
 import { StreamApi, tableNamed } from '../support/streams.ts';
 import { createTable, formedWorld, put } from '../support/world.ts';
 import { isInstalled, run } from './programs.ts';
@@ -80,6 +81,26 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
     await world.settle(administration.run({ kind: 'delete', id }));
     await pass(9);
     recording.expectAlerts('ArchiveBehind', 'BackupFailed', 'BackupLate', 'BackupStore n1');
+  });
+
+  test('name a region that stays behind, but not one that is away for a moment', async () => {
+    const rounds = { resharding: { replicaRoundMs: 30_000 } };
+    const regions = await Regions.start({ east: rounds, west: rounds });
+    await regions.add('west');
+    const { node } = regions.worlds.world('east').machine('n1');
+    const { recording, pass } = watchedPart(() => (node ? nodeMetrics(node) : []));
+    const write = async () => {
+      await regions.put('east', 'key', 'a');
+      await regions.pass(SCRAPE_MS);
+    };
+    regions.worlds.isolate('west');
+    await pass(1.5, write);
+    regions.worlds.heal();
+    await pass(2, write);
+    recording.expectAlerts();
+    regions.worlds.isolate('west');
+    await pass(3.5, write);
+    recording.expectAlerts('RegionBehind');
   });
 
   test('name a member that is down, and then the lost majority and leaders', async () => {

@@ -4,10 +4,14 @@ import { MUTANTS } from '../mutants/mutants.ts';
 
 test.each(MUTANTS)(
   'the place of the mutant "$name" is there exactly once',
-  ({ file, from, to }) => {
+  ({ file, from, to, test: own }) => {
     const text = readFileSync(new URL(`../../src/${file}`, import.meta.url), 'utf8');
     expect(text.split(from)).toHaveLength(2);
     expect(to).not.toBe(from);
+    if (own)
+      expect(readFileSync(new URL(`../../${own.file}`, import.meta.url), 'utf8')).toContain(
+        own.name,
+      );
   },
 );
 

@@ -1,12 +1,10 @@
 /** Runs worlds of the simulator as it was built to the directory named, from a seed on, until one of them is not clean. */
 
-import { join } from 'node:path';
 import { built } from '../../bench/harness/built.ts';
-import type * as regions from '../../src/sim/regions/run.ts';
 import { WORLDS, type WorldKind } from './worlds.ts';
 
 const [directory = '', nodes = '3', seeds = '1', from = '1', kind = 'any'] = process.argv.slice(2);
-const { nodeHost, runWorld, runOutsideWorld } = await built(directory);
+const { nodeHost, runWorld, runOutsideWorld, runRegionWorld } = await built(directory);
 
 // Whatever is thrown outside of a process of the world is found, too.
 let current = 0;
@@ -18,7 +16,6 @@ process.on('unhandledRejection', (error) => found(`crash: ${String(error)}`));
 process.on('uncaughtException', (error) => found(`crash: ${String(error)}`));
 for (current = Number(from); current < Number(from) + Number(seeds); current++) {
   if (kind === 'regions') {
-    const { runRegionWorld }: typeof regions = await import(join(directory, 'sim/regions/run.js'));
     const [fault] = (await runRegionWorld(current, nodeHost())).faults;
     if (fault !== undefined) found(fault);
     continue;

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { transformSync } from 'esbuild';
 import { BACKUP_MUTANTS } from './backups.ts';
+import { failureOf } from './directed.ts';
 import { EXPIRY_MUTANTS } from './expiry.ts';
 import type { Mutant } from './mutant.ts';
 import { MUTANTS } from './mutants.ts';
@@ -76,7 +77,16 @@ async function hunt(mutant: Mutant, number: number): Promise<Found> {
     mutant.file,
     text.replace(mutant.from, () => mutant.to),
   );
-  const { nodes = NODES } = mutant;
+  const { nodes = NODES, test } = mutant;
+  if (test) {
+    const what = await failureOf(test, join(directory, 'dist'));
+    rmSync(directory, { recursive: true, force: true });
+    if (what === undefined) return { mutant, seeds: undefined, what: 'its test passes' };
+    const isClean = (await failureOf(test, join(ROOT, 'dist'))) === undefined;
+    return isClean
+      ? { mutant, seeds: 1, what }
+      : { mutant, seeds: undefined, what: 'its test fails without any mistake' };
+  }
   const kind = kindFor(mutant);
   const output = await run(join(directory, 'dist'), kind, nodes, values.seeds);
   rmSync(directory, { recursive: true, force: true });
@@ -155,13 +165,15 @@ function table(tried: readonly Found[], before: string): string {
     const result = tried.find((one) => one.mutant === mutant);
     if (!result) return before.split('\n').filter((row) => row.includes(` | ${name} | `));
     const { seeds = 'not found', what } = result;
-    return `| ${rule} | ${name} | src/${file} | ${kindFor(mutant)}, ${nodes} nodes | ${seeds} | ${what} |`;
+    const where = mutant.test?.file ?? `${kindFor(mutant)}, ${nodes} nodes`;
+    return `| ${rule} | ${name} | src/${file} | ${where} | ${seeds} | ${what} |`;
   });
   return `# Mutants
 
 A mutant is a copy of the source with one known mistake in it. The simulator has to find each of them, which shows that
 its checks work. The table says how many seeds that took, in worlds with one simulated minute of faults. Worlds of the kind
-\`any\` draw all options, and \`test/mutants/worlds.ts\` has the others. The page was last written at commit ${COMMIT}; any change of the
+\`any\` draw all options, and \`test/mutants/worlds.ts\` has the others. A row that names a test is found by that one instead.
+The page was last written at commit ${COMMIT}; any change of the
 code makes other worlds of the seeds.
 
 \`npm run sim:mutants -- --write\` writes this page. \`--only TEXT\` tries just the mutants with this text in their

@@ -13,4 +13,6 @@ export interface Mutant {
   readonly nodes?: number;
   /** The kind of these worlds. The default depends on the list that has the mutant. */
   readonly worlds?: WorldKind;
+  /** A test that is run instead of random worlds, by a part of its name. */
+  readonly test?: { readonly file: string; readonly name: string };
 }

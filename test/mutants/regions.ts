@@ -1,10 +1,13 @@
 import type { Mutant } from './mutant.ts';
 
-/** These are looked for in worlds of three regions. */
+const STORE = 'test/state/store/replication.test.ts';
+const WORLDS = 'test/worlds/global-tables.test.ts';
+
+/** A random world of three regions takes seconds. Mistakes that only few of them show have a test instead. */
 export const REGION_MUTANTS: readonly Mutant[] = [
   {
     name: 'regions: the local item wins a tie',
-    worlds: 'regions',
+    test: { file: STORE, name: 'the higher stamp wins' },
     rule: 'U1',
     file: 'state/store/replication/versions.ts',
     from: 'return compareBytes(itemJson(a.item), itemJson(b.item));',
@@ -20,7 +23,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a write that changes nothing is not stamped',
-    worlds: 'regions',
+    test: { file: STORE, name: 'even if it changes nothing' },
     rule: 'U2',
     file: 'state/store/item-change.ts',
     from: 'this.effect = effectOfUnchanged(action, current);',
@@ -28,7 +31,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a newer deletion does not raise a tombstone',
-    worlds: 'regions',
+    test: { file: STORE, name: 'the higher stamp wins' },
     rule: 'U5',
     file: 'state/store/replication/stamping.ts',
     from: 'if (next || tombstone) setTombstone',
@@ -36,7 +39,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: an expiry takes a new stamp',
-    worlds: 'regions',
+    test: { file: WORLDS, name: 'a refresh beats an expiry' },
     rule: 'U2',
     file: 'state/store/replication/stamping.ts',
     from: 'stamp: isExpiry ? replaced : date',
@@ -52,7 +55,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a locked item is passed over',
-    worlds: 'regions',
+    test: { file: STORE, name: 'a change of a locked item' },
     rule: 'U4',
     file: 'state/store/commands/apply-changes.ts',
     from: 'free.length === newer.length',
@@ -68,7 +71,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: delivered goes on during a copy',
-    worlds: 'regions',
+    test: { file: WORLDS, name: 'a tombstone outlasts a copy' },
     rule: 'U5',
     file: 'cluster/regions/reports.ts',
     from: 'peer.copy ? NO_STAMP : confirmed',
@@ -76,7 +79,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: the floor is the own complete',
-    worlds: 'regions',
+    test: { file: WORLDS, name: 'what a lost region had sent' },
     rule: 'U5',
     file: 'state/controller/regions/replicas.ts',
     from: 'Math.min(complete, ...completes)',
@@ -84,7 +87,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a change below the floor is taken',
-    worlds: 'regions',
+    test: { file: STORE, name: 'tombstones go up to the floor' },
     rule: 'U5',
     file: 'state/store/commands/apply-changes.ts',
     from: 'received.stamp > floor',
@@ -92,7 +95,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a removal begins no copies',
-    worlds: 'regions',
+    test: { file: WORLDS, name: 'what a lost region had sent' },
     rule: 'U6',
     file: 'state/controller/regions/members.ts',
     from: '...(hasLost && { copy })',
@@ -100,7 +103,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a write is not stamped above the seal',
-    worlds: 'regions',
+    test: { file: STORE, name: 'above the seal' },
     rule: 'U3',
     file: 'state/store/replication/stamping.ts',
     from: 'journal.clock.present, sealed + 1,',
@@ -108,7 +111,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a move leaves the tombstones behind',
-    worlds: 'regions',
+    test: { file: STORE, name: 'tombstones move with their shard' },
     rule: 'K1',
     file: 'state/store/queries/read-part.ts',
     from: '...tombstoneTables(shard),',

@@ -32,7 +32,7 @@ export class Namespaces {
       this.#in(host, 'link', 'set', 'lo', 'up');
     }
     ip('-n', hub, 'link', 'add', 'switch', 'type', 'bridge');
-    ip('-n', hub, 'address', 'add', `${NETWORK}.254/24`, 'dev', 'switch');
+    ip('-n', hub, 'address', 'add', `${this.address(0)}/24`, 'dev', 'switch');
     ip('-n', hub, 'link', 'set', 'switch', 'up');
     for (let host = 1; host <= count; host++) {
       const cable = `cable${host}`;
@@ -55,9 +55,9 @@ export class Namespaces {
     }
   }
 
-  /** Of a host, from 1 on. */
+  /** Of a host, from 1 on; 0: of the switch. */
   address(host: number): string {
-    return `${NETWORK}.${host}`;
+    return `${NETWORK}.${host || 254}`;
   }
 
   /** What runs a program on a host; 0: at the switch. */

@@ -1,7 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
-import { encodeMessage, type Message, type SentChange } from '../../src/cluster/regions/index.ts';
+import {
+  decodeMessage,
+  encodeMessage,
+  type Message,
+  type SentChange,
+} from '../../src/cluster/regions/index.ts';
 import { checkStatus } from '../../src/server/doctor/index.ts';
+import { nodeMetrics } from '../../src/server/http/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import { versionsIn } from '../../src/sim/regions/replica-check.ts';
 import { forget } from '../support/nodes.ts';
@@ -22,6 +28,14 @@ async function pair(
   const started = await Regions.start(regions, table);
   for (const name of Object.keys(regions).slice(1)) await started.add(name);
   return started;
+}
+
+function tombstonesIn(regions: Regions, region: string): number | undefined {
+  const { node } = regions.worlds.world(region).machine('n1');
+  return (
+    node &&
+    nodeMetrics(node).find(({ name }) => name === 'flotilla_region_tombstones')?.samples[0]?.value
+  );
 }
 
 describe('items', () => {
@@ -145,15 +159,83 @@ describe('items', () => {
     expect(
       versionsIn(regions.worlds.world('east'), TableName)?.filter(({ item }) => !item),
     ).toHaveLength(3);
+    expect(tombstonesIn(regions, 'east')).toBe(3);
 
     regions.worlds.heal();
     await regions.agree('east', 'west');
+    await regions.pass(1_000);
+    expect(tombstonesIn(regions, 'east')).toBe(0);
     expect(regions.worlds.world('east').machine('n1').notices).toContain(
       'table orders is copied to west, since the journal has lost changes for it',
     );
     regions.worlds.deliverDoubled();
     await regions.agree('east', 'west');
     expect(await regions.values('west')).toEqual({ east: '11', west: '11' });
+  });
+
+  test('[U5] a tombstone outlasts a copy that takes many rounds', async () => {
+    const small = { resharding: { journalBytes: 2_000, journalBytesMin: 2_000 } };
+    const regions = await pair({ east: small, west: {} });
+    await regions.put('east', 'deleted', 'old');
+    await regions.agree('east', 'west');
+    regions.worlds.isolate('west');
+    for (let i = 0; i < 12; i++)
+      await regions.put('east', 'deleted', 'old', { pad: { S: 'x'.repeat(1_000) } });
+    await regions.delete('east', 'deleted');
+    await regions.put('east', 'large', 'a', { pad: { S: 'x'.repeat(3_000) } });
+    await regions.pass(5_000);
+    // Reports get through, and the messages of the copy do not.
+    regions.worlds.loses = (message) =>
+      decodeMessage(message).changes.length > 0 &&
+      regions.table('east')?.replication?.peers[0]?.copy !== undefined;
+    regions.worlds.heal();
+    await regions.pass(20_000);
+    expect(regions.table('east')?.replication?.peers[0]?.copy).toBeDefined();
+    expect(tombstonesIn(regions, 'east')).toBe(1);
+    regions.worlds.loses = undefined;
+    await regions.agree('east', 'west');
+    expect(await regions.values('west')).toEqual({ large: 'a' });
+  });
+
+  test('[U7] vector indexes reach every region, which searches the items of all', async () => {
+    const index = (IndexName: string, Dimensions: number) => ({
+      IndexName,
+      Dimensions,
+      VectorAttribute: { AttributeName: IndexName },
+      DistanceFunction: 'EUCLIDEAN',
+      Projection: { ProjectionType: 'ALL' },
+    });
+    const vector = (...numbers: number[]) => numbers.map((number) => ({ N: `${number}` }));
+    const regions = await Regions.start(TWO, { VectorIndexes: [index('first', 2)] });
+    await regions.put('east', 'copied', 'a', { first: { L: vector(3, 4) } });
+    await regions.add('west');
+    regions.worlds.isolate('west');
+    await regions.ok('west', 'UpdateTable', {
+      VectorIndexUpdates: [{ Create: index('later', 1) }],
+    });
+    await regions.put('west', 'west', 'a', { first: { L: vector(0, 1) }, later: { L: vector(2) } });
+    await regions.put('east', 'east', 'a', { later: { L: vector(7) } });
+    await regions.put('east', 'misfit', 'a', { later: { L: vector(1, 1) } });
+    regions.worlds.heal();
+    await regions.until(() => regions.table('east')?.spec.globalIndexes?.length === 2);
+    await regions.agree('east', 'west');
+    for (const region of ['east', 'west']) {
+      const search = async (IndexName: string, SearchVector: object) => {
+        const { SearchResults } = await regions.ok<{
+          SearchResults: { Item: { pk: { S: string } }; Score: number }[];
+        }>(region, 'SearchVectors', { IndexName, SearchVector, TopK: 9 });
+        return SearchResults.map(({ Item, Score }) => `${Item.pk.S} ${Score}`);
+      };
+      expect(await search('first', vector(0, 0))).toEqual(['west 1', 'copied 5']);
+      expect(await search('later', vector(0))).toEqual(['west 2', 'east 7']);
+      expect((await regions.describe(region)).Replicas?.[0]).not.toHaveProperty(
+        'GlobalSecondaryIndexes',
+      );
+    }
+    await regions.ok('east', 'UpdateTable', {
+      VectorIndexUpdates: [{ Delete: { IndexName: 'first' } }],
+    });
+    await regions.until(() => regions.table('west')?.spec.globalIndexes?.length === 1);
   });
 
   test('[P5] a restore to a time has the changes that had arrived by then, and is an ordinary table', async () => {
@@ -217,13 +299,16 @@ test('[V2] a cluster of 0.2.0 is upgraded under load, and one of its tables then
 });
 
 describe('members', () => {
-  test('[U6] what a lost region had sent to one peer reaches the other, and it keeps its table when it returns', async () => {
+  test('[U5] [U6] what a lost region had sent to one peer reaches the other, and it keeps its table when it returns', async () => {
     const regions = await pair(THREE);
     await regions.put('north', 'deleted', 'a');
     await regions.agree('east', 'west', 'north');
     regions.worlds.cut('north', 'east');
     await regions.put('north', 'half', 'a');
     await regions.delete('north', 'deleted');
+    // The west has all changes up to the deletion. It must keep the tombstone nevertheless, since the east has not.
+    const deletedAt = 1000 * regions.worlds.time.wall;
+    await regions.until(() => (regions.table('west')?.replication?.complete ?? 0) > deletedAt);
     await regions.pass(6_000);
     regions.worlds.isolate('north');
     await regions.put('north', 'unsent', 'a');
@@ -413,6 +498,62 @@ test('[U7] shared settings reach all regions, the newest wins, and an override s
   });
   expect(regions.table('east')?.spec.tableClass).toBe('STANDARD');
 });
+
+test.each([
+  ['PAY_PER_REQUEST', 'OnDemandThroughput', 'MaxReadRequestUnits', 'MaxWriteRequestUnits'],
+  ['PROVISIONED', 'ProvisionedThroughput', 'ReadCapacityUnits', 'WriteCapacityUnits'],
+])(
+  '[U7] a replica that is %s has its own limits for the reads of the table and of an index',
+  async (BillingMode, member, reads, writes) => {
+    const units = (read: number, write: number) => ({
+      [member]: { [reads]: read, [writes]: write },
+    });
+    const override = (read: number) => ({ [`${member}Override`]: { [reads]: read } });
+    const ofIndex = (more: object, IndexName = 'by-pk') => ({
+      GlobalSecondaryIndexes: [{ IndexName, ...more }],
+    });
+    const regions = await Regions.start(TWO, {
+      BillingMode,
+      ...units(5, 5),
+      ...ofIndex({
+        KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+        Projection: { ProjectionType: 'ALL' },
+        ...units(6, 6),
+      }),
+    });
+    await regions.add('west', ofIndex(override(60)));
+    await regions.ok('east', 'UpdateTable', updates('Update', 'west', override(50)));
+    await regions.pass(3_000);
+    // Only the limits for writes change.
+    await regions.ok('west', 'UpdateTable', {
+      ...units(50, 7),
+      GlobalSecondaryIndexUpdates: [{ Update: { IndexName: 'by-pk', ...units(60, 8) } }],
+    });
+    await regions.pass(3_000);
+    await regions.agree('east', 'west');
+    expect(await regions.describe('west')).toMatchObject({
+      ...units(50, 7),
+      ...ofIndex(units(60, 8)),
+    });
+    expect(await regions.describe('east')).toMatchObject({
+      ...units(5, 7),
+      ...ofIndex(units(6, 8)),
+      Replicas: [{ ...override(50), ...ofIndex(override(60)) }],
+    });
+
+    const refusal = (more: object) =>
+      regions.refusal('east', 'UpdateTable', updates('Update', 'west', more));
+    expect(await refusal(ofIndex(override(1), 'other'))).toContain(
+      'does not have the global secondary index other',
+    );
+    expect(await refusal(override(0))).toMatch(/^ValidationException/);
+    const both = {
+      ProvisionedThroughputOverride: { ReadCapacityUnits: 1 },
+      OnDemandThroughputOverride: { MaxReadRequestUnits: 1 },
+    };
+    expect(await refusal(ofIndex(both))).toContain(`when BillingMode is ${BillingMode}`);
+  },
+);
 
 test('[U8] malformed messages, strangers and refused keys change nothing', async () => {
   const regions = await pair();

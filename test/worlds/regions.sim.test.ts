@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { nodeHost } from '../../src/platform/system/index.ts';
-import { runRegionWorld } from '../../src/sim/regions/run.ts';
+import { runRegionWorld } from '../../src/sim/index.ts';
 
 const SEEDS = Array.from({ length: Number(process.env['REGION_SEEDS'] ?? 2) }, (_, i) => i + 1);
 

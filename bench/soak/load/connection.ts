@@ -4,6 +4,11 @@ import type { RequestMaker } from './request-maker.ts';
 
 export type Kind = 'put' | 'get' | 'batch' | 'batchGet';
 
+interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
 const CONNECT_AGAIN_MS = 50;
 /** All connections read into the same buffer, because a response is not used after its callback has returned. */
 const READ_BYTES = 256 * 1024;
@@ -41,7 +46,7 @@ export class Connection {
 
   readonly #owner: ConnectionOwner;
   readonly #maker: RequestMaker;
-  readonly #port: number;
+  readonly #address: Address;
   readonly #depth: number;
   readonly #slots: Buffer;
   readonly #kinds: Kind[];
@@ -57,13 +62,13 @@ export class Connection {
 
   constructor(
     index: number,
-    port: number,
+    address: Address,
     depth: number,
     maker: RequestMaker,
     owner: ConnectionOwner,
   ) {
     this.index = index;
-    this.#port = port;
+    this.#address = address;
     this.#depth = depth;
     this.#maker = maker;
     this.#owner = owner;
@@ -141,7 +146,7 @@ export class Connection {
       return true;
     };
     const onread = { buffer: readBuffer, callback: read };
-    const socket = createConnection({ host: '127.0.0.1', port: this.#port, noDelay: true, onread });
+    const socket = createConnection({ ...this.#address, noDelay: true, onread });
     this.#socket = socket;
     let reason = 'connection closed';
     socket.once('connect', () => {

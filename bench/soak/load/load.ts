@@ -36,6 +36,8 @@ export interface Load {
   readonly table: string;
   /** The ports of the nodes. The connections are spread over them. */
   readonly ports: readonly number[];
+  /** Their address. By default it is 127.0.0.1. */
+  readonly host?: string;
   readonly connections: number;
   readonly valueBytes: number;
   /** Values are random, so that nothing can compress them. */

@@ -79,7 +79,13 @@ export class Loader implements ConnectionOwner {
     const depth = pace.kind === 'open' ? pace.depth : 1;
     this.#connections = Array.from({ length: load.connections }, (_, i) => {
       const port = load.ports[i % load.ports.length] as number;
-      const connection = new Connection(i, port, depth, this.#maker, this);
+      const connection = new Connection(
+        i,
+        { host: load.host ?? '127.0.0.1', port },
+        depth,
+        this.#maker,
+        this,
+      );
       connection.lastSuccessAt = this.#beganAt;
       connection.nextAt = this.#beganAt + (i * this.#periodMs) / load.connections;
       return connection;

@@ -72,6 +72,8 @@ export class Monitor {
   readonly backups = new BackupMonitor();
   /** Set by the job that sends changes to other regions. */
   regions: () => readonly RegionReport[] = () => [];
+  /** Set by the job that deletes the tombstones of global tables. */
+  tombstones: () => number = () => 0;
   readonly history: History;
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;

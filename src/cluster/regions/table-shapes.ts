@@ -1,5 +1,6 @@
 import { MalformedError } from '../../base/bytes/index.ts';
 import {
+  type IndexOverride,
   type IndexProjection,
   type IndexThroughput,
   type KeyAttribute,
@@ -168,8 +169,10 @@ export const replicaSpec = such(
 );
 
 const billing = record<Pick<ReplicaSpec, keyof typeof BILLING>>(BILLING);
+const READS = { readCapacity: optional(whole(1)), readMaximum: optional(whole(-1)) };
 const override = record<ReplicaOverride>({
-  readCapacity: optional(whole(1)),
+  ...READS,
+  indexes: optional(listOf(record<IndexOverride>({ ...READS, name: tableName }), 1, 100)),
   tableClass: optional(tableClass),
   isProtected: optional(truth),
   kmsKey: optional(text(/^.{1,2048}$/s)),

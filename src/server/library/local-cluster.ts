@@ -18,7 +18,7 @@ import {
 } from '../../tools/tables/index.ts';
 import type { TestLink } from '../http/index.ts';
 import { type ServerOptions, storeInMemory } from '../startup/index.ts';
-import { runTestCommand, TestControls } from '../testing/index.ts';
+import { runTestCommand, TestControls, type TestedNodes } from '../testing/index.ts';
 import {
   LOCAL_ARCHIVE_MS,
   LOCAL_STREAM_SHARDS,
@@ -33,7 +33,8 @@ const LOCAL_ROUND_MS = 2_000;
 /** `flotilla dev --memory` has more options than the library. */
 export interface LocalOptions
   extends Omit<ClusterOptions, 'directory' | 'notice'>,
-    Pick<ServerOptions, 'peers' | 'wrapRegions'> {
+    Pick<ServerOptions, 'peers' | 'wrapRegions'>,
+    Pick<TestedNodes, 'replication'> {
   readonly directory?: string | undefined;
   readonly notice?: ((message: string) => void) | undefined;
   readonly consoleHosts?: readonly string[];
@@ -77,6 +78,7 @@ export class LocalCluster {
       notReady,
       peers,
       wrapRegions,
+      replication,
       notice: given,
     }: LocalOptions,
   ) {
@@ -92,6 +94,7 @@ export class LocalCluster {
           tests.settings = settings;
         },
         catchUp: async (since) => this.#members.flatMap((member) => member.catchUp(since) ?? []),
+        replication,
       },
       given ?? ((message) => console.warn(`flotilla: ${message}`)),
     );

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { placeOf, REGION } from '../../api/policy/index.ts';
-import type { Cluster, ClusterOptions, ClusterRegion } from '../../public-types.ts';
+import type { Cluster, ClusterOptions, ClusterRegion, Replication } from '../../public-types.ts';
 import { createReplicas, type DeclaredTable } from '../../tools/tables/index.ts';
 import { all, LocalCluster, type LocalOptions } from './local-cluster.ts';
 import { type LocalNode, layOut } from './local-layout.ts';
@@ -37,7 +37,6 @@ export function regionsOf({
 /** A cluster for each region, in this process. Without the option `regions`, there is one. */
 export class LocalRegions {
   readonly #clusters: ReadonlyMap<string, LocalCluster>;
-  readonly #first: LocalCluster;
   readonly #replication: LocalReplication;
   readonly #tables: readonly DeclaredTable[];
 
@@ -77,6 +76,7 @@ export class LocalRegions {
         notice: notice && ((message: string) => notice(`${region}: ${message}`)),
         peers: everyone.filter((peer) => peer.region !== region),
         wrapRegions: replication.wrap.bind(replication),
+        replication: { ...this.#handleOfReplication(), reset: () => replication.reset() },
       };
       return [
         region,
@@ -87,7 +87,6 @@ export class LocalRegions {
       ] as const;
     });
     this.#clusters = new Map(clusters);
-    this.#first = clusters[0]?.[1] as LocalCluster;
     this.#replication = replication;
     this.#tables = tables;
   }
@@ -103,7 +102,6 @@ export class LocalRegions {
 
   /** The members of the result need no `this`, so that they can be passed on, as in `afterAll(cluster.stop)`. */
   handle(): Cluster {
-    const replication = this.#replication;
     const handles = Array.from(this.#clusters, ([name, cluster]): [string, ClusterRegion] => [
       name,
       cluster.handle(),
@@ -111,12 +109,7 @@ export class LocalRegions {
     return {
       ...(handles[0]?.[1] as ClusterRegion),
       regions: Object.fromEntries(handles),
-      replication: {
-        pause: (region) => replication.pause(region),
-        resume: (region) => replication.resume(region),
-        setDelay: (ms) => replication.setDelay(ms),
-        caughtUp: () => this.#caughtUp(),
-      },
+      replication: this.#handleOfReplication(),
       reset: () => this.#withReplicas(() => this.#inAll((cluster) => cluster.reset())),
       advanceTime: (duration) => this.#inAll((cluster) => cluster.advanceTime(duration)),
       stop: () => this.stop(),
@@ -124,11 +117,21 @@ export class LocalRegions {
     };
   }
 
+  #handleOfReplication(): Replication {
+    return {
+      pause: (region) => this.#replication.pause(region),
+      resume: (region) => this.#replication.resume(region),
+      setDelay: (ms) => this.#replication.setDelay(ms),
+      caughtUp: () => this.#caughtUp(),
+    };
+  }
+
   /** The tables and their replicas are made without a delay. */
   async #withReplicas(createTables: () => Promise<void>): Promise<void> {
     this.#replication.reset(0);
     await createTables();
-    await createReplicas(this.#first.api(), this.#tables);
+    const apis = Array.from(this.#clusters, ([name, cluster]) => [name, cluster.api()] as const);
+    await createReplicas(new Map(apis), this.#tables);
     this.#replication.reset();
   }
 

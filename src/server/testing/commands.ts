@@ -1,3 +1,4 @@
+import type { Replication } from '../../public-types.ts';
 import type { TestControls } from './controls.ts';
 import type { TestReport } from './portable.ts';
 import { ControlError } from './rule.ts';
@@ -15,8 +16,37 @@ const COMMANDS: Readonly<Record<string, readonly [members: readonly string[], ru
   ],
   'advance-time': [['by'], (controls, { by }) => controls.advanceTime(by)],
   'record-requests': [[], (controls) => controls.keepRequests()],
-  clear: [[], (controls) => controls.clear()],
+  'pause-replication': [
+    ['region'],
+    onReplication((all, { region }) => all.pause(region as string | undefined)),
+  ],
+  'resume-replication': [
+    ['region'],
+    onReplication((all, { region }) => all.resume(region as string | undefined)),
+  ],
+  'delay-replication': [['ms'], onReplication((all, { ms }) => all.setDelay(ms as number))],
+  'await-replication': [[], onReplication((all) => all.caughtUp())],
+  clear: [
+    [],
+    (controls) => {
+      controls.replication?.reset();
+      return controls.clear();
+    },
+  ],
 };
+
+/** `Replication` checks its arguments itself, and its errors are meant for users. */
+function onReplication(run: (replication: Replication, command: Document) => unknown): Run {
+  return async ({ replication }, command) => {
+    if (!replication)
+      throw new ControlError('this cluster has no other regions: start it with --regions');
+    try {
+      await run(replication, command);
+    } catch (error) {
+      throw new ControlError((error as Error).message);
+    }
+  };
+}
 
 /**
  * Runs a command, if there is one, and reports the state with at most `requestsMax` requests. Resolves with the reason instead if the

@@ -3,7 +3,7 @@ import { decodeIterator, ITERATOR_LIFE_MS } from '../../api/dynamodb/index.ts';
 import { type Advance, olderThan, type TestSettings, wait } from '../../base/ports/index.ts';
 import type { JobProgress } from '../../cluster/jobs/index.ts';
 import { nodeClock } from '../../platform/system/index.ts';
-import type { RecordedRequest } from '../../public-types.ts';
+import type { RecordedRequest, Replication } from '../../public-types.ts';
 import { ActiveRule, type Next, type Trip } from './active-rule.ts';
 import { iteratorExpired } from './faults/failures.ts';
 import { KeySchemas } from './key-schemas.ts';
@@ -18,6 +18,8 @@ export interface TestedNodes {
   publish(settings: TestSettings): Promise<void>;
   /** See `CatchUp`. Only the nodes that run respond. */
   catchUp(since: number): Promise<readonly JobProgress[]>;
+  /** Set if the cluster is one of several regions. `reset` ends all pauses, and brings back the first delay. */
+  readonly replication?: (Replication & { reset(): void }) | undefined;
 }
 
 /** An item that has been due for more than five years never expires, so a longer time is skipped in steps. */
@@ -64,6 +66,10 @@ export class TestControls {
     | { readonly requests: readonly RecordedRequest[]; readonly dropped: number }
     | undefined {
     return this.#kept;
+  }
+
+  get replication(): TestedNodes['replication'] {
+    return this.#nodes.replication;
   }
 
   get aheadMs(): number {

@@ -7,8 +7,11 @@ export const TABLE = 'global';
 const KEYS_IN_USE = 8;
 const KEY_MS = 300;
 export const LIFE_SECONDS_MAX = 6;
+const KINDS = ['put', 'put', 'update', 'batch', 'transaction'] as const;
 
-/** Clients in every region, which put, delete and transact on the same keys. */
+type Attributes = Readonly<Record<string, object>>;
+
+/** Clients in every region, which write to the same keys: singly, in batches and in transactions. */
 export class RegionClients {
   /** The regions whose replicas are members of the global table. */
   readonly regions = new Set<string>();
@@ -38,18 +41,28 @@ export class RegionClients {
   async #run(region: string): Promise<void> {
     const random = this.#random;
     while (!this.#isStopped) {
+      const kind = random.pick(KINDS);
       if (this.regions.has(region))
-        await (random.once(5) ? this.#transact(region) : this.#write(region));
+        await (kind === 'transaction'
+          ? this.#transact(region)
+          : kind === 'batch'
+            ? this.#batch(region)
+            : this.#write(region, kind));
       await new Promise<void>((resolve) =>
         this.#worlds.time.after(random.between(0, 500), resolve),
       );
     }
   }
 
-  async #write(region: string): Promise<void> {
+  async #write(region: string, kind: 'put' | 'update'): Promise<void> {
     const write = this.#begin(region, this.#key());
-    const input = { ...this.#inputOf(write), ReturnValues: 'ALL_OLD' };
-    const operation = write.value === undefined ? 'DeleteItem' : 'PutItem';
+    const { Key, Item } = this.#inputOf(write);
+    const [operation, change] = !Item
+      ? ['DeleteItem', { Key }]
+      : kind === 'put'
+        ? ['PutItem', { Item }]
+        : ['UpdateItem', updateTo(Item)];
+    const input = { TableName: TABLE, ...change, ReturnValues: 'ALL_OLD' };
     const { error, body } = await this.#worlds.call<{ Attributes?: { v: { S: string } } }>(
       region,
       operation,
@@ -60,14 +73,32 @@ export class RegionClients {
   }
 
   async #transact(region: string): Promise<void> {
-    const writes = [...new Set([this.#key(), this.#key(), this.#key()])].map((key) =>
-      this.#begin(region, key),
-    );
+    const writes = this.#beginSome(region);
     const TransactItems = writes.map((write) => ({
-      [write.value === undefined ? 'Delete' : 'Put']: this.#inputOf(write),
+      [write.value === undefined ? 'Delete' : 'Put']: { TableName: TABLE, ...this.#inputOf(write) },
     }));
     const { error } = await this.#worlds.call(region, 'TransactWriteItems', { TransactItems });
     if (!error) for (const write of writes) write.ended = this.#worlds.time.now;
+  }
+
+  async #batch(region: string): Promise<void> {
+    const writes = this.#beginSome(region);
+    const requests = writes.map((write) => ({
+      [write.value === undefined ? 'DeleteRequest' : 'PutRequest']: this.#inputOf(write),
+    }));
+    const { error, body } = await this.#worlds.call<{ UnprocessedItems?: object }>(
+      region,
+      'BatchWriteItem',
+      { RequestItems: { [TABLE]: requests } },
+    );
+    if (error || TABLE in (body.UnprocessedItems ?? {})) return;
+    for (const write of writes) write.ended = this.#worlds.time.now;
+  }
+
+  #beginSome(region: string): RegionWrite[] {
+    return [...new Set([this.#key(), this.#key(), this.#key()])].map((key) =>
+      this.#begin(region, key),
+    );
   }
 
   #key(): string {
@@ -85,16 +116,39 @@ export class RegionClients {
     return this.#ledger.add({ key, region, value, expires, began: this.#worlds.time.now });
   }
 
-  #inputOf({ key, value, expires }: RegionWrite): object {
+  #inputOf({ key, value, expires }: RegionWrite): { Key?: Attributes; Item?: Attributes } {
     const pk = { S: key };
-    if (value === undefined) return { TableName: TABLE, Key: { pk } };
+    if (value === undefined) return { Key: { pk } };
     const due = Math.floor(this.#worlds.time.wall / 1000) + this.#random.below(LIFE_SECONDS_MAX);
+    const number = Number(value.slice(1));
     const Item = {
       pk,
       v: { S: value },
       kind: { S: value.slice(-1) },
+      shape: { L: [{ N: `${number % 7}` }, { N: `${number}.5` }] },
+      // The names differ between items, so that these have several layouts.
+      nested: {
+        M: {
+          [`n${number % 3}`]: { L: [{ M: { of: { S: value } } }, { NS: ['-1', `${number}`] }] },
+          7: { NULL: true },
+        },
+      },
       ...(expires && { due: { N: `${due}` } }),
     };
-    return { TableName: TABLE, Item };
+    return { Item };
   }
+}
+
+/** The parameters of an UpdateItem that leaves this item, whatever was there before. */
+function updateTo({ pk, ...attributes }: Attributes): object {
+  const names = Object.keys(attributes);
+  const removal = 'due' in attributes ? '' : ' REMOVE due';
+  return {
+    Key: { pk },
+    UpdateExpression: `SET ${names.map((name) => `#${name} = :${name}`).join(', ')}${removal}`,
+    ExpressionAttributeNames: Object.fromEntries(names.map((name) => [`#${name}`, name])),
+    ExpressionAttributeValues: Object.fromEntries(
+      names.map((name) => [`:${name}`, attributes[name]]),
+    ),
+  };
 }

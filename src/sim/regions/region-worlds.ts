@@ -24,6 +24,8 @@ export class RegionWorlds {
   latencyMs: readonly [min: number, max: number] = [40, 60];
   /** One in so many messages arrives a second time much later, and some are lost. 0: none. */
   mishapOnceIn = 0;
+  /** Chooses further messages that are lost. */
+  loses: ((message: Uint8Array) => boolean) | undefined;
   /** The regions that do not accept the keys of the others. */
   readonly refusing = new Set<string>();
   readonly #random: SimRandom;
@@ -154,6 +156,7 @@ export class RegionWorlds {
             resolve(response ?? { kind: 'refused', reason: 'the key is not authorized' });
           }),
         );
+      if (this.loses?.(message)) return;
       this.#travel(from, to, () => this.#deliver(to, message, respond));
       if (!this.#hasMishap()) return;
       const again = () => this.#deliver(to, message, () => {});

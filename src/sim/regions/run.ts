@@ -20,6 +20,9 @@ const FAULTY_MS = 20_000;
 const REST_MS_MAX = 90_000;
 const SKEW_MS_MAX = 5_000;
 const STREAM_ROUNDS = 16;
+const HITS_MAX = 100;
+
+type Item = Readonly<Record<'pk' | 'v', { readonly S: string }>>;
 
 export interface RegionRunReport {
   /** In words. There must be none. */
@@ -29,6 +32,9 @@ export interface RegionRunReport {
   readonly writes: number;
   /** The copies that began because a journal had lost records. */
   readonly gaps: number;
+  /** The regions that were removed while they were away. */
+  readonly losses: number;
+  readonly simulatedMs: number;
 }
 
 /**
@@ -50,6 +56,7 @@ class RegionRun {
   readonly #events: string[] = [];
   /** The change of members that is in progress. */
   #change: Promise<void> | undefined;
+  #losses = 0;
 
   constructor(seed: number, host: Host) {
     const random = new SimRandom(seed, 'run of regions');
@@ -116,6 +123,8 @@ class RegionRun {
       events: this.#events,
       writes: this.#ledger.acknowledged,
       gaps,
+      losses: this.#losses,
+      simulatedMs: time.now,
     };
   }
 
@@ -132,6 +141,15 @@ class RegionRun {
       KeySchema: keyOf('pk'),
       GlobalSecondaryIndexes: [
         { IndexName: 'by-kind', KeySchema: keyOf('kind'), Projection: { ProjectionType: 'ALL' } },
+      ],
+      VectorIndexes: [
+        {
+          IndexName: 'by-shape',
+          VectorAttribute: { AttributeName: 'shape' },
+          Dimensions: 2,
+          DistanceFunction: 'EUCLIDEAN',
+          Projection: { ProjectionType: 'ALL' },
+        },
       ],
     });
     await this.#until(() => this.#tableIn(first)?.status === 'ACTIVE');
@@ -232,6 +250,7 @@ class RegionRun {
       { ReplicaUpdates: [{ Delete: { RegionName: region } }] },
       () => !isPeerOf(via),
     );
+    this.#losses += 1;
     this.#note(`${via} has removed ${region}`);
     await this.#repeat(
       region,
@@ -290,7 +309,12 @@ class RegionRun {
       ]),
       ...(
         await time.settle(
-          Promise.all(Array.from(members.keys(), (name) => this.#unlikeItsStream(name))),
+          Promise.all(
+            [...members.keys()].flatMap((name) => [
+              this.#unlikeItsStream(name),
+              this.#unlikeItsSearch(name),
+            ]),
+          ),
           REST_MS_MAX,
         )
       ).flat(),
@@ -318,6 +342,27 @@ class RegionRun {
     return [...rebuilt.faults, ...rebuilt.differences(itemsIn(this.#regions.world(region)))].map(
       (text) => `${region}: ${text}`,
     );
+  }
+
+  /** A search of the vector index must find the region's items, as many as it may return. */
+  async #unlikeItsSearch(region: string): Promise<readonly string[]> {
+    const { error, body } = await this.#regions.call<{ SearchResults?: { Item: Item }[] }>(
+      region,
+      'SearchVectors',
+      {
+        TableName: TABLE,
+        IndexName: 'by-shape',
+        SearchVector: [{ N: '0' }, { N: '0' }],
+        TopK: HITS_MAX,
+      },
+    );
+    const textOf = ({ pk, v }: Item) => `${pk.S}=${v.S}`;
+    const items = itemsIn(this.#regions.world(region)).map(textOf);
+    const found = (body.SearchResults ?? []).map(({ Item }) => textOf(Item));
+    const right = new Set(found.filter((one) => items.includes(one))).size;
+    return !error && right === found.length && right === Math.min(items.length, HITS_MAX)
+      ? []
+      : [`${region}: a search gives ${error ?? found} for the items ${items}`];
   }
 
   #hasDueItems(): boolean {
@@ -356,7 +401,7 @@ class RegionRun {
   }
 }
 
-function itemsIn(world: World): readonly Readonly<Record<'pk' | 'v', { readonly S: string }>>[] {
+function itemsIn(world: World): readonly Item[] {
   return (versionsIn(world, TABLE) ?? []).flatMap(({ item }) =>
     item ? JSON.parse(utf8Text(itemJson(item))) : [],
   );

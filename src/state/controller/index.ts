@@ -133,8 +133,10 @@ export { firstNotBelow, recordChanges, recordWith } from './records.ts';
 export { isJoining, isStranded, stateOf } from './regions/members.ts';
 export { replicationOf, replicationSettingsOf, standingOf } from './regions/replicas.ts';
 export {
+  type IndexOverride,
   MEMBER_STATES,
   NO_STAMP,
+  type ReadOverride,
   type ReplicaMember,
   type ReplicaOverride,
   type ReplicaPeer,

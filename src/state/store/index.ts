@@ -94,7 +94,12 @@ export { onlyPartitionOf } from './queries/only-partition.ts';
 export { type Blocked, type Query, withAhead } from './queries/query.ts';
 export type { PartRequest } from './queries/read-part.ts';
 export { recordsAfter } from './queries/read-records.ts';
-export { tombstonesFrom, type VersionSlice, versionsAfter } from './queries/replica-versions.ts';
+export {
+  type TombstoneSlice,
+  tombstonesFrom,
+  type VersionSlice,
+  versionsAfter,
+} from './queries/replica-versions.ts';
 export { type SearchRequest, scannedBytes } from './queries/search-vectors.ts';
 export {
   contentsWith,

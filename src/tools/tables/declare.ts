@@ -5,6 +5,7 @@ import { readDocuments } from './documents.ts';
 import { errorAt } from './error-at.ts';
 import { Ignored } from './ignored.ts';
 import { typedItems } from './items.ts';
+import type { DeclaredReplica } from './replica-definitions.ts';
 import { isService, templateOfService } from './service.ts';
 import { isTemplate, type Template, tablesOfTemplate } from './template.ts';
 
@@ -14,8 +15,8 @@ export interface DeclaredTable {
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
   readonly timeToLive: string | undefined;
-  /** The further regions in which it has replicas. */
-  readonly replicas?: readonly string[];
+  /** Set if it is a global table. */
+  readonly replicas?: readonly DeclaredReplica[];
   /** Typed items, in the JSON of the API. */
   readonly items: readonly Members[];
 }

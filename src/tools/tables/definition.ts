@@ -1,4 +1,5 @@
 import { isMembers, type Members, mapMembers, membersOf, objectsOf } from '../formats/index.ts';
+import { type DeclaredReplica, hasMembers, replicaOf } from './replica-definitions.ts';
 
 /** The members of the input of CreateTable that are passed on. */
 export const CREATE_TABLE_MEMBERS: readonly string[] = [
@@ -55,8 +56,8 @@ export interface Definition {
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
   readonly timeToLive: string | undefined;
-  /** The other regions of the cluster in which the table has replicas. */
-  readonly replicas: readonly string[];
+  /** Those in the regions of the cluster, in their order. None unless one of them is in another region than the first. */
+  readonly replicas: readonly DeclaredReplica[];
   /** The names of the settings that have no effect. */
   readonly ignored: readonly string[];
 }
@@ -64,10 +65,11 @@ export interface Definition {
 /** Reads the input of CreateTable, or the description of a table. The result shares no object with it. `regions` are those of the cluster. */
 export function definitionOf(given: Members, regions: readonly string[] = []): Definition {
   const table = typed(given, '') as Members;
-  const named = objectsOf(table[REPLICAS]).map((replica) =>
-    String(replica['Region'] ?? replica['RegionName']),
-  );
-  const absent = regions.length > 0 ? named.filter((region) => !regions.includes(region)) : [];
+  const named = regions.length > 0 ? objectsOf(table[REPLICAS]).map(replicaOf) : [];
+  const absent = named.filter(({ region }) => !regions.includes(region));
+  const replicas = regions.flatMap((name) => named.find(({ region }) => region === name) ?? []);
+  const own = replicas.find(({ region }) => region === regions[0]);
+  const isAlone = replicas.every((replica) => replica === own);
   const used = [TIME_TO_LIVE, ...(regions.length > 0 ? [REPLICAS] : [])];
   const ignored = Object.keys(table).filter(
     (name) =>
@@ -77,10 +79,14 @@ export function definitionOf(given: Members, regions: readonly string[] = []): D
     CREATE_TABLE_MEMBERS.includes(name) ? value : undefined,
   );
   return {
-    input: { ...input, ...summarized(table), ...billingOf(table) },
+    input: { ...input, ...summarized(table), ...billingOf(table), ...own?.regional },
     timeToLive: timeToLiveOf(table[TIME_TO_LIVE]),
-    replicas: regions.slice(1).filter((region) => named.includes(region)),
-    ignored: [...ignored, ...absent.map((region) => `the replica in ${region}`)],
+    replicas: isAlone ? [] : replicas,
+    ignored: [
+      ...ignored,
+      ...absent.map(({ region }) => `the replica in ${region}`),
+      ...(isAlone && own && hasMembers(own.overrides) ? ['the overrides of the only replica'] : []),
+    ],
   };
 }
 

@@ -2,33 +2,61 @@ import { type ApiClient, type ApiRefusal, forEach, isRefusal } from '../client/i
 import { membersOf, objectsOf } from '../formats/index.ts';
 import type { DeclaredTable } from './declare.ts';
 import { errorAt } from './error-at.ts';
+import { type DeclaredReplica, hasMembers } from './replica-definitions.ts';
 
 const TABLES_IN_FLIGHT = 8;
+const BUSY = 'ResourceInUse';
 
-/** Gives the tables the replicas that they lack, one after the other. Resolves when all are active. */
+/**
+ * Gives the tables of the first region the replicas that they lack, one after the other, and resolves when all are active. Those that exist
+ * keep their settings. `apis` has a client for each region.
+ */
 export async function createReplicas(
-  api: ApiClient,
+  apis: ReadonlyMap<string, ApiClient>,
   tables: readonly DeclaredTable[],
 ): Promise<void> {
+  const [[first, api] = []] = apis;
+  if (!api) return;
   await forEach(tables, TABLES_IN_FLIGHT, async ({ name, replicas = [] }) => {
-    for (const region of replicas) {
-      await createReplica(api, name, region).catch((error: unknown) => {
-        throw errorAt(`the table ${name} cannot get a replica in ${region}`, error);
-      });
+    const failed = (region: string) => (error: unknown) => {
+      throw errorAt(`the table ${name} cannot get a replica in ${region}`, error);
+    };
+    const own = replicas.find(({ region }) => region === first);
+    const others = replicas.filter((replica) => replica !== own);
+    let created = 0;
+    for (const replica of others) {
+      const there = apis.get(replica.region) as ApiClient;
+      if (!(await createReplica(api, name, replica).catch(failed(replica.region)))) continue;
+      await setRegional(there, name, replica).catch(failed(replica.region));
+      created += 1;
     }
+    if (!own || created < others.length || !hasMembers(own.overrides)) return;
+    const Update = { RegionName: own.region, ...own.overrides };
+    await api
+      .call('UpdateTable', { TableName: name, ReplicaUpdates: [{ Update }] }, BUSY)
+      .catch(failed(own.region));
   });
 }
 
-async function createReplica(api: ApiClient, TableName: string, RegionName: string): Promise<void> {
+/** Resolves with false if the replica existed. */
+async function createReplica(
+  api: ApiClient,
+  TableName: string,
+  { region: RegionName, overrides }: DeclaredReplica,
+): Promise<boolean> {
   const status = async () => {
     const { Replicas } = membersOf((await api.call('DescribeTable', { TableName }))['Table']);
     return objectsOf(Replicas).find((replica) => replica['RegionName'] === RegionName)?.[
       'ReplicaStatus'
     ];
   };
-  if ((await status()) === undefined) {
+  const isNew = (await status()) === undefined;
+  if (isNew) {
     await api
-      .call('UpdateTable', { TableName, ReplicaUpdates: [{ Create: { RegionName } }] })
+      .call('UpdateTable', {
+        TableName,
+        ReplicaUpdates: [{ Create: { RegionName, ...overrides } }],
+      })
       .catch((error: unknown) => {
         // A call that is repeated after an error is refused if the first one took effect.
         if (!isRefusal(error, 'Validation') || !(error as ApiRefusal).wasRepeated) throw error;
@@ -37,4 +65,19 @@ async function createReplica(api: ApiClient, TableName: string, RegionName: stri
   const backoff = api.backoff();
   while ((await status()) !== 'ACTIVE')
     if (!(await backoff.pause())) throw new Error('it does not become active');
+  return isNew;
+}
+
+async function setRegional(
+  api: ApiClient,
+  TableName: string,
+  { regional }: DeclaredReplica,
+): Promise<void> {
+  const { Tags, DeletionProtectionEnabled } = regional;
+  if (Tags !== undefined) {
+    const { TableArn } = membersOf((await api.call('DescribeTable', { TableName }))['Table']);
+    await api.call('TagResource', { ResourceArn: TableArn, Tags });
+  }
+  if (DeletionProtectionEnabled)
+    await api.call('UpdateTable', { TableName, DeletionProtectionEnabled }, BUSY);
 }

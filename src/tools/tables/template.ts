@@ -3,6 +3,7 @@ import { CREATE_TABLE_MEMBERS, REPLICAS, TIME_TO_LIVE } from './definition.ts';
 import { errorAt } from './error-at.ts';
 import type { Ignored } from './ignored.ts';
 import { Intrinsics, nameFor, UNRESOLVED } from './intrinsics.ts';
+import { REPLICA_MEMBERS } from './replica-definitions.ts';
 
 export interface Template {
   /** The sections of a CloudFormation template. */
@@ -59,7 +60,7 @@ export function tablesOfTemplate(
       return [
         {
           ...table,
-          ...(hasRegions && { [REPLICAS]: regionsOf(replicas, intrinsics, id, ignored) }),
+          ...(hasRegions && { [REPLICAS]: replicasOf(replicas, intrinsics, id, ignored) }),
           TableName: table['TableName'] ?? nameFor(id),
         },
       ];
@@ -86,19 +87,32 @@ function evaluated(properties: Members, intrinsics: Intrinsics, id: string, igno
   return result;
 }
 
-/** Only the region of each replica has an effect. */
-function regionsOf(
+/** As with a table, only what has an effect is evaluated. */
+function replicasOf(
   replicas: unknown,
   intrinsics: Intrinsics,
   id: string,
   ignored: Ignored,
 ): Members[] {
-  const listed = Array.isArray(replicas) ? replicas : intrinsics.evaluate(replicas);
-  return objectsOf(listed).flatMap((replica) => {
-    const { Region, ...settings } = intrinsics.members(replica);
-    for (const name of Object.keys(settings)) ignored.add(`${name} of a replica`, id);
-    return Region === undefined ? [] : { Region: intrinsics.evaluate(Region) };
-  });
+  const listed = (list: unknown) =>
+    objectsOf(Array.isArray(list) ? list : intrinsics.evaluate(list)).map((one) =>
+      intrinsics.members(one),
+    );
+  const used = (settings: Members): Members =>
+    mapMembers(settings, (value, name) => {
+      try {
+        if (name === 'GlobalSecondaryIndexes') return listed(value).map(used);
+        if (name === 'IndexName' || REPLICA_MEMBERS.includes(name))
+          return intrinsics.evaluate(value) ?? undefined;
+      } catch (error) {
+        if (name !== 'Tags') throw errorAt(`${name} of a replica`, error);
+      }
+      ignored.add(`${name} of a replica`, id);
+      return undefined;
+    });
+  return listed(replicas)
+    .map(used)
+    .filter(({ Region }) => Region !== undefined);
 }
 
 function ofTable(table: Members): Members {

@@ -1,11 +1,14 @@
+import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, expect, test } from 'vitest';
 import { startCluster } from '../../../src/index.ts';
 import { clientOn, connect } from '../../../src/tools/client/index.ts';
 import { compareReplicas } from '../../../src/tools/transfer/index.ts';
+import { PROGRAM, until } from '../../process/processes.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'flotilla-regions-'));
 const tables = join(root, 'template.yaml');
@@ -18,9 +21,18 @@ await writeFile(
       TableName: orders
       AttributeDefinitions: [{ AttributeName: id, AttributeType: S }]
       KeySchema: [{ AttributeName: id, KeyType: HASH }]
+      GlobalSecondaryIndexes:
+        - { IndexName: by-id, KeySchema: [{ AttributeName: id, KeyType: HASH }], Projection: { ProjectionType: ALL } }
       Replicas:
         - Region: !Ref AWS::Region
-        - { Region: eu-west-1, DeletionProtectionEnabled: true }
+          Tags: [{ Key: site, Value: us }]
+          ReadOnDemandThroughputSettings: { MaxReadRequestUnits: 700 }
+        - Region: eu-west-1
+          DeletionProtectionEnabled: true
+          TableClass: STANDARD_INFREQUENT_ACCESS
+          Tags: [{ Key: site, Value: eu }]
+          GlobalSecondaryIndexes: [{ IndexName: by-id, ReadOnDemandThroughputSettings: { MaxReadRequestUnits: 900 } }]
+          SSESpecification: { KMSMasterKeyId: !GetAtt Key.Arn }
         - Region: ap-south-1
 `,
 );
@@ -61,14 +73,36 @@ async function compare(patienceMs: number) {
   });
 }
 
-test('the replicas of a template are there with their items, and what has no effect is named', async () => {
+test('the replicas of a template are there with their items and settings, and what has no effect is named', async () => {
   expect(await authors(europe)).toEqual({ seed: 'us' });
   expect((await europe.describeTable({ TableName })).Table).toMatchObject({
     TableArn: 'arn:aws:dynamodb:eu-west-1:000000000000:table/orders',
+    DeletionProtectionEnabled: true,
     Replicas: [{ RegionName: 'us-east-1', ReplicaStatus: 'ACTIVE' }],
   });
+  expect((await america.describeTable({ TableName })).Table).toMatchObject({
+    DeletionProtectionEnabled: false,
+    Replicas: [
+      {
+        ReplicaTableClassSummary: { TableClass: 'STANDARD_INFREQUENT_ACCESS' },
+        GlobalSecondaryIndexes: [{ OnDemandThroughputOverride: { MaxReadRequestUnits: 900 } }],
+      },
+    ],
+  });
+  const maximum = async () =>
+    (await america.describeTable({ TableName })).Table?.OnDemandThroughput?.MaxReadRequestUnits;
+  await until('the first region has its override', async () => (await maximum()) === 700);
+  for (const [client, Value] of [
+    [america, 'us'],
+    [europe, 'eu'],
+  ] as const) {
+    const ResourceArn = (await client.describeTable({ TableName })).Table?.TableArn;
+    expect((await client.listTagsOfResource({ ResourceArn })).Tags).toEqual([
+      { Key: 'site', Value },
+    ]);
+  }
   expect(notices).toContain(
-    'these settings are ignored: DeletionProtectionEnabled of a replica (Orders); the replica in ap-south-1 (orders)',
+    'these settings are ignored: SSESpecification of a replica (Orders); the replica in ap-south-1 (orders)',
   );
 });
 
@@ -103,6 +137,38 @@ test('a reset ends a pause, and brings the first state back in all regions', asy
   await cluster.replication.caughtUp();
   for (const client of [america, europe])
     expect(await authors(client)).toEqual({ seed: 'us', new: 'eu' });
+});
+
+test('flotilla test pauses, delays and awaits replication, through any region', async () => {
+  const { endpoint } = cluster.regions['eu-west-1']?.clientConfig ?? cluster.clientConfig;
+  const flotilla = (...args: readonly string[]) =>
+    promisify(execFile)(process.execPath, [PROGRAM, 'test', ...args, '--endpoint', endpoint]);
+  const reasonFor = async (command: object) => {
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(command),
+    };
+    return (
+      (await (await fetch(`${endpoint}/_flotilla/test`, request)).json()) as { reason: string }
+    ).reason;
+  };
+  await flotilla('pause-replication', 'us-east-1');
+  await put(america, 'paused', 'us');
+  expect(await reasonFor({ kind: 'await-replication' })).toBe(
+    'replication is paused for us-east-1',
+  );
+  expect(await authors(europe)).not.toHaveProperty('paused');
+  expect(await reasonFor({ kind: 'delay-replication', ms: '5' })).toContain('must be 0 to');
+  expect(await reasonFor({ kind: 'resume-replication', region: 'mars' })).toContain(
+    'there is no region mars',
+  );
+  await flotilla('delay-replication', '30');
+  await flotilla('resume-replication');
+  await flotilla('await-replication');
+  expect(await authors(europe)).toHaveProperty('paused');
+  for (const kind of ['pause-replication', 'clear', 'await-replication'])
+    expect(await reasonFor({ kind })).toBe('');
 });
 
 test('wrong options are refused', async () => {

@@ -153,12 +153,10 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
   );
   await eu.restartWith(us, await us.newKey('eu', ['flotilla:Replicate']));
   const replica = (action: string, name = TableName) =>
-    us
-      .api()
-      .call('UpdateTable', {
-        TableName: name,
-        ReplicaUpdates: [{ [action]: { RegionName: eu.name } }],
-      });
+    us.api().call('UpdateTable', {
+      TableName: name,
+      ReplicaUpdates: [{ [action]: { RegionName: eu.name } }],
+    });
   for (const name of [TableName, 'secrets'])
     await us
       .api()

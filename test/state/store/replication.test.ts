@@ -135,6 +135,24 @@ test('[U2] [U3] a write is stamped above what it replaces and above the seal, ev
   expect([...group.replica.machine.journal.segments()].map(({ last }) => last)).toEqual([4]);
 });
 
+test('[U2] the members of a batch are stamped and fed like single writes', async () => {
+  const group = await Group.serving();
+  for (const name of ['same', 'deleted']) group.receive(name, 500, 'a');
+  const members = Object.entries({
+    same: 'a',
+    new: 'b',
+    deleted: undefined,
+    absent: undefined,
+  }).map(([name, value], position) => ({
+    position,
+    key: stored(name),
+    operation: value === undefined ? DELETION : putOf(name, value),
+  }));
+  expect(group.apply({ ...write(1, 1, 'same'), kind: 'write-batch', members })).toBe('done');
+  expect(group.versions).toEqual({ same: 'a 501', new: 'b 1', deleted: '- 501', absent: '- 1' });
+  expect([...group.replica.machine.journal.segments()].map(({ last }) => last)).toEqual([4]);
+});
+
 test('[U4] a change of a locked item has to be sent again', async () => {
   const group = await Group.serving();
   const [key, place] = [stored('locked'), storagePlace(stored('locked'))];

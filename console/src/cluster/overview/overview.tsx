@@ -8,6 +8,7 @@ import { WorkList, workOf } from '../work.tsx';
 import { NodeCard } from './node-card.tsx';
 import { type NodeCommand, NodeDialog } from './node-dialog.tsx';
 import { Picture } from './picture.tsx';
+import { Regions } from './regions.tsx';
 
 const WORK_SHOWN = 5;
 
@@ -55,6 +56,7 @@ export function Overview({ onChanged, ...snapshot }: Snapshot & { onChanged(): v
         ))}
       </ul>
       <Picture status={status} />
+      <Regions status={status} />
       {work.length > 0 && (
         <Card
           title="In progress"

@@ -1,4 +1,9 @@
-import { sharedValue, stateOf, type Table } from '../../../state/controller/index.ts';
+import {
+  type ReadOverride,
+  sharedValue,
+  stateOf,
+  type Table,
+} from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
 
@@ -16,10 +21,16 @@ export function describeReplicas(
 ): object | undefined {
   if (!replication?.peers.length) return undefined;
   const { peers, shared } = replication;
+  const indexes = (spec.globalIndexes ?? []).filter(({ vector }) => !vector);
+  const describeReads = ({ readCapacity, readMaximum }: ReadOverride = {}) =>
+    spec.billingMode === 'PROVISIONED'
+      ? { ProvisionedThroughputOverride: readCapacity && { ReadCapacityUnits: readCapacity } }
+      : { OnDemandThroughputOverride: readMaximum && { MaxReadRequestUnits: readMaximum } };
   const replicas = peers
     .toSorted((a, b) => (a.region < b.region ? -1 : 1))
     .map(({ uuid, region, refuses }) => {
-      const { readCapacity, tableClass, kmsKey } = sharedValue(shared, `override/${uuid}`) ?? {};
+      const override = sharedValue(shared, `override/${uuid}`);
+      const { tableClass, kmsKey, indexes: ofIndexes = [] } = override ?? {};
       return {
         RegionName: region,
         ReplicaArn: tableArn({ ...place, region }, spec.name),
@@ -27,9 +38,15 @@ export function describeReplicas(
           ? 'REPLICATION_NOT_AUTHORIZED'
           : STATUSES[stateOf(replication, uuid) ?? 'removed'],
         KMSMasterKeyId: kmsKey,
-        ProvisionedThroughputOverride: readCapacity && { ReadCapacityUnits: readCapacity },
+        ...describeReads(override),
         ReplicaTableClassSummary: tableClass && { TableClass: tableClass },
-        GlobalSecondaryIndexes: spec.globalIndexes?.map(({ name }) => ({ IndexName: name })),
+        GlobalSecondaryIndexes:
+          indexes.length === 0
+            ? undefined
+            : indexes.map(({ name }) => ({
+                IndexName: name,
+                ...describeReads(ofIndexes.find((one) => one.name === name)),
+              })),
       };
     });
   return {

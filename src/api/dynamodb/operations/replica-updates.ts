@@ -1,5 +1,6 @@
 import type { GlobalTables, ReplicaOutcome } from '../../../cluster/regions/index.ts';
 import {
+  type ReadOverride,
   type ReplicaMember,
   type ReplicaOverride,
   sharedValue,
@@ -9,8 +10,9 @@ import { authorize } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, long, oneOf, string } from '../decode/shape.ts';
-import { ApiError, invalidValue, notBuilt, validationError } from '../errors.ts';
+import { ApiError, invalidValue, validationError } from '../errors.ts';
 import { oldNodesError, tableInUse, tableNotFound } from '../plan/table.ts';
+import { planMaximum } from '../plan/table-settings.ts';
 import { capacity } from '../plan/throughput.ts';
 
 const region = { RegionName: required(string()) };
@@ -27,13 +29,13 @@ const overrides = {
   KMSMasterKeyId: optional(string({ min: 1, max: 2048 })),
   ProvisionedThroughputOverride: optional(throughputOverride),
   TableClassOverride: optional(oneOf('STANDARD', 'STANDARD_INFREQUENT_ACCESS')),
-  OnDemandThroughputOverride: optional(maximumOverride, 'later'),
+  OnDemandThroughputOverride: optional(maximumOverride),
   GlobalSecondaryIndexes: optional(
     list(
       structure('ReplicaGlobalSecondaryIndex', {
         IndexName: required(string()),
-        ProvisionedThroughputOverride: optional(throughputOverride, 'later'),
-        OnDemandThroughputOverride: optional(maximumOverride, 'later'),
+        ProvisionedThroughputOverride: optional(throughputOverride),
+        OnDemandThroughputOverride: optional(maximumOverride),
       }),
     ),
   ),
@@ -214,29 +216,48 @@ function requiredOverride(action: Overrides, table: Table): ReplicaOverride {
   return override;
 }
 
-function overrideOf(action: Overrides, { spec }: Table): ReplicaOverride | undefined {
+function overrideOf(action: Overrides, table: Table): ReplicaOverride | undefined {
   const {
     KMSMasterKeyId: kmsKey,
     TableClassOverride: tableClass,
-    GlobalSecondaryIndexes: indexes = [],
+    GlobalSecondaryIndexes: named = [],
   } = action;
-  if (action.OnDemandThroughputOverride) throw notBuilt('The parameter OnDemandThroughputOverride');
-  if (
-    indexes.some((index) => index.OnDemandThroughputOverride ?? index.ProvisionedThroughputOverride)
-  )
-    throw notBuilt('An override for an index of a replica');
-  const readCapacity = action.ProvisionedThroughputOverride?.ReadCapacityUnits;
-  if (readCapacity !== undefined) capacity('ReadCapacityUnits', readCapacity);
-  if (readCapacity !== undefined && spec.billingMode !== 'PROVISIONED')
-    throw invalidValue(
-      'ProvisionedThroughputOverride cannot be specified when BillingMode is PAY_PER_REQUEST',
-    );
+  const indexes = named.flatMap((index, i) => {
+    const { IndexName: name } = index;
+    if (
+      !table.spec.globalIndexes?.some((one) => one.name === name && !one.vector && !one.isDeleted)
+    )
+      throw invalidValue(`The table does not have the global secondary index ${name}`);
+    if (named.findIndex(({ IndexName }) => IndexName === name) < i)
+      throw invalidValue(`Duplicate index name: ${name}`);
+    const reads = readOverrideOf(index, table);
+    return reads ? { ...reads, name } : [];
+  });
   const override = {
     ...(kmsKey && { kmsKey }),
     ...(tableClass && { tableClass }),
-    ...(readCapacity && { readCapacity }),
+    ...readOverrideOf(action, table),
+    ...(indexes.length > 0 && { indexes }),
   };
   return Object.keys(override).length > 0 ? override : undefined;
+}
+
+function readOverrideOf(
+  given: Pick<Overrides, 'ProvisionedThroughputOverride' | 'OnDemandThroughputOverride'>,
+  { spec: { billingMode } }: Table,
+): ReadOverride | undefined {
+  const readCapacity = given.ProvisionedThroughputOverride?.ReadCapacityUnits;
+  const readMaximum = given.OnDemandThroughputOverride?.MaxReadRequestUnits;
+  if (readCapacity !== undefined && billingMode !== 'PROVISIONED')
+    throw invalidValue(
+      'ProvisionedThroughputOverride cannot be specified when BillingMode is PAY_PER_REQUEST',
+    );
+  if (readMaximum === undefined)
+    return readCapacity === undefined
+      ? undefined
+      : { readCapacity: capacity('ReadCapacityUnits', readCapacity) };
+  planMaximum({ MaxReadRequestUnits: readMaximum, MaxWriteRequestUnits: undefined }, billingMode);
+  return { readMaximum: capacity('MaxReadRequestUnits', readMaximum) };
 }
 
 function alreadyExists({ spec }: Table, name: string): ApiError {

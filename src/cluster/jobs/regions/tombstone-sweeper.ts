@@ -4,21 +4,35 @@ import { hashBound, hashFromHex } from '../../../state/item/index.ts';
 import {
   encodeCommand,
   type Shard,
+  type TombstoneSlice,
   tombstonesFrom,
-  type VersionSlice,
 } from '../../../state/store/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 
-/** Deletes the tombstones at or below the floor of each shard that this node leads, once for each floor (U5). */
+/** While the floor stands still, a shard's tombstones are counted again after a round, and after so many milliseconds for each of them. */
+const RECOUNT_MS_EACH = 1;
+
+interface Sweep {
+  /** See {@link boundOf}. */
+  readonly bound: string | undefined;
+  /** The number of tombstones that it has left. */
+  readonly kept: number;
+  /** That of the shard when the sweep began. */
+  readonly sequence: number;
+  readonly recountAt: number;
+}
+
+/** Deletes the tombstones at or below the floor of each shard that this node leads, once for each floor (U5), and counts the others. */
 export class TombstoneSweeper {
   readonly #node: LocalNode;
   readonly #context: JobContext;
-  readonly #swept = new WeakMap<Readonly<Shard>, string>();
+  readonly #swept = new WeakMap<Readonly<Shard>, Sweep>();
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
+    node.monitor.tombstones = () => this.#count();
   }
 
   run(changed?: unknown): void {
@@ -26,7 +40,7 @@ export class TombstoneSweeper {
     for (const group of tables.length > 0 ? this.#node.led() : []) {
       const due = tables
         .flatMap(({ id }) => [...group.shards(id)])
-        .filter((shard) => shard.state === 'serving' && boundOf(shard) !== this.#swept.get(shard));
+        .filter((shard) => shard.state === 'serving' && this.#isDue(shard));
       if (due.length === 0) continue;
       this.#context.runner.begin(group.id, async () => {
         for (const shard of due) await this.#sweep(group, shard);
@@ -34,14 +48,32 @@ export class TombstoneSweeper {
     }
   }
 
+  #isDue(shard: Readonly<Shard>): boolean {
+    const last = this.#swept.get(shard);
+    if (boundOf(shard) !== last?.bound) return true;
+    return (
+      last !== undefined &&
+      last.sequence !== shard.sequence &&
+      this.#context.clock.monotonic() >= last.recountAt
+    );
+  }
+
+  #count(): number {
+    const tables = lookupOf(this.#node.map.tables).replicated();
+    return [...this.#node.led()]
+      .flatMap((group) => tables.flatMap(({ id }) => [...group.shards(id)]))
+      .filter(({ state }) => state === 'serving')
+      .reduce((sum, shard) => sum + (this.#swept.get(shard)?.kept ?? 0), 0);
+  }
+
   async #sweep(group: LedGroup, shard: Readonly<Shard>): Promise<void> {
-    const { id, epoch, table, hashStart } = shard;
+    const { id, epoch, table, hashStart, sequence } = shard;
+    const { clock, thresholds } = this.#context;
+    let kept = 0;
     const bound = boundOf(shard);
     let next: Uint8Array | undefined = hashBound(table, hashFromHex(hashStart));
     while (next) {
-      const slice: VersionSlice | undefined = await group.inSlices(
-        tombstonesFrom(id, next, 'collectable'),
-      );
+      const slice: TombstoneSlice | undefined = await group.inSlices(tombstonesFrom(id, next));
       if (!slice) return;
       const keys = slice.changes.map(({ key }) => key);
       if (
@@ -50,10 +82,12 @@ export class TombstoneSweeper {
       )
         return;
       next = slice.next;
+      kept += slice.kept;
       if (slice.bytes > 0)
         await this.#context.runner.spend('bulk', slice.bytes + ITEM_COST_BYTES * keys.length);
     }
-    if (bound !== undefined) this.#swept.set(shard, bound);
+    const recountAt = clock.monotonic() + thresholds.replicaRoundMs + RECOUNT_MS_EACH * kept;
+    if (bound !== undefined) this.#swept.set(shard, { bound, kept, sequence, recountAt });
   }
 }
 

@@ -17,5 +17,10 @@ export function regionMetrics({ monitor }: Node): readonly Metric[] {
         value: Number(trouble !== undefined),
       })),
     ),
+    gauge(
+      'flotilla_region_tombstones',
+      'Deleted keys of global tables that are kept until all regions have the deletion, as last counted in the groups that this node leads.',
+      monitor.tombstones(),
+    ),
   ];
 }

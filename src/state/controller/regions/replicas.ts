@@ -14,6 +14,7 @@ import {
   viewOf,
   withMembers,
 } from './members.ts';
+import { mergedOverride } from './overrides.ts';
 import {
   NO_STAMP,
   type ReplicaMember,
@@ -127,7 +128,7 @@ export function changeMembers(state: ControllerState, command: Command<'change-m
       shared: withSetting(
         next.shared,
         name,
-        { ...sharedValue(next.shared, name), ...override.set },
+        mergedOverride(sharedValue(next.shared, name), override.set, table.spec),
         time,
       ),
     };

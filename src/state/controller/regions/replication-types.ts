@@ -83,9 +83,20 @@ export interface ReplicaProgress {
   readonly refusing: readonly string[];
 }
 
-/** What one replica has for itself, or instead of the shared values. */
-export interface ReplicaOverride {
+/** The limit for the reads of a table or an index in one replica. Each holds only with its billing mode. */
+export interface ReadOverride {
   readonly readCapacity?: number | undefined;
+  /** On demand. -1: there is none. */
+  readonly readMaximum?: number | undefined;
+}
+
+export interface IndexOverride extends ReadOverride {
+  readonly name: string;
+}
+
+/** What one replica has for itself, or instead of the shared values. */
+export interface ReplicaOverride extends ReadOverride {
+  readonly indexes?: readonly IndexOverride[] | undefined;
   readonly tableClass?: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS' | undefined;
   /** It is returned, and has no effect. */
   readonly kmsKey?: string | undefined;

@@ -5,6 +5,7 @@ import { recordWith } from '../records.ts';
 import { alterTable } from '../tables/catalogue.ts';
 import { createIndex, deleteIndex } from '../tables/indexes.ts';
 import type { GlobalIndexSpec, Table, TableSpec } from '../types.ts';
+import { indexOverride, overridden, withoutOverride } from './overrides.ts';
 import type { ReplicaOverride, SharedSetting } from './replication-types.ts';
 
 // The settings that the replicas of a global table have in common. A client changes them in any region, where the change gets a stamp. The
@@ -110,8 +111,9 @@ export function withSharedSettings(
   const tables = change.tables.map(({ id, next }) => {
     const before = recordWith(map.tables, id);
     if (!before || !next?.replication) return { id, next };
-    const [old, values] = [valuesOf(before.spec), valuesOf(next.spec)];
     let { shared } = next.replication;
+    const old = valuesOf(commonSpecOf(before, shared));
+    const values = valuesOf(commonSpecOf(next, shared));
     for (const name of new Set([...old.keys(), ...values.keys()])) {
       const value = values.get(name);
       if (value !== old.get(name))
@@ -120,6 +122,19 @@ export function withSharedSettings(
     return { id, next: { ...next, replication: { ...next.replication, shared } } };
   });
   return { ...change, tables };
+}
+
+/** The table as it would be without the limits for reads that this replica has for itself. */
+function commonSpecOf({ uuid, spec }: Table, shared: Shared): TableSpec {
+  const override = sharedValue(shared, `override/${uuid}`);
+  const { billingMode } = spec;
+  const globalIndexes = (spec.globalIndexes ?? []).map((index) => {
+    const common = sharedValue(shared, `index/${index.name}`)?.throughput;
+    const own = indexOverride(override, index.name);
+    return { ...index, throughput: withoutOverride(index.throughput, own, common, billingMode) };
+  });
+  const common = sharedValue(shared, 'billing');
+  return { ...withoutOverride(spec, override, common, billingMode), globalIndexes };
 }
 
 type Step = Command<'alter-table' | 'create-index' | 'delete-index'>;
@@ -147,9 +162,7 @@ function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefin
   const alter = { kind: 'alter-table', request: '', table: id, set: {}, clear: [] } as const;
   const override = sharedValue(shared, `override/${uuid}`);
   const common = sharedValue(shared, 'billing') ?? spec;
-  const readCapacity =
-    (common.billingMode === 'PROVISIONED' && override?.readCapacity) || common.readCapacity;
-  const billing = billingOf({ ...common, readCapacity });
+  const billing = billingOf(overridden(common, override, common.billingMode));
   if (textOf(billing) !== textOf(billingOf(spec))) return { ...alter, set: billing };
   const tableClass = override?.tableClass ?? sharedValue(shared, 'class') ?? spec.tableClass;
   if (tableClass !== spec.tableClass) return { ...alter, set: { tableClass } };
@@ -162,13 +175,18 @@ function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefin
 }
 
 /** An index whose keys or projection differ is deleted, and then made again. */
-function indexStep({ id: table, spec }: Table, shared: Shared): Step | undefined {
+function indexStep({ id: table, uuid, spec }: Table, shared: Shared): Step | undefined {
+  const override = sharedValue(shared, `override/${uuid}`);
   const named = { request: '', table };
   for (const { name: setting, value } of shared) {
     if (!setting.startsWith(INDEX)) continue;
     const name = setting.slice(INDEX.length);
     const own = sharedIndexesOf(spec).find((index) => index.name === name);
-    const wanted = JSON.parse(value) as SharedIndex | null;
+    const common = JSON.parse(value) as SharedIndex | null;
+    const wanted = common && {
+      ...common,
+      throughput: overridden(common.throughput, indexOverride(override, name), spec.billingMode),
+    };
     if (textOf(own ?? null) === textOf(wanted)) continue;
     if (own && wanted && textOf({ ...own, throughput: wanted.throughput }) === textOf(wanted))
       return {

@@ -61,12 +61,13 @@ export function versionsAfter(
   });
 }
 
-/** The tombstones of a shard from a storage key on: all, or those that may be deleted. Undefined: it is no served shard of a global table. */
-export function tombstonesFrom(
-  id: number,
-  first: Uint8Array,
-  which: 'all' | 'collectable',
-): Query<VersionSlice | undefined> {
+export interface TombstoneSlice extends VersionSlice {
+  /** The number of those that were passed over, since they are still needed. */
+  readonly kept: number;
+}
+
+/** The tombstones of a shard that may be deleted, from a storage key on. Undefined: it is no served shard of a global table. */
+export function tombstonesFrom(id: number, first: Uint8Array): Query<TombstoneSlice | undefined> {
   const ahead = aheadOf(id, first, (table) => [tombstoneTable(table)]);
   return withAhead(ahead, ({ shards, sliceItems = SLICE_KEYS }, state) => {
     const shard = shards.get(id);
@@ -74,10 +75,8 @@ export function tombstonesFrom(
     if (shard?.state !== 'serving' || !settings) return undefined;
     const range = rangeOf(shards, shard, tombstoneTable(shard.table), first);
     const slice = sliceOf(range, shard.table, tombstoneIn, sliceItems, state);
-    return {
-      ...slice,
-      changes: slice.changes.filter((one) => which === 'all' || isCollectable(one, settings)),
-    };
+    const changes = slice.changes.filter((one) => isCollectable(one, settings));
+    return { ...slice, changes, kept: slice.changes.length - changes.length };
   });
 }
 

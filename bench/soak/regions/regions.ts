@@ -1,0 +1,228 @@
+import { once } from 'node:events';
+import { forEach } from '../../../src/tools/client/index.ts';
+import { createTables } from '../../../src/tools/tables/index.ts';
+import { compareReplicas } from '../../../src/tools/transfer/index.ts';
+import { sleep } from '../../harness/proc.ts';
+import { atEnd, giveUp, launch, mayEnd, onFirstSignal } from '../../harness/processes.ts';
+import { makeDirectory } from '../../harness/settings.ts';
+import { percentile } from '../figures.ts';
+import type { Pace } from '../load/load.ts';
+import { LoadProcess, type Run } from '../load/load-process.ts';
+import type { Options } from '../options.ts';
+import { progress, progressOf } from '../stage.ts';
+import { Verdicts } from '../verdicts.ts';
+import { Pair, TABLE } from './pair.ts';
+import { Region, type Site } from './region.ts';
+import { Relay } from './relay.ts';
+import { addReplicas, regionArguments } from './replicas.ts';
+
+const DELAY_MS = 50;
+const LAG_P99_MS_MAX = 1_000;
+const WARM_UP_MS = 3_000;
+/** The regions' ports differ by so much, since the relay has them all. */
+const WEST_PORTS = 10;
+const SMALL_JOURNAL = ['--stream-size', '4'];
+/** Several times what such a journal holds. */
+const FLOOD = { writes: 120, bytes: 100_000 };
+const DOOMED = Array.from({ length: 200 }, (_, i) => `doomed-${i}`);
+const PATIENCE_MS = 120_000;
+/** Has the `Network` as JSON, for the process that runs inside it. */
+const NETWORK = 'FLOTILLA_SOAK_NETWORK';
+
+interface Network {
+  /** The address of the switch, where the clients and the relay are. */
+  readonly hub: string;
+  readonly sites: readonly [Site, Site];
+}
+
+/**
+ * Two clusters in network namespaces, which reach each other only through a relay with a delay. Both take writes to the same keys. The run
+ * measures the lag, kills every node, and cuts the regions off from each other for longer than their journals last.
+ */
+export async function regions(options: Options, machine: string): Promise<boolean> {
+  const network = process.env[NETWORK];
+  if (network === undefined) return runInNetwork();
+  console.log(
+    `soak regions: ${options.nodes} nodes each, ${options.valueBytes}-byte values, ${machine}`,
+  );
+  const relay = new Relay(DELAY_MS);
+  const pair = await startPair(JSON.parse(network) as Network, relay, options);
+  const verdicts = new Verdicts();
+  const apis = new Map(pair.regions.map(({ name, api }) => [name, api]));
+  const input = {
+    TableName: TABLE,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
+    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+  };
+  const items = DOOMED.map((key) => ({ pk: { S: key } }));
+  await createTables(
+    [pair.at(0).api],
+    [{ name: TABLE, input, timeToLive: undefined, items }],
+    progress,
+  );
+  await addReplicas(TABLE, apis);
+  verdicts.equal(
+    'items to be deleted, in both regions',
+    await pair.count(DOOMED),
+    2 * DOOMED.length,
+  );
+
+  const load = loadOn(pair, options);
+  const perSecond = options.share * (await capacityOf(pair, load, options.seconds));
+  const runs = await load({ kind: 'paced', perSecond: perSecond / 2 });
+  await sleep(WARM_UP_MS);
+  const [before, began] = [successesOf(runs), performance.now()];
+  const lags = await pair.lags(options.seconds);
+  const served = (1000 * (successesOf(runs) - before)) / (performance.now() - began);
+  const [p50, p99] = [percentile(lags, 0.5), percentile(lags, 0.99)];
+  console.log(
+    `lag of ${lags.length} probes at ${served.toFixed(0)} writes/s: p50 ${p50.toFixed(0)} ms, p99 ${p99.toFixed(0)} ms`,
+  );
+  verdicts.atLeast(
+    'load that was served meanwhile',
+    Math.round((100 * served) / perSecond),
+    90,
+    '%',
+  );
+  verdicts.atMost('p99 of the lag', p99, LAG_P99_MS_MAX, 'ms');
+
+  const endContest = pair.contest();
+  await disturb(pair, relay, runs);
+  console.log(`${await endContest()} puts and deletions of contested keys`);
+  await pair.drain();
+  const { items: counts, different } = await compareReplicas(TABLE, apis, PATIENCE_MS);
+  console.log(`items: ${JSON.stringify(counts)}`);
+  verdicts.equal(
+    'regions whose journal has lost changes',
+    pair.regions.filter(({ gaps }) => gaps > 0).length,
+    2,
+  );
+  verdicts.equal('items in which the replicas differ', different, 0);
+  verdicts.equal('deleted items that are there', await pair.count(DOOMED), 0);
+  return verdicts.print();
+}
+
+/** Makes the namespaces, and runs this command again at their switch. */
+async function runInNetwork(): Promise<boolean> {
+  const { hasNamespaces, Namespaces } = await import('../../../test/process/namespaces.ts');
+  if (!hasNamespaces) giveUp('network namespaces need root, and ip of iproute2');
+  const namespaces = new Namespaces(2);
+  atEnd(() => namespaces.destroy());
+  namespaces.cut(1, 2, true);
+  namespaces.cut(2, 1, true);
+  const siteOf = (host: number) => ({
+    address: namespaces.address(host),
+    program: namespaces.program(host),
+  });
+  const network: Network = { hub: namespaces.address(0), sites: [siteOf(1), siteOf(2)] };
+  const [command = '', ...args] = [
+    ...namespaces.program(0),
+    process.execPath,
+    ...process.execArgv,
+    ...process.argv.slice(1),
+  ];
+  const child = launch('the run', command, args, { [NETWORK]: JSON.stringify(network) });
+  mayEnd(child);
+  // It has to end its own children.
+  onFirstSignal(() => child.kill());
+  child.stdout?.pipe(process.stdout);
+  child.stderr?.pipe(process.stderr);
+  const [code] = await once(child, 'close');
+  return code === 0;
+}
+
+async function startPair({ hub, sites }: Network, relay: Relay, options: Options): Promise<Pair> {
+  const directory = makeDirectory(options.parent);
+  const pair = new Pair([
+    new Region('east', sites[0], directory, options),
+    new Region('west', sites[1], directory, { ...options, port: options.port + WEST_PORTS }),
+  ]);
+  for (const [i, region] of pair.regions.entries()) {
+    const { name, site, ports } = pair.at(i + 1);
+    for (const port of ports) await relay.forward(hub, site.address, port);
+    region.nodeArguments = regionArguments(
+      directory,
+      region.name,
+      name,
+      ports.map((port) => `http://${hub}:${port}`),
+    );
+  }
+  await Promise.all(
+    pair.regions.flatMap((region) => region.nodes.map((node) => region.start(node))),
+  );
+  return pair;
+}
+
+type StartLoad = (pace: Pace) => Promise<readonly Run[]>;
+
+/** Each region has a load generator, and both put the same keys. */
+function loadOn({ regions: both }: Pair, { items, valueBytes, connections }: Options): StartLoad {
+  const loaders = both.map(
+    (region) => [region, new LoadProcess(`load on ${region.name}`)] as const,
+  );
+  const common = {
+    table: TABLE,
+    connections,
+    valueBytes,
+    work: 'put',
+    keys: { order: 'random', first: 0, count: items },
+  } as const;
+  return (pace) =>
+    Promise.all(
+      loaders.map(([{ name, site, ports }, loader]) =>
+        loader.run({ ...common, host: site.address, ports, pace }, (second) =>
+          progressOf(name, second),
+        ),
+      ),
+    );
+}
+
+/** The writes a second that both regions together take and replicate. The time in which the backlog arrives counts, too. */
+async function capacityOf(pair: Pair, load: StartLoad, seconds: number): Promise<number> {
+  const round = async (ms: number) => {
+    const runs = await load({ kind: 'full' });
+    const began = performance.now();
+    await sleep(ms);
+    await Promise.all(runs.map((run) => run.stop()));
+    await pair.drain();
+    return (1000 * successesOf(runs)) / (performance.now() - began);
+  };
+  await round(WARM_UP_MS);
+  const capacity = await round(1000 * seconds);
+  console.log(`capacity of the pair: ${capacity.toFixed(0)} writes/s`);
+  return capacity;
+}
+
+function successesOf(runs: readonly Run[]): number {
+  return runs.flatMap(({ seconds }) => seconds).reduce((sum, { successes }) => sum + successes, 0);
+}
+
+/** Kills each node, deletes items during a cut that the journals do not outlast, and kills nodes while the regions catch up. Ends the load. */
+async function disturb(pair: Pair, relay: Relay, runs: readonly Run[]): Promise<void> {
+  progress('phase: every node is killed, and returns with a small journal');
+  for (const region of pair.regions) {
+    region.nodeArguments = [...region.nodeArguments, ...SMALL_JOURNAL];
+    for (const node of region.nodes) await region.crash(node);
+  }
+  progress('phase: the cut');
+  relay.cut();
+  // The other region writes each of these keys first, so that an older version is on its way when the cut ends.
+  await forEach(DOOMED, 8, async (key, i) => {
+    await pair.put(pair.at(i + 1), key);
+    await sleep(DELAY_MS);
+    await pair.delete(pair.at(i), key);
+  });
+  await Promise.all(
+    pair.regions.map(async (region) => {
+      for (let i = 0; i < FLOOD.writes; i++) await pair.put(region, `flood-${i % 2}`, FLOOD.bytes);
+    }),
+  );
+  await sleep(WARM_UP_MS);
+  await pair.at(0).crash(1);
+  progress('phase: the regions catch up');
+  relay.heal();
+  await sleep(WARM_UP_MS);
+  await pair.at(1).crash(1);
+  await Promise.all(runs.map((run) => run.stop()));
+}

@@ -1,0 +1,59 @@
+import { type Members, membersOf, objectsOf } from '../formats/index.ts';
+
+/** One replica of a global table. */
+export interface DeclaredReplica {
+  readonly region: string;
+  /** The members of its action in `ReplicaUpdates`, besides the region. */
+  readonly overrides: Members;
+  /** The members of CreateTable that hold in one region: `Tags` and `DeletionProtectionEnabled`. */
+  readonly regional: Members;
+}
+
+/** The members of a replica that have an effect, by their names in CloudFormation and in descriptions. */
+export const REPLICA_MEMBERS: readonly string[] = [
+  'Region',
+  'RegionName',
+  'Tags',
+  'DeletionProtectionEnabled',
+  'TableClass',
+  'ReplicaTableClassSummary',
+  'ReadOnDemandThroughputSettings',
+  'OnDemandThroughputOverride',
+  'ProvisionedThroughputOverride',
+  'GlobalSecondaryIndexes',
+];
+
+/** Reads an element of `Replicas`, from CloudFormation or from a description. */
+export function replicaOf(replica: Members): DeclaredReplica {
+  const { Region, RegionName, Tags, DeletionProtectionEnabled, TableClass } = replica;
+  const indexes = objectsOf(replica['GlobalSecondaryIndexes']).flatMap((index) => {
+    const reads = readsOf(index);
+    return hasMembers(reads) ? { IndexName: index['IndexName'], ...reads } : [];
+  });
+  return {
+    region: String(Region ?? RegionName),
+    overrides: defined({
+      TableClassOverride:
+        TableClass ?? membersOf(replica['ReplicaTableClassSummary'])['TableClass'],
+      ...readsOf(replica),
+      GlobalSecondaryIndexes: indexes.length > 0 ? indexes : undefined,
+    }),
+    regional: defined({ Tags, DeletionProtectionEnabled }),
+  };
+}
+
+export function hasMembers(members: Members): boolean {
+  return Object.keys(members).length > 0;
+}
+
+function readsOf(given: Members): Members {
+  return defined({
+    ProvisionedThroughputOverride: given['ProvisionedThroughputOverride'],
+    OnDemandThroughputOverride:
+      given['OnDemandThroughputOverride'] ?? given['ReadOnDemandThroughputSettings'],
+  });
+}
+
+function defined(members: Members): Members {
+  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));
+}

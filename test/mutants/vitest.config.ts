@@ -1,0 +1,18 @@
+import { join } from 'node:path';
+import { defineConfig } from 'vitest/config';
+
+// Runs tests with the build in the directory that MUTANT_BUILD names.
+export default defineConfig({
+  root: join(import.meta.dirname, '../..'),
+  resolve: {
+    alias: [
+      { find: /^(?:\.\.\/)+src\/(.*)\.ts$/, replacement: `${process.env['MUTANT_BUILD']}/$1.js` },
+    ],
+  },
+  test: {
+    include: ['test/**/*.test.ts'],
+    server: { deps: { external: [/\/dist\//] } },
+    pool: 'threads',
+    testTimeout: 120_000,
+  },
+});
