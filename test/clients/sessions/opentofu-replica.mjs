@@ -2,6 +2,7 @@
 // that they reach the source's endpoint. The session starts two regions of its own, and finds the provider as opentofu.sh does.
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -76,7 +77,7 @@ resource "aws_dynamodb_table" "voyages" {
 }
 `,
   );
-  await tofu('init');
+  if (!existsSync(join(work, '.terraform'))) await tofu('init');
   await tofu('apply', '-auto-approve');
   await tofu('plan', '-detailed-exitcode');
 }
