@@ -15,7 +15,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'regions: a write is not stamped above what it replaces',
-    worlds: 'regions',
+    test: { file: STORE, name: 'above what it replaces' },
     rule: 'U2',
     file: 'state/store/replication/stamping.ts',
     from: 'sealed + 1, replaced + 1)',
