@@ -3,6 +3,7 @@ import {
   type Action,
   billedItemSize,
   decodeStoredItem,
+  equalValues,
   type IndexUnits,
   type Item,
   indexProblem,
@@ -12,6 +13,7 @@ import {
   runAction,
   type SecondaryIndex,
   type StoragePlace,
+  type StoredItem,
   sortKeyIn,
   type WholeItems,
   WRITE_UNIT_BYTES,
@@ -64,6 +66,7 @@ export class ItemChange {
   readonly #shard: Shard;
   readonly #value: Uint8Array | undefined;
   readonly #state: Reader;
+  #opened: StoredItem | undefined;
   #indexed: Indexed | undefined;
   #units: readonly IndexUnits[] | undefined;
 
@@ -88,8 +91,9 @@ export class ItemChange {
 
   /** Runs the action on the item as it is now, and keeps its effect. Changes nothing. */
   evaluate(action: Action, { level, layouts }: GroupState, meter?: Meter): WriteOutcome {
-    const decode = isBlind(action) ? uncheckedItem : openStoredValue;
-    const current = this.#value && decode(this.#value, layouts);
+    const current = isBlind(action)
+      ? this.#value && uncheckedItem(this.#value, layouts)
+      : this.#before(layouts);
     const { outcome, effect } = runAction(action, current, level, meter);
     const indexed = effect && this.#indexedWith(effect, layouts);
     const message = indexed && newProblem(indexed);
@@ -160,6 +164,12 @@ export class ItemChange {
     return replication ? stampChange(change, replication, group, this.#state, writes) : 0;
   }
 
+  /** The item as it is stored now, with its checksum verified. */
+  #before(layouts: Layouts): StoredItem | undefined {
+    this.#opened ??= this.#value && openStoredValue(this.#value, layouts);
+    return this.#opened;
+  }
+
   /** An action that leaves an item as it is pays for its vectors like any other. */
   #billedUnchanged(
     outcome: Extract<WriteOutcome, { kind: 'written' }>,
@@ -199,7 +209,7 @@ export class ItemChange {
   ): void {
     const { id, epoch, sequence: version } = this.#shard;
     const write = { key: this.#storageKey, version, isByService: author === 'service' };
-    const before = this.#value && openStoredValue(this.#value, layouts);
+    const before = this.#before(layouts);
     const after = this.effect?.kind === 'put' ? this.effect.item : undefined;
     const change = changeFor(stream, write, before, after);
     if (change) journal.append(stream.id, id, epoch, change, writes);
@@ -239,7 +249,7 @@ export class ItemChange {
 
   #readForIndexes(effect: WriteEffect, layouts: LayoutDictionary): Indexed {
     const { indexes, read } = indexedAttributesOf(this.#shard.settings);
-    const old = this.#value && openStoredValue(this.#value, layouts);
+    const old = this.#before(layouts);
     const next = effect.kind === 'put' ? effect.item : undefined;
     if (!layouts.isInUse) {
       const [before, after] = [old, next].map((item) => item && decodeStoredItem(item.json));
@@ -268,8 +278,12 @@ function newProblem({ indexes, before, after }: Indexed): string | undefined {
   if (message === undefined || !before) return message;
   const isOld = (index: SecondaryIndex) =>
     indexProblem([index], before) === indexProblem([index], after);
-  return indexProblem(
-    indexes.filter((index) => !isOld(index)),
-    after,
-  );
+  const ordinary = indexes.filter((index) => !index.vector && !isOld(index));
+  // Two wrong vectors may have the same message, and the problem of an old attribute may hide that of a new one.
+  const changed = [...after].filter(([name, value]) => {
+    const old = before.get(name);
+    return !old || !equalValues(old, value);
+  });
+  const vectors = indexes.filter(({ vector }) => vector);
+  return indexProblem(ordinary, after) ?? indexProblem(vectors, new Map(changed));
 }
