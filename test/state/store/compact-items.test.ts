@@ -8,6 +8,7 @@ import {
   type Item,
   type SecondaryIndex,
   type StoredItem,
+  storageKey,
   type WriteOperation,
 } from '../../../src/state/item/index.ts';
 import { encodeShardPart, NO_SETTINGS, pendingEntries } from '../../../src/state/store/index.ts';
@@ -16,10 +17,11 @@ import { itemsOf, recount } from '../../../src/state/store/queries/shard-content
 import {
   decodeStoredValue,
   isJsonValue,
+  stampIn,
   versionIn,
 } from '../../../src/state/store/stored-value.ts';
 import { Prng } from '../../support/prng.ts';
-import { putOf } from '../../support/world.ts';
+import { keyOf, putOf } from '../../support/world.ts';
 import { denseItem, denseUpdate, runs } from '../item/arbitraries.ts';
 import { item } from '../item/build.ts';
 import { contentOf, install, TestReplica, WHOLE, write } from './machine.ts';
@@ -165,6 +167,34 @@ test('[E4] a rewrite keeps items and versions, makes no record, and continues af
   }
   expect(recordsOf(replica, '01').filter(isJsonValue)).toEqual([]);
   expect(stateOf([2, 3])).toEqual(before);
+});
+
+test('[U1] a rewrite keeps the stamps of a global table and its tombstones, and feeds nothing', async () => {
+  const replica = await replicaAt(LEVEL - 1);
+  fill(replica, 2);
+  const settings = { ...NO_SETTINGS, map: 1, replication: { feeds: [9], sealed: 70, floor: -1 } };
+  // Below the level, even a stamped item is stored as JSON.
+  replica.apply(1, { kind: 'configure-shard', ...SHARD, settings });
+  put(replica, 'json');
+  replica.apply(1, { kind: 'raise-level', level: LEVEL });
+  put(replica, 'compact');
+  const deletion = { key: storageKey(1, keyOf('deleted')), stamp: 5, date: 6, item: undefined };
+  replica.apply(1, { kind: 'apply-changes', feed: 9, changes: [deletion] });
+  const stateOf = () => ({
+    items: itemsIn(replica),
+    stamps: recordsOf(replica, '01').map(stampIn),
+    fed: [...replica.machine.journal.segments()].map(({ last }) => last),
+  });
+  const jsonStamps = () => recordsOf(replica, '01').filter(isJsonValue).map(stampIn);
+  const before = stateOf();
+  expect(jsonStamps().filter((stamp) => stamp > 70)).toHaveLength(1);
+
+  while (replica.apply(1, { kind: 'rewrite-items', ...SHARD, keys: 2 }).kind === 'done');
+  expect(jsonStamps()).toEqual([deletion.stamp]);
+  expect(stateOf()).toEqual(before);
+  expect(replica.machine.shard(1)).toMatchObject(
+    replica.machine.query(recount(1), replica.state) ?? [],
+  );
 });
 
 test('[C3] a shard is not rewritten while it moves', async () => {
