@@ -1,9 +1,11 @@
+import { invariant } from '../base/invariant/index.ts';
 import {
   type ApiClient,
   clientOn,
   connect,
   type Endpoint,
   reasonOf,
+  type Send,
 } from '../tools/client/index.ts';
 import { membersOf, objectsOf } from '../tools/formats/index.ts';
 import { compareReplicas } from '../tools/transfer/index.ts';
@@ -63,17 +65,30 @@ async function replicasOf(
     const peer = peers.find(({ region }) => region === RegionName);
     if (!peer)
       throw new Error(`${TableName} has a replica in ${RegionName}, which ${file} does not name`);
-    regions.set(
-      peer.region,
-      clientOf({ ...peer, region: undefined, endpoint: peer.endpoints[0] ?? '' }),
-    );
+    const endpoints = peer.endpoints.map((endpoint) => ({ ...peer, region: undefined, endpoint }));
+    regions.set(peer.region, clientOf(...endpoints));
   }
   if (regions.size === 1) throw new Error(`${TableName} has no replicas`);
   return regions;
 }
 
-function clientOf(endpoint: Endpoint): ApiClient {
-  return clientOn(connect(endpoint), RETRIES);
+/** It stays with one endpoint as long as that answers. */
+function clientOf(...endpoints: readonly Endpoint[]): ApiClient {
+  const transports = endpoints.map(connect);
+  let turn = 0;
+  const send: Send = async (...request) => {
+    const asked = turn;
+    const transport = transports[asked % transports.length];
+    invariant(transport !== undefined, 'a region has an endpoint');
+    return transport.send(...request).catch((error: unknown) => {
+      turn = Math.max(turn, asked + 1);
+      throw error;
+    });
+  };
+  const close = () => {
+    for (const transport of transports) transport.close();
+  };
+  return clientOn({ send, close }, RETRIES);
 }
 
 function giveUp(error: unknown): never {

@@ -40,8 +40,10 @@ export async function compareReplicas(
   patienceMs: number,
 ): Promise<Comparison> {
   const apis = [...regions.values()];
-  const { KeySchema } = membersOf((await apis[0]?.call('DescribeTable', { TableName }))?.['Table']);
-  const names = objectsOf(KeySchema).map(({ AttributeName }) => String(AttributeName));
+  const [table] = await Promise.all(
+    Array.from(regions.keys(), (region) => describedReplica(TableName, region, regions)),
+  );
+  const names = objectsOf(table?.['KeySchema']).map(({ AttributeName }) => String(AttributeName));
   const scans = await Promise.all(
     Array.from(regions, async ([region, api]) => {
       const rest = scanned(api, TableName, names);
@@ -69,6 +71,25 @@ export async function compareReplicas(
   }
   const items = Object.fromEntries(scans.map(({ region, items: count }) => [region, count]));
   return { items, different: suspects.length + unchecked, keys: suspects };
+}
+
+/** Throws unless the table is the replica of this region, and has exactly the others. A table that was compared with itself would agree. */
+async function describedReplica(
+  TableName: string,
+  region: string,
+  regions: ReadonlyMap<string, ApiClient>,
+): Promise<Members> {
+  const table = membersOf(
+    (await regions.get(region)?.call('DescribeTable', { TableName }))?.['Table'],
+  );
+  const found = String(table['TableArn']).split(':')[3];
+  if (found !== region) throw new Error(`the endpoint of ${region} leads to the region ${found}`);
+  const listed = (names: readonly unknown[]) => names.toSorted().join(', ') || 'no other region';
+  const own = listed(objectsOf(table['Replicas']).map(({ RegionName }) => RegionName));
+  const others = listed([...regions.keys()].filter((name) => name !== region));
+  if (own !== others)
+    throw new Error(`${TableName} in ${region} is replicated with ${own}, and not with ${others}`);
+  return table;
 }
 
 async function* scanned(

@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 import { startCluster } from '../../../src/index.ts';
 import { clientOn, connect } from '../../../src/tools/client/index.ts';
 import { compareReplicas } from '../../../src/tools/transfer/index.ts';
-import { PROGRAM, until } from '../../process/processes.ts';
+import { freePorts, PROGRAM, until } from '../../process/processes.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'flotilla-regions-'));
 const tables = join(root, 'template.yaml');
@@ -127,6 +127,23 @@ test('a pause makes a conflict repeatable, and a comparison shows it until it is
   for (const client of [america, europe])
     expect(await authors(client)).toEqual({ seed: 'us', both: 'us', only: 'eu' });
   expect(await compare(0)).toMatchObject({ different: 0 });
+});
+
+test('flotilla regions compare passes over an endpoint that is down, and never compares a table with itself', async () => {
+  const [own = '', other = ''] = Object.values(cluster.regions).map(
+    ({ clientConfig }) => clientConfig.endpoint,
+  );
+  const file = join(root, 'peers.toml');
+  const compareWith = async (...endpoints: readonly string[]) => {
+    await writeFile(file, `[eu-west-1]\nendpoints = ${JSON.stringify(endpoints)}`);
+    const args = ['regions', 'compare', TableName, '--endpoint', own, '--peers', file];
+    return (await promisify(execFile)(process.execPath, [PROGRAM, ...args])).stdout;
+  };
+  const [unused] = await freePorts(1);
+  expect(await compareWith(`http://127.0.0.1:${unused}`, other)).toContain('the replicas agree');
+  await expect(compareWith(own)).rejects.toThrow(
+    'the endpoint of eu-west-1 leads to the region us-east-1',
+  );
 });
 
 test('a reset ends a pause, and brings the first state back in all regions', async () => {
