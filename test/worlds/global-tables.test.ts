@@ -30,6 +30,12 @@ async function pair(
   return started;
 }
 
+/** What the doctor of a region says about the others. */
+async function diagnosis(regions: Regions, region: string): Promise<readonly string[]> {
+  const status = await statusOf(regions.worlds.world(region), 'n1');
+  return checkStatus(status, ['regions']).map(({ message }) => message);
+}
+
 function tombstonesIn(regions: Regions, region: string): number | undefined {
   const { node } = regions.worlds.world(region).machine('n1');
   return (
@@ -320,6 +326,8 @@ describe('members', () => {
     await regions.until(() => regions.table('north')?.replication?.peers.length === 0);
     await regions.agree('north');
     expect(await regions.describe('north')).not.toHaveProperty('Replicas');
+    expect(await diagnosis(regions, 'north')).toContain('orders is no longer replicated with east');
+    expect(await diagnosis(regions, 'east')).toEqual(['west lags by 0 ms']);
     expect(await regions.values('north')).toEqual({ half: 'a', unsent: 'a' });
     expect(await regions.refusal('east', 'UpdateTable', updates('Create', 'north'))).toContain(
       'because one or more replicas already existed as tables',
@@ -361,6 +369,65 @@ describe('members', () => {
     await regions.agree('east');
     expect(await regions.values('east')).toEqual({ north: 'last', west: 'last' });
     expect(await regions.values('west')).toEqual({ west: 'last' });
+    for (const name of ['east', 'west']) expect(await diagnosis(regions, name)).toEqual([]);
+  });
+
+  test('a replica that is gone without a farewell is missed until it is added again, or the farewell arrives', async () => {
+    const regions = await pair();
+    const vanish = async () => {
+      const farewells: Uint8Array[] = [];
+      regions.worlds.loses = (message) => {
+        const { body } = decodeMessage(message);
+        const { uuid } = regions.table('east')?.replication?.peers[0] ?? {};
+        const isFarewell =
+          body.kind === 'report' &&
+          body.members.some((one) => one.uuid === uuid && one.state === 'removed');
+        return isFarewell && farewells.push(message) > 0;
+      };
+      await regions.ok('west', 'DeleteTable');
+      await regions.pass(5_000);
+      regions.worlds.loses = undefined;
+      expect(await diagnosis(regions, 'east')).toEqual([
+        'orders is no longer replicated with west',
+      ]);
+      return farewells;
+    };
+    await vanish();
+    const { node, receiver } = regions.worlds.world('east').machine('n1');
+    const lag =
+      node && nodeMetrics(node).find(({ name }) => name === 'flotilla_region_lag_seconds');
+    expect(lag?.samples[0]?.value).toBeGreaterThan(1);
+    await regions.add('west');
+    await regions.agree('east', 'west');
+    expect(await diagnosis(regions, 'east')).toEqual(['west lags by 0 ms']);
+    for (const farewell of await vanish())
+      await regions.worlds.time.settle(
+        Promise.resolve(receiver?.receive(farewell, () => true)),
+        10_000,
+      );
+    expect(await diagnosis(regions, 'east')).toEqual([]);
+  });
+
+  test('a region that hears nothing from another says so, although its own messages arrive', async () => {
+    const regions = await Regions.start({
+      east: { resharding: { replicaRoundMs: 30_000 } },
+      west: { resharding: { replicaRoundMs: 30_000 } },
+    });
+    const fromWest = (message: Uint8Array) => decodeMessage(message).address.sender === 'west';
+    regions.worlds.loses = fromWest;
+    await regions.ok('east', 'UpdateTable', updates('Create', 'west'));
+    await regions.pass(2_000);
+    expect(await diagnosis(regions, 'east')).toEqual([
+      'a new replica of orders is not yet complete between this region and west',
+    ]);
+    regions.worlds.loses = undefined;
+    await regions.pass(150_000);
+    expect(await diagnosis(regions, 'east')).toEqual(['west lags by 0 ms']);
+    regions.worlds.loses = fromWest;
+    await regions.pass(300_000);
+    expect(await diagnosis(regions, 'east')).toEqual([
+      expect.stringMatching(/^changes that west has made in the last [5-7] minutes may be missing/),
+    ]);
   });
 
   test('a new replica deletes itself if its only source goes', async () => {
@@ -394,6 +461,14 @@ describe('members', () => {
       findings: expect.arrayContaining([expect.stringContaining('has left its global table')]),
     });
     await regions.until(() => regions.table('east')?.replication?.peers.length === 0);
+
+    expect(await diagnosis(regions, 'west')).toContain('orders is no longer replicated with east');
+    expect(await diagnosis(regions, 'north')).toContain('orders is no longer replicated with east');
+    expect(await diagnosis(regions, 'east')).toContain('orders is no longer replicated with north');
+    await regions.ok('east', 'UpdateTable', updates('Delete', 'north'));
+    expect(await diagnosis(regions, 'east')).not.toContain(
+      'orders is no longer replicated with north',
+    );
   });
 
   test('requests that do not fit are refused with the words of DynamoDB', async () => {

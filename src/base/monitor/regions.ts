@@ -9,6 +9,12 @@ export interface RegionReport {
   readonly trouble?: string | undefined;
   /** By how much the region's clock was ahead of this one at least, or behind if it is negative, in milliseconds. */
   readonly skewMs?: number | undefined;
+  /** A table that is no longer replicated with the region, although nobody has asked for that. */
+  readonly lost?: string | undefined;
+  /** A table whose replica is still being created, here or there. */
+  readonly creating?: string | undefined;
+  /** For how long the region has not confirmed that this one has all its changes, in milliseconds. */
+  readonly unheardMs?: number | undefined;
 }
 
 /** The worst that any node reports about each region, in the order of their names. */
@@ -26,6 +32,9 @@ export function worstByRegion(reports: readonly RegionReport[]): RegionReport[] 
       table,
       trouble: known.trouble ?? report.trouble,
       skewMs,
+      lost: known.lost ?? report.lost,
+      creating: known.creating ?? report.creating,
+      unheardMs: Math.max(known.unheardMs ?? 0, report.unheardMs ?? 0) || undefined,
     });
   }
   return [...worst.values()].sort((a, b) => (a.region < b.region ? -1 : 1));

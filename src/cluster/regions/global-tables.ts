@@ -1,4 +1,5 @@
 import {
+  type ControllerCommand,
   lookupOf,
   type ReplicaMember,
   type ReplicaOverride,
@@ -97,10 +98,25 @@ export class GlobalTables {
   }
 
   /** Records a later state of a member, and what it has instead of the shared settings. */
-  async change(
+  change(table: Table, member: ReplicaMember, set?: ReplicaOverride): Promise<ReplicaOutcome> {
+    return this.#record(table, {
+      members: [member],
+      override: set && { uuid: member.uuid, set },
+      dismissed: member.state === 'removed' ? member.region : undefined,
+    });
+  }
+
+  /** Accepts that a region is lost, which ends the warnings about it. */
+  dismiss(table: Table, region: string): Promise<ReplicaOutcome> {
+    return this.#record(table, { members: [], dismissed: region });
+  }
+
+  async #record(
     table: Table,
-    member: ReplicaMember,
-    set?: ReplicaOverride,
+    change: Pick<
+      ControllerCommand & { kind: 'change-members' },
+      'members' | 'override' | 'dismissed'
+    >,
   ): Promise<ReplicaOutcome> {
     const client = this.#client;
     const region =
@@ -111,8 +127,7 @@ export class GlobalTables {
       table: table.id,
       id: replicationOf(table, region).id,
       region,
-      members: [member],
-      override: set && { uuid: member.uuid, set },
+      ...change,
       time: client.timeOfDay(),
     });
     if (outcome?.kind === 'no-table') return outcome;

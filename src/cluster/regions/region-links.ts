@@ -68,7 +68,13 @@ export class RegionLinks {
     const removed =
       response.kind === 'gone' ? peer.uuid : response.kind === 'removed' ? table.uuid : undefined;
     const member = replication.members.find(({ uuid }) => uuid === removed);
-    if (member) await this.changeMembers(table, replication, [{ ...member, state: 'removed' }]);
+    if (member)
+      await this.changeMembers(
+        table,
+        replication,
+        [{ ...member, state: 'removed' }],
+        member.state !== 'leaving',
+      );
     return false;
   }
 
@@ -87,6 +93,7 @@ export class RegionLinks {
     { id: table, uuid }: Table,
     { id, members: known }: TableReplication,
     members: readonly ReplicaMember[],
+    isLoss = false,
   ) {
     const client = this.#client;
     const region = known.find((member) => member.uuid === uuid)?.region ?? '';
@@ -97,6 +104,7 @@ export class RegionLinks {
       id,
       region,
       members,
+      isLoss,
     } as const;
     return new ControllerClient(client).command({ ...command, time: client.timeOfDay() });
   }

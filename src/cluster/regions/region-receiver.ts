@@ -1,7 +1,13 @@
 import { MalformedError } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
-import { type ClusterMap, lookupOf, standingOf, type Table } from '../../state/controller/index.ts';
+import {
+  type ClusterMap,
+  lookupOf,
+  standingOf,
+  stateOf,
+  type Table,
+} from '../../state/controller/index.ts';
 import { type ClusterClient, ControllerClient, newUuid } from '../router/index.ts';
 import { applyChanges } from './change-router.ts';
 import type { GlobalTables } from './global-tables.ts';
@@ -66,13 +72,16 @@ export class RegionReceiver {
     if (receiver !== regions.own)
       return invalid(`the node that has answered is in the region ${regions.own}`);
     if (!supports(this.#client.cluster.map.level, 'global-tables'))
-      return { kind: 'busy', reason: 'some of its nodes have a build without global tables' };
+      return {
+        kind: body.kind === 'create' ? 'invalid' : 'busy',
+        reason: 'its cluster has not reached the level of global tables: see docs/upgrading.md',
+      };
     if (body.kind === 'create') return this.#create(address, body, regions.peers);
     // The sender acts on a refusal for good, so that it must not come from an old map.
-    const known = memberIn(this.#client.cluster.map, address, body.to);
+    const known = memberIn(this.#client.cluster.map, address, body);
     const map = 'kind' in known ? await this.#client.refreshMap() : undefined;
     if ('kind' in known && !map) return NO_CONTROLLER;
-    const table = map ? memberIn(map, address, body.to) : known;
+    const table = map ? memberIn(map, address, body) : known;
     if ('kind' in table) return table;
     if (body.kind === 'report') return this.#hear(table, address, body);
     const feed = table.replication?.peers.find(({ uuid }) => uuid === address.from)?.feed;
@@ -150,10 +159,15 @@ function invalid(reason: string): Response {
 }
 
 /** The table that is meant, if the sender may speak to it. */
-function memberIn({ tables }: ClusterMap, address: Address, uuid: string): Table | Response {
+function memberIn(
+  { tables }: ClusterMap,
+  address: Address,
+  body: Body & { to: string },
+): Table | Response {
   const table = lookupOf(tables).named(address.table);
-  if (table?.uuid !== uuid) return { kind: 'gone' };
+  if (table?.uuid !== body.to) return { kind: 'gone' };
   const standing = standingOf(table, address);
-  if (standing === 'member') return table;
+  const isFarewell = body.kind === 'report' && stateOf(body, address.from) === 'removed';
+  if (standing === 'member' || (standing === 'removed' && isFarewell)) return table;
   return standing === 'stranger' ? NOT_YET : { kind: standing };
 }

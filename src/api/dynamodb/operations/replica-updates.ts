@@ -97,7 +97,10 @@ export async function replicaChange(
     throw validationError('Disabling Stream is not allowed for a Global Table replica.');
   if (updates.length === 0 && protection === undefined) return undefined;
   const { globalTables } = call;
-  if (!globalTables || (globalTables.peers.length === 0 && !hasReplicas))
+  if (
+    !globalTables ||
+    (globalTables.peers.length === 0 && !hasReplicas && !table.replication?.lost)
+  )
     throw validationError('This cluster has no peers in other regions: see docs/global-tables.md');
   if (protection === undefined) return updateReplicas(call, globalTables, table, updates);
   const own = liveMembers(table).find(({ uuid }) => uuid === table.uuid);
@@ -179,6 +182,8 @@ async function remove(
 ): Promise<Table> {
   authorize(call, 'DeleteTableReplica', table.spec);
   requireOther(globalTables, name);
+  if (table.replication?.lost?.some(({ region }) => region === name))
+    return changed(await globalTables.dismiss(table, name), table, name);
   return changed(await globalTables.remove(table, memberIn(table, name)), table, name);
 }
 

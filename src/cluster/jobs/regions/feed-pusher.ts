@@ -1,5 +1,5 @@
 import { type RegionReport, worstByRegion } from '../../../base/monitor/index.ts';
-import type { GroupId } from '../../../state/controller/index.ts';
+import { type GroupId, isJoining, lookupOf, stateOf } from '../../../state/controller/index.ts';
 import {
   type ArchivedPosition,
   changeIn,
@@ -13,6 +13,7 @@ import {
 import { type Feed, feedsOf, type SentChange, sentChange } from '../../regions/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
+import { shardsServedHere } from '../served-shard.ts';
 
 /** One message has at most so many changes. It ends with the page that exceeds the size. */
 const BATCH_CHANGES = 4_000;
@@ -167,21 +168,31 @@ export class FeedPusher {
     const { links } = this.#context;
     const { map, clusterClock, leadsController } = this.#node;
     const feeds = feedsOf(map);
-    if (feeds.size === 0) return [];
+    const tables = lookupOf(map.tables).replicated();
+    if (tables.length === 0) return [];
+    const ageOf = (time: number) => Math.max(0, Math.round(clusterClock.now() - time));
     const reportOf = (
-      { table, peer: { region, feed } }: Feed,
+      { table, replication, peer }: Feed,
       since: number | undefined,
     ): RegionReport => {
-      const lagMs = since === undefined ? 0 : Math.max(0, Math.round(clusterClock.now() - since));
+      const { region, feed, copy } = peer;
+      const lagMs = since === undefined ? 0 : ageOf(since);
+      const isCopying = copy && [...shardsServedHere(this.#node, table.id)].length > 0;
       // Other nodes send nothing, and would keep their last failure for ever.
       const failure =
-        since !== undefined || leadsController ? links.troubleOf(feed)?.failure : undefined;
+        since !== undefined || leadsController || isCopying
+          ? links.troubleOf(feed)?.failure
+          : undefined;
+      const isCreating = isJoining(table) || stateOf(replication, peer.uuid) === 'creating';
+      const heardAt = Math.max(table.createdAt, peer.delivered / 1000, replication.complete / 1000);
       return {
         region,
         lagMs,
         table: lagMs > 0 ? table.spec.name : undefined,
         trouble: failure && (failure.reason ?? failure.kind),
         skewMs: leadsController ? links.skewOf(region) : undefined,
+        creating: isCreating ? table.spec.name : undefined,
+        unheardMs: leadsController && !isCreating ? ageOf(heardAt) : undefined,
       };
     };
     // The first copy for a new replica is no lag, since that takes no clients yet.
@@ -191,6 +202,15 @@ export class FeedPusher {
         leadsController && feed.peer.copy && feed.peer.complete > 0 ? completeAt(feed) : undefined,
       ),
     );
+    for (const {
+      spec: { name },
+      status,
+      replication,
+    } of leadsController ? tables : []) {
+      const trouble = `${name} is no longer replicated with it`;
+      for (const { region, time } of (status !== 'DELETING' && replication?.lost) || [])
+        reports.push({ region, lagMs: ageOf(time), table: name, trouble, lost: name });
+    }
     for (const { journal } of this.#node.led()) {
       for (const segment of journal.segments()) {
         const feed = feeds.get(feedOf(segment) ?? -1);

@@ -82,7 +82,29 @@ export function withMembers(
       copy,
     };
   });
-  return { ...replication, members, peers };
+  const regions = peers.map(({ region }) => region);
+  return withoutLosses({ ...replication, members, peers }, regions);
+}
+
+/** Remembers the peers that a change has cost, so that the operator hears that the table is no longer replicated there. */
+export function withLosses(
+  before: TableReplication,
+  next: TableReplication,
+  time = 0,
+): TableReplication {
+  const lost = before.peers
+    .filter(({ region }) => !next.peers.some((peer) => peer.region === region))
+    .map(({ region }) => ({ region, time }));
+  return lost.length > 0 ? { ...next, lost: [...(next.lost ?? []), ...lost] } : next;
+}
+
+export function withoutLosses(
+  replication: TableReplication,
+  regions: readonly (string | undefined)[],
+): TableReplication {
+  const { lost, ...rest } = replication;
+  const left = lost?.filter(({ region }) => !regions.includes(region)) ?? [];
+  return left.length > 0 ? { ...rest, lost: left } : rest;
 }
 
 /** The replica has left its global table, and keeps its items. Its former peers find that it has another id, and remove it. */

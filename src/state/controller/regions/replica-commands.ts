@@ -27,6 +27,10 @@ export type ReplicaCommand =
       readonly id: string;
       readonly region: string;
       readonly members: readonly ReplicaMember[];
+      /** Nobody has asked for the removals among them. */
+      readonly isLoss?: boolean | undefined;
+      /** A client has deleted the replica of this region, so that it is not missed. */
+      readonly dismissed?: string | undefined;
       readonly override?: { readonly uuid: string; readonly set: ReplicaOverride } | undefined;
     }
   | {

@@ -12,7 +12,9 @@ import {
   mergedMembers,
   stateOf,
   viewOf,
+  withLosses,
   withMembers,
+  withoutLosses,
 } from './members.ts';
 import { mergedOverride } from './overrides.ts';
 import {
@@ -120,7 +122,10 @@ export function changeMembers(state: ControllerState, command: Command<'change-m
   return updated(state, id, (table, counters) => {
     const replication = replicationOf(table, region);
     if (replication.id !== command.id) return undefined;
-    const next = withMembers(table.uuid, replication, members, counters);
+    const merged = withMembers(table.uuid, replication, members, counters);
+    const next = command.isLoss
+      ? withLosses(replication, merged, time)
+      : withoutLosses(merged, [command.dismissed]);
     if (!override) return next;
     const name = `override/${override.uuid}` as const;
     return {
@@ -137,15 +142,22 @@ export function changeMembers(state: ControllerState, command: Command<'change-m
 
 export function hearReplica(
   state: ControllerState,
-  { table: id, region, report }: Command<'hear-replica'>,
+  { table: id, region, report, time }: Command<'hear-replica'>,
 ): Change {
   return updated(state, id, (table, counters) => {
-    if (standingOf(table, report) !== 'member') return undefined;
+    const standing = standingOf(table, report);
     const known = replicationOf(table, region);
+    // The farewell of a replica may arrive after it was found to be gone.
+    const leaver = report.members.find(
+      ({ uuid, state }) => uuid === report.from && state === 'removed',
+    );
+    if (standing === 'removed' && leaver) return withoutLosses(known, [leaver.region]);
+    if (standing !== 'member') return undefined;
     // This region has returned to older disks, and lacks changes that it has confirmed.
-    if (report.heard > known.complete) return alone(table.uuid, known, counters.map);
+    if (report.heard > known.complete)
+      return withLosses(known, alone(table.uuid, known, counters.map), time);
     const merged = withMembers(table.uuid, known, report.members, counters);
-    if (merged.id !== known.id) return merged;
+    if (merged.id !== known.id) return withLosses(known, merged, time);
     const isCurrent = viewOf(report.members) === viewOf(merged.members);
     const heard = withPeer(
       merged,
@@ -244,7 +256,9 @@ export function withoutLostReplicas(state: ControllerState): {
     findings.push(
       `table ${table.spec.name} has left its global table: delete it, and add this region again from another one`,
     );
-    return { ...table, replication: alone(table.uuid, table.replication, map.number) };
+    const { uuid, replication } = table;
+    const left = alone(uuid, replication, map.number);
+    return { ...table, replication: withLosses(replication, left, replication.sealed / 1000) };
   });
   return { state: findings.length > 0 ? { ...state, map: { ...map, tables } } : state, findings };
 }

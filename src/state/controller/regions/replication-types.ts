@@ -35,6 +35,13 @@ export interface ReplicaCopy {
   readonly done: readonly HashRange[];
 }
 
+/** A region that has ceased to be a peer although nobody here or there is known to have asked for that. */
+export interface LostPeer {
+  readonly region: string;
+  /** When that was noticed, in milliseconds since the Unix epoch. */
+  readonly time: number;
+}
+
 /** A setting that all replicas have in common. The higher stamp wins, and then the greater value. */
 export interface SharedSetting {
   readonly name: string;
@@ -52,6 +59,8 @@ export interface TableReplication {
   /** The uuid of the member that has asked for this replica. */
   readonly sponsor?: string | undefined;
   readonly peers: readonly ReplicaPeer[];
+  /** Each stays until the region is a peer again, or a client deletes its replica. Undefined if there are none. */
+  readonly lost?: readonly LostPeer[] | undefined;
   /** See `ReplicationSettings` in store/. These three never fall. */
   readonly sealed: number;
   readonly floor: number;
