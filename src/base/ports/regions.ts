@@ -3,6 +3,8 @@ export interface RegionFailure {
   /** `refused`: the other region does not accept this one's key for the table. */
   readonly kind: 'unreachable' | 'refused';
   readonly reason: string;
+  /** Something has answered that takes no messages of regions, so that this one had no effect. */
+  readonly isUnserved?: true;
 }
 
 /** The way to the clusters of other regions. Messages may be lost, late or doubled. */

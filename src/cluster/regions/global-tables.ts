@@ -73,7 +73,8 @@ export class GlobalTables {
     const response = await this.#links.send(region, table, replication, body);
     if (response.kind === 'exists') return { kind: 'exists' };
     if (response.kind !== 'done' || response.uuid === undefined) {
-      const isFinal = response.kind === 'invalid' || response.kind === 'refused';
+      const isFinal =
+        response.kind === 'invalid' || response.kind === 'refused' || 'isUnserved' in response;
       return {
         kind: isFinal ? 'refused' : 'unavailable',
         reason: response.reason ?? response.kind,

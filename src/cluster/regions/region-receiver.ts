@@ -67,10 +67,10 @@ export class RegionReceiver {
   async #answer({ address, body, changes }: Message): Promise<Response> {
     const { regions } = this.#links;
     const { sender, receiver } = address;
+    if (regions && receiver !== regions.own)
+      return invalid(`the node that has answered is in the region ${regions.own}`);
     if (!regions?.peers.includes(sender))
       return invalid(`${sender} is not among the peers of the node that has answered`);
-    if (receiver !== regions.own)
-      return invalid(`the node that has answered is in the region ${regions.own}`);
     if (!supports(this.#client.cluster.map.level, 'global-tables'))
       return {
         kind: body.kind === 'create' ? 'invalid' : 'busy',

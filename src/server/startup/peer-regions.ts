@@ -61,6 +61,12 @@ export class PeerConnections implements Regions {
       if (status === 200) return body;
       const { __type: type, message: lower, Message: upper } = Object(jsonIn(body.toString()));
       const text = String(lower ?? upper ?? 'it is no node').slice(0, 200);
+      if (status === 404)
+        return {
+          kind: 'unreachable',
+          reason: 'its endpoint is no node with --peers and a build that has global tables',
+          isUnserved: true,
+        };
       const kind = REFUSALS.test(String(type)) ? 'refused' : 'unreachable';
       return { kind, reason: `the response has the status ${status}: ${text}` };
     } catch (error) {

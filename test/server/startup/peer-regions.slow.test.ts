@@ -151,7 +151,6 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
     ['flotilla:Replicate', ...configuring],
     'arn:aws:dynamodb:*:*:table/orders',
   );
-  await eu.restartWith(us, await us.newKey('eu', ['flotilla:Replicate']));
   const replica = (action: string, name = TableName) =>
     us.api().call('UpdateTable', {
       TableName: name,
@@ -175,6 +174,10 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
     untrusting.call('UpdateTable', creation).finally(() => untrusting.close()),
   ).rejects.toThrow('certificate');
   await us.restartWith(eu, atEurope);
+  await expect(replica('Create')).rejects.toThrow(
+    'has refused the replica: its endpoint is no node with --peers',
+  );
+  await eu.restartWith(us, await us.newKey('eu', ['flotilla:Replicate']));
   await expect(replica('Create', 'secrets')).rejects.toThrow(
     'not authorized to perform: flotilla:Replicate',
   );
