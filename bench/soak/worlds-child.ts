@@ -75,7 +75,7 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 
 async function regionWorld(seed: number, nodes: number): Promise<WorldResult> {
-  const { faults, events, writes, gaps, losses, simulatedMs } = await runRegionWorld(
+  const { faults, events, writes, gaps, losses, setBacks, simulatedMs } = await runRegionWorld(
     seed,
     nodeHost(),
   );
@@ -83,6 +83,7 @@ async function regionWorld(seed: number, nodes: number): Promise<WorldResult> {
     'writes were acknowledged': writes,
     'a journal had lost changes for a region': gaps,
     'a region was lost': losses,
+    'a region was set back': setBacks,
   });
   const isClean = faults.length === 0;
   const wrong = isClean ? [] : [...faults, ...events];

@@ -102,6 +102,22 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     to: '...(hasLost && {})',
   },
   {
+    name: 'regions: a restart begins no copies',
+    test: { file: WORLDS, name: 'returns to a recent disk' },
+    rule: 'U4',
+    file: 'state/controller/regions/members.ts',
+    from: 'restartOf({ members }, peer) > restartOf(replication, peer)',
+    to: 'false',
+  },
+  {
+    name: 'regions: a message from before a restart is taken',
+    test: { file: WORLDS, name: 'returns to a recent disk' },
+    rule: 'U1',
+    file: 'cluster/regions/region-receiver.ts',
+    from: "standing === 'member' && isLate",
+    to: 'isLate && !isLate',
+  },
+  {
     name: 'regions: a write is not stamped above the seal',
     test: { file: STORE, name: 'above the seal' },
     rule: 'U3',

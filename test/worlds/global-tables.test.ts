@@ -471,6 +471,72 @@ describe('members', () => {
     );
   });
 
+  test.each([
+    ['right', 0],
+    ['set back, too', -30_000],
+  ])(
+    '[U4] a region that returns to a recent disk gets back what it has lost, with a clock that is %s',
+    async (_, wallErrorMs) => {
+      const slow = { resharding: { replicaRoundMs: 30_000 } };
+      const regions = await pair({ east: slow, west: slow, north: slow });
+      await regions.put('east', 'deleted', 'a');
+      await regions.agree('east', 'west', 'north');
+      await regions.pass(60_000);
+      const west = regions.worlds.world('west');
+      const recent = west.machine('n1').backup();
+      // No report that could reveal the loss arrives, and the north does not get the last write.
+      const late: Uint8Array[] = [];
+      let isHeldBack = false;
+      regions.worlds.loses = (message) => {
+        const { address, body } = decodeMessage(message);
+        if (address.sender !== 'west') return body.kind === 'report';
+        if (isHeldBack && body.kind === 'changes') return late.push(message) > 0;
+        return address.receiver === 'north';
+      };
+      west.kill('n1');
+      await west.start();
+      await regions.put('east', 'confirmed', 'a');
+      await regions.delete('east', 'deleted');
+      await regions.put('west', 'sent', 'a');
+      await regions.pass(3_000);
+      isHeldBack = true;
+      await regions.put('west', 'late', 'a');
+      await regions.pass(500);
+      expect(await regions.values('west')).toEqual({ confirmed: 'a', sent: 'a', late: 'a' });
+
+      west.kill('n1');
+      west.machine('n1').restore(recent);
+      west.machine('n1').wallErrorMs = wallErrorMs;
+      regions.worlds.loses = undefined;
+      await west.start();
+      await regions.pass(35_000);
+      const { receiver } = regions.worlds.world('east').machine('n1');
+      expect(late).not.toEqual([]);
+      for (const message of late)
+        await west.settle(Promise.resolve(receiver?.receive(message, () => true)));
+      for (const name of ['east', 'west', 'north'])
+        expect(await regions.values(name)).toEqual({ confirmed: 'a', sent: 'a' });
+      expect(regions.table('west')?.replication?.peers).toHaveLength(2);
+    },
+  );
+
+  test('a restart of one node after the other begins no copy, and one of all nodes does', async () => {
+    const regions = await pair({ east: { nodes: 3 }, west: {} });
+    const east = regions.worlds.world('east');
+    const hasRestarted = () =>
+      regions.table('west')?.replication?.members.some(({ restartedAt }) => restartedAt) ?? false;
+    for (const { name } of [...east.machines, ...east.machines]) {
+      await east.stop(name);
+      await east.start();
+      await regions.pass(3_000);
+    }
+    expect(hasRestarted()).toBe(false);
+    for (const { name } of east.machines) east.kill(name);
+    await east.start();
+    await regions.until(hasRestarted);
+    await regions.agree('east', 'west');
+  });
+
   test('requests that do not fit are refused with the words of DynamoDB', async () => {
     const regions = await Regions.start(THREE);
     const refusal = (input: object) => regions.refusal('east', 'UpdateTable', input);

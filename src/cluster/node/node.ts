@@ -277,6 +277,11 @@ export class Node {
     return this.#parts.replicas.controller?.replica.isCurrent ?? false;
   }
 
+  get followsController(): boolean {
+    const replica = this.#parts.replicas.controller?.replica;
+    return replica !== undefined && replica.leader !== 0 && !replica.isLeader;
+  }
+
   levelOf(node: NodeName): FeatureLevel | undefined {
     if (node === this.self) return this.#parts.members.levels.supported[1];
     const hello = this.#parts.peers.hello(node);

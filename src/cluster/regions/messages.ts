@@ -47,6 +47,8 @@ export interface Address extends Pick<ReplicaReport, 'id' | 'from' | 'sponsor'> 
   readonly sender: string;
   readonly receiver: string;
   readonly table: string;
+  /** That of the sending member. */
+  readonly restartedAt?: number | undefined;
 }
 
 type Members = Pick<ReplicaReport, 'members' | 'shared'>;
@@ -85,6 +87,7 @@ export interface Response {
 
 const region = text(/^[\w-]{1,64}$/);
 const stamp = whole(NO_STAMP, STAMP_MAX);
+const restartedAt = optional(whole(0, STAMP_MAX));
 const address = record<Address>({
   sender: region,
   receiver: region,
@@ -92,8 +95,14 @@ const address = record<Address>({
   id: memberId,
   from: memberId,
   sponsor: optional(memberId),
+  restartedAt,
 });
-const member = record<ReplicaMember>({ uuid: memberId, region, state: oneOf(...MEMBER_STATES) });
+const member = record<ReplicaMember>({
+  uuid: memberId,
+  region,
+  state: oneOf(...MEMBER_STATES),
+  restartedAt,
+});
 const MEMBERS = {
   members: such(
     listOf(member, 1, 10_000),

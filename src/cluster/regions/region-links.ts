@@ -119,13 +119,13 @@ export class RegionLinks {
     const { regions } = this;
     if (!regions?.peers.includes(receiver))
       return { kind: 'unreachable', reason: `${receiver} is not among the peers of this node` };
-    const sender = members.find(({ uuid }) => uuid === from)?.region;
+    const { region: sender, restartedAt } = members.find(({ uuid }) => uuid === from) ?? {};
     if (sender !== regions.own)
       return {
         kind: 'unreachable',
         reason: `the table belongs to the region ${sender}, and this node to ${regions.own}`,
       };
-    const address = { sender, receiver, table: spec.name, id, from, sponsor };
+    const address = { sender, receiver, table: spec.name, id, from, sponsor, restartedAt };
     const sentAt = this.#client.timeOfDay();
     const bytes = await regions.send(receiver, encodeMessage({ address, body, changes }));
     if (!(bytes instanceof Uint8Array)) return bytes;

@@ -4,6 +4,7 @@ import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
 import {
   type ClusterMap,
   lookupOf,
+  restartOf,
   standingOf,
   stateOf,
   type Table,
@@ -153,6 +154,7 @@ export class RegionReceiver {
 }
 
 const NOT_YET: Response = { kind: 'busy', reason: 'it has not heard of this replica yet' };
+const RESTARTED: Response = { kind: 'busy', reason: 'it knows a later start of this region' };
 
 function invalid(reason: string): Response {
   return { kind: 'invalid', reason };
@@ -168,6 +170,10 @@ function memberIn(
   if (table?.uuid !== body.to) return { kind: 'gone' };
   const standing = standingOf(table, address);
   const isFarewell = body.kind === 'report' && stateOf(body, address.from) === 'removed';
+  // The copies after the sender's restart may have passed these keys, so that no other region would get them.
+  const isLate =
+    table.replication && (address.restartedAt ?? 0) < restartOf(table.replication, address.from);
+  if (standing === 'member' && isLate) return RESTARTED;
   if (standing === 'member' || (standing === 'removed' && isFarewell)) return table;
   return standing === 'stranger' ? NOT_YET : { kind: standing };
 }

@@ -34,12 +34,14 @@ export interface RegionRunReport {
   readonly gaps: number;
   /** The regions that were removed while they were away. */
   readonly losses: number;
+  /** How often a region has returned to a recent copy of its disk. */
+  readonly setBacks: number;
   readonly simulatedMs: number;
 }
 
 /**
- * Runs three regions with one global table. Clients write to the same keys everywhere, while replicas are added, regions are cut off and
- * lost, nodes die, and shards move, split and merge. Clocks are up to 5 s off, and half of the worlds have journals that no outage fits
+ * Runs three regions with one global table. Clients write to the same keys everywhere, while replicas are added, regions are cut off, set
+ * back and lost, nodes die, and shards move, split and merge. Clocks are up to 5 s off, and half of the worlds have journals that no outage fits
  * into. At rest all regions must hold the newest version of each key, and no tombstone.
  */
 export function runRegionWorld(seed: number, host: Host): Promise<RegionRunReport> {
@@ -57,6 +59,7 @@ class RegionRun {
   /** The change of members that is in progress. */
   #change: Promise<void> | undefined;
   #losses = 0;
+  #setBacks = 0;
 
   constructor(seed: number, host: Host) {
     const random = new SimRandom(seed, 'run of regions');
@@ -124,6 +127,7 @@ class RegionRun {
       writes: this.#ledger.acknowledged,
       gaps,
       losses: this.#losses,
+      setBacks: this.#setBacks,
       simulatedMs: time.now,
     };
   }
@@ -178,13 +182,16 @@ class RegionRun {
       'reshard',
       'reshard',
       'lose',
+      'set back',
     ] as const);
     if (kind === 'cut') regions.cut(region, other);
     else if (kind === 'isolate') regions.isolate(region);
     else if (kind === 'heal') regions.heal();
     else if (kind === 'kill') this.#kill(regions.world(region));
     else if (kind === 'reshard') this.#reshard(regions.world(region));
-    else if (!absent && !this.#change && region !== other) this.#begin(this.#lose(region, other));
+    else if (absent || this.#change) return;
+    else if (kind === 'set back') this.#begin(this.#setBack(region));
+    else if (region !== other) this.#begin(this.#lose(region, other));
     else return;
     this.#note(`${kind} ${region}${kind === 'cut' ? ` to ${other}` : ''}`);
   }
@@ -258,6 +265,27 @@ class RegionRun {
       {},
       () => this.#regions.world(region).map !== undefined && !this.#tableIn(region),
     );
+  }
+
+  /** A region of one node returns to a copy of its disk, which is so recent that no report shows it. */
+  async #setBack(region: string): Promise<void> {
+    const world = this.#regions.world(region);
+    const [machine, ...others] = world.machines;
+    const reported = () => {
+      const { complete, members } = this.#tableIn(region)?.replication ?? {};
+      return machine?.node && members && JSON.stringify([complete, members]);
+    };
+    const [before, copiedAt] = [reported(), world.time.now];
+    if (!machine || others.length > 0 || !before) return;
+    const copy = machine.backup();
+    await this.#pause(this.#random.between(0, 1_500));
+    if (reported() !== before) return;
+    machine.kill();
+    machine.restore(copy);
+    this.#ledger.lose(region, copiedAt);
+    this.#setBacks += 1;
+    this.#note(`${region} is set back by ${Math.round(world.time.now - copiedAt)} ms`);
+    world.launch();
   }
 
   async #comeToRest(): Promise<string[]> {

@@ -11,7 +11,7 @@ export interface RegionWrite {
   ended?: number;
   /** The value that it has replaced, if it has asked for it. */
   replaced?: string | undefined;
-  /** Its region was removed, so that it may have reached no other. */
+  /** Its region was removed or set back, so that it may have reached no other. */
   isLost?: true;
 }
 
@@ -41,9 +41,10 @@ export class WriteLedger {
     return this.#byKey.get(key) ?? [];
   }
 
-  lose(region: string): void {
+  /** Takes the writes of a region that had not been acknowledged before this time as lost. */
+  lose(region: string, since = 0): void {
     for (const write of [...this.#byKey.values()].flat())
-      if (write.region === region) write.isLost = true;
+      if (write.region === region && (write.ended ?? since) >= since) write.isLost = true;
   }
 
   /** `values` has the value of each item at rest. */

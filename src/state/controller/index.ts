@@ -130,7 +130,7 @@ export {
 } from './rebuild/rebuild-state.ts';
 export { RecentMaps } from './recent-maps.ts';
 export { firstNotBelow, recordChanges, recordWith } from './records.ts';
-export { isJoining, isStranded, stateOf } from './regions/members.ts';
+export { isJoining, isStranded, ownMember, restartOf, stateOf } from './regions/members.ts';
 export { replicationOf, replicationSettingsOf, standingOf } from './regions/replicas.ts';
 export {
   type IndexOverride,

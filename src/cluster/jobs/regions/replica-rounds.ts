@@ -3,6 +3,7 @@ import {
   lookupOf,
   NO_STAMP,
   nextSettingsStep,
+  ownMember,
   type ReplicaProgress,
   recordWith,
   stateOf,
@@ -20,6 +21,7 @@ import {
 import { newUuid } from '../../router/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
+import { RestartAnnouncer } from './restart-announcer.ts';
 
 /** After a change of a table, its next round comes at once. The pauses then double from this one on. Milliseconds. */
 const FIRST_PAUSE_MS = 50;
@@ -49,6 +51,7 @@ interface Delivery {
 export class ReplicaRounds {
   readonly #node: LocalNode;
   readonly #context: JobContext;
+  readonly #restart: RestartAnnouncer;
   readonly #schedules = new Map<TableId, Schedule>();
   readonly #deliveries = new Map<number, Delivery>();
   /** The newest report of each feed that has not been sent. */
@@ -60,10 +63,12 @@ export class ReplicaRounds {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
+    this.#restart = new RestartAnnouncer(node, context);
   }
 
   run(changed?: readonly Table[]): void {
     const { map, leadsController } = this.#node;
+    this.#restart.run();
     if (!leadsController) {
       for (const memory of [this.#schedules, this.#deliveries, this.#told]) memory.clear();
       return;
@@ -123,7 +128,7 @@ export class ReplicaRounds {
   async #leave(table: Table): Promise<void> {
     const { client, links } = this.#context;
     const { replication } = table;
-    const own = replication?.members.find(({ uuid }) => uuid === table.uuid);
+    const own = ownMember(table);
     if (!replication || !own || !(await drainFeeds(client, table.id, DRAIN_MS))) return;
     const outcome = await links.changeMembers(table, replication, [{ ...own, state: 'removed' }]);
     if (outcome?.kind === 'done') links.sayFarewell(table);
@@ -138,7 +143,8 @@ export class ReplicaRounds {
         schedule.dueAt = now + schedule.pauseMs;
         schedule.pauseMs = Math.min(2 * schedule.pauseMs, thresholds.replicaRoundMs);
       }
-      if (due.length > 0) await this.#round(due.map(([id]) => id));
+      const ids = due.map(([id]) => id).filter((id) => !this.#restart.isPending(id));
+      if (ids.length > 0) await this.#round(ids);
       const nextAt = [...this.#schedules.values()].reduce(
         (first, { dueAt }) => Math.min(first, dueAt),
         now + LOOK_MS,

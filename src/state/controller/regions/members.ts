@@ -27,10 +27,21 @@ export function stateOf(
   return members.find((member) => member.uuid === uuid)?.state;
 }
 
-/** Names who is a member, and who has been one. */
+export function ownMember({ uuid, replication }: Table): ReplicaMember | undefined {
+  return replication?.members.find((member) => member.uuid === uuid);
+}
+
+/** 0 for a member that has never restarted, or is unknown. */
+export function restartOf({ members }: Pick<TableReplication, 'members'>, uuid: string): number {
+  return members.find((member) => member.uuid === uuid)?.restartedAt ?? 0;
+}
+
+/** Names who is a member since which start, and who has been one. */
 export function viewOf(members: readonly ReplicaMember[]): string {
   return mergedMembers([], members)
-    .map(({ uuid, state }) => (state === 'removed' ? `-${uuid}` : `+${uuid}`))
+    .map(({ uuid, state, restartedAt = 0 }) =>
+      state === 'removed' ? `-${uuid}` : `+${uuid}@${restartedAt}`,
+    )
     .join();
 }
 
@@ -42,7 +53,9 @@ export function mergedMembers(
   for (const member of others) {
     const known = merged.get(member.uuid) ?? member;
     const isLater = MEMBER_STATES.indexOf(member.state) > MEMBER_STATES.indexOf(known.state);
-    merged.set(member.uuid, isLater ? { ...known, state: member.state } : known);
+    const { state } = isLater ? member : known;
+    const restartedAt = Math.max(known.restartedAt ?? 0, member.restartedAt ?? 0);
+    merged.set(member.uuid, { ...known, state, ...(restartedAt > 0 && { restartedAt }) });
   }
   return [...merged.values()].sort((a, b) => (a.uuid < b.uuid ? -1 : 1));
 }
@@ -56,7 +69,8 @@ export interface Counters {
 
 /**
  * Takes what another list says. A new peer gets a feed and a copy. After a removal all peers get one, since the lost region may have reached
- * only some of them. What they had reported as delivered says nothing about such changes.
+ * only some of them. The same holds after the restart of a peer, which may have lost changes. What was reported as delivered says nothing
+ * about such changes.
  */
 export function withMembers(
   uuid: string,
@@ -67,7 +81,11 @@ export function withMembers(
   const members = mergedMembers(replication.members, others);
   if (stateOf({ members }, uuid) === 'removed') return alone(uuid, replication, counters.map);
   if (viewOf(members) === viewOf(replication.members)) return { ...replication, members };
-  const hasLost = replication.peers.some((peer) => stateOf({ members }, peer.uuid) === 'removed');
+  const hasLost = replication.peers.some(
+    ({ uuid: peer }) =>
+      stateOf({ members }, peer) === 'removed' ||
+      restartOf({ members }, peer) > restartOf(replication, peer),
+  );
   const copy = { attempt: counters.map, done: [] };
   const peers = members.flatMap(({ uuid: other, region, state }): ReplicaPeer | [] => {
     if (other === uuid || state === 'removed') return [];

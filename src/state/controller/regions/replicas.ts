@@ -10,6 +10,7 @@ import {
   type Counters,
   isJoining,
   mergedMembers,
+  restartOf,
   stateOf,
   viewOf,
   withLosses,
@@ -153,10 +154,16 @@ export function hearReplica(
     );
     if (standing === 'removed' && leaver) return withoutLosses(known, [leaver.region]);
     if (standing !== 'member') return undefined;
-    // This region has returned to older disks, and lacks changes that it has confirmed.
+    // This region has returned to disks so old that the others may have collected the tombstones that it lacks.
     if (report.heard > known.complete)
       return withLosses(known, alone(table.uuid, known, counters.map), time);
-    const merged = withMembers(table.uuid, known, report.members, counters);
+    // A start that only others know of was lost with the disks, and the clock has been set back since.
+    const members = report.members.map((one) =>
+      one.uuid === table.uuid && restartOf(report, one.uuid) > restartOf(known, one.uuid)
+        ? { ...one, restartedAt: restartOf(report, one.uuid) + 1 }
+        : one,
+    );
+    const merged = withMembers(table.uuid, known, members, counters);
     if (merged.id !== known.id) return withLosses(known, merged, time);
     const isCurrent = viewOf(report.members) === viewOf(merged.members);
     const heard = withPeer(

@@ -12,6 +12,8 @@ export interface ReplicaMember {
   readonly uuid: string;
   readonly region: string;
   readonly state: (typeof MEMBER_STATES)[number];
+  /** About when its region last started as a whole, perhaps on older disks, in milliseconds since the Unix epoch. It rises with each such start. */
+  readonly restartedAt?: number | undefined;
 }
 
 /** What this region keeps about another member that is not removed. Stamps are in microseconds since the Unix epoch. */
