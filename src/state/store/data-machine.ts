@@ -10,7 +10,7 @@ import type { StoragePlace } from '../item/index.ts';
 import type { Applied } from './commands/command-kind.ts';
 import { decodeCommand, readsRanges } from './commands/envelope.ts';
 import type { DataCommand } from './commands/kinds.ts';
-import { keysOfEntry, rangesOfEntry } from './commands/wanted.ts';
+import { keysOfCommand, keysOfEntry, rangesOfEntry } from './commands/wanted.ts';
 import type { ExpiryView } from './expiry/expiry-index.ts';
 import { GroupState, type MachineLimits } from './group-state.ts';
 import type { OutboxView } from './index-outbox.ts';
@@ -191,7 +191,11 @@ export class DataMachine {
   }
 
   keysOf(data: Uint8Array): readonly Uint8Array[] {
-    return keysOfEntry(data);
+    return keysOfEntry(data, this.#group);
+  }
+
+  keysOfCommand(command: DataCommand): readonly Uint8Array[] {
+    return keysOfCommand(command, this.#group);
   }
 
   rangesOf(data: Uint8Array): readonly WantedRange[] {

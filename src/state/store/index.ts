@@ -43,7 +43,6 @@ export {
 export { isRewritable } from './commands/rewrite-items.ts';
 export type { ArchivedPosition } from './commands/seal-journal.ts';
 export type { SettleCommand, SettleStep } from './commands/settle.ts';
-export { keysOfCommand } from './commands/wanted.ts';
 export type { WriteCommand } from './commands/write.ts';
 export { BATCH_BYTES_MAX, type BatchMember } from './commands/write-batch.ts';
 export type { WriteHead } from './commands/write-head.ts';

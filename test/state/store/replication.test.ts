@@ -153,6 +153,16 @@ test('[U2] the members of a batch are stamped and fed like single writes', async
   expect([...group.replica.machine.journal.segments()].map(({ last }) => last)).toEqual([4]);
 });
 
+test('[E12] a write has its tombstone fetched, but only in a global table', async () => {
+  const group = await Group.empty();
+  const wanted = () => group.replica.machine.keysOf(encodeCommand(write(1, 1, 'a')));
+  group.apply(install());
+  expect(wanted()).toHaveLength(1);
+  group.configure(0, -1);
+  group.write('a');
+  expect(wanted().map((key) => group.replica.state.get(key) !== undefined)).toEqual([false, true]);
+});
+
 test('[U4] a change of a locked item has to be sent again', async () => {
   const group = await Group.serving();
   const [key, place] = [stored('locked'), storagePlace(stored('locked'))];

@@ -6,7 +6,6 @@ import {
   type GroupReply,
   type GroupRequest,
   isSamePlace,
-  keysOfCommand,
   type PartRequest,
   type SearchRequest,
   START,
@@ -159,7 +158,7 @@ export class DataService {
         if (replica.isClosed || !replica.isLeader) settle(this.#notLeader(replica));
         else this.locks.propose(held, command, decoded, settle);
       };
-      const outcome = replica.state.prefetch(keysOfCommand(decoded), 'request', goOn);
+      const outcome = replica.state.prefetch(held.machine.keysOfCommand(decoded), 'request', goOn);
       if (outcome === 'refused') settle({ kind: 'overloaded', reason: 'disk-reads' });
       if (outcome !== 'ready') return;
     }

@@ -4,7 +4,7 @@ import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { readList, storagePlace } from '../../item/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import { isKeyOfItem, tombstoneKey, tombstoneOf } from '../replication/tombstones.ts';
+import { isKeyOfItem, tombstoneOf } from '../replication/tombstones.ts';
 import { compareVersions, type ReplicatedChange, versionOfItem } from '../replication/versions.ts';
 import type { Layouts } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
@@ -51,7 +51,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
     }),
   }),
 
-  items: ({ changes }) => changes.flatMap(({ key }) => [key, tombstoneKey(key)]),
+  items: ({ changes }) => changes.map(({ key }) => key),
 
   // An item that came twice would be counted twice.
   isApplicable: ({ changes }) =>

@@ -1,7 +1,8 @@
-import { MalformedError } from '../../../base/bytes/index.ts';
+import { MalformedError, readU32 } from '../../../base/bytes/index.ts';
 import type { WantedRange } from '../../../storage/engine/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { itemKey } from '../keys.ts';
+import { tombstoneKey } from '../replication/tombstones.ts';
 import { decodeCommand, readsRanges } from './envelope.ts';
 import { type DataCommand, kindOf } from './kinds.ts';
 
@@ -10,12 +11,19 @@ import { type DataCommand, kindOf } from './kinds.ts';
 /** The steps of splits and recounts end after fewer bytes. A purge reads only keys, but its flush reads the values. */
 const RANGE_BYTES = 4 * 1024 * 1024;
 
-export function keysOfCommand(command: DataCommand): readonly Uint8Array[] {
-  return kindOf(command).items?.(command).map(itemKey) ?? [];
+/** In a global table, a write to a key without an item also reads its tombstone. */
+export function keysOfCommand(command: DataCommand, { shards }: GroupState): readonly Uint8Array[] {
+  const wanted: Uint8Array[] = [];
+  for (const key of kindOf(command).items?.(command) ?? []) {
+    wanted.push(itemKey(key));
+    const [shard] = shards.all(readU32(key, 0));
+    if (shard?.settings.replication) wanted.push(itemKey(tombstoneKey(key)));
+  }
+  return wanted;
 }
 
-export function keysOfEntry(data: Uint8Array): readonly Uint8Array[] {
-  return unlessMalformed(() => keysOfCommand(decodeCommand(data).command));
+export function keysOfEntry(data: Uint8Array, group: GroupState): readonly Uint8Array[] {
+  return unlessMalformed(() => keysOfCommand(decodeCommand(data).command, group));
 }
 
 export function rangesOfEntry(data: Uint8Array, group: GroupState): readonly WantedRange[] {
