@@ -51,9 +51,16 @@ export function toHex(bytes: Uint8Array): string {
   return utf8Text(digits);
 }
 
-/** A text with one character for each byte, under which a key can be kept in a `Map`. The bytes are arguments, so at most some thousands. */
+/** More arguments of one call might overflow the stack. */
+const ARGUMENTS_MAX = 4096;
+
+/** A text with one character for each byte, under which a key can be kept in a `Map`. */
 export function nameOf(key: Uint8Array): string {
-  return Reflect.apply(String.fromCharCode, undefined, key);
+  if (key.length <= ARGUMENTS_MAX) return Reflect.apply(String.fromCharCode, undefined, key);
+  let name = '';
+  for (let at = 0; at < key.length; at += ARGUMENTS_MAX)
+    name += nameOf(key.subarray(at, at + ARGUMENTS_MAX));
+  return name;
 }
 
 /** The inverse of {@link nameOf}. */

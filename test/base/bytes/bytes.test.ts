@@ -4,6 +4,7 @@ import {
   ByteReader,
   ByteWriter,
   byteLengthUtf8,
+  bytesOfName,
   compareBytes,
   concatBytes,
   crc32c,
@@ -12,6 +13,7 @@ import {
   hash64,
   MalformedError,
   mix128,
+  nameOf,
   startsWith,
   state128,
   toHex,
@@ -213,4 +215,9 @@ test('[J3] the length of a text in UTF-8, surrogates included', () => {
     { seed: 1, numRuns: 500 },
   );
   expect(byteLengthUtf8('\ud800')).toBe(3);
+});
+
+test.each([0, 4096, 4097, 400_000])('%i bytes have a name that gives them back', (length) => {
+  const bytes = Uint8Array.from({ length }, (_, i) => i % 251);
+  expect(compareBytes(bytesOfName(nameOf(bytes)), bytes)).toBe(0);
 });

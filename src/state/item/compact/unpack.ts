@@ -67,6 +67,7 @@ export function unpackNumbers(
   start: number,
   end: number,
 ): AttributeValue[] | undefined {
+  if (start < end && !isShortNumber(bytes[start] as number)) return undefined;
   scratch.reserve(2 * (end - start));
   // The digits overwrite the layout in the scratch, so the next conversion must copy it again.
   layout = undefined;
@@ -74,7 +75,7 @@ export function unpackNumbers(
   let [to, count] = [0, 0];
   for (let at = start; at < end; count++) {
     const tag = bytes[at] as number;
-    if (tag < NUMBER || tag >= HEX_TEXT) return undefined;
+    if (!isShortNumber(tag)) return undefined;
     const after = afterValue(bytes, at, end);
     for (let next = to; ++at < after; next += 2)
       view.setUint16(next, DIGIT_PAIRS[bytes[at] as number] as number, true);
@@ -89,6 +90,10 @@ export function unpackNumbers(
     at += 1 + ((length + 1) >> 1);
   }
   return numbers;
+}
+
+function isShortNumber(tag: number): boolean {
+  return tag >= NUMBER && tag < HEX_TEXT;
 }
 
 const QUOTE = 0x22;

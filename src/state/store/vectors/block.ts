@@ -9,8 +9,6 @@ import { KERNEL_BYTES_MAX, KERNEL_ROWS_MAX } from './kernel.ts';
 const BLOCK_OVERHEAD = 2048;
 const COMBINATION_OVERHEAD = 256;
 const VALUE_OVERHEAD = 128;
-/** Rows share a combination of up to so many bytes. Filter values may be as long as an item, which is too long for `nameOf`. */
-const SHARED_BYTES_MAX = 4096;
 
 /** Sketches are kept if they have this part of the squared norms. Those of images or signals have more, and those of embeddings an eighth. */
 const SKETCH_SHARE_MIN = 0.5;
@@ -126,12 +124,10 @@ export class BlockBuilder {
 
   #positionOf(filters: Item): number {
     const encoded = filters.size > 0 ? encodeFilters(filters) : undefined;
-    if (!encoded || encoded.length <= SHARED_BYTES_MAX) {
-      const name = encoded ? nameOf(encoded) : '';
-      const known = this.#positions.get(name);
-      if (known !== undefined) return known;
-      this.#positions.set(name, this.#combinations.length);
-    }
+    const name = encoded ? nameOf(encoded) : '';
+    const known = this.#positions.get(name);
+    if (known !== undefined) return known;
+    this.#positions.set(name, this.#combinations.length);
     this.#combinationBytes +=
       COMBINATION_OVERHEAD + VALUE_OVERHEAD * filters.size + 2 * (encoded?.length ?? 0);
     // The values of a decoded entry may be views, which would keep all of it in memory.
