@@ -64,7 +64,7 @@ import type {
   TransactionOutcome,
 } from './types.ts';
 import { newUuid } from './uuid.ts';
-import { VectorSearches } from './vector-search.ts';
+import { VectorSearches } from './vector-searches.ts';
 import { writeBatch } from './write-batch.ts';
 import { WriteRequest } from './write-request.ts';
 
@@ -207,7 +207,7 @@ export class Router implements Database {
     const hash = onlyHash(operation.from, operation.to);
     if (hash) this.#hotKeys?.use(table.id, hash);
     const wait = await this.#indexWaits?.before(table.id, onBackoff);
-    return this.#searches.run(table, operation, wait, onBackoff);
+    return this.#searches.run({ index: table, operation, wait, onBackoff });
   }
 
   transact(

@@ -5,7 +5,6 @@ import type { ClusterMap, Table } from '../../state/controller/index.ts';
 import {
   type GroupReply,
   Ranking,
-  SEARCH_BYTES_MAX,
   SEARCH_PART_MS,
   type SearchOperation,
   type SearchOutcome,
@@ -14,7 +13,7 @@ import type { IndexWait } from './index-waits.ts';
 import { firstPiece, onlyHash, type Piece, pieceFor } from './page-parts.ts';
 import { ReplicaRead } from './replica-read.ts';
 import { type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
-import { REQUEST_TIMEOUT_MS, type RetryState } from './retry-state.ts';
+import type { RetryState } from './retry-state.ts';
 import type { Route } from './routing-table.ts';
 import { judgeMap, judgeRefusal, type RouterMemory, UNAVAILABLE } from './shard-request.ts';
 import type { Failure, Hits, OnBackoff } from './types.ts';
@@ -28,86 +27,13 @@ interface Part extends SearchOutcome {
   readonly next: Uint8Array;
 }
 
-/** At first, the shards together return items of the size of a page, for which admission has set memory aside. */
-const FIRST_BYTES = 1024 * 1024;
-/** The minimum that each shard may return, however many shards the search has. */
-const SHARD_BYTES_MIN = 256 * 1024;
-/** So many searches with larger results run at a time, and each asks for so many bytes at a time. */
-const LARGE_SEARCHES_MAX = 2;
-const LARGE_BYTES_IN_FLIGHT = 2 * SEARCH_BYTES_MAX;
-/** A search that has waited longer for its turn is refused, since it would probably miss its deadline. */
-const TURN_MS_MAX = REQUEST_TIMEOUT_MS / 2;
-const KINDS_MAX = 256;
+/**
+ * So many shards for each node of the cluster are searched at a time. That keeps the nodes busy, and the later shards pass over whatever
+ * the earlier ones have beaten.
+ */
+const SHARDS_PER_NODE = 2;
 
-/** Runs the searches of a router, and bounds the memory of their results (Q1). */
-export class VectorSearches {
-  readonly #memory: RouterMemory;
-  readonly #large = new Semaphore(LARGE_SEARCHES_MAX);
-  /** The size of the last results for an index, a limit and attributes, if they were large. */
-  readonly #largeBytes = new Map<string, number>();
-
-  constructor(memory: RouterMemory) {
-    this.#memory = memory;
-  }
-
-  /**
-   * A request does not show how large its results are. A search that finds large ones waits for its turn, and is repeated with room for
-   * them. The next one of its kind waits at once. Hits lack their items only if they exceed {@link SEARCH_BYTES_MAX}. `index` is the table that has the entries.
-   */
-  async run(
-    index: Table,
-    operation: SearchOperation,
-    wait: IndexWait | undefined,
-    onBackoff: OnBackoff,
-  ): Promise<Hits | Failure> {
-    const { routing, time, refusals } = this.#memory.client;
-    const deadline = time.now() + REQUEST_TIMEOUT_MS;
-    const ranges = rangesOf(routing.routes(index.id), index, operation);
-    const search = (bytesMax: number, atOnce: number) => {
-      const task = { index, operation: { ...operation, bytesMax }, deadline, wait, onBackoff };
-      return new VectorSearch(this.#memory, task).run(ranges, atOnce);
-    };
-    const searchLarge = async (expectedBytes: number, askedAt: number) => {
-      if (time.now() - askedAt > TURN_MS_MAX) return refusals.because('search-results');
-      // Entries may grow meanwhile. With room for a whole response, no further search is needed.
-      for (let bytes = expectedBytes; deadline - time.now() >= SEARCH_PART_MS; ) {
-        bytes = Math.min(SEARCH_BYTES_MAX, 2 * bytes);
-        const found = await search(bytes, Math.floor(LARGE_BYTES_IN_FLIGHT / bytes));
-        if (found.kind !== 'hits' || !lacksItems(found)) return found;
-        bytes = Math.max(bytes, bytesOf(found));
-      }
-      return refusals.because('search-deadline');
-    };
-    const inTurn = (bytes: number, askedAt = time.now()) =>
-      this.#large.run(() => searchLarge(bytes, askedAt));
-    const kind = JSON.stringify([index.id, operation.limit, operation.names]);
-    const expectedBytes = this.#largeBytes.get(kind);
-    const shardBytes = Math.max(SHARD_BYTES_MIN, Math.floor(FIRST_BYTES / ranges.length));
-    const first = await (expectedBytes === undefined
-      ? search(shardBytes, ranges.length)
-      : inTurn(expectedBytes));
-    if (first.kind !== 'hits') return first;
-    this.#learn(kind, bytesOf(first));
-    return lacksItems(first) ? inTurn(bytesOf(first)) : first;
-  }
-
-  #learn(kind: string, bytes: number): void {
-    if (this.#largeBytes.size >= KINDS_MAX) this.#largeBytes.clear();
-    if (bytes > FIRST_BYTES && bytes <= SEARCH_BYTES_MAX) this.#largeBytes.set(kind, bytes);
-    else this.#largeBytes.delete(kind);
-  }
-}
-
-function bytesOf({ hits }: Hits): number {
-  return hits.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-/** Whether the hits fit into a response, but have not all come with their items. */
-function lacksItems(found: Hits): boolean {
-  return found.hits.some(({ item }) => !item) && bytesOf(found) <= SEARCH_BYTES_MAX;
-}
-
-interface SearchTask {
+export interface SearchTask {
   /** The table that has the entries. */
   readonly index: Table;
   readonly operation: SearchOperation;
@@ -120,24 +46,32 @@ interface SearchTask {
  * Searches all shards of a range, and merges their best hits. Each key of the range is in exactly one part that a shard has answered,
  * however shards split, merge or move meanwhile. If one part is missing, the whole search fails.
  */
-class VectorSearch {
+export class VectorSearch {
+  /** The number of shards that are searched at a time. */
+  readonly width: number;
   readonly #memory: RouterMemory;
   readonly #task: SearchTask;
+  readonly #ranges: readonly KeyRange[];
   readonly #ranking: Ranking;
   #failure: Failure | undefined;
   #lacksRoom = false;
 
-  constructor(memory: RouterMemory, task: SearchTask) {
+  constructor(memory: RouterMemory, task: SearchTask, widthMax = Number.POSITIVE_INFINITY) {
+    const { routing, cluster } = memory.client;
     this.#memory = memory;
     this.#task = task;
+    this.#ranges = rangesOf(routing.routes(task.index.id), task.index, task.operation);
+    const useful = Math.min(this.#ranges.length, SHARDS_PER_NODE * cluster.map.nodes.length);
+    this.width = Math.max(1, Math.min(useful, widthMax));
     this.#ranking = new Ranking(task.operation.limit);
   }
 
-  run(ranges: readonly KeyRange[], atOnce: number): Promise<Hits | Failure> {
-    const turns = new Semaphore(atOnce);
+  /** Each shard returns items of at most `bytesMax`. */
+  run(bytesMax: number): Promise<Hits | Failure> {
+    const turns = new Semaphore(this.width);
     return new Promise((resolve, reject) => {
-      const searches = ranges.map(async (range) => {
-        const failure = await turns.run(() => this.#search(range));
+      const searches = this.#ranges.map(async (range) => {
+        const failure = await turns.run(() => this.#search(range, bytesMax));
         this.#failure ??= failure;
         if (failure) resolve(failure);
       });
@@ -145,13 +79,14 @@ class VectorSearch {
     });
   }
 
-  async #search({ from, to }: KeyRange): Promise<Failure | undefined> {
+  async #search({ from, to }: KeyRange, bytesMax: number): Promise<Failure | undefined> {
     const { client } = this.#memory;
     const { index, operation, deadline, wait, onBackoff } = this.#task;
     for (let next = from; !this.#failure; ) {
-      const rest = { ...operation, from: next, to };
+      const rest = { ...operation, from: next, to, bytesMax, costMax: this.#ranking.costMax };
       const request = new PartRequest(this.#memory, index, rest, wait);
       const attempts = client.begin(deadline);
+      const isHurried = next !== from || attempts.remainingMs < 2 * SEARCH_PART_MS;
       const part = await client.run<GroupReply, Part | Failure>(
         request,
         UNAVAILABLE,
@@ -159,7 +94,7 @@ class VectorSearch {
         onBackoff,
       );
       // A part takes somewhat longer than its time, so that the deadline may pass during the last one.
-      if (part.kind === 'unavailable' && next !== from) return this.#late();
+      if (part.kind === 'unavailable' && isHurried) return this.#late();
       if (part.kind !== 'part') return part;
       for (const hit of part.hits) this.#ranking.add(hit);
       this.#lacksRoom ||= part.lacksRoom;
