@@ -9,7 +9,7 @@ import {
 import { checkStatus } from '../../src/server/doctor/index.ts';
 import { nodeMetrics } from '../../src/server/http/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
-import { versionsIn } from '../../src/sim/regions/replica-check.ts';
+import { tableIn, versionsIn } from '../../src/sim/regions/replica-check.ts';
 import { forget } from '../support/nodes.ts';
 import { Regions, TableName } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
@@ -535,6 +535,29 @@ describe('members', () => {
     await east.start();
     await regions.until(hasRestarted);
     await regions.agree('east', 'west');
+  });
+
+  test('[U4] a restart is announced for all tables, even if the first leader dies right after one of them', async () => {
+    const regions = await pair({ east: { nodes: 3 }, west: {} });
+    const east = regions.worlds.world('east');
+    const names = [TableName, 'second', 'third', 'fourth'];
+    for (const name of names.slice(1)) {
+      await regions.createTable('east', { TableName: name });
+      await regions.until(() => tableIn(east, name)?.status === 'ACTIVE');
+      await regions.ok('east', 'UpdateTable', { TableName: name, ...updates('Create', 'west') });
+    }
+    await regions.pass(3_000);
+    const announced = () =>
+      names.filter((name) =>
+        tableIn(east, name)?.replication?.members.some(({ restartedAt }) => restartedAt),
+      );
+    for (const { name } of east.machines) east.kill(name);
+    east.launch();
+    while (announced().length === 0) await regions.pass(1);
+    await regions.pass(1);
+    for (const { name, node } of east.machines) if (node?.leadsController) east.kill(name);
+    await regions.pass(10_000);
+    expect(announced()).toEqual(names);
   });
 
   test('requests that do not fit are refused with the words of DynamoDB', async () => {

@@ -13,7 +13,7 @@ const RETRY_MS = 200;
 export class RestartAnnouncer {
   readonly #node: LocalNode;
   readonly #context: JobContext;
-  /** Undefined until the node knows its first leader of the controller. */
+  /** Undefined until the node leads the controller, or can rely on another leader. */
   #pending: Set<Table['id']> | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
@@ -28,17 +28,36 @@ export class RestartAnnouncer {
 
   run(): void {
     const { map, leadsController, followsController } = this.#node;
-    if (followsController) this.#pending ??= new Set();
+    const { runner } = this.#context;
+    if (followsController && !this.#pending) runner.begin('follow', () => this.#follow());
     if (leadsController)
       this.#pending ??= new Set(Array.from(feedsOf(map).values(), ({ table }) => table.id));
     const pending = this.#pending;
     if (!pending?.size) return;
-    this.#context.runner.begin('restart', async () => {
-      for (const id of pending) {
-        while (!(await this.#announce(id))) await this.#context.runner.pause(RETRY_MS);
-        pending.delete(id);
-      }
-    });
+    // All are proposed at once, so that they are in the log before the commands of `#follow`.
+    runner.begin('restart', () =>
+      Promise.all(
+        Array.from(pending, async (id) => {
+          while (!(await this.#announce(id))) await runner.pause(RETRY_MS);
+          pending.delete(id);
+        }),
+      ),
+    );
+  }
+
+  /**
+   * The leader may have just started, too, and die before it has announced that. A follower therefore relies on it only after two commands
+   * that change nothing. The leader makes its announcements when it has applied the first, so that the second is committed after them.
+   */
+  async #follow(): Promise<void> {
+    for (let count = 0; count < 2 && feedsOf(this.#node.map).size > 0; count++) {
+      const outcome = await this.#context.controller.command({
+        kind: 'advance-replicas',
+        tables: [],
+      });
+      if (outcome?.kind !== 'done') return;
+    }
+    if (this.#node.followsController) this.#pending ??= new Set();
   }
 
   async #announce(id: Table['id']): Promise<boolean> {
