@@ -520,6 +520,29 @@ describe('members', () => {
     },
   );
 
+  test('a new replica that the others already take for active still ends its creation', async () => {
+    const regions = await Regions.start(TWO);
+    const east = regions.worlds.world('east');
+    const reports: Message[] = [];
+    regions.worlds.loses = (bytes) => {
+      const message = decodeMessage(bytes);
+      const isHeldBack = message.address.sender === 'east' && message.body.kind === 'report';
+      return isHeldBack && reports.push(message) > 0;
+    };
+    await regions.ok('east', 'UpdateTable', updates('Create', 'west'));
+    await regions.pass(3_000);
+    const { address, body } = reports[0] as Message & { body: { kind: 'report' } };
+    // That is what a replica hears when it has returned to a disk from just before it became active.
+    const members = body.members.map((one) => ({ ...one, state: 'active' as const }));
+    const report = encodeMessage({ address, body: { ...body, members }, changes: [] });
+    const { receiver } = regions.worlds.world('west').machine('n1');
+    await east.settle(Promise.resolve(receiver?.receive(report, () => true)));
+    expect(regions.table('west')?.status).toBe('CREATING');
+    regions.worlds.loses = undefined;
+    await regions.pass(10_000);
+    expect(regions.table('west')?.status).toBe('ACTIVE');
+  });
+
   test('a restart of one node after the other begins no copy, and one of all nodes does', async () => {
     const regions = await pair({ east: { nodes: 3 }, west: {} });
     const east = regions.worlds.world('east');

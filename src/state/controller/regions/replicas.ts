@@ -10,7 +10,7 @@ import {
   type Counters,
   isJoining,
   mergedMembers,
-  restartOf,
+  ownMember,
   stateOf,
   viewOf,
   withLosses,
@@ -157,11 +157,8 @@ export function hearReplica(
     // This region has returned to disks so old that the others may have collected the tombstones that it lacks.
     if (report.heard > known.complete)
       return withLosses(known, alone(table.uuid, known, counters.map), time);
-    // A start that only others know of was lost with the disks, and the clock has been set back since.
     const members = report.members.map((one) =>
-      one.uuid === table.uuid && restartOf(report, one.uuid) > restartOf(known, one.uuid)
-        ? { ...one, restartedAt: restartOf(report, one.uuid) + 1 }
-        : one,
+      one.uuid === table.uuid ? ownAsHeard(table, one) : one,
     );
     const merged = withMembers(table.uuid, known, members, counters);
     if (merged.id !== known.id) return withLosses(known, merged, time);
@@ -176,6 +173,16 @@ export function hearReplica(
     );
     return { ...heard, shared: mergedSettings(known.shared, report.shared) };
   });
+}
+
+/** Others may know more of this replica than it does, if it has returned to older disks. */
+function ownAsHeard(table: Table, heard: ReplicaMember): ReplicaMember {
+  // Only a round ends the creation, since the table must become ACTIVE with it.
+  const state = isJoining(table) && heard.state !== 'removed' ? 'creating' : heard.state;
+  // A start that only others know of was lost with the disks, and the clock has been set back since.
+  const { restartedAt = 0 } = heard;
+  const isLost = restartedAt > (ownMember(table)?.restartedAt ?? 0);
+  return { ...heard, state, ...(isLost && { restartedAt: restartedAt + 1 }) };
 }
 
 export function advanceReplicas(
