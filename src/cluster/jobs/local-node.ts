@@ -45,8 +45,8 @@ export interface LocalNode {
   readonly isStopped: boolean;
   /** Whether the node leads the controller's group. */
   readonly leadsController: boolean;
-  /** Whether the node has a replica of that group, and knows another one as its leader. */
-  readonly followsController: boolean;
+  /** See `Continuity` in node/. */
+  readonly continuity: { isKnown: boolean; ask(nodes: readonly NodeName[]): Promise<void> };
   /**
    * Calls back when the map has changed or the node begins to lead a group, and every two seconds
    * besides.

@@ -32,6 +32,7 @@ import { MemberReconciler } from './member-reconciler.ts';
 import { FeedPusher } from './regions/feed-pusher.ts';
 import { ReplicaCopier } from './regions/replica-copier.ts';
 import { ReplicaRounds } from './regions/replica-rounds.ts';
+import { RestartAnnouncer } from './regions/restart-announcer.ts';
 import { TombstoneSweeper } from './regions/tombstone-sweeper.ts';
 import { ResponseSweeper } from './response-sweeper.ts';
 import { ShardBalancer } from './shard-balancer.ts';
@@ -91,6 +92,7 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   feeds: FeedPusher,
   'replica-copies': ReplicaCopier,
   'replica-rounds': ReplicaRounds,
+  'restart-announcer': RestartAnnouncer,
   tombstones: TombstoneSweeper,
   members: MemberReconciler,
   addresses: AddressReconciler,

@@ -24,6 +24,7 @@ import type { Replicas } from './hosting/replicas.ts';
 import { Ticker } from './hosting/ticker.ts';
 import { Listeners } from './listeners.ts';
 import type { ClusterClock } from './members/cluster-clock.ts';
+import { Continuity } from './members/continuity.ts';
 import { PREPARE_LEVEL } from './members/levels.ts';
 import { newestMap } from './members/newest-map.ts';
 import { watchMap } from './members/watch-map.ts';
@@ -65,6 +66,7 @@ export class Node {
   readonly monitor: Monitor;
   readonly background: BackgroundBudget;
   readonly clusterClock: ClusterClock;
+  readonly continuity: Continuity;
   watcher: NodeWatcher | undefined;
   readonly #options: NodeOptions;
   readonly #parts: Parts;
@@ -147,6 +149,7 @@ export class Node {
     });
     this.diskSpace = this.#parts.diskSpace;
     this.clusterClock = this.#parts.members.clusterClock;
+    this.continuity = new Continuity(this.#parts.rpc);
   }
 
   /** The newest map that this node has seen. */
@@ -275,11 +278,6 @@ export class Node {
 
   get leadsController(): boolean {
     return this.#parts.replicas.controller?.replica.isCurrent ?? false;
-  }
-
-  get followsController(): boolean {
-    const replica = this.#parts.replicas.controller?.replica;
-    return replica !== undefined && replica.leader !== 0 && !replica.isLeader;
   }
 
   levelOf(node: NodeName): FeatureLevel | undefined {

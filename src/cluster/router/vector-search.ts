@@ -32,6 +32,8 @@ interface Part extends SearchOutcome {
  * the earlier ones have beaten.
  */
 const SHARDS_PER_NODE = 2;
+/** More are searched at a time if the shards would need more round trips after each other. */
+const WAVES_MAX = 12;
 
 export interface SearchTask {
   /** The table that has the entries. */
@@ -61,8 +63,12 @@ export class VectorSearch {
     this.#memory = memory;
     this.#task = task;
     this.#ranges = rangesOf(routing.routes(task.index.id), task.index, task.operation);
-    const useful = Math.min(this.#ranges.length, SHARDS_PER_NODE * cluster.map.nodes.length);
-    this.width = Math.max(1, Math.min(useful, widthMax));
+    const shards = this.#ranges.length;
+    const useful = Math.max(
+      SHARDS_PER_NODE * cluster.map.nodes.length,
+      Math.ceil(shards / WAVES_MAX),
+    );
+    this.width = Math.max(1, Math.min(shards, useful, widthMax));
     this.#ranking = new Ranking(task.operation.limit);
   }
 

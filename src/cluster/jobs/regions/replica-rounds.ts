@@ -21,7 +21,6 @@ import {
 import { newUuid } from '../../router/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
-import { RestartAnnouncer } from './restart-announcer.ts';
 
 /** After a change of a table, its next round comes at once. The pauses then double from this one on. Milliseconds. */
 const FIRST_PAUSE_MS = 50;
@@ -51,7 +50,6 @@ interface Delivery {
 export class ReplicaRounds {
   readonly #node: LocalNode;
   readonly #context: JobContext;
-  readonly #restart: RestartAnnouncer;
   readonly #schedules = new Map<TableId, Schedule>();
   readonly #deliveries = new Map<number, Delivery>();
   /** The newest report of each feed that has not been sent. */
@@ -63,12 +61,10 @@ export class ReplicaRounds {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
-    this.#restart = new RestartAnnouncer(node, context);
   }
 
   run(changed?: readonly Table[]): void {
     const { map, leadsController } = this.#node;
-    this.#restart.run();
     if (!leadsController) {
       for (const memory of [this.#schedules, this.#deliveries, this.#told]) memory.clear();
       return;
@@ -143,8 +139,8 @@ export class ReplicaRounds {
         schedule.dueAt = now + schedule.pauseMs;
         schedule.pauseMs = Math.min(2 * schedule.pauseMs, thresholds.replicaRoundMs);
       }
-      const ids = due.map(([id]) => id).filter((id) => !this.#restart.isPending(id));
-      if (ids.length > 0) await this.#round(ids);
+      // A round before the announcement of a restart would raise `complete` over lost changes.
+      if (due.length > 0 && this.#node.continuity.isKnown) await this.#round(due.map(([id]) => id));
       const nextAt = [...this.#schedules.values()].reduce(
         (first, { dueAt }) => Math.min(first, dueAt),
         now + LOOK_MS,

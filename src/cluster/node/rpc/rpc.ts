@@ -14,7 +14,7 @@ import type { Codec } from './codecs.ts';
 
 /** Where a kind of request between nodes goes. */
 export interface Endpoint {
-  /** Its number on the wire. The numbers 1 to 16 are taken, and none is ever used for another service. */
+  /** Its number on the wire. The numbers 1 to 17 are taken, and none is ever used for another service. */
   readonly number: number;
   /** `relayed` goes by way of a third node if need be (F11), and `direct` never does. `bulk` takes the connection for large messages. */
   readonly route: 'relayed' | 'direct' | 'bulk';
