@@ -45,6 +45,8 @@ export interface LocalNode {
   readonly isStopped: boolean;
   /** Whether the node leads the controller's group. */
   readonly leadsController: boolean;
+  /** Defined if it does: the map that its replica has, which `map` may follow later. */
+  readonly ledMap: ClusterMap | undefined;
   /** See `Continuity` in node/. */
   readonly continuity: { isKnown: boolean; ask(nodes: readonly NodeName[]): Promise<void> };
   /**

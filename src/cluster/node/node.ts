@@ -280,6 +280,10 @@ export class Node {
     return this.#parts.replicas.controller?.replica.isCurrent ?? false;
   }
 
+  get ledMap(): ClusterMap | undefined {
+    return this.leadsController ? this.#parts.replicas.controller?.machine.map : undefined;
+  }
+
   levelOf(node: NodeName): FeatureLevel | undefined {
     if (node === this.self) return this.#parts.members.levels.supported[1];
     const hello = this.#parts.peers.hello(node);

@@ -18,9 +18,9 @@ export class RestartAnnouncer {
   }
 
   run(): void {
-    const { map, leadsController, continuity } = this.#node;
+    const { ledMap, map, continuity } = this.#node;
     if (continuity.isKnown) return;
-    if (feedsOf(map).size === 0) continuity.isKnown = leadsController;
+    if (feedsOf(ledMap ?? map).size === 0) continuity.isKnown = ledMap !== undefined;
     else
       this.#context.runner.begin('restart', async () => {
         await continuity.ask(map.nodes.map(({ name }) => name));
