@@ -102,6 +102,14 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     to: '...(hasLost && {})',
   },
   {
+    name: 'regions: a late request brings back a deleted replica',
+    test: { file: WORLDS, name: 'a late request does not' },
+    rule: 'U6',
+    file: 'state/controller/regions/replicas.ts',
+    from: 'isOutdated ? sender : undefined',
+    to: 'isOutdated ? undefined : undefined',
+  },
+  {
     name: 'regions: a restart begins no copies',
     test: { file: WORLDS, name: 'returns to a recent disk' },
     rule: 'U4',

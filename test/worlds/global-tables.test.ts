@@ -430,6 +430,29 @@ describe('members', () => {
     ]);
   });
 
+  test('[U6] a late request does not bring back a replica that was deleted', async () => {
+    const regions = await Regions.start(TWO);
+    await regions.put('east', 'a', 'a');
+    const requests: Uint8Array[] = [];
+    regions.worlds.loses = (message) => {
+      if (decodeMessage(message).body.kind === 'create') requests.push(message);
+      return false;
+    };
+    await regions.add('west');
+    await regions.ok('east', 'UpdateTable', updates('Delete', 'west'));
+    await regions.until(() => regions.table('west') === undefined);
+    const west = regions.worlds.world('west');
+    const { receiver } = west.machine('n1');
+    await west.settle(Promise.resolve(receiver?.receive(requests[0] as Uint8Array, () => true)));
+    expect(regions.table('west')?.status).toBe('CREATING');
+    await regions.pass(10_000);
+    expect(regions.table('west')).toBeUndefined();
+    expect(await regions.describe('east')).not.toHaveProperty('Replicas');
+    expect(await diagnosis(regions, 'east')).toEqual([]);
+    await regions.add('west');
+    expect(await regions.values('west')).toEqual({ a: 'a' });
+  });
+
   test('a new replica deletes itself if its only source goes', async () => {
     const regions = await Regions.start(TWO);
     await regions.put('east', 'a', 'a');

@@ -154,6 +154,9 @@ export function hearReplica(
     );
     if (standing === 'removed' && leaver) return withoutLosses(known, [leaver.region]);
     if (standing !== 'member') return undefined;
+    const unwanted = unwantedSender(known, report);
+    if (unwanted)
+      return withMembers(table.uuid, known, [{ ...unwanted, state: 'removed' }], counters);
     // This region has returned to disks so old that the others may have collected the tombstones that it lacks.
     if (report.heard > known.complete)
       return withLosses(known, alone(table.uuid, known, counters.map), time);
@@ -173,6 +176,19 @@ export function hearReplica(
     );
     return { ...heard, shared: mergedSettings(known.shared, report.shared) };
   });
+}
+
+/**
+ * A request for a replica may arrive so late that its region has had another one meanwhile, which a client has deleted. The replica that it
+ * creates has not heard of that one, and must not undo the deletion (U6).
+ */
+function unwantedSender(known: TableReplication, report: ReplicaReport): ReplicaMember | undefined {
+  if (stateOf(known, report.from)) return undefined;
+  const sender = report.members.find(({ uuid }) => uuid === report.from);
+  const isOutdated = known.members.some(
+    ({ uuid, region }) => region === sender?.region && !stateOf(report, uuid),
+  );
+  return isOutdated ? sender : undefined;
 }
 
 /** Others may know more of this replica than it does, if it has returned to older disks. */
