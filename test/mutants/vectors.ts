@@ -19,14 +19,6 @@ export const VECTOR_MUTANTS: readonly Mutant[] = [
     worlds: 'vectors',
   },
   {
-    name: 'a vector search passes over an entry that ties with the hit of another shard',
-    rule: 'I9',
-    file: 'state/store/vectors/codes.ts',
-    from: 'cost + Math.abs(cost) * 2 ** -22 + 2 ** -148',
-    to: 'cost',
-    test: { file: 'test/state/store/vectors.test.ts', name: 'but not what ties' },
-  },
-  {
     name: 'a vector search skips a shard that has moved or split',
     rule: 'I9',
     file: 'cluster/router/vector-search.ts',

@@ -27,14 +27,6 @@ interface Part extends SearchOutcome {
   readonly next: Uint8Array;
 }
 
-/**
- * So many shards for each node of the cluster are searched at a time. That keeps the nodes busy, and the later shards pass over whatever
- * the earlier ones have beaten.
- */
-const SHARDS_PER_NODE = 2;
-/** More are searched at a time if the shards would need more round trips after each other. */
-const WAVES_MAX = 12;
-
 export interface SearchTask {
   /** The table that has the entries. */
   readonly index: Table;
@@ -59,16 +51,11 @@ export class VectorSearch {
   #lacksRoom = false;
 
   constructor(memory: RouterMemory, task: SearchTask, widthMax = Number.POSITIVE_INFINITY) {
-    const { routing, cluster } = memory.client;
+    const { routing } = memory.client;
     this.#memory = memory;
     this.#task = task;
     this.#ranges = rangesOf(routing.routes(task.index.id), task.index, task.operation);
-    const shards = this.#ranges.length;
-    const useful = Math.max(
-      SHARDS_PER_NODE * cluster.map.nodes.length,
-      Math.ceil(shards / WAVES_MAX),
-    );
-    this.width = Math.max(1, Math.min(shards, useful, widthMax));
+    this.width = Math.max(1, Math.min(this.#ranges.length, widthMax));
     this.#ranking = new Ranking(task.operation.limit);
   }
 
@@ -89,7 +76,7 @@ export class VectorSearch {
     const { client } = this.#memory;
     const { index, operation, deadline, wait, onBackoff } = this.#task;
     for (let next = from; !this.#failure; ) {
-      const rest = { ...operation, from: next, to, bytesMax, costMax: this.#ranking.costMax };
+      const rest = { ...operation, from: next, to, bytesMax };
       const request = new PartRequest(this.#memory, index, rest, wait);
       const attempts = client.begin(deadline);
       const isHurried = next !== from || attempts.remainingMs < 2 * SEARCH_PART_MS;

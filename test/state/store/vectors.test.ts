@@ -170,21 +170,6 @@ describe('[I9] a search of a shard', () => {
     expect(warm.reads).toBeLessThan(30);
   });
 
-  test.each(DISTANCE_FUNCTIONS)(
-    'by %s passes over what other shards have beaten, but not what ties',
-    async (distance) => {
-      const { search, set } = await shardWith(2e6, distance);
-      // Its codes have no error, so that only the bound of the search keeps it.
-      set(COUNT, new Float64Array(DIMENSIONS));
-      const all = search({ limit: COUNT + 1 });
-      for (const place of [2, all.ids.indexOf(COUNT)]) {
-        const { ids, reads } = search({ limit: COUNT + 1, costMax: all.hits[place]?.cost });
-        expect(ids.slice(0, place + 1)).toEqual(all.ids.slice(0, place + 1));
-        expect(reads).toBeLessThan(place + 60);
-      }
-    },
-  );
-
   test('is complete under a filter that one entry in a thousand meets', async () => {
     const { search, best } = await shardWith(2e6);
     const left = { kind: 'path', path: ['lot'] } as const;

@@ -75,11 +75,10 @@ export const searchVectors: QueryKind<SearchRequest, SearchReply> = {
       names,
       filter,
       bytesMax = SEARCH_BYTES_MAX,
-      costMax = Number.POSITIVE_INFINITY,
     } = operation;
     writer.varint(table).varint(shard).varint(epoch).boolean(consistent).bytes(from).bytes(to);
     writeVectorSettings(writer, index);
-    writeNames(writer.bytes(vector).varint(limit).varint(bytesMax).f64(costMax), names);
+    writeNames(writer.bytes(vector).varint(limit).varint(bytesMax), names);
     writer.boolean(filter !== undefined);
     if (filter) writeCondition(writer, filter, true);
   },
@@ -99,7 +98,6 @@ export const searchVectors: QueryKind<SearchRequest, SearchReply> = {
         vector: reader.bytes(),
         limit: reader.varint(),
         bytesMax: reader.varint(),
-        costMax: reader.f64(),
         names: readNames(reader),
         filter: reader.boolean() ? readCondition(reader) : undefined,
       },

@@ -246,12 +246,6 @@ function rounded(cost: number): number {
   return Math.fround(cost > FLOAT_MAX ? FLOAT_MAX : cost < -FLOAT_MAX ? -FLOAT_MAX : cost);
 }
 
-/** A number above all that are rounded to this cost. The largest cost also stands for all higher ones. */
-export function costAbove(cost: number): number {
-  if (Math.abs(cost) >= FLOAT_MAX) return Number.POSITIVE_INFINITY;
-  return cost + Math.abs(cost) * 2 ** -22 + 2 ** -148;
-}
-
 /** The score that clients see. */
 export function scoreOf(cost: number, distance: DistanceFunction): number {
   return distance === 'DOT_PRODUCT' ? 0 - cost : cost;

@@ -17,7 +17,7 @@ import { itemKey, storageKeyOf } from '../keys.ts';
 import { type Layouts, weightOf } from '../stored-value.ts';
 import { allRows, type Block, BlockBuilder, blockRowsOf, keyAt, rowFrom } from './block.ts';
 import type { Held, ShardCodes, VectorCache } from './cache.ts';
-import { type CodeRows, costAbove, Probe, strideOf } from './codes.ts';
+import { type CodeRows, Probe, strideOf } from './codes.ts';
 import { EntryReader, type VectorEntry } from './entry-reader.ts';
 import { fastestKernel } from './kernel.ts';
 import { type Hit, Lowest, Ranking } from './ranking.ts';
@@ -39,8 +39,6 @@ export interface SearchOperation {
   readonly names: readonly string[] | undefined;
   /** Hits beyond so many bytes come without their attributes. Undefined: the limit of a response. */
   readonly bytesMax?: number | undefined;
-  /** Entries with a higher cost may be left out, since other ranges have `limit` better ones. */
-  readonly costMax?: number | undefined;
 }
 
 export interface SearchOutcome {
@@ -90,8 +88,6 @@ export class Search {
   readonly #filter: ConditionEvaluator | undefined;
   readonly #blockRows: number;
   readonly #sliceItems: number;
-  /** Above the `costMax` of the operation, since an entry that ties with it may have the lower key. */
-  readonly #beaten: number;
   #endsAt: number;
   /** Keys of the engine. */
   #at: Uint8Array;
@@ -123,7 +119,6 @@ export class Search {
     this.#filter = filter && new ConditionEvaluator(filter, Number.POSITIVE_INFINITY);
     this.#sliceItems = sliceItems ?? Number.POSITIVE_INFINITY;
     this.#blockRows = Math.min(blockRowsOf(index.dimensions), this.#sliceItems);
-    this.#beaten = costAbove(operation.costMax ?? Number.POSITIVE_INFINITY);
     this.#endsAt = cache.clock.monotonic() + SEARCH_PART_MS;
     this.#at = itemKey(operation.from);
     this.#to = itemKey(operation.to);
@@ -190,13 +185,9 @@ export class Search {
     return compareBytes(storageKeyOf(this.#at), this.#operation.from) > 0;
   }
 
-  /** No further entry with this cost or more can be among the best. Those of this range that it would tie with have lower keys. */
+  /** So many entries with lower keys have this cost at most, that no other one with this cost or more can be among the best. */
   #costMax(): number {
-    return Math.min(
-      this.#beaten,
-      this.#ranking.costMax,
-      this.#promised?.last ?? Number.POSITIVE_INFINITY,
-    );
+    return Math.min(this.#ranking.costMax, this.#promised?.last ?? Number.POSITIVE_INFINITY);
   }
 
   #scanBlock(block: Block): void {
