@@ -161,6 +161,10 @@ export class Node {
     return this.#parts.replicas;
   }
 
+  get vectorCache(): { readonly bytes: number; readonly bytesMax: number } {
+    return this.#parts.vectors;
+  }
+
   /** The name, incarnation, addresses, zone and host of this node. */
   get record(): NodeRecord {
     return recordOf(this.#options);

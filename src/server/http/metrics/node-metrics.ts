@@ -6,7 +6,7 @@ import { counter, gauge, type Metric } from './metric.ts';
 
 /** The metrics that a node has without asking any other node. */
 export function nodeMetrics(node: Node): readonly Metric[] {
-  const { replicas, map } = node;
+  const { replicas, map, vectorCache } = node;
   const groups = [...replicas.all()];
   const led = groups.filter(({ isLeader }) => isLeader);
   const leaderless = groups.filter(({ leader }) => leader === 0);
@@ -35,6 +35,16 @@ export function nodeMetrics(node: Node): readonly Metric[] {
           sum + responses.unreleasedBytes + responses.retainedBytes,
         0,
       ),
+    ),
+    gauge(
+      'flotilla_vector_cache_bytes',
+      'Memory for the vectors that this node has searched.',
+      vectorCache.bytes,
+    ),
+    gauge(
+      'flotilla_vector_cache_max_bytes',
+      'Its limit, beyond which searches become far slower.',
+      vectorCache.bytesMax,
     ),
     counter(
       'flotilla_group_refusals_total',

@@ -74,6 +74,8 @@ export const purgeShard: CommandKind<PurgeShardCommand> = {
       return refused(group);
     }
     if (shard.state !== 'purging') beginPurge(shard);
+    // After a move, the same node may need the room for the shard in its new group.
+    group.codes.forget(shard.id);
     const writes: Write[] = [];
     const owns = (place: StoragePlace) => shards.covers(shard, place) && !shards.at(place);
     const target = { shard, group, owns, state, writes, writesMax, ranges: rangesOf(shard, group) };
