@@ -14,6 +14,9 @@ const IndexName = 'by-pixels';
 const BATCH = 25;
 const LOADERS = 4;
 const THROTTLED_MS = 100;
+/** A node has settled when it uses at most this share of a core for so long. */
+const SETTLED_SHARE = 0.3;
+const SETTLED_SECONDS = 10;
 const MEMORY_SAMPLE_MS = 100;
 const NUMBERS = Array.from({ length: 256 }, (_, pixel) => `{"N":"${pixel}"}`);
 
@@ -108,7 +111,20 @@ export class VectorNode {
       if (Table.VectorIndexes[0].ItemCount === to) break;
       await sleep(THROTTLED_MS);
     }
-    await this.#call('SearchVectors', searchOf(images.at(0)));
+    await this.warm(images.at(0));
+  }
+
+  /** Resolves when the cache is so full that a search is answered. */
+  async warm(query: Uint8Array): Promise<void> {
+    await this.#call('SearchVectors', searchOf(query));
+  }
+
+  /** Resolves when the splits and moves after a load have ended. The scrub goes on. */
+  async settle(): Promise<void> {
+    for (let before = 0; this.processorSeconds - before > SETTLED_SHARE * SETTLED_SECONDS; ) {
+      before = this.processorSeconds;
+      await sleep(1000 * SETTLED_SECONDS);
+    }
   }
 
   async search(queries: readonly Uint8Array[]): Promise<Searched> {

@@ -123,6 +123,8 @@ async function grow(
   const step = async (from: number, to: number) => {
     await load(node, images, from, to);
     const truth = new Truth(images, to, queries);
+    await node.settle();
+    await node.warm(images.at(0));
     await node.search(queries);
     const cpu = node.processorSeconds;
     await measure(`${to} vectors`, truth, () => node.search(queries));
