@@ -38,7 +38,7 @@ class Region {
     writeFileSync(region.#path('master.key'), digits.repeat(32));
     onTestFinished(async () => {
       await region.#server?.stop();
-      await region.files.remove();
+      region.files.remove();
     });
     await region.#run(undefined);
     return region;

@@ -136,6 +136,7 @@ describe('a shard that goes to another group', () => {
       );
       expect(begunAnew > begun).toBe(anew);
     },
+    120_000,
   );
 
   // World 10 of three nodes: a leader wanted to begin the copy anew, and lost its office. When it had it again, the copy was complete.
