@@ -85,7 +85,7 @@ export function setTombstone(
 
 /** A table may get its first replica during a move. The new group then learns it from the tombstones, so that a purge deletes them. */
 export function noteTombstones(
-  shard: Pick<Pick<TombstoneShard, 'table' | 'settings'>, 'table' | 'settings'>,
+  shard: Pick<TombstoneShard, 'table' | 'settings'>,
   pieces: readonly { readonly key: Uint8Array }[],
 ): void {
   const { table, settings } = shard;
