@@ -7,7 +7,7 @@ import { TokenBucket } from './token-bucket.ts';
  * - `catchUp` gives replicas what they lack: snapshots and entries from the log.
  * - `index` delivers changes to global indexes. It is part of the clients' writes, so it never waits, and leaves less for `bulk`.
  * - `bulk` is everything else: moves, splits, backfills, purges and restores. During a catch-up it gets only its minimum.
- * - `deferrable` is bulk work that need not keep up with the writes of clients: backups and the scrub. It counts as `bulk` and waits in the
+ * - `deferrable` is bulk work that need not keep up with the writes of clients, such as backups and the scrub. It counts as `bulk` and waits in the
  *   same queue, which yields to clients sooner and further while it has no other work.
  */
 export type Priority = 'catchUp' | 'index' | 'bulk' | 'deferrable';

@@ -195,9 +195,12 @@ export class ShardSteps {
       const itemBytes = ITEM_COST_BYTES + shard.bytes / Math.max(shard.items, 1);
       const keys = this.#keys(itemBytes);
       const bytes = Math.min(keys, Math.max(shard.items, 0)) * itemBytes;
-      const propose = () => group.propose(encodeCommand(command(keys)));
+      const step = command(keys);
+      const propose = () => group.propose(encodeCommand(step));
       if (!(await (bytes < STEP_BYTES / 16 ? propose() : slots.run(propose)))) return false;
-      if (held()) await this.#runner.spend('bulk', bytes);
+      // Nothing waits for a rewrite, since items are read in both forms.
+      const priority = step.kind === 'rewrite-items' ? 'deferrable' : 'bulk';
+      if (held()) await this.#runner.spend(priority, bytes);
     }
     return true;
   }

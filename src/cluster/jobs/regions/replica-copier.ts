@@ -1,6 +1,7 @@
-import type { ShardId, Table } from '../../../state/controller/index.ts';
+import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
+import { type ShardId, stateOf } from '../../../state/controller/index.ts';
 import { type VersionSlice, versionsAfter } from '../../../state/store/index.ts';
-import { feedsOf, type SentChange, sentChange } from '../../regions/index.ts';
+import { type Feed, feedsOf, type SentChange, sentChange } from '../../regions/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner, type RangeWork } from '../range-scan.ts';
@@ -26,17 +27,18 @@ export class ReplicaCopier {
   }
 
   run(): void {
-    for (const { table, peer } of feedsOf(this.#node.map).values())
-      if (peer.copy) this.#scanner.begin(this.#workOf(table.id, peer.feed));
+    for (const feed of feedsOf(this.#node.map).values())
+      if (feed.peer.copy) this.#scanner.begin(this.#workOf(feed));
   }
 
-  #workOf(table: Table['id'], feed: number): RangeWork {
+  #workOf({ table: { id: table }, replication, peer: { uuid, feed } }: Feed): RangeWork {
     const { controller, links } = this.#context;
     const copyOf = () => feedsOf(this.#node.map).get(feed)?.peer.copy;
     return {
       id: feed,
       table,
-      priority: 'bulk',
+      // A new replica has no clients yet, while those of an older one read outdated items until the copy is done.
+      priority: stateOf(replication, uuid) === 'creating' ? 'deferrable' : 'bulk',
       done: () => copyOf()?.done,
       open: ({ id }) => {
         const attempt = copyOf()?.attempt ?? 0;
@@ -71,7 +73,7 @@ export class ReplicaCopier {
       );
       if (!slice) return undefined;
       changes.push(...slice.changes.map(sentChange));
-      bytes += slice.bytes;
+      bytes += slice.bytes + ITEM_COST_BYTES * slice.changes.length;
       next = slice.next;
     }
     const isSent =
