@@ -64,7 +64,7 @@ const N = (value: number) => ({ N: String(value) });
 
 /**
  * Clients that add and delete vector indexes, change items, and compare each search with brute force (I9). A search through the process
- * that has acknowledged a write waits for it, and is then as new as every earlier such search (D3). That tells which versions it must see.
+ * that has acknowledged a write waits for it, and its replicas then have all that the indexes had at that write (D3). That tells which versions it must see.
  */
 export class VectorClient implements Client {
   readonly counts = new Map<string, number>();
@@ -100,18 +100,24 @@ export class VectorClient implements Client {
     const via = random.pick(this.#world.machines).name;
     const count = this.#writes < WRITES_BEFORE_INDEX ? 10 : 1 + random.below(3);
     const ids = Array.from({ length: count }, () => random.below(ITEMS));
+    const delivered = this.#items.map((item) => item.delivered);
     const written = await Promise.all(ids.map((id) => this.#write(id, via, random)));
     if (this.#writes < WRITES_BEFORE_INDEX) return;
     if (this.#indexes.length < INDEXES_MAX) await this.#addIndex(random);
     else if (random.once(100)) await this.#deleteIndex(random);
     const own = written.flatMap((write) => write ?? []);
     for (let i = 0; i < SEARCHES_PER_ROUND && this.#indexes.length > 0; i++)
-      await this.#search(via, own, random);
+      await this.#search(via, own, [...delivered], random);
   }
 
-  async #search(via: string, written: readonly Written[], random: SimRandom): Promise<void> {
+  /** `floors` has the versions that were delivered before the writes. */
+  async #search(
+    via: string,
+    written: readonly Written[],
+    floors: number[],
+    random: SimRandom,
+  ): Promise<void> {
     const search = this.#drawSearch(random);
-    const floors = this.#items.map(({ delivered }) => delivered);
     const request = { ...requestOf('SearchVectors', parametersOf(search)), via };
     const answer = await this.#requests.send(request, random);
     if (!isAnswered(answer)) return;
