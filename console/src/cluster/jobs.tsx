@@ -34,6 +34,7 @@ const PURPOSES = new Map([
   ['feeds', 'Sends changes to other regions'],
   ['replica-copies', 'Copies tables to other regions'],
   ['replica-rounds', 'Exchanges members and settings with other regions'],
+  ['restart-announcer', 'Tells other regions that this one has restarted'],
   ['tombstones', 'Deletes the tombstones of global tables'],
   ['members', 'Replaces and places replicas'],
   ['addresses', 'Announces new addresses'],
