@@ -1,4 +1,4 @@
-import { worstByRegion } from '../base/monitor/index.ts';
+import { regionsIn } from '../base/monitor/index.ts';
 import type { ClusterStatus } from '../cluster/node/index.ts';
 import { backupLines } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';
@@ -93,9 +93,7 @@ function background(cluster: ClusterStatus): string[] {
     ),
   ]);
   lines.push(...backupLines(cluster));
-  for (const { region, lagMs, trouble } of worstByRegion(
-    nodes.flatMap(({ vitals }) => vitals?.regions ?? []),
-  )) {
+  for (const { region, lagMs, trouble } of regionsIn(nodes)) {
     const lag = `the region ${region} lags by ${(lagMs / 1000).toFixed(1)} s`;
     lines.push(trouble === undefined ? lag : styled('yellow', `${lag}: ${trouble}`));
   }

@@ -17,5 +17,5 @@ export {
   Monitor,
   type Vitals,
 } from './monitor.ts';
-export { type RegionReport, worstByRegion } from './regions.ts';
+export { type RegionReport, regionsIn, worstByRegion } from './regions.ts';
 export { SlowRequests } from './slow-requests.ts';

@@ -9,7 +9,7 @@ export interface RegionReport {
   readonly trouble?: string | undefined;
   /** By how much the region's clock was ahead of this one at least, or behind if it is negative, in milliseconds. */
   readonly skewMs?: number | undefined;
-  /** A table that is no longer replicated with the region, although nobody has asked for that. */
+  /** A table that is no longer replicated with the region, although no client has deleted its replica. */
   readonly lost?: string | undefined;
   /** A table whose replica is still being created, here or there. */
   readonly creating?: string | undefined;
@@ -17,7 +17,16 @@ export interface RegionReport {
   readonly unheardMs?: number | undefined;
 }
 
-/** The worst that any node reports about each region, in the order of their names. */
+/** What the nodes of a status report about the other regions. */
+export function regionsIn(
+  nodes: readonly {
+    readonly vitals: { readonly regions?: readonly RegionReport[] } | null;
+  }[],
+): RegionReport[] {
+  return worstByRegion(nodes.flatMap(({ vitals }) => vitals?.regions ?? []));
+}
+
+/** The worst of the reports about each region, in the order of their names. */
 export function worstByRegion(reports: readonly RegionReport[]): RegionReport[] {
   const worst = new Map<string, RegionReport>();
   for (const report of reports) {

@@ -44,7 +44,7 @@ export async function dev(flags: DevOptions): Promise<void> {
       : await (await import('./template.ts')).stackOf({ ...options, template }).catch(giveUp);
   if (options.replicationDelay !== undefined && !options.regions)
     fail('--replication-delay needs --regions');
-  if (options.memory || options.regions) return devInMemory(options, stack);
+  if (options.memory || options.regions) return devInOneProcess(options, stack);
   const tables = await declareTables(options, say).catch(giveUp);
   const nodes = await layOut(options.nodes, options.port, options.data, options.host).catch(giveUp);
   say(`starting ${nodes.length} node${nodes.length > 1 ? 's' : ''}, data in ${options.data}`);
@@ -74,7 +74,7 @@ export async function dev(flags: DevOptions): Promise<void> {
   }
 }
 
-async function devInMemory(options: DevOptions, stack: Stack | undefined): Promise<void> {
+async function devInOneProcess(options: DevOptions, stack: Stack | undefined): Promise<void> {
   const { nodes: count, regions, memory, data } = options;
   const each = regions ? ` for each of ${regions.join(', ')}` : '';
   say(

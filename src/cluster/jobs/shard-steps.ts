@@ -1,4 +1,4 @@
-import { ITEM_COST_BYTES, Semaphore } from '../../base/budgets/index.ts';
+import { ITEM_COST_BYTES, type Priority, Semaphore } from '../../base/budgets/index.ts';
 import { levelFor, supports } from '../../base/levels/index.ts';
 import type { Buggify } from '../../base/ports/index.ts';
 import {
@@ -141,7 +141,8 @@ export class ShardSteps {
   /** Gives the items of a shard that are stored as JSON the compact form. */
   rewrite(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
     const command = (keys: number) => ({ kind: 'rewrite-items', ...shard, keys }) as const;
-    return this.#take(group, shard, command, isRewritable);
+    // Nothing waits for a rewrite, since items are read in both forms.
+    return this.#take(group, shard, command, isRewritable, 'deferrable');
   }
 
   /**
@@ -184,6 +185,7 @@ export class ShardSteps {
     { shard: id, epoch }: ShardEpoch,
     command: (keys: number) => DataCommand,
     isDue: (shard: Readonly<Shard>) => boolean = () => true,
+    priority: Priority = 'bulk',
   ): Promise<boolean> {
     const held = () => {
       const shard = group.shard(id);
@@ -195,11 +197,8 @@ export class ShardSteps {
       const itemBytes = ITEM_COST_BYTES + shard.bytes / Math.max(shard.items, 1);
       const keys = this.#keys(itemBytes);
       const bytes = Math.min(keys, Math.max(shard.items, 0)) * itemBytes;
-      const step = command(keys);
-      const propose = () => group.propose(encodeCommand(step));
+      const propose = () => group.propose(encodeCommand(command(keys)));
       if (!(await (bytes < STEP_BYTES / 16 ? propose() : slots.run(propose)))) return false;
-      // Nothing waits for a rewrite, since items are read in both forms.
-      const priority = step.kind === 'rewrite-items' ? 'deferrable' : 'bulk';
       if (held()) await this.#runner.spend(priority, bytes);
     }
     return true;

@@ -1,6 +1,7 @@
 import {
   type ControllerCommand,
   lookupOf,
+  ownMember,
   type ReplicaMember,
   type ReplicaOverride,
   recordWith,
@@ -120,8 +121,7 @@ export class GlobalTables {
     >,
   ): Promise<ReplicaOutcome> {
     const client = this.#client;
-    const region =
-      table.replication?.members.find(({ uuid }) => uuid === table.uuid)?.region ?? this.region;
+    const region = ownMember(table)?.region ?? this.region;
     const outcome = await new ControllerClient(client).command({
       kind: 'change-members',
       request: newUuid(client.random),

@@ -1,4 +1,4 @@
-import { type RegionReport, worstByRegion } from '../../base/monitor/index.ts';
+import { type RegionReport, regionsIn } from '../../base/monitor/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
@@ -9,7 +9,7 @@ const UNHEARD_MS_MAX = 5 * 60_000;
 
 /** A cluster without global tables has no findings. */
 export function checkRegions({ nodes }: ClusterStatus): readonly Finding[] {
-  return worstByRegion(nodes.flatMap(({ vitals }) => vitals?.regions ?? [])).flatMap((report) => {
+  return regionsIn(nodes).flatMap((report) => {
     const findings = [...deliveryOf(report), ...arrivalOf(report), ...clockOf(report)];
     return findings.length > 0 ? findings : ok(`${report.region} lags by ${report.lagMs} ms`);
   });

@@ -1,4 +1,4 @@
-import { worstByRegion } from '../../../../src/base/monitor/index.ts';
+import { regionsIn } from '../../../../src/base/monitor/index.ts';
 import { Card, Table } from '../../ui/index.ts';
 import type { Status } from '../status.ts';
 import { formatMs, formatSeconds } from '../words.ts';
@@ -7,7 +7,7 @@ const MINUTE_MS = 60_000;
 
 /** The other regions in which tables have replicas. A cluster without global tables shows nothing. */
 export function Regions({ status: { nodes } }: { status: Status }) {
-  const regions = worstByRegion(nodes.flatMap(({ vitals }) => vitals?.regions ?? []));
+  const regions = regionsIn(nodes);
   if (regions.length === 0) return null;
   return (
     <Card
