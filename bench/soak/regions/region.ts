@@ -12,7 +12,7 @@ import { apiAt } from './replicas.ts';
 /** A network namespace. */
 export interface Site {
   readonly address: string;
-  /** What runs a program there. */
+  /** The command prefix that runs a program in its network namespace. */
   readonly program: readonly string[];
 }
 

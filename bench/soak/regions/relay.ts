@@ -23,7 +23,7 @@ export class Relay {
     );
   }
 
-  /** From now on all bytes are lost, and nobody is told. */
+  /** Drops all further bytes without closing the connections. */
   cut(): void {
     this.#isCut = true;
   }

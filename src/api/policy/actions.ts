@@ -124,7 +124,7 @@ export const BACKUP_ACTIONS = [
 
 export type BackupAction = (typeof BACKUP_ACTIONS)[number];
 
-/** What another region needs on a table, to keep its replica here. */
+/** The action that lets another region replicate a table to this one. */
 export const REPLICATE = 'flotilla:Replicate';
 
 /** The only actions of another service that have an effect: exports and imports need them. */

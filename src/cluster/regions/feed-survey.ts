@@ -12,7 +12,7 @@ import { feedsOfTable } from './feeds.ts';
 
 const DRAIN_LOOK_MS = 50;
 
-/** What all groups have said about their feeds. They were asked after the map was read. */
+/** The state of the feeds in all groups, collected after the map was read. */
 export class FeedSurvey {
   readonly map: ClusterMap;
   readonly #shards = new Map<string, FeedState['shards'][number]>();

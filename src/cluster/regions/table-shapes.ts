@@ -31,7 +31,7 @@ import {
 /** The year 2112. A write adds one to the stamp that it replaces, so that stamps must stay far below the largest safe integer. */
 export const STAMP_MAX = 2 ** 52;
 
-/** What a new replica takes over from its sponsor's table. Tags, policy, recovery and deletion protection belong to one region. */
+/** The settings that a new replica copies from its sponsor's table. Tags, policy, recovery and deletion protection belong to one region. */
 export interface ReplicaSpec
   extends Pick<
     TableSpec,

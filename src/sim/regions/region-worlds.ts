@@ -76,7 +76,7 @@ export class RegionWorlds {
       );
   }
 
-  /** What has ended a process or a response. There must be nothing. */
+  /** The errors that have ended a process or a response. A clean run has none. */
   get failures(): readonly unknown[] {
     return [
       ...this.#errors,

@@ -12,8 +12,8 @@ const STEP_BYTES = 512 * 1024;
 const SCANS_MAX = 4;
 
 /**
- * Sends a peer all items and tombstones that it may lack: because it is new, because its feed has lost records, or because a removed region
- * may not have reached it (U4). The feed goes on meanwhile, and the newer version wins wherever both meet.
+ * Sends a peer all items and tombstones that it may lack: because it is new, because its feed has lost records, or after the removal or
+ * the restart of a region (U4). The feed goes on meanwhile, and the newer version wins wherever both meet.
  */
 export class ReplicaCopier {
   readonly #node: LocalNode;

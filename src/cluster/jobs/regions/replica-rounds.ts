@@ -35,7 +35,7 @@ interface Schedule {
   pauseMs: number;
 }
 
-/** What the rounds of this leader know of a feed. If it is lost, the next leader finds it out again. */
+/** The progress of a feed. It is kept only in memory, and the next leader computes it again. */
 interface Delivery {
   /** The peer has all changes up to this stamp, or will have them when its copy is done. */
   confirmed: number;

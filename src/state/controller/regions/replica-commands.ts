@@ -27,7 +27,7 @@ export type ReplicaCommand =
       readonly id: string;
       readonly region: string;
       readonly members: readonly ReplicaMember[];
-      /** Nobody has asked for the removals among them. */
+      /** Set if no client has requested these removals. */
       readonly isLoss?: boolean | undefined;
       /** A client has deleted the replica of this region, so that it is not missed. */
       readonly dismissed?: string | undefined;

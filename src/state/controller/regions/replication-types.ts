@@ -37,7 +37,7 @@ export interface ReplicaCopy {
   readonly done: readonly HashRange[];
 }
 
-/** A region that has ceased to be a peer although nobody here or there is known to have asked for that. */
+/** A region that has ceased to be a peer without a known request of a client in either region. */
 export interface LostPeer {
   readonly region: string;
   /** When that was noticed, in milliseconds since the Unix epoch. */
