@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-const STORE = 'test/state/store/replication.test.ts';
+const STORE = 'test/state/store/regions.test.ts';
 const WORLDS = 'test/worlds/global-tables.test.ts';
 
 /** A random world of three regions takes seconds. Mistakes that only few of them show have a test instead. */
@@ -9,7 +9,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     name: 'regions: the local item wins a tie',
     test: { file: STORE, name: 'the higher stamp wins' },
     rule: 'U1',
-    file: 'state/store/replication/versions.ts',
+    file: 'state/store/regions/versions.ts',
     from: 'return compareBytes(itemJson(a.item), itemJson(b.item));',
     to: 'return 0 * compareBytes(itemJson(a.item), itemJson(b.item));',
   },
@@ -17,9 +17,9 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     name: 'regions: a write is not stamped above what it replaces',
     test: { file: STORE, name: 'above what it replaces' },
     rule: 'U2',
-    file: 'state/store/replication/stamping.ts',
-    from: 'sealed + 1, replaced + 1)',
-    to: 'sealed + 1)',
+    file: 'state/store/regions/timestamping.ts',
+    from: 'closed + 1, replaced + 1)',
+    to: 'closed + 1)',
   },
   {
     name: 'regions: a write that changes nothing is not stamped',
@@ -33,7 +33,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     name: 'regions: a newer deletion does not raise a tombstone',
     test: { file: STORE, name: 'the higher stamp wins' },
     rule: 'U5',
-    file: 'state/store/replication/stamping.ts',
+    file: 'state/store/regions/timestamping.ts',
     from: 'if (next || tombstone) setTombstone',
     to: 'if (Boolean(next) !== Boolean(tombstone)) setTombstone',
   },
@@ -41,9 +41,9 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     name: 'regions: an expiry takes a new stamp',
     test: { file: WORLDS, name: 'a refresh beats an expiry' },
     rule: 'U2',
-    file: 'state/store/replication/stamping.ts',
-    from: 'stamp: isExpiry ? replaced : date',
-    to: 'stamp: date',
+    file: 'state/store/regions/timestamping.ts',
+    from: 'timestamp: isExpiry ? replaced : date',
+    to: 'timestamp: date',
   },
   {
     name: 'regions: a received change is installed without a comparison',
@@ -74,7 +74,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     test: { file: WORLDS, name: 'a tombstone outlasts a copy' },
     rule: 'U5',
     file: 'cluster/regions/reports.ts',
-    from: 'peer.copy ? NO_STAMP : confirmed',
+    from: 'peer.copy ? NO_TIMESTAMP : confirmed',
     to: 'confirmed',
   },
   {
@@ -90,8 +90,8 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     test: { file: STORE, name: 'tombstones go up to the floor' },
     rule: 'U5',
     file: 'state/store/commands/apply-changes.ts',
-    from: 'received.stamp > floor',
-    to: 'floor > -2',
+    from: 'received.timestamp > gcThreshold',
+    to: 'gcThreshold > -2',
   },
   {
     name: 'regions: a removal begins no copies',
@@ -129,8 +129,8 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     name: 'regions: a write is not stamped above the seal',
     test: { file: STORE, name: 'above the seal' },
     rule: 'U3',
-    file: 'state/store/replication/stamping.ts',
-    from: 'journal.clock.present, sealed + 1,',
+    file: 'state/store/regions/timestamping.ts',
+    from: 'journal.clock.present, closed + 1,',
     to: 'journal.clock.present,',
   },
   {

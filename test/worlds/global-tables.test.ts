@@ -777,12 +777,12 @@ test('[U8] malformed messages, strangers and refused keys change nothing', async
     id: east?.replication?.id ?? '',
     from: east?.uuid ?? '',
   };
-  const stamp = 1000 * (regions.worlds.time.wall + 60_000);
+  const timestamp = 1000 * (regions.worlds.time.wall + 60_000);
   const change = (json: string, more: Partial<SentChange> = {}) => ({
     partition: utf8('k'),
     sort: utf8(''),
-    stamp,
-    date: stamp,
+    timestamp,
+    date: timestamp,
     json: utf8(json),
     ...more,
   });
@@ -824,7 +824,7 @@ test('[U8] malformed messages, strangers and refused keys change nothing', async
     change('', { partition: utf8('') }),
     change('', { sort: utf8('s') }),
     change('', { partition: new Uint8Array(5_000) }),
-    change('', { stamp: 2 ** 53 - 1, date: 2 ** 53 - 1 }),
+    change('', { timestamp: 2 ** 53 - 1, date: 2 ** 53 - 1 }),
   ];
   for (const bad of changes)
     expect(await send(encodeMessage({ ...message, changes: [good, bad] }))).toBe('invalid');
@@ -859,7 +859,7 @@ test('[U8] malformed messages, strangers and refused keys change nothing', async
       await send(
         encodeMessage({
           address,
-          body: { ...report, shared: [{ name, stamp, value }] },
+          body: { ...report, shared: [{ name, stamp: timestamp, value }] },
           changes: [],
         }),
       ),

@@ -217,7 +217,7 @@ describe('a store that is wrong', () => {
     const left = () =>
       [...(world.machine('n1').node?.replicas.allData() ?? [])]
         .flatMap(({ machine }) => [...machine.journal.segments()])
-        .reduce((sum, { last, archived }) => sum + last - archived, 0);
+        .reduce((sum, { last, acknowledged }) => sum + last - acknowledged, 0);
     capacity = used();
     await one.fill('orders', 100, 'x'.repeat(10_000));
     await world.run(3_000);

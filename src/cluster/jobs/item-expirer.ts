@@ -20,7 +20,7 @@ import { ShardSteps } from './shard-steps.ts';
 
 const MIB = 1024 * 1024;
 /** The schedules are looked at this often while a group has any, in milliseconds. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** One command deletes so much. Applying it takes about a millisecond. */
 const STEP = { entriesMax: 32, bytesMax: MIB / 4 };
 /**
@@ -103,7 +103,7 @@ export class ItemExpirer {
   #lookLater(): void {
     if (this.#isLookDue) return;
     this.#isLookDue = true;
-    this.#context.clock.after(LOOK_MS, () => {
+    this.#context.clock.after(POLL_MS, () => {
       this.#isLookDue = false;
       if (!this.#node.isStopped) this.#look();
     });
@@ -241,7 +241,7 @@ export class ItemExpirer {
   ): Promise<void> {
     const { clock, runner } = this.#context;
     // A count during the backfill is incomplete, and is repeated sooner.
-    const pauseMs = [...group.shards(table)].some(lacksExpiryEntries) ? LOOK_MS : RECOUNT_MS;
+    const pauseMs = [...group.shards(table)].some(lacksExpiryEntries) ? POLL_MS : RECOUNT_MS;
     const counts = await pacedQuery(group, runner, countUnexpirable(id, now, COUNT_MAX));
     if (!counts) return;
     const { notNumbers, tooOld, tooFar } = counts;

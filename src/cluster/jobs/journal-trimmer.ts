@@ -25,7 +25,7 @@ const QUICK_MS = 2_000;
 const QUICK_LOOK_MS = 50;
 const WARN_MS = 60 * 60_000;
 /** A smaller segment that still grows may have no complete block. */
-const ARCHIVED_BYTES_MIN = 64 * 1024;
+const ACKNOWLEDGED_BYTES_MIN = 64 * 1024;
 
 /**
  * Deletes the records of streams from the groups that this node leads: when they are a day old, and earlier if a journal exceeds its
@@ -65,9 +65,10 @@ export class JournalTrimmer {
           archiveOf(one) === undefined && (hasOldBlock(one, before) || this.#isOver(one, before)),
       );
       const done = [...journal.segments()].filter(
-        (one) => this.#isArchived(group, one) || this.#isOrphan(one, this.#node.map),
+        (one) => this.#isAcknowledged(group, one) || this.#isOrphan(one, this.#node.map),
       );
-      if (done.length > 0) this.#runner.begin(`${id} archived`, () => this.#release(group, done));
+      if (done.length > 0)
+        this.#runner.begin(`${id} acknowledged`, () => this.#release(group, done));
       if (old.length > 0) this.#runner.begin(`${id} age`, () => this.#expire(group, old, before));
     }
     if (now !== undefined) this.#watchMisdated(groups, now);
@@ -181,18 +182,18 @@ export class JournalTrimmer {
       const isOrphan = map !== undefined && this.#isOrphan(segment, map);
       const before = isOrphan ? Number.POSITIVE_INFINITY : 0;
       for (let bytes = 1; bytes > 0; ) bytes = await this.#trim(group, segment, before, 0);
-      const isDone = segment.bytes === 0 && (isOrphan || segment.archived === segment.last);
+      const isDone = segment.bytes === 0 && (isOrphan || segment.acknowledged === segment.last);
       if (isDone && !isWrittenTo(group, segment))
         await group.propose(encodeCommand({ kind: 'drop-segment', segment }));
     }
   }
 
   /** Whether enough records of an archive's segment are in the store to be worth a command. */
-  #isArchived(group: LedGroup, segment: Readonly<Segment>): boolean {
-    const { archived, trimmed, last, bytes } = segment;
-    if (archived === 0) return false;
-    if (archived === last) return bytes > 0 || !isWrittenTo(group, segment);
-    return archived > trimmed && bytes > ARCHIVED_BYTES_MIN;
+  #isAcknowledged(group: LedGroup, segment: Readonly<Segment>): boolean {
+    const { acknowledged, trimmed, last, bytes } = segment;
+    if (acknowledged === 0) return false;
+    if (acknowledged === last) return bytes > 0 || !isWrittenTo(group, segment);
+    return acknowledged > trimmed && bytes > ACKNOWLEDGED_BYTES_MIN;
   }
 
   /** Whether the segment belongs to a stream, an archive or a feed that the map does not have. */

@@ -30,8 +30,8 @@ import { LevelReconciler } from './level-reconciler.ts';
 import type { LocalNode } from './local-node.ts';
 import { MemberReconciler } from './member-reconciler.ts';
 import { FeedPusher } from './regions/feed-pusher.ts';
-import { ReplicaCopier } from './regions/replica-copier.ts';
-import { ReplicaRounds } from './regions/replica-rounds.ts';
+import { RegionBackfill } from './regions/region-backfill.ts';
+import { RegionProgress } from './regions/region-progress.ts';
 import { RestartAnnouncer } from './regions/restart-announcer.ts';
 import { TombstoneSweeper } from './regions/tombstone-sweeper.ts';
 import { ResponseSweeper } from './response-sweeper.ts';
@@ -90,8 +90,8 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
   'backup-store': StoreProbe,
   'backup-scrub': BackupScrubber,
   feeds: FeedPusher,
-  'replica-copies': ReplicaCopier,
-  'replica-rounds': ReplicaRounds,
+  'replica-copies': RegionBackfill,
+  'replica-rounds': RegionProgress,
   'restart-announcer': RestartAnnouncer,
   tombstones: TombstoneSweeper,
   members: MemberReconciler,

@@ -16,7 +16,7 @@ const COMMAND_BYTES = 128 * 1024;
 /** So many commands of a message are on their way to one group at a time. */
 const COMMANDS_IN_FLIGHT = 4;
 /** Locks and moves usually end sooner. Then the sender is told to try again. Milliseconds. */
-const PATIENCE_MS = 2_000;
+const TIMEOUT_MS = 2_000;
 const PAUSE_MS = 20;
 
 type Changes = readonly ReplicatedChange[];
@@ -29,7 +29,7 @@ export async function applyChanges(
   changes: Changes,
 ): Promise<string | undefined> {
   const { clock } = client;
-  const until = clock.monotonic() + PATIENCE_MS;
+  const until = clock.monotonic() + TIMEOUT_MS;
   let left = newestOf(changes);
   for (let pauseMs = PAUSE_MS; ; pauseMs *= 2) {
     const failed: ReplicatedChange[] = [];

@@ -10,7 +10,7 @@ import { type FeedSegment, type FeedState, feedOf } from '../../state/store/inde
 import type { ClusterClient } from '../router/index.ts';
 import { feedsOfTable } from './feeds.ts';
 
-const DRAIN_LOOK_MS = 50;
+const DRAIN_POLL_MS = 50;
 
 /** The state of the feeds in all groups, collected after the map was read. */
 export class FeedSurvey {
@@ -37,7 +37,7 @@ export class FeedSurvey {
    * `resolved`: the segments of this survey have all changes of the table that are dated up to it. `preparedAt`: the stamp of its oldest open
    * transaction. Undefined unless each shard is served exactly as the map says, since only then its predecessors had ended before the survey.
    */
-  stampsOf(
+  timestampsOf(
     table: Table['id'],
   ): { readonly resolved: number; readonly preparedAt: number } | undefined {
     const shards = recordWith(this.map.tables, table)?.shards ?? [];
@@ -45,7 +45,7 @@ export class FeedSurvey {
     for (const { id, epoch } of shards) {
       const shard = this.#shards.get(`${id} ${epoch}`);
       if (!shard) return undefined;
-      resolved = Math.min(resolved, shard.sealed);
+      resolved = Math.min(resolved, shard.closed);
       preparedAt = Math.min(preparedAt, shard.preparedAt || preparedAt);
     }
     return shards.length > 0 ? { resolved, preparedAt } : undefined;
@@ -58,7 +58,7 @@ export class FeedSurvey {
   confirms(feed: number, earlier: FeedSurvey): boolean {
     const now = this.#segments.get(feed);
     return [...(earlier.#segments.get(feed) ?? [])].every(
-      ([name, { last }]) => (now?.get(name)?.archived ?? last) >= last,
+      ([name, { last }]) => (now?.get(name)?.acknowledged ?? last) >= last,
     );
   }
 }
@@ -87,10 +87,10 @@ export async function drainFeeds(
   const until = clock.monotonic() + msMax;
   const since = 1000 * client.timeOfDay();
   let first: FeedSurvey | undefined;
-  for (; clock.monotonic() < until && !cluster.isStopped; await wait(clock, DRAIN_LOOK_MS)) {
+  for (; clock.monotonic() < until && !cluster.isStopped; await wait(clock, DRAIN_POLL_MS)) {
     const survey = await surveyFeeds(client);
     // A transaction that was acknowledged before the call reaches the feeds only with its commit.
-    if ((survey?.stampsOf(table)?.preparedAt ?? 0) > since) first ??= survey;
+    if ((survey?.timestampsOf(table)?.preparedAt ?? 0) > since) first ??= survey;
     const [earlier, map] = [first, await client.refreshMap()];
     const record = map && recordWith(map.tables, table);
     const peers = record ? feedsOfTable(record).map(({ peer }) => peer) : [];

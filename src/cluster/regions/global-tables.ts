@@ -72,7 +72,7 @@ export class GlobalTables {
       shared,
       time: this.#client.timeOfDay(),
     } as const;
-    const response = await this.#links.send(region, table, replication, body);
+    const response = await this.#links.request(region, table, replication, body);
     if (response.kind === 'exists') return { kind: 'exists' };
     if (response.kind !== 'done' || response.uuid === undefined) {
       const isFinal =
@@ -88,7 +88,7 @@ export class GlobalTables {
 
   /** Deletes the replica of another region. If that cannot be reached, it is only removed, and keeps its table when it returns. */
   async remove(table: Table, member: ReplicaMember): Promise<ReplicaOutcome> {
-    const response = await this.#links.send(
+    const response = await this.#links.request(
       member.region,
       table,
       replicationOf(table, this.region),

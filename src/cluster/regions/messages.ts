@@ -9,28 +9,28 @@ import {
 } from '../../base/bytes/index.ts';
 import {
   MEMBER_STATES,
-  NO_STAMP,
+  NO_TIMESTAMP,
   type ReplicaMember,
   type ReplicaReport,
 } from '../../state/controller/index.ts';
 import { readSentChange, type SentChange, writeSentChange } from './sent-changes.ts';
 import {
+  integer,
   listOf,
   oneOf,
   optional,
   parsedJson,
   record,
+  refine,
   type Shape,
-  such,
   text,
-  whole,
 } from './shapes.ts';
 import {
   memberId,
   type ReplicaSpec,
   replicaSpec,
-  STAMP_MAX,
   sharedSetting,
+  TIMESTAMP_MAX,
   tableName,
 } from './table-shapes.ts';
 
@@ -86,8 +86,8 @@ export interface Response {
 }
 
 const region = text(/^[\w-]{1,64}$/);
-const stamp = whole(NO_STAMP, STAMP_MAX);
-const restartedAt = optional(whole(0, STAMP_MAX));
+const timestamp = integer(NO_TIMESTAMP, TIMESTAMP_MAX);
+const restartedAt = optional(integer(0, TIMESTAMP_MAX));
 const address = record<Address>({
   sender: region,
   receiver: region,
@@ -104,7 +104,7 @@ const member = record<ReplicaMember>({
   restartedAt,
 });
 const MEMBERS = {
-  members: such(
+  members: refine(
     listOf(member, 1, 10_000),
     'different members',
     (all) => new Set(all.map(({ uuid }) => uuid)).size === all.length,
@@ -113,21 +113,21 @@ const MEMBERS = {
 };
 
 const BODIES: { readonly [Kind in Body['kind']]: Shape<Extract<Body, { kind: Kind }>> } = {
-  create: record({ kind: oneOf('create'), spec: replicaSpec, time: whole(0), ...MEMBERS }),
+  create: record({ kind: oneOf('create'), spec: replicaSpec, time: integer(0), ...MEMBERS }),
   changes: record({ kind: oneOf('changes'), to: memberId }),
   report: record({
     kind: oneOf('report'),
     to: memberId,
-    delivered: stamp,
-    complete: stamp,
-    heard: stamp,
+    delivered: timestamp,
+    complete: timestamp,
+    heard: timestamp,
     ...MEMBERS,
   }),
   delete: record({ kind: oneOf('delete'), to: memberId }),
 };
 const kindOfBody = oneOf(...(Object.keys(BODIES) as Body['kind'][]));
 
-const head = such(
+const head = refine(
   record<Omit<Message, 'changes'>>({
     address,
     body: (value, place) => BODIES[kindOfBody(Object(value).kind, `${place}.kind`)](value, place),
@@ -141,7 +141,7 @@ const response = record<Response>({
   kind: oneOf(...RESPONSES),
   reason: optional(text(/^.{0,2000}$/s)),
   uuid: optional(memberId),
-  time: optional(whole(0)),
+  time: optional(integer(0)),
 });
 
 export function encodeMessage({ changes, ...rest }: Message): Uint8Array {

@@ -51,12 +51,12 @@ export class RegionLinks {
   }
 
   /** Sends a message to the peer of a feed. Resolves with whether it has taken effect. A peer that is gone is removed. */
-  async tell(
+  async send(
     { table, replication, peer }: Feed,
     body: Body,
     changes: readonly SentChange[] = [],
   ): Promise<boolean> {
-    const response = await this.send(peer.region, table, replication, body, changes);
+    const response = await this.request(peer.region, table, replication, body, changes);
     if (response.kind === 'done') {
       this.#troubles.delete(peer.feed);
       return true;
@@ -85,7 +85,7 @@ export class RegionLinks {
         (one): ReplicaMember => (one.uuid === table.uuid ? { ...one, state: 'removed' } : one),
       );
       const replication = { ...feed.replication, members };
-      void this.send(feed.peer.region, table, replication, reportFor({ ...feed, replication }));
+      void this.request(feed.peer.region, table, replication, reportFor({ ...feed, replication }));
     }
   }
 
@@ -109,7 +109,7 @@ export class RegionLinks {
     return new ControllerClient(client).command({ ...command, time: client.timeOfDay() });
   }
 
-  async send(
+  async request(
     receiver: string,
     { uuid: from, spec }: Table,
     { id, sponsor, members }: TableReplication,

@@ -1,4 +1,4 @@
-import { NO_STAMP } from '../../state/controller/index.ts';
+import { NO_TIMESTAMP } from '../../state/controller/index.ts';
 import type { Feed } from './feeds.ts';
 import type { Body } from './messages.ts';
 
@@ -8,9 +8,9 @@ import type { Body } from './messages.ts';
  */
 export function reportFor(
   { replication: { members, shared, complete }, peer }: Feed,
-  confirmed = NO_STAMP,
+  confirmed = NO_TIMESTAMP,
 ): Body {
-  const delivered = peer.copy ? NO_STAMP : confirmed;
+  const delivered = peer.copy ? NO_TIMESTAMP : confirmed;
   return {
     kind: 'report',
     to: peer.uuid,

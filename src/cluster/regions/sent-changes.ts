@@ -25,51 +25,51 @@ import {
 } from '../../state/item/index.ts';
 import { itemJson, type ReplicatedChange } from '../../state/store/index.ts';
 import { parsedJson } from './shapes.ts';
-import { STAMP_MAX } from './table-shapes.ts';
+import { TIMESTAMP_MAX } from './table-shapes.ts';
 
 /**
  * A change between regions. It has nothing that depends on how a region stores items: the receiver computes hash and size itself.
  *
- *     partition key · sort key · stamp · date minus stamp · JSON
+ *     partition key · sort key · timestamp · date minus timestamp · JSON
  *
  * Numbers are varints, and the others have their lengths in front. Keys are encoded by `encodeKeyValue`. A deletion has no JSON.
  */
 export interface SentChange {
   readonly partition: Uint8Array;
   readonly sort: Uint8Array;
-  readonly stamp: number;
+  readonly timestamp: number;
   readonly date: number;
   readonly json: Uint8Array;
 }
 
 const NO_JSON = new Uint8Array(0);
 
-export function sentChange({ key, stamp, date, item }: ReplicatedChange): SentChange {
+export function sentChange({ key, timestamp, date, item }: ReplicatedChange): SentChange {
   const { partition, sort } = splitStorageKey(key);
-  return { partition, sort, stamp, date, json: item ? itemJson(item) : NO_JSON };
+  return { partition, sort, timestamp, date, json: item ? itemJson(item) : NO_JSON };
 }
 
 export function writeSentChange(
   writer: ByteWriter,
-  { partition, sort, stamp, date, json }: SentChange,
+  { partition, sort, timestamp, date, json }: SentChange,
 ): void {
   writer
     .bytes(partition)
     .bytes(sort)
-    .varint(stamp)
-    .varint(date - stamp)
+    .varint(timestamp)
+    .varint(date - timestamp)
     .bytes(json);
 }
 
 /** The bytes are views. */
 export function readSentChange(reader: ByteReader): SentChange {
-  const [partition, sort, stamp] = [reader.bytes(), reader.bytes(), reader.varint()];
-  return { partition, sort, stamp, date: stamp + reader.varint(), json: reader.bytes() };
+  const [partition, sort, timestamp] = [reader.bytes(), reader.bytes(), reader.varint()];
+  return { partition, sort, timestamp, date: timestamp + reader.varint(), json: reader.bytes() };
 }
 
 /** The change in this region's table. Throws `MalformedError` unless a client could have made it there, since a bad item would stop a node. */
 export function receivedChange(table: Table, sent: SentChange): ReplicatedChange {
-  const { partition, sort, stamp, date, json } = sent;
+  const { partition, sort, timestamp, date, json } = sent;
   const { partitionKey, sortKey } = table.spec;
   const fits = ({ length }: Uint8Array, max: number) => length > 0 && length <= max;
   if (
@@ -77,10 +77,10 @@ export function receivedChange(table: Table, sent: SentChange): ReplicatedChange
     (sortKey ? !fits(sort, MAX_SORT_KEY_BYTES) : sort.length > 0)
   )
     throw new MalformedError('a key does not fit the table');
-  if (date > STAMP_MAX || (json.length > 0 && date !== stamp))
+  if (date > TIMESTAMP_MAX || (json.length > 0 && date !== timestamp))
     throw new MalformedError('a change has an impossible date');
   const key = storageKey(table.id, makeItemKey(partition, sortKey && sort));
-  if (json.length === 0) return { key, stamp, date, item: undefined };
+  if (json.length === 0) return { key, timestamp, date, item: undefined };
   const attributes = itemIn(json);
   if (
     !hasKey(attributes, partitionKey, partition) ||
@@ -92,7 +92,7 @@ export function receivedChange(table: Table, sent: SentChange): ReplicatedChange
     throw new MalformedError('an item does not fit a local index');
   const item = encodeStoredItem(attributes);
   if (item.size > MAX_ITEM_BYTES) throw new MalformedError('an item is too large');
-  return { key, stamp, date, item };
+  return { key, timestamp, date, item };
 }
 
 function hasKey(item: Item, { name, type }: KeyAttribute, bytes: Uint8Array): boolean {

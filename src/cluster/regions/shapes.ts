@@ -10,7 +10,7 @@ function shape<T>(wanted: string, fits: (value: unknown) => boolean): Shape<T> {
   };
 }
 
-export const truth = shape<boolean>('true or false', (value) => typeof value === 'boolean');
+export const boolean = shape<boolean>('true or false', (value) => typeof value === 'boolean');
 
 export function text(pattern: RegExp): Shape<string> {
   return shape(
@@ -19,7 +19,7 @@ export function text(pattern: RegExp): Shape<string> {
   );
 }
 
-export function whole(min: number, max = Number.MAX_SAFE_INTEGER): Shape<number> {
+export function integer(min: number, max = Number.MAX_SAFE_INTEGER): Shape<number> {
   return shape(
     `a whole number from ${min} to ${max}`,
     (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
@@ -47,7 +47,7 @@ export function listOf<T>(inner: Shape<T>, min: number, max: number): Shape<read
 }
 
 /** A further condition on a value that has the type. */
-export function such<T>(inner: Shape<T>, wanted: string, fits: (value: T) => boolean): Shape<T> {
+export function refine<T>(inner: Shape<T>, wanted: string, fits: (value: T) => boolean): Shape<T> {
   return (value, place) => shape<T>(wanted, (one) => fits(one as T))(inner(value, place), place);
 }
 

@@ -13,23 +13,23 @@ import {
 } from '../../state/controller/index.ts';
 import { DIMENSIONS_MAX, type VectorSettings } from '../../state/item/index.ts';
 import {
+  boolean,
+  integer,
   listOf,
   nullable,
   oneOf,
   optional,
   parsedJson,
   record,
+  refine,
   type Shape,
-  such,
   text,
-  truth,
-  whole,
 } from './shapes.ts';
 
 // The settings of a table as other regions send them.
 
-/** The year 2112. A write adds one to the stamp that it replaces, so that stamps must stay far below the largest safe integer. */
-export const STAMP_MAX = 2 ** 52;
+/** The year 2112. A write adds one to the stamp that it replaces, so that timestamps must stay far below the largest safe integer. */
+export const TIMESTAMP_MAX = 2 ** 52;
 
 /** The settings that a new replica copies from its sponsor's table. Tags, policy, recovery and deletion protection belong to one region. */
 export interface ReplicaSpec
@@ -94,11 +94,11 @@ export function tableSpecOf(
 export const tableName = text(/^[\w.-]{1,255}$/);
 export const memberId = text(/^[\w/-]{1,100}$/);
 const attributeName = text(/^.{1,1024}$/s);
-const units = whole(0);
+const units = integer(0);
 const tableClass = oneOf('STANDARD', 'STANDARD_INFREQUENT_ACCESS');
 const key = record<KeyAttribute>({ name: attributeName, type: oneOf('S', 'N', 'B') });
 const maximum = optional(
-  record<{ read: number; write: number }>({ read: whole(-1), write: whole(-1) }),
+  record<{ read: number; write: number }>({ read: integer(-1), write: integer(-1) }),
 );
 
 const included = record<{ kind: 'INCLUDE'; names: readonly string[] }>({
@@ -111,7 +111,7 @@ const projection: Shape<IndexProjection> = (value, place) =>
 
 const vector = record<VectorSettings>({
   attribute: attributeName,
-  dimensions: whole(1, DIMENSIONS_MAX),
+  dimensions: integer(1, DIMENSIONS_MAX),
   distance: oneOf('COSINE', 'EUCLIDEAN', 'DOT_PRODUCT'),
   filters: listOf(key, 0, 18),
 });
@@ -135,7 +135,7 @@ const anyIndex = record<SharedIndex>({
   }),
 });
 
-const globalIndex = such(anyIndex, 'an index whose keys suit its kind', (index) =>
+const globalIndex = refine(anyIndex, 'an index whose keys suit its kind', (index) =>
   index.vector
     ? index.partitionKey.length <= 1 && index.sortKey.length === 0
     : index.partitionKey.length > 0,
@@ -148,7 +148,7 @@ const BILLING = {
   onDemandMaximum: maximum,
 };
 
-export const replicaSpec = such(
+export const replicaSpec = refine(
   record<ReplicaSpec>({
     ...BILLING,
     partitionKey: key,
@@ -169,17 +169,17 @@ export const replicaSpec = such(
 );
 
 const billing = record<Pick<ReplicaSpec, keyof typeof BILLING>>(BILLING);
-const READS = { readCapacity: optional(whole(1)), readMaximum: optional(whole(-1)) };
+const READS = { readCapacity: optional(integer(1)), readMaximum: optional(integer(-1)) };
 const override = record<ReplicaOverride>({
   ...READS,
   indexes: optional(listOf(record<IndexOverride>({ ...READS, name: tableName }), 1, 100)),
   tableClass: optional(tableClass),
-  isProtected: optional(truth),
+  isProtected: optional(boolean),
   kmsKey: optional(text(/^.{1,2048}$/s)),
 });
 const setting = record<SharedSetting>({
   name: text(/^.{1,300}$/),
-  stamp: whole(0, STAMP_MAX),
+  stamp: integer(0, TIMESTAMP_MAX),
   value: text(/^.{1,200000}$/s),
 });
 
@@ -196,7 +196,7 @@ function shapeOfSetting(name: string, place: string): Shape<unknown> {
   if (name.startsWith('override/')) return override;
   if (!name.startsWith('index/')) throw new MalformedError(`${place} is an unknown setting`);
   return nullable(
-    such(
+    refine(
       globalIndex,
       'the index that the setting names',
       (index) => `index/${index.name}` === name,

@@ -130,7 +130,7 @@ function unacknowledged(
       .filter(isChosen)
       .map((segment) => ({
         what: `record ${segment.last} of shard ${segment.shard} has not reached ${consumer}`,
-        isDone: (leader) => (sameIn(leader, segment)?.archived ?? segment.last) >= segment.last,
+        isDone: (leader) => (sameIn(leader, segment)?.acknowledged ?? segment.last) >= segment.last,
       })),
   );
 }

@@ -147,8 +147,8 @@ export class RegionWorlds {
   ): Promise<Uint8Array | RegionFailure> {
     return new Promise((resolve) => {
       // A broken connection is often noticed at once.
-      const patienceMs = this.#isCut(from, to) && !this.#random.once(4) ? 100 : MESSAGE_TIMEOUT_MS;
-      const timer = sender.clock.after(patienceMs, () =>
+      const timeoutMs = this.#isCut(from, to) && !this.#random.once(4) ? 100 : MESSAGE_TIMEOUT_MS;
+      const timer = sender.clock.after(timeoutMs, () =>
         resolve({ kind: 'unreachable', reason: 'timed out' }),
       );
       const respond = (response: Uint8Array | undefined) =>

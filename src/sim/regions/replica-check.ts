@@ -1,5 +1,10 @@
 import { toHex, utf8Text } from '../../base/bytes/index.ts';
-import { lookupOf, NO_STAMP, nextSettingsStep, type Table } from '../../state/controller/index.ts';
+import {
+  lookupOf,
+  NO_TIMESTAMP,
+  nextSettingsStep,
+  type Table,
+} from '../../state/controller/index.ts';
 import { hashBound, hashFromHex } from '../../state/item/index.ts';
 import {
   feedOf,
@@ -25,7 +30,7 @@ export function versionsIn(world: World, name: string): ReplicatedChange[] | und
     const held = world.leader(group)?.node?.replicas.data(group);
     for (let next: Uint8Array | undefined = hashBound(table.id, hashFromHex(hashStart)); next; ) {
       const slice: VersionSlice | undefined = held?.machine.query(
-        versionsAfter(id, feeds, NO_STAMP, next),
+        versionsAfter(id, feeds, NO_TIMESTAMP, next),
         held.replica.state,
       );
       if (!slice) return undefined;
@@ -63,8 +68,8 @@ export function unsettledReplica(world: World, name: string): string[] {
 
 /** The keys for which the regions hold different items or stamps, in words (U1). */
 export function unlikeReplicas(worlds: ReadonlyMap<string, World>, name: string): string[] {
-  const textOf = ({ stamp, item }: ReplicatedChange) =>
-    `${item ? utf8Text(itemJson(item)) : 'a tombstone'} of ${stamp}`;
+  const textOf = ({ timestamp, item }: ReplicatedChange) =>
+    `${item ? utf8Text(itemJson(item)) : 'a tombstone'} of ${timestamp}`;
   // The table's id, with which a storage key begins, differs between regions.
   const regions = Array.from(worlds, ([region, world]) => ({
     region,

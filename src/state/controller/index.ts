@@ -137,7 +137,7 @@ export { replicationOf, replicationSettingsOf, standingOf } from './regions/repl
 export {
   type IndexOverride,
   MEMBER_STATES,
-  NO_STAMP,
+  NO_TIMESTAMP,
   type ReadOverride,
   type ReplicaMember,
   type ReplicaOverride,

@@ -41,7 +41,7 @@ export {
   type MemberOutcome,
 } from './commands/result.ts';
 export { isRewritable } from './commands/rewrite-items.ts';
-export type { ArchivedPosition } from './commands/seal-journal.ts';
+export type { AcknowledgedPosition } from './commands/seal-journal.ts';
 export type { SettleCommand, SettleStep } from './commands/settle.ts';
 export type { WriteCommand } from './commands/write.ts';
 export { BATCH_BYTES_MAX, type BatchMember } from './commands/write-batch.ts';
@@ -110,8 +110,8 @@ export {
 } from './queries/shard-contents.ts';
 export { splitExcessOf } from './queries/split-excess.ts';
 export { splitPointOf } from './queries/split-point-finder.ts';
-export { changeIn } from './replication/feeds.ts';
-export { compareVersions, itemJson, type ReplicatedChange } from './replication/versions.ts';
+export { changeIn } from './regions/feeds.ts';
+export { compareVersions, itemJson, type ReplicatedChange } from './regions/versions.ts';
 export {
   type ClientAttempt,
   memberAttempt,

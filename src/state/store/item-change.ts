@@ -33,8 +33,8 @@ import { archiveStream } from './journal/segment.ts';
 import { itemKey } from './keys.ts';
 import type { LayoutDictionary } from './layout-dictionary.ts';
 import { indexWrites, itemIn } from './local-indexes.ts';
-import { effectOfUnchanged, stampChange } from './replication/stamping.ts';
-import type { Version } from './replication/versions.ts';
+import { effectOfUnchanged, timestampChange } from './regions/timestamping.ts';
+import type { Version } from './regions/versions.ts';
 import type { StreamSettings } from './settings.ts';
 import { countersOf, type Shard } from './shards.ts';
 import { type Layouts, openStoredValue, uncheckedItem, weightOf } from './stored-value.ts';
@@ -163,7 +163,7 @@ export class ItemChange {
       preparedAt: mark?.stamp,
       received: this.received,
     };
-    return replication ? stampChange(change, replication, group, this.#state, writes) : 0;
+    return replication ? timestampChange(change, replication, group, this.#state, writes) : 0;
   }
 
   /** The item as it is stored now, with its checksum verified. */

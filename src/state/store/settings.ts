@@ -28,9 +28,9 @@ export interface ReplicationSettings {
   /** One for each other replica. The shard takes changes only from those. */
   readonly feeds: readonly number[];
   /** Every change that the shard makes from now on is dated after this stamp (U3). */
-  readonly sealed: number;
+  readonly closed: number;
   /** All replicas have all changes up to this stamp (U5). -1: there is no such stamp yet. */
-  readonly floor: number;
+  readonly gcThreshold: number;
 }
 
 /** The settings that are written with a tag and a length, and only if they are set. All of them need level 4 or higher. */
@@ -92,15 +92,15 @@ const FIELDS: {
   archive: { tag: 3, write: (writer, id) => writer.varint(id), read: (reader) => reader.varint() },
   replication: {
     tag: 8,
-    write(writer, { feeds, sealed, floor }) {
+    write(writer, { feeds, closed, gcThreshold }) {
       writer.varint(feeds.length);
       for (const feed of feeds) writer.varint(feed);
-      writer.varint(sealed).varint(floor + 1);
+      writer.varint(closed).varint(gcThreshold + 1);
     },
     read: (reader) => ({
       feeds: times(reader.varint(), () => reader.varint()),
-      sealed: reader.varint(),
-      floor: reader.varint() - 1,
+      closed: reader.varint(),
+      gcThreshold: reader.varint() - 1,
     }),
   },
 };

@@ -13,7 +13,7 @@ import { type Contents, noContents, readContents, writeContents } from './conten
 import { allUnlisted } from './expiry/backfill.ts';
 import { completeSizes, type IndexSizes, readIndexSizes, writeIndexSizes } from './index-sizes.ts';
 import { CONFIG_KEY, itemKey, SHARD_RANGE, shardKey } from './keys.ts';
-import { tombstoneTables } from './replication/tombstones.ts';
+import { tombstoneTables } from './regions/tombstones.ts';
 import { type MoveCursor, readMoveCursor, START, writeMoveCursor } from './sections/sections.ts';
 import { NO_SETTINGS, readSettings, type ShardSettings, writeSettings } from './settings.ts';
 import { ShardDigests } from './shard-digests.ts';

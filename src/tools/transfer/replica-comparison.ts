@@ -37,7 +37,7 @@ interface Scanned {
 export async function compareReplicas(
   TableName: string,
   regions: ReadonlyMap<string, ApiClient>,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<Comparison> {
   const apis = [...regions.values()];
   const [table] = await Promise.all(
@@ -65,7 +65,7 @@ export async function compareReplicas(
     for (const scan of holders)
       Object.assign(scan, { items: scan.items + 1, head: (await scan.rest.next()).value });
   }
-  for (const until = performance.now() + patienceMs; suspects.length > 0; await pause(PAUSE_MS)) {
+  for (const until = performance.now() + timeoutMs; suspects.length > 0; await pause(PAUSE_MS)) {
     suspects = await stillDifferent(apis, TableName, suspects);
     if (suspects.length === 0 || performance.now() >= until) break;
   }

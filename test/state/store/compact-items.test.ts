@@ -172,13 +172,17 @@ test('[E4] a rewrite keeps items and versions, makes no record, and continues af
 test('[U1] a rewrite keeps the stamps of a global table and its tombstones, and feeds nothing', async () => {
   const replica = await replicaAt(LEVEL - 1);
   fill(replica, 2);
-  const settings = { ...NO_SETTINGS, map: 1, replication: { feeds: [9], sealed: 70, floor: -1 } };
+  const settings = {
+    ...NO_SETTINGS,
+    map: 1,
+    replication: { feeds: [9], closed: 70, gcThreshold: -1 },
+  };
   // Below the level, even a stamped item is stored as JSON.
   replica.apply(1, { kind: 'configure-shard', ...SHARD, settings });
   put(replica, 'json');
   replica.apply(1, { kind: 'raise-level', level: LEVEL });
   put(replica, 'compact');
-  const deletion = { key: storageKey(1, keyOf('deleted')), stamp: 5, date: 6, item: undefined };
+  const deletion = { key: storageKey(1, keyOf('deleted')), timestamp: 5, date: 6, item: undefined };
   replica.apply(1, { kind: 'apply-changes', feed: 9, changes: [deletion] });
   const stateOf = () => ({
     items: itemsIn(replica),

@@ -8,7 +8,7 @@ import {
   CONTROLLER_GROUP,
   isCopied,
 } from '../../../state/controller/index.ts';
-import type { ArchivedPosition, ArchiveState } from '../../../state/store/index.ts';
+import type { AcknowledgedPosition, ArchiveState } from '../../../state/store/index.ts';
 import { type ArchivedTable, isDoneIn, nextSecond, randomHex } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -49,7 +49,7 @@ export class Archiver {
   readonly #clockWatch = new ClockWatch();
   #committed: ArchiveSnapshot | undefined;
   /** What the groups have yet to learn. If it is lost, records are archived twice. */
-  readonly #archived = new Map<GroupId, ArchivedPosition[]>();
+  readonly #acknowledged = new Map<GroupId, AcknowledgedPosition[]>();
   #highestStamp = 0;
   #allowance = ALLOWANCE_MAX;
   #roundAt = 0;
@@ -284,8 +284,8 @@ export class Archiver {
 
     this.#committed = next;
     for (const { group, ...position } of round.positions) {
-      const others = this.#archived.get(group) ?? [];
-      this.#archived.set(group, others);
+      const others = this.#acknowledged.get(group) ?? [];
+      this.#acknowledged.set(group, others);
       others.push(position);
     }
     this.#node.monitor.backups.gaps += losses.length;
@@ -319,10 +319,10 @@ export class Archiver {
     const rewinds = (mayRewind && before.head && !hasSealed(before)) || undefined;
     const states = new Map<GroupId, ArchiveState>();
     const ask = async (group: GroupId) => {
-      const archived = this.#archived.get(group) ?? [];
-      if (!(await isDoneIn(client, group, { kind: 'seal-journal', stamp, archived, rewinds })))
+      const acknowledged = this.#acknowledged.get(group) ?? [];
+      if (!(await isDoneIn(client, group, { kind: 'seal-journal', stamp, acknowledged, rewinds })))
         return;
-      this.#archived.delete(group);
+      this.#acknowledged.delete(group);
       const reply = await client.askLeader({ kind: 'archive-state', group });
       if (reply?.kind === 'archive-state') states.set(group, reply);
     };

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../../state/controller/index.ts';
-import type { ArchivedPosition, ArchiveSegment } from '../../../state/store/index.ts';
+import type { AcknowledgedPosition, ArchiveSegment } from '../../../state/store/index.ts';
 import { readRecords } from '../../../state/store/index.ts';
 import type { KeyVersion, Run, RunWriter } from '../../backup/index.ts';
 import { compareVersions, withoutTable } from '../../backup/index.ts';
@@ -13,7 +13,7 @@ const RUN_BYTES = 8 * 1024 * 1024;
 export interface Drained {
   readonly runs: readonly Run[];
   /** To be told to the groups once a committed head names the runs. */
-  readonly positions: readonly (ArchivedPosition & { readonly group: GroupId })[];
+  readonly positions: readonly (AcknowledgedPosition & { readonly group: GroupId })[];
   /** Records were trimmed before they were read. None of them had a higher stamp. 0: none was. */
   readonly lostUpTo: number;
   /** A group that has stopped answering before its last record. */
@@ -30,7 +30,7 @@ export interface Allowance {
 /** Passes over the records of an archive that nothing needs, since the next base will have their changes. */
 export function skipJournals(segments: readonly ReportedSegment[]): Drained {
   const positions = segments.flatMap(({ group, segment }) =>
-    segment.last > segment.archived ? { group, segment, position: segment.last } : [],
+    segment.last > segment.acknowledged ? { group, segment, position: segment.last } : [],
   );
   return { runs: [], positions, lostUpTo: 0, silent: undefined, isCutShort: false };
 }
@@ -62,7 +62,7 @@ export async function drainJournals(
     [records, bytes] = [[], 0];
   };
   for (const { group, stamp, segment } of segments) {
-    let position = segment.archived;
+    let position = segment.acknowledged;
     while (position < segment.last) {
       isCutShort ||= allowance.bytes <= 0;
       if (isCutShort) break;
@@ -98,7 +98,7 @@ export async function drainJournals(
       await runner.spend('index', reply.records.length);
       if (records.length >= RUN_RECORDS || bytes >= RUN_BYTES) await writeRun();
     }
-    if (position > segment.archived) positions.push({ group, segment, position });
+    if (position > segment.acknowledged) positions.push({ group, segment, position });
   }
   if (records.length > 0) await writeRun();
   return { runs, positions, lostUpTo, silent, isCutShort };

@@ -1,7 +1,7 @@
 import { type RegionReport, worstByRegion } from '../../../base/monitor/index.ts';
 import { type GroupId, isJoining, lookupOf, stateOf } from '../../../state/controller/index.ts';
 import {
-  type ArchivedPosition,
+  type AcknowledgedPosition,
   changeIn,
   encodeCommand,
   feedOf,
@@ -21,10 +21,10 @@ const BATCH_BYTES = 1024 * 1024;
 /** A message follows the one before after so many milliseconds at least, so that near regions get batches, too. */
 const BATCH_MS = 10;
 /** While changes keep coming, the group learns this often what is confirmed. After the last one, it does so sooner. Milliseconds. */
-const NOTE_MS = 1_000;
+const CHECKPOINT_MS = 1_000;
 const IDLE_MS = 50;
 
-/** How far this leader has come in a segment. The group knows it only up to the last note. */
+/** How far this leader has come in a segment. The group knows it only up to the last checkpoint. */
 interface Progress {
   position: number;
   /** About the time of the record after the position, once that has been looked for. */
@@ -52,7 +52,8 @@ export class FeedPusher {
     for (const { id, journal } of this.#node.led()) {
       for (const segment of journal.segments()) {
         const feed = feedOf(segment);
-        if (feed === undefined || segment.archived === segment.last || !feeds.has(feed)) continue;
+        if (feed === undefined || segment.acknowledged === segment.last || !feeds.has(feed))
+          continue;
         this.#context.runner.begin(`${id} ${feed}`, () => this.#push(id, feed));
       }
     }
@@ -61,13 +62,13 @@ export class FeedPusher {
   /** Works until the group knows that everything is confirmed, or another node leads it. */
   async #push(id: GroupId, feedId: number): Promise<void> {
     const { clock, runner, links } = this.#context;
-    let [notedAt, sentAt] = [clock.monotonic(), clock.monotonic()];
+    let [checkpointAt, sentAt] = [clock.monotonic(), clock.monotonic()];
     for (;;) {
       await links.whenDue(feedId);
       const feed = feedsOf(this.#node.map).get(feedId);
       const group = [...this.#node.led()].find((one) => one.id === id);
       const segments = [...(group?.journal.segments() ?? [])].filter(
-        (one) => feedOf(one) === feedId && one.archived < one.last,
+        (one) => feedOf(one) === feedId && one.acknowledged < one.last,
       );
       if (!feed || !group || segments.length === 0) return;
       const began = clock.monotonic();
@@ -76,10 +77,10 @@ export class FeedPusher {
         await this.#send(group, feed, unsent);
         sentAt = clock.monotonic();
       }
-      if (began - notedAt >= NOTE_MS || began - sentAt >= IDLE_MS) {
-        notedAt = began;
-        // The next message need not wait for the note.
-        runner.begin(`${id} ${feedId} note`, () => this.#note(group, segments));
+      if (began - checkpointAt >= CHECKPOINT_MS || began - sentAt >= IDLE_MS) {
+        checkpointAt = began;
+        // The next message need not wait for the checkpoint.
+        runner.begin(`${id} ${feedId} checkpoint`, () => this.#checkpoint(group, segments));
       }
       await runner.pause(Math.max(0, began + BATCH_MS - clock.monotonic()));
     }
@@ -93,9 +94,9 @@ export class FeedPusher {
       .sort((a, b) => a.since - b.since);
     // Nothing is read or copied for a region that is away, until it answers again.
     const isAway = links.troubleOf(feed.peer.feed)?.failure.kind === 'unreachable';
-    if (isAway && !(await links.tell(feed, body))) return;
+    if (isAway && !(await links.send(feed, body))) return;
     const gaps = segments.filter((one) => one.trimmed > this.#progressIn(one).position);
-    if (gaps.length > 0) return this.#bridge(feed, gaps);
+    if (gaps.length > 0) return this.#resync(feed, gaps);
     const changes: SentChange[] = [];
     const reached = new Map<Readonly<Segment>, JournalRecord>();
     let bytes = 0;
@@ -112,7 +113,7 @@ export class FeedPusher {
       if (last) reached.set(segment, last);
       bytes += page?.records.length ?? 0;
     }
-    if (changes.length === 0 || !(await links.tell(feed, body, changes))) return;
+    if (changes.length === 0 || !(await links.send(feed, body, changes))) return;
     for (const [segment, { position, time }] of reached) {
       const nextAt = position < segment.last ? time : undefined;
       Object.assign(this.#progressIn(segment), { position, nextAt, hasSent: true });
@@ -122,7 +123,7 @@ export class FeedPusher {
   }
 
   /** Records were trimmed before they were sent. The copy is in the map before the position moves, so that no leader can overlook them. */
-  async #bridge({ table, peer }: Feed, segments: readonly Readonly<Segment>[]): Promise<void> {
+  async #resync({ table, peer }: Feed, segments: readonly Readonly<Segment>[]): Promise<void> {
     const { controller, notice } = this.#context;
     const lost = segments.map((segment) => [this.#progressIn(segment), segment.trimmed] as const);
     const outcome = await controller.command({
@@ -139,19 +140,19 @@ export class FeedPusher {
       );
   }
 
-  async #note(group: LedGroup, segments: readonly Readonly<Segment>[]): Promise<void> {
-    const archived = segments.flatMap((segment): ArchivedPosition | [] => {
+  async #checkpoint(group: LedGroup, segments: readonly Readonly<Segment>[]): Promise<void> {
+    const acknowledged = segments.flatMap((segment): AcknowledgedPosition | [] => {
       const { position } = this.#progressIn(segment);
-      return position > segment.archived ? { segment, position } : [];
+      return position > segment.acknowledged ? { segment, position } : [];
     });
-    if (archived.length > 0)
-      await group.propose(encodeCommand({ kind: 'seal-journal', stamp: 0, archived }));
+    if (acknowledged.length > 0)
+      await group.propose(encodeCommand({ kind: 'seal-journal', stamp: 0, acknowledged }));
   }
 
   #progressIn(segment: Readonly<Segment>): Progress {
     const progress = this.#progress.get(segment) ?? { position: 0, nextAt: undefined };
-    if (segment.archived > progress.position)
-      Object.assign(progress, { position: segment.archived, nextAt: undefined });
+    if (segment.acknowledged > progress.position)
+      Object.assign(progress, { position: segment.acknowledged, nextAt: undefined });
     this.#progress.set(segment, progress);
     return progress;
   }

@@ -94,5 +94,5 @@ export class TombstoneSweeper {
 /** Changes whenever more tombstones of the shard may be deleted. */
 function boundOf({ settings: { replication, map } }: Readonly<Shard>): string | undefined {
   if (!replication) return undefined;
-  return replication.feeds.length === 0 ? `all as of ${map}` : `up to ${replication.floor}`;
+  return replication.feeds.length === 0 ? `all as of ${map}` : `up to ${replication.gcThreshold}`;
 }

@@ -1,7 +1,7 @@
 import type { Table } from '../types.ts';
 import {
   MEMBER_STATES,
-  NO_STAMP,
+  NO_TIMESTAMP,
   type ReplicaMember,
   type ReplicaPeer,
   type TableReplication,
@@ -90,13 +90,13 @@ export function withMembers(
   const peers = members.flatMap(({ uuid: other, region, state }): ReplicaPeer | [] => {
     if (other === uuid || state === 'removed') return [];
     const known = replication.peers.find((peer) => peer.uuid === other);
-    if (known) return { ...known, delivered: NO_STAMP, ...(hasLost && { copy }) };
+    if (known) return { ...known, delivered: NO_TIMESTAMP, ...(hasLost && { copy }) };
     return {
       uuid: other,
       region,
       feed: counters.nextShard++,
-      delivered: NO_STAMP,
-      complete: NO_STAMP,
+      delivered: NO_TIMESTAMP,
+      complete: NO_TIMESTAMP,
       copy,
     };
   });

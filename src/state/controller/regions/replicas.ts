@@ -19,7 +19,7 @@ import {
 } from './members.ts';
 import { mergedOverride } from './overrides.ts';
 import {
-  NO_STAMP,
+  NO_TIMESTAMP,
   type ReplicaMember,
   type ReplicaPeer,
   type ReplicaProgress,
@@ -30,7 +30,7 @@ import { firstSettings, mergedSettings, sharedValue, withSetting } from './share
 
 // The commands that keep a table's record of its replicas. test/cluster/regions/model/ has the same rules without the rest.
 
-const NO_PROGRESS = { peers: [], sealed: 0, floor: NO_STAMP, complete: NO_STAMP };
+const NO_PROGRESS = { peers: [], sealed: 0, floor: NO_TIMESTAMP, complete: NO_TIMESTAMP };
 
 /** The record that a table has, or would get with its first replica. */
 export function replicationOf(
@@ -51,7 +51,7 @@ export function replicationOf(
 export function replicationSettingsOf({ replication }: Table) {
   if (!replication) return undefined;
   const { peers, sealed, floor } = replication;
-  return { feeds: peers.map(({ feed }) => feed), sealed, floor };
+  return { feeds: peers.map(({ feed }) => feed), closed: sealed, gcThreshold: floor };
 }
 
 /**
@@ -229,7 +229,7 @@ function advanced(
     (peer): ReplicaPeer => ({ ...peer, refuses: refusing.includes(peer.region) || undefined }),
   );
   const replication = { ...known, peers, sealed, complete, floor };
-  const isFilled = delivered > NO_STAMP && resolved > NO_STAMP && resolved >= least;
+  const isFilled = delivered > NO_TIMESTAMP && resolved > NO_TIMESTAMP && resolved >= least;
   const isServed = table.shards.every(({ state }) => state === 'serving');
   if (!isJoining(table) || !isFilled || !isServed) return { ...table, replication };
   const own: ReplicaMember = { uuid: table.uuid, region: '', state: 'active' };

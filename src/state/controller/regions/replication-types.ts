@@ -1,7 +1,7 @@
 import type { HashRange } from '../backups/backup-types.ts';
 
 /** Stands for a stamp that is not known yet. It is below 0, the stamp of items that are older than their table's first replica. */
-export const NO_STAMP = -1;
+export const NO_TIMESTAMP = -1;
 
 /** The states of a member, in the only order in which they follow each other. Of two opinions, the later state therefore holds. */
 export const MEMBER_STATES = ['creating', 'active', 'leaving', 'removed'] as const;

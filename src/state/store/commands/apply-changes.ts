@@ -4,8 +4,8 @@ import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { readList, storagePlace } from '../../item/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import { isKeyOfItem, tombstoneOf } from '../replication/tombstones.ts';
-import { compareVersions, type ReplicatedChange, versionOfItem } from '../replication/versions.ts';
+import { isKeyOfItem, tombstoneOf } from '../regions/tombstones.ts';
+import { compareVersions, type ReplicatedChange, versionOfItem } from '../regions/versions.ts';
 import type { Layouts } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { READ_BYTES_MAX } from './prepare.ts';
@@ -30,11 +30,11 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
 
   write(writer, { feed, changes }) {
     writer.varint(feed).varint(changes.length);
-    for (const { key, stamp, date, item } of changes) {
+    for (const { key, timestamp, date, item } of changes) {
       writer
         .bytes(key)
-        .varint(stamp)
-        .varint(date - stamp)
+        .varint(timestamp)
+        .varint(date - timestamp)
         .boolean(item !== undefined);
       if (item) writer.varint(item.size).bytes(item.json);
     }
@@ -44,10 +44,10 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
     kind: 'apply-changes',
     feed: reader.varint(),
     changes: readList(reader, () => {
-      const [key, stamp] = [reader.bytes(), reader.varint()];
-      const date = stamp + reader.varint();
+      const [key, timestamp] = [reader.bytes(), reader.varint()];
+      const date = timestamp + reader.varint();
       const item = reader.boolean() ? { size: reader.varint(), json: reader.bytes() } : undefined;
-      return { key, stamp, date, item };
+      return { key, timestamp, date, item };
     }),
   }),
 
@@ -73,7 +73,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
       if (bytes > READ_BYTES_MAX) return refused(group, 'too-heavy');
       const change = new ItemChange(received.key, place, shard, state);
       bytes += change.storedBytes;
-      if (isNewer(received, change.stored, settings.floor, state, group.layouts))
+      if (isNewer(received, change.stored, settings.gcThreshold, state, group.layouts))
         newer.push({ received, change, shard });
     }
     // The commit of a transaction would overwrite the change with an effect that was computed before.
@@ -95,10 +95,10 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
 function isNewer(
   received: ReplicatedChange,
   value: Uint8Array | undefined,
-  floor: number,
+  gcThreshold: number,
   state: Reader,
   layouts: Layouts,
 ): boolean {
   const held = value ? versionOfItem(value, layouts) : tombstoneOf(received.key, state);
-  return held ? compareVersions(received, held) > 0 : received.stamp > floor;
+  return held ? compareVersions(received, held) > 0 : received.timestamp > gcThreshold;
 }

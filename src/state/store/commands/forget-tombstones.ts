@@ -8,7 +8,7 @@ import {
   setTombstone,
   tombstoneKey,
   tombstoneOf,
-} from '../replication/tombstones.ts';
+} from '../regions/tombstones.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 

@@ -10,12 +10,12 @@ import { type CommandKind, done } from './command-kind.ts';
 export interface SealJournalCommand {
   readonly kind: 'seal-journal';
   readonly stamp: number;
-  readonly archived: readonly ArchivedPosition[];
+  readonly acknowledged: readonly AcknowledgedPosition[];
   /** From level 5 on: a stamp that lies in the future goes back first. Only an archive that has sealed nothing may ask for it (P17). */
   readonly rewinds?: true | undefined;
 }
 
-export interface ArchivedPosition {
+export interface AcknowledgedPosition {
   readonly segment: SegmentId;
   readonly position: number;
 }
@@ -28,9 +28,9 @@ export const sealJournal: CommandKind<SealJournalCommand> = {
   level: levelFor('backups'),
   usesReserve: () => true,
 
-  write(writer, { stamp, archived, rewinds }) {
-    writer.varint(stamp).varint(archived.length);
-    for (const { segment, position } of archived) {
+  write(writer, { stamp, acknowledged, rewinds }) {
+    writer.varint(stamp).varint(acknowledged.length);
+    for (const { segment, position } of acknowledged) {
       writeSegmentId(writer, segment);
       writer.varint(position);
     }
@@ -40,21 +40,21 @@ export const sealJournal: CommandKind<SealJournalCommand> = {
   read: (reader) => ({
     kind: 'seal-journal',
     stamp: reader.varint(),
-    archived: readList(reader, () => ({
+    acknowledged: readList(reader, () => ({
       segment: readSegmentId(reader),
       position: reader.varint(),
     })),
     ...(reader.skip(REWINDS) && { rewinds: true }),
   }),
 
-  isApplicable: ({ archived, rewinds }, level) =>
+  isApplicable: ({ acknowledged, rewinds }, level) =>
     (!rewinds || supports(level, 'wrong-clocks')) &&
-    archived.every(({ segment }) => archiveOf(segment) !== undefined),
+    acknowledged.every(({ segment }) => archiveOf(segment) !== undefined),
 
-  apply({ stamp, archived, rewinds }, group) {
+  apply({ stamp, acknowledged, rewinds }, group) {
     if (rewinds) group.journal.clock.rewind();
     group.journal.clock.raise(stamp);
-    for (const { segment, position } of archived) group.journal.noteArchived(segment, position);
+    for (const { segment, position } of acknowledged) group.journal.acknowledge(segment, position);
     return done(group);
   },
 };

@@ -2,7 +2,7 @@ import { MalformedError, readU32 } from '../../../base/bytes/index.ts';
 import type { WantedRange } from '../../../storage/engine/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { itemKey } from '../keys.ts';
-import { tombstoneKey } from '../replication/tombstones.ts';
+import { tombstoneKey } from '../regions/tombstones.ts';
 import { decodeCommand, readsRanges } from './envelope.ts';
 import { type DataCommand, kindOf } from './kinds.ts';
 

@@ -170,10 +170,10 @@ export class Journal {
   }
 
   /** The records of a segment up to this position are in the backup store, and may be trimmed. */
-  noteArchived(id: SegmentId, position: number): void {
+  acknowledge(id: SegmentId, position: number): void {
     const segment = this.#find(id.stream, id.shard, id.epoch);
-    if (!segment || position <= segment.archived || position > segment.last) return;
-    segment.archived = position;
+    if (!segment || position <= segment.acknowledged || position > segment.last) return;
+    segment.acknowledged = position;
     this.#changed.add(segment);
   }
 
@@ -231,10 +231,10 @@ export class Journal {
   }
 
   #hold(segment: Segment): Segment {
-    const { trimmed, archived, last, bytes } = segment;
+    const { trimmed, acknowledged, last, bytes } = segment;
     invariant(
-      Math.max(trimmed, archived) <= last,
-      'a segment is trimmed or archived beyond its last position',
+      Math.max(trimmed, acknowledged) <= last,
+      'a segment is trimmed or acknowledged beyond its last position',
     );
     invariant(
       (trimmed === last) === (bytes === 0),

@@ -39,7 +39,7 @@ export interface Segment extends SegmentId {
   /** The records up to this position are deleted. */
   trimmed: number;
   /** The records up to this position are in the backup store, or in the region of a feed. Always 0 for a stream. */
-  archived: number;
+  acknowledged: number;
   /** No record that is kept is older. */
   oldestTime: number;
   /** The size of the records that are kept. */
@@ -58,7 +58,7 @@ export function newSegment({ stream, shard, epoch }: SegmentId): Segment {
     epoch,
     last: 0,
     trimmed: 0,
-    archived: 0,
+    acknowledged: 0,
     bytes: 0,
     tail: undefined,
     ...times,
@@ -79,7 +79,7 @@ export function encodeSegment(segment: Segment): Uint8Array {
   writeSegmentId(writer, segment);
   for (const number of [last, lastTime, trimmed, oldestTime, bytes, tailTime])
     writer.varint(number);
-  if (archiveOf(segment) !== undefined) writer.varint(segment.archived);
+  if (archiveOf(segment) !== undefined) writer.varint(segment.acknowledged);
   if (tail) writer.raw(tail.view());
   return writer.view();
 }
@@ -93,7 +93,7 @@ export function decodeSegment(value: Uint8Array): Segment {
   segment.oldestTime = reader.varint();
   segment.bytes = reader.varint();
   segment.tailTime = reader.varint();
-  if (archiveOf(segment) !== undefined) segment.archived = reader.varint();
+  if (archiveOf(segment) !== undefined) segment.acknowledged = reader.varint();
   const { remaining } = reader;
   if (remaining > 0) segment.tail = new ByteWriter(remaining).raw(reader.raw(remaining));
   return segment;

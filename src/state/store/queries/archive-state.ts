@@ -28,7 +28,8 @@ export interface ResolvedShard extends ShardEpoch {
   readonly resolved: number;
 }
 
-export type ArchiveSegment = SegmentId & Readonly<Pick<Segment, 'trimmed' | 'archived' | 'last'>>;
+export type ArchiveSegment = SegmentId &
+  Readonly<Pick<Segment, 'trimmed' | 'acknowledged' | 'last'>>;
 
 const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
   const { stamp, misdated } = journal.clock;
@@ -55,12 +56,12 @@ const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
   }
   const segments = [...journal.segments()]
     .filter((segment) => archiveOf(segment) !== undefined)
-    .map(({ stream, shard, epoch, trimmed, archived, last }) => ({
+    .map(({ stream, shard, epoch, trimmed, acknowledged, last }) => ({
       stream,
       shard,
       epoch,
       trimmed,
-      archived,
+      acknowledged,
       last,
     }));
   return { kind: 'archive-state', stamp, misdated, shards: served, segments };
@@ -88,7 +89,7 @@ export const archiveState: QueryKind<ArchiveStateRequest, ArchiveState> = {
       writer.varint(segments.length);
       for (const segment of segments) {
         writeSegmentId(writer, segment);
-        writer.varint(segment.trimmed).varint(segment.archived).varint(segment.last);
+        writer.varint(segment.trimmed).varint(segment.acknowledged).varint(segment.last);
       }
       if (misdated > 0) writer.varint(misdated);
     },
@@ -103,7 +104,7 @@ export const archiveState: QueryKind<ArchiveStateRequest, ArchiveState> = {
       segments: readList(reader, () => ({
         ...readSegmentId(reader),
         trimmed: reader.varint(),
-        archived: reader.varint(),
+        acknowledged: reader.varint(),
         last: reader.varint(),
       })),
       misdated: reader.remaining > 0 ? reader.varint() : 0,

@@ -20,17 +20,17 @@ export interface FeedStateRequest {
 export interface FeedState {
   readonly kind: 'feed-state';
   /** Those that the group serves. */
-  readonly shards: readonly SealedShard[];
+  readonly shards: readonly ClosedShard[];
   readonly segments: readonly FeedSegment[];
 }
 
-export interface SealedShard extends ShardEpoch {
-  readonly sealed: number;
+export interface ClosedShard extends ShardEpoch {
+  readonly closed: number;
   /** The stamp of the oldest transaction that is prepared in the shard. 0: there is none. */
   readonly preparedAt: number;
 }
 
-export type FeedSegment = SegmentId & Readonly<Pick<Segment, 'archived' | 'last'>>;
+export type FeedSegment = SegmentId & Readonly<Pick<Segment, 'acknowledged' | 'last'>>;
 
 const stateOfFeeds: Query<FeedState> = ({ shards, ledger, journal }) => {
   const prepared = new Map<Shard | undefined, number>();
@@ -39,20 +39,26 @@ const stateOfFeeds: Query<FeedState> = ({ shards, ledger, journal }) => {
     const shard = shards.at(place);
     if (lock.effect && stamp) prepared.set(shard, Math.min(stamp, prepared.get(shard) ?? stamp));
   }
-  const served: SealedShard[] = [];
+  const served: ClosedShard[] = [];
   for (const shard of shards.all()) {
     const { id, epoch, state, settings } = shard;
     if (!settings.replication || state !== 'serving') continue;
     served.push({
       shard: id,
       epoch,
-      sealed: settings.replication.sealed,
+      closed: settings.replication.closed,
       preparedAt: prepared.get(shard) ?? 0,
     });
   }
   const segments = [...journal.segments()]
     .filter((segment) => feedOf(segment) !== undefined)
-    .map(({ stream, shard, epoch, archived, last }) => ({ stream, shard, epoch, archived, last }));
+    .map(({ stream, shard, epoch, acknowledged, last }) => ({
+      stream,
+      shard,
+      epoch,
+      acknowledged,
+      last,
+    }));
   return { kind: 'feed-state', shards: served, segments };
 };
 
@@ -73,24 +79,24 @@ export const feedState: QueryKind<FeedStateRequest, FeedState> = {
       writer.varint(shards.length);
       for (const shard of shards) {
         writeShardEpoch(writer, shard);
-        writer.varint(shard.sealed).varint(shard.preparedAt);
+        writer.varint(shard.closed).varint(shard.preparedAt);
       }
       writer.varint(segments.length);
       for (const segment of segments) {
         writeSegmentId(writer, segment);
-        writer.varint(segment.archived).varint(segment.last);
+        writer.varint(segment.acknowledged).varint(segment.last);
       }
     },
     read: (reader) => ({
       kind: 'feed-state',
       shards: readList(reader, () => ({
         ...readShardEpoch(reader),
-        sealed: reader.varint(),
+        closed: reader.varint(),
         preparedAt: reader.varint(),
       })),
       segments: readList(reader, () => ({
         ...readSegmentId(reader),
-        archived: reader.varint(),
+        acknowledged: reader.varint(),
         last: reader.varint(),
       })),
     }),

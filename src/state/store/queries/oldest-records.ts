@@ -24,7 +24,7 @@ export function oldestRecords(
     for (const { bytes: records, first, last, isTail } of blocksAfter(segment, trim.after, state)) {
       trim.nextTime = first.time;
       const isOld = last.time < before || last.time > misdated;
-      const isDue = isOld || last.position <= segment.archived || trim.bytes < bytes;
+      const isDue = isOld || last.position <= segment.acknowledged || trim.bytes < bytes;
       if (!isDue || trim.bytes >= STEP_BYTES || blocks.length === BLOCKS_MAX) break;
       if (isTail) trim.tail = last.position;
       else blocks.push(last.position);

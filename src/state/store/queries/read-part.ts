@@ -2,7 +2,7 @@ import { compareBytes, copyBytes } from '../../../base/bytes/index.ts';
 import { FIRST_LEVEL } from '../../../base/levels/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
 import { imageTable } from '../backups/cuts.ts';
-import { isKeyOfItem, tombstoneTables } from '../replication/tombstones.ts';
+import { isKeyOfItem, tombstoneTables } from '../regions/tombstones.ts';
 import { PART_ITEMS } from '../sections/items.ts';
 import { type MadePart, makePart } from '../sections/part-maker.ts';
 import { type MoveCursor, readMoveCursor, writeMoveCursor } from '../sections/sections.ts';

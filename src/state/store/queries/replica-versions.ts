@@ -2,8 +2,8 @@ import { afterKey, compareBytes, copyBytes } from '../../../base/bytes/index.ts'
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
-import { isCollectable, tombstoneIn, tombstoneTable } from '../replication/tombstones.ts';
-import { type ReplicatedChange, type Version, versionOfItem } from '../replication/versions.ts';
+import { isCollectable, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
+import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
 import type { Shard, Shards } from '../shards.ts';
 import { weightOf } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
@@ -21,13 +21,13 @@ const SLICE_KEYS = 250;
 const SLICE_BYTES = 128 * 1024;
 
 /**
- * Reads the items and tombstones of a shard that are dated after a stamp, from a storage key on. Undefined: the shard is not served with
+ * Reads the items and tombstones of a shard that are dated after a timestamp, from a storage key on. Undefined: the shard is not served with
  * exactly these feeds. It might then miss later changes, or still take some from a removed region (U4).
  */
 export function versionsAfter(
   id: number,
   feeds: readonly number[],
-  stamp: number,
+  timestamp: number,
   first: Uint8Array,
 ): Query<VersionSlice | undefined> {
   const ahead = aheadOf(id, first, (table) => [table, tombstoneTable(table)]);
@@ -55,7 +55,7 @@ export function versionsAfter(
     const [next] = slices.flatMap((slice) => slice.next ?? []).sort(compareBytes);
     const changes = slices
       .flatMap((slice) => slice.changes)
-      .filter(({ key, date }) => date > stamp && (!next || compareBytes(key, next) < 0))
+      .filter(({ key, date }) => date > timestamp && (!next || compareBytes(key, next) < 0))
       .sort((a, b) => compareBytes(a.key, b.key));
     return { changes, next, bytes: slices.reduce((sum, { bytes }) => sum + bytes, 0) };
   });

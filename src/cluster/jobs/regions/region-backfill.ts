@@ -15,7 +15,7 @@ const SCANS_MAX = 4;
  * Sends a peer all items and tombstones that it may lack: because it is new, because its feed has lost records, or after the removal or
  * the restart of a region (U4). The feed goes on meanwhile, and the newer version wins wherever both meet.
  */
-export class ReplicaCopier {
+export class RegionBackfill {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #scanner: RangeScanner;
@@ -78,7 +78,7 @@ export class ReplicaCopier {
     }
     const isSent =
       changes.length === 0 ||
-      (await this.#context.links.tell(feed, { kind: 'changes', to: feed.peer.uuid }, changes));
+      (await this.#context.links.send(feed, { kind: 'changes', to: feed.peer.uuid }, changes));
     return isSent ? { next, bytes } : undefined;
   }
 }

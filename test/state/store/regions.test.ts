@@ -57,9 +57,9 @@ class Group {
     const query = versionsAfter(1, [FEED], -1, hashBound(1, { high: 0, low: 0 }));
     const { changes = [] } = this.replica.machine.query(query, this.replica.state) ?? {};
     return Object.fromEntries(
-      changes.map(({ key, stamp, item }) => [
+      changes.map(({ key, timestamp, item }) => [
         utf8Text(splitStorageKey(key).partition),
-        `${item ? JSON.parse(utf8Text(itemJson(item))).v.S : '-'} ${stamp}`,
+        `${item ? JSON.parse(utf8Text(itemJson(item))).v.S : '-'} ${timestamp}`,
       ]),
     );
   }
@@ -74,12 +74,12 @@ class Group {
     return this.replica.apply(0, command).kind;
   }
 
-  configure(sealed: number, floor: number): void {
+  configure(closed: number, gcThreshold: number): void {
     const settings = {
       map: ++this.#map,
       localIndexes: [],
       globalIndexes: [],
-      replication: { feeds: [FEED], sealed, floor },
+      replication: { feeds: [FEED], closed, gcThreshold },
     };
     expect(
       isApplicable(encodeCommand({ kind: 'configure-shard', shard: 1, epoch: 1, settings }), 4),
@@ -92,12 +92,12 @@ class Group {
     expect(this.apply(write(1, ++this.#sequence, name, { operation }))).toBe('done');
   }
 
-  receive(name: string, stamp: number, value?: string, feed = FEED): string {
+  receive(name: string, timestamp: number, value?: string, feed = FEED): string {
     const item = value === undefined ? undefined : encodeStoredItem(itemOf(name, value));
     return this.apply({
       kind: 'apply-changes',
       feed,
-      changes: [{ key: stored(name), stamp, date: stamp, item }],
+      changes: [{ key: stored(name), timestamp, date: timestamp, item }],
     });
   }
 
@@ -110,7 +110,7 @@ test('[U1] the higher stamp wins, then a deletion, then the greater item, and on
   const group = await Group.serving();
   for (const value of ['a', 'c', 'b']) group.receive('tie', 5, value);
   for (const value of ['a', undefined, 'b']) group.receive('deleted', 5, value);
-  for (const stamp of [5, 7, 6]) group.receive('raised', stamp);
+  for (const timestamp of [5, 7, 6]) group.receive('raised', timestamp);
   expect(group.receive('tie', 9, 'x', FEED + 1)).toBe('wrong-shard');
   expect(group.versions).toEqual({ tie: 'c 5', deleted: '- 5', raised: '- 7' });
   expect(group.replica.machine.shard(1)?.items).toBe(1);

@@ -55,7 +55,7 @@ export function tombstoneKey(key: Uint8Array): Uint8Array {
 
 export function tombstoneIn(value: Uint8Array): Version {
   decodeStoredValue(value, NO_LAYOUTS);
-  return { stamp: stampIn(value), date: versionIn(value), item: undefined };
+  return { timestamp: stampIn(value), date: versionIn(value), item: undefined };
 }
 
 export function tombstoneOf(key: Uint8Array, state: Reader): Version | undefined {
@@ -64,8 +64,11 @@ export function tombstoneOf(key: Uint8Array, state: Reader): Version | undefined
 }
 
 /** Without peers, no older change can arrive. */
-export function isCollectable({ date }: Version, { feeds, floor }: ReplicationSettings): boolean {
-  return date <= floor || feeds.length === 0;
+export function isCollectable(
+  { date }: Version,
+  { feeds, gcThreshold }: ReplicationSettings,
+): boolean {
+  return date <= gcThreshold || feeds.length === 0;
 }
 
 /** Writes or deletes the tombstone for an item's storage key. */
@@ -77,7 +80,7 @@ export function setTombstone(
   writes: Write[],
 ): void {
   const own = tombstoneKey(key);
-  const value = version && encodeJsonValue(NO_ITEM, version.date, version.stamp);
+  const value = version && encodeJsonValue(NO_ITEM, version.date, version.timestamp);
   writes.push({ key: itemKey(own), value });
   shard.sequence += 1;
   changes.add(shard, own, writes);
@@ -91,6 +94,6 @@ export function noteTombstones(
   const { table, settings } = shard;
   if (settings.replication || !pieces.some(({ key }) => readU32(key, 0) === tombstoneTable(table)))
     return;
-  const replication = { feeds: [], sealed: 0, floor: -1 };
+  const replication = { feeds: [], closed: 0, gcThreshold: -1 };
   shard.settings = { ...settings, map: Math.max(1, settings.map), replication };
 }

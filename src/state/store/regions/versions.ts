@@ -4,9 +4,9 @@ import { decodeStoredValue, type Layouts, stampIn } from '../stored-value.ts';
 
 /** What a key of a global table holds: an item, or the tombstone of one. Stamps are in microseconds since the Unix epoch. */
 export interface Version {
-  readonly stamp: number;
+  readonly timestamp: number;
   /**
-   * The stamp by which the version is delivered, copied and collected. It equals `stamp`, except after an expiry: that keeps the stamp of
+   * The timestamp by which the version is delivered, copied and collected. It equals `timestamp`, except after an expiry: that keeps the timestamp of
    * the item, so that a refresh in any other region wins, and has the date of its own time.
    */
   readonly date: number;
@@ -23,9 +23,9 @@ export function itemJson(item: StoredItem): Uint8Array {
   return item.json;
 }
 
-/** The higher stamp wins, then a deletion, then the greater JSON. Every region decides alike, whatever has arrived first (U1). */
+/** The higher timestamp wins, then a deletion, then the greater JSON. Every region decides alike, whatever has arrived first (U1). */
 export function compareVersions(a: Version, b: Version): number {
-  if (a.stamp !== b.stamp) return a.stamp - b.stamp;
+  if (a.timestamp !== b.timestamp) return a.timestamp - b.timestamp;
   if (!a.item || !b.item) return Number(!a.item) - Number(!b.item);
   return compareBytes(itemJson(a.item), itemJson(b.item));
 }
@@ -33,6 +33,6 @@ export function compareVersions(a: Version, b: Version): number {
 /** The version in the stored value of an item. Its bytes are a view. */
 export function versionOfItem(value: Uint8Array, layouts: Layouts): Version {
   const item = decodeStoredValue(value, layouts);
-  const stamp = stampIn(value);
-  return { stamp, date: stamp, item };
+  const timestamp = stampIn(value);
+  return { timestamp, date: timestamp, item };
 }

@@ -5,35 +5,40 @@ import { feedStream } from '../journal/segment.ts';
 import type { Shard } from '../shards.ts';
 import type { ReplicatedChange } from './versions.ts';
 
-// A record of a feed has the stamp as its version. A deletion has no size, and has there by how much its date exceeds its stamp.
+// A record of a feed has the timestamp as its version. A deletion has no size, and has there by how much its date exceeds its timestamp.
 
 /** Gives a change that was made in this region to the feeds of all others. */
 export function appendToFeeds(
   { id: shard, epoch, settings }: Shard,
-  { key, stamp, date, item }: ReplicatedChange,
+  { key, timestamp, date, item }: ReplicatedChange,
   group: GroupState,
   writes: Write[],
 ): void {
   const record = {
     key,
-    version: stamp,
+    version: timestamp,
     existed: false,
     exists: item !== undefined,
     isByService: false,
-    size: item ? item.size : date - stamp,
+    size: item ? item.size : date - timestamp,
     oldImage: undefined,
     newImage: item?.json,
   };
   for (const feed of settings.replication?.feeds ?? []) {
     const stream = feedStream(feed);
-    const { archived = 0, last = 0 } = group.journal.get({ stream, shard, epoch }) ?? {};
+    const { acknowledged = 0, last = 0 } = group.journal.get({ stream, shard, epoch }) ?? {};
     group.journal.append(stream, shard, epoch, record, writes);
-    if (archived === last) group.onFed();
+    if (acknowledged === last) group.onFed();
   }
 }
 
-export function changeIn({ key, version: stamp, size, newImage }: JournalRecord): ReplicatedChange {
+export function changeIn({
+  key,
+  version: timestamp,
+  size,
+  newImage,
+}: JournalRecord): ReplicatedChange {
   return newImage
-    ? { key, stamp, date: stamp, item: { size, json: newImage } }
-    : { key, stamp, date: stamp + size, item: undefined };
+    ? { key, timestamp, date: timestamp, item: { size, json: newImage } }
+    : { key, timestamp, date: timestamp + size, item: undefined };
 }

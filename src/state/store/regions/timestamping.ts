@@ -9,14 +9,14 @@ import { setTombstone, tombstoneOf } from './tombstones.ts';
 import type { Version } from './versions.ts';
 
 /** A change in a shard of a global table, before it is installed. */
-export interface UnstampedChange {
+export interface PendingChange {
   readonly shard: Shard;
   readonly key: Uint8Array;
   /** The stored value before the change. */
   readonly before: Uint8Array | undefined;
   readonly item: StoredItem | undefined;
   readonly isExpiry: boolean;
-  /** When a transaction was prepared, as a stamp. 0 or undefined: the change is made now. */
+  /** When a transaction was prepared, as a timestamp. 0 or undefined: the change is made now. */
   readonly preparedAt: number | undefined;
   /** Set if another region has made the change. */
   readonly received: Version | undefined;
@@ -33,9 +33,9 @@ export function effectOfUnchanged(
     : undefined;
 }
 
-/** Returns the stamp of the change, and adds the writes for its tombstone and for the feeds. */
-export function stampChange(
-  change: UnstampedChange,
+/** Returns the timestamp of the change, and adds the writes for its tombstone and for the feeds. */
+export function timestampChange(
+  change: PendingChange,
   settings: ReplicationSettings,
   group: GroupState,
   state: Reader,
@@ -43,21 +43,21 @@ export function stampChange(
 ): number {
   const { shard, key, before, item, received } = change;
   const tombstone = before ? undefined : tombstoneOf(key, state);
-  const replaced = before ? stampIn(before) : (tombstone?.stamp ?? 0);
+  const replaced = before ? stampIn(before) : (tombstone?.timestamp ?? 0);
   const version = received ?? localVersion(change, replaced, settings, group);
   const next = item || settings.feeds.length === 0 ? undefined : version;
   if (next || tombstone) setTombstone(shard, key, next, group.changes, writes);
   if (!received) appendToFeeds(shard, { ...version, key }, group, writes);
-  return version.stamp;
+  return version.timestamp;
 }
 
 /** A write beats whatever it replaces, so that a fast clock wins concurrent conflicts and nothing else (U2). */
 function localVersion(
-  { item, isExpiry, preparedAt }: UnstampedChange,
+  { item, isExpiry, preparedAt }: PendingChange,
   replaced: number,
-  { sealed }: ReplicationSettings,
+  { closed }: ReplicationSettings,
   { journal }: GroupState,
 ): Version {
-  const date = Math.max(preparedAt || journal.clock.present, sealed + 1, replaced + 1);
-  return { stamp: isExpiry ? replaced : date, date, item };
+  const date = Math.max(preparedAt || journal.clock.present, closed + 1, replaced + 1);
+  return { timestamp: isExpiry ? replaced : date, date, item };
 }

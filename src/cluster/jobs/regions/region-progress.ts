@@ -1,7 +1,7 @@
 import {
   isStranded,
   lookupOf,
-  NO_STAMP,
+  NO_TIMESTAMP,
   nextSettingsStep,
   ownMember,
   type ReplicaProgress,
@@ -24,7 +24,7 @@ import type { LocalNode } from '../local-node.ts';
 
 /** After a change of a table, its next round comes at once. The pauses then double from this one on. Milliseconds. */
 const FIRST_PAUSE_MS = 50;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** A replica that leaves looks this long at a time for the confirmation of its changes, in milliseconds. */
 const DRAIN_MS = 60_000;
 
@@ -47,7 +47,7 @@ interface Delivery {
  * On the controller's leader: the rounds of the global tables. Each asks the groups, raises the seal, `complete` and the floor in the map, and
  * sends every peer a report (U3, U5). Items do not wait for rounds: these only spread members and settings, and let tombstones go.
  */
-export class ReplicaRounds {
+export class RegionProgress {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #schedules = new Map<TableId, Schedule>();
@@ -55,7 +55,7 @@ export class ReplicaRounds {
   /** The newest report of each feed that has not been sent. */
   readonly #reports = new Map<number, () => Promise<unknown>>();
   /** The peers of each table, as the operator was last told. */
-  readonly #told = new Map<TableId, string>();
+  readonly #logged = new Map<TableId, string>();
   #wake: (() => void) | undefined;
 
   constructor(node: LocalNode, context: JobContext) {
@@ -66,7 +66,7 @@ export class ReplicaRounds {
   run(changed?: readonly Table[]): void {
     const { map, leadsController } = this.#node;
     if (!leadsController) {
-      for (const memory of [this.#schedules, this.#deliveries, this.#told]) memory.clear();
+      for (const memory of [this.#schedules, this.#deliveries, this.#logged]) memory.clear();
       return;
     }
     const tables =
@@ -78,9 +78,9 @@ export class ReplicaRounds {
   #review(table: Table): void {
     const { runner, controller, client, clock } = this.#context;
     const { id, uuid, replication, status } = table;
-    if (status === 'DELETING') this.#told.delete(id);
+    if (status === 'DELETING') this.#logged.delete(id);
     if (!replication || status === 'DELETING') return;
-    this.#tell(table);
+    this.#logPeers(table);
     const timed = { table: id, time: client.timeOfDay() };
     if (isStranded(table))
       runner.begin(`${id} end`, () =>
@@ -95,15 +95,15 @@ export class ReplicaRounds {
     this.#wake?.();
   }
 
-  #tell({ id, spec, replication }: Table): void {
+  #logPeers({ id, spec, replication }: Table): void {
     const peers =
       replication?.peers
         .map(({ region }) => region)
         .sort()
         .join(', ') || 'no other region';
-    const told = this.#told.get(id);
-    this.#told.set(id, peers);
-    if (told !== undefined && told !== peers)
+    const logged = this.#logged.get(id);
+    this.#logged.set(id, peers);
+    if (logged !== undefined && logged !== peers)
       this.#context.notice(`table ${spec.name} is now replicated with ${peers}`);
   }
 
@@ -143,7 +143,7 @@ export class ReplicaRounds {
       if (due.length > 0 && this.#node.continuity.isKnown) await this.#round(due.map(([id]) => id));
       const nextAt = [...this.#schedules.values()].reduce(
         (first, { dueAt }) => Math.min(first, dueAt),
-        now + LOOK_MS,
+        now + POLL_MS,
       );
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -171,7 +171,7 @@ export class ReplicaRounds {
     for (const [id, feed] of feeds) {
       if (!ids.includes(feed.table.id)) continue;
       const report = reportFor(feed, this.#deliveries.get(id)?.confirmed);
-      this.#reports.set(id, () => links.tell(feed, report));
+      this.#reports.set(id, () => links.send(feed, report));
       runner.begin(`${id} report`, () => this.#report(id));
     }
   }
@@ -186,28 +186,29 @@ export class ReplicaRounds {
 
   #progressOf(table: Table, survey: FeedSurvey | undefined): ReplicaProgress {
     const { clusterClock } = this.#node;
-    const stamps = survey?.stampsOf(table.id);
+    const timestamps = survey?.timestampsOf(table.id);
     const peers = table.replication?.peers ?? [];
-    if (survey) for (const { feed } of peers) this.#note(feed, survey, stamps?.resolved);
+    if (survey)
+      for (const { feed } of peers) this.#trackDelivery(feed, survey, timestamps?.resolved);
     // The seal stays below open transactions, so that they commit with the stamp of their own time however late that is.
     const seal =
-      stamps && clusterClock.isCertain
-        ? Math.min(1000 * clusterClock.now(), stamps.preparedAt - 1)
+      timestamps && clusterClock.isCertain
+        ? Math.min(1000 * clusterClock.now(), timestamps.preparedAt - 1)
         : 0;
     const refusing = peers.filter(
       ({ feed }) => this.#context.links.troubleOf(feed)?.failure.kind === 'refused',
     );
     return {
       table: table.id,
-      resolved: stamps?.resolved ?? NO_STAMP,
+      resolved: timestamps?.resolved ?? NO_TIMESTAMP,
       seal,
       refusing: refusing.map(({ region }) => region),
     };
   }
 
   /** Under steady writes, the records of a survey are confirmed only by a later one. */
-  #note(feed: number, survey: FeedSurvey, resolved: number | undefined): void {
-    const delivery = this.#deliveries.get(feed) ?? { confirmed: NO_STAMP, awaited: undefined };
+  #trackDelivery(feed: number, survey: FeedSurvey, resolved: number | undefined): void {
+    const delivery = this.#deliveries.get(feed) ?? { confirmed: NO_TIMESTAMP, awaited: undefined };
     this.#deliveries.set(feed, delivery);
     const present = resolved === undefined ? undefined : { survey, resolved };
     const reached = [present, delivery.awaited].find(
@@ -222,7 +223,7 @@ export class ReplicaRounds {
 function situationOf({ status, replication, shards }: Table): string {
   const peers = replication?.peers.map(({ copy, delivered }) => [
     copy?.attempt,
-    delivered > NO_STAMP,
+    delivered > NO_TIMESTAMP,
   ]);
   const isServed = shards.every(({ state }) => state === 'serving');
   return JSON.stringify([status, isServed, replication?.members, replication?.shared, peers]);
