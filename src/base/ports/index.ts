@@ -28,4 +28,5 @@ export {
   olderThan,
   type TestSettings,
 } from './test-settings.ts';
+export { fromMs, type Timestamp, toMs } from './timestamp.ts';
 export type { Watchdog } from './watchdog.ts';

@@ -1,4 +1,4 @@
-import { MissingKeyError } from '../../base/ports/index.ts';
+import { fromMs, MissingKeyError } from '../../base/ports/index.ts';
 import type { BackupProgress, BackupSchedule, TableId } from '../../state/controller/index.ts';
 import {
   backupProgressOf,
@@ -143,7 +143,7 @@ export class BackupAdministration {
       const tables = (head?.tables ?? []).map((table) => ({
         name: table.name,
         isDeleted: table.deletedAt !== undefined,
-        windows: offeredWindows(table, 1000 * ambiguousFrom),
+        windows: offeredWindows(table, fromMs(ambiguousFrom)),
       }));
       return {
         id,

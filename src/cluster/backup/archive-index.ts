@@ -1,3 +1,4 @@
+import { toMs } from '../../base/ports/index.ts';
 import type { Thresholds } from '../../state/controller/index.ts';
 import { type ArchiveIndex, DAY_MS, RECOVERY_DAYS_MAX, type Run, type Window } from './format.ts';
 import { undosFrom } from './settings-history.ts';
@@ -115,7 +116,7 @@ export function needsBase(
   const base = bases.at(-1);
   if (!base || base.until !== undefined) return true;
   const changed = runs.reduce((sum, run) => sum + (run.lastStamp > base.after ? run.bytes : 0), 0);
-  const ageMs = (sealed - base.from) / 1000;
+  const ageMs = toMs(sealed - base.from);
   if (changed > Math.max(base.bytes, rebaseBytes) && ageMs >= rebaseMs) return true;
   return changed > 0 && ageMs > ((table.recoveryDays ?? RECOVERY_DAYS_MAX) * DAY_MS) / 2;
 }

@@ -1,5 +1,12 @@
 import { type Feature, supports } from '../../base/levels/index.ts';
-import { type BackupStore, CLOCK_SKEW_MS, StoreError, wait } from '../../base/ports/index.ts';
+import {
+  type BackupStore,
+  CLOCK_SKEW_MS,
+  fromMs,
+  StoreError,
+  toMs,
+  wait,
+} from '../../base/ports/index.ts';
 import {
   type BackupJob,
   backupsOf,
@@ -273,7 +280,7 @@ export class Backups {
     const table = head?.tables.find((one) => isIt(systemEntryOf(one)));
     const entry = table && systemEntryOf(table);
     if (!head || !table || !entry) return undefined;
-    const last = await snapshotInArchive(catalogue.access, head.archive, table, 1000 * entry.time);
+    const last = await snapshotInArchive(catalogue.access, head.archive, table, fromMs(entry.time));
     return {
       ...last,
       ...entry,
@@ -457,7 +464,7 @@ function entriesOfJob({ id, name, cut, cutAt: time }: BackupJob, map: ClusterMap
 function systemEntryOf(table: ArchivedTable): BackupEntry | undefined {
   const { name: tableName, uuid, bytes, sealed, deletedAt } = table;
   if (deletedAt === undefined || !isRestorableTo(table, sealed)) return undefined;
-  const time = nextSecond(sealed) / 1000;
+  const time = toMs(nextSecond(sealed));
   const expiresAt = deletedAt + RECOVERY_DAYS_MAX * DAY_MS;
   return {
     ...deletedTableBackup(table),

@@ -1,3 +1,4 @@
+import { toMs } from '../../base/ports/index.ts';
 import type { BackupSchedule, ClusterMap, Table, TableId } from '../../state/controller/index.ts';
 import { lookupOf, mastersInUse } from '../../state/controller/index.ts';
 import { BackupRefusal, type Backups, restoredSpec } from './backups.ts';
@@ -215,7 +216,7 @@ export class ClusterRestore {
     const newest = await folder.getDocument<HeadSettings>(head.settings);
     const settings = settingsAt(newest, stamp);
     const tables = new Map(tablesAt(head.tables, stamp).map((table) => [table.name, table]));
-    const time = stamp / 1000;
+    const time = toMs(stamp);
     // A deleted table can be asked for until the end of its last second, but is no part of the cluster then.
     const present = [...tables.values()].filter(({ sealed }) => stamp <= sealed);
     const snapshot = async (name: string) => {

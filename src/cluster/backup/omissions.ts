@@ -1,3 +1,4 @@
+import { toMs } from '../../base/ports/index.ts';
 import type { Catalogue, NamedHead } from './catalogue.ts';
 import type { ArchivedTable, HeadSettings, Manifest } from './format.ts';
 import { offeredWindows, tablesAt, timeText } from './snapshots.ts';
@@ -23,7 +24,7 @@ export function omittedFromArchive(
   stamp: number,
   isLatest: boolean,
 ): Omission[] {
-  const time = stamp / 1000;
+  const time = toMs(stamp);
   const restored = new Set(tablesAt(head.tables, stamp).map(({ name }) => name));
   const isWanted = ({ createdAt, deletedAt }: ArchivedTable) =>
     deletedAt === undefined
@@ -60,7 +61,7 @@ export function heldBack({ tables }: NamedHead): string[] {
   );
   ends.sort((a, b) => a.end - b.end);
   const [first = 0, last = 0] = [ends[0]?.end, ends.at(-1)?.end];
-  const behindMs = (last - first) / 1000;
+  const behindMs = toMs(last - first);
   return ends.flatMap(({ name, end }) =>
     end === first && behindMs > BEHIND_MS_MAX
       ? `the archive of table ${name} ends ${Math.round(behindMs / 1000)} s before that of others: with --tables, these can be restored to a later time`

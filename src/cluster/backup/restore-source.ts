@@ -1,4 +1,4 @@
-import { MissingKeyError } from '../../base/ports/index.ts';
+import { fromMs, MissingKeyError } from '../../base/ports/index.ts';
 import { type ClusterMap, storeIdOf } from '../../state/controller/index.ts';
 import { BackupRefusal, type Backups } from './backups.ts';
 import type { Catalogue, NamedHead } from './catalogue.ts';
@@ -88,7 +88,7 @@ async function inArchives(
     const tables = head.tables.filter((table) => names?.includes(table.name) ?? true);
     // The API reaches only the present archive, so no SDK has to send the time of another one back.
     const unit = head.archive === own?.name ? SECOND : MILLISECOND;
-    const stamp = time === 'latest' ? latestOffered(head, tables, unit) : Math.round(1000 * time);
+    const stamp = time === 'latest' ? latestOffered(head, tables, unit) : Math.round(fromMs(time));
     return stamp === undefined || tablesAt(tables, stamp).length === 0 ? [] : [{ head, stamp }];
   };
   const present = own && (archive ?? own.name) === own.name ? await headOf(own.name) : undefined;
@@ -162,7 +162,7 @@ export function endsOf(heads: readonly NamedHead[], isFinal = false): Map<string
 }
 
 function isAmbiguous({ stamp }: Candidate, end: EndedArchive | undefined): boolean {
-  return end?.ambiguousFrom !== undefined && stamp >= 1000 * end.ambiguousFrom;
+  return end?.ambiguousFrom !== undefined && stamp >= fromMs(end.ambiguousFrom);
 }
 
 /** Tells an archive from the others that a cluster and its copies have written. */

@@ -1,3 +1,4 @@
+import { fromMs, toMs } from '../../base/ports/index.ts';
 import type { RestoreSource, TableOrigin } from '../../state/controller/index.ts';
 import { Folder, type StoreAccess } from './folder.ts';
 import type {
@@ -66,7 +67,7 @@ export async function snapshotInArchive(
   const index = await folder.getDocument<ArchiveIndex>(table.index);
   const source = { folder: folder.path, index: table.index, stamp: Math.min(stamp, table.sealed) };
   const { bytes = 0, items = 0 } = baseFor(index, source.stamp) ?? {};
-  const origin = { tableName: table.name, time: stamp / 1000 };
+  const origin = { tableName: table.name, time: toMs(stamp) };
   const definition = { ...index.table, spec: undone(index.table.spec, index.earlier, stamp) };
   return { definition, source, origin, bytes, items };
 }
@@ -89,7 +90,7 @@ export function latestOffered(
   unit: number,
 ): number | undefined {
   const end = latestStamp(tables);
-  if (end === undefined || end > 1000 * time + SECOND) return end;
+  if (end === undefined || end > fromMs(time) + SECOND) return end;
   const wanted = tablesAt(tables, end);
   return (
     [unit, MILLISECOND]
@@ -123,12 +124,12 @@ export function offeredWindows(
 
 function within([from, until]: Window, unit: number): (readonly [number, number])[] {
   const [first, last] = [from + ((unit - (from % unit)) % unit), until - (until % unit)];
-  return first <= last ? [[first / 1000, last / 1000]] : [];
+  return first <= last ? [[toMs(first), toMs(last)]] : [];
 }
 
 /** A time in milliseconds as `flotilla restore --time` takes it. It has microseconds only if it needs them. */
 export function timeText(time: number): string {
-  const micros = Math.round(1000 * time) % 1000;
+  const micros = Math.round(fromMs(time)) % 1000;
   // biome-ignore lint/style/noRestrictedGlobals: this formats a given time, and reads no clock
   const text = new Date(Math.floor(time)).toISOString();
   return micros === 0 ? text : text.replace('Z', `${String(micros).padStart(3, '0')}Z`);

@@ -3,10 +3,9 @@ import { CLOCK_ERROR_MS, olderThan } from '../../base/ports/index.ts';
 import type { ClusterMap } from '../../state/controller/index.ts';
 import { backupsOf, type GroupId, recordWith } from '../../state/controller/index.ts';
 import {
-  archiveOf,
   BLOCK_SPAN_MS,
+  consumerOf,
   encodeCommand,
-  feedOf,
   type JournalView,
   oldestRecords,
   type Segment,
@@ -62,7 +61,8 @@ export class JournalTrimmer {
       if (!this.#watchSize(group)) this.#seenBytes.set(id, journal.bytes);
       const old = [...journal.segments()].filter(
         (one) =>
-          archiveOf(one) === undefined && (hasOldBlock(one, before) || this.#isOver(one, before)),
+          consumerOf(one).kind === 'stream' &&
+          (hasOldBlock(one, before) || this.#isOver(one, before)),
       );
       const done = [...journal.segments()].filter(
         (one) => this.#isAcknowledged(group, one) || this.#isOrphan(one, this.#node.map),
@@ -79,7 +79,7 @@ export class JournalTrimmer {
     const groups = [...this.#node.led()].filter(({ journal }) =>
       [...journal.segments()].some(
         (one) =>
-          archiveOf(one) === undefined &&
+          consumerOf(one).kind === 'stream' &&
           (hasOldBlock(one, this.#keptFrom(journal, now)) ||
             (one.bytes > 0 && this.#isOrphan(one, this.#node.map))),
       ),
@@ -101,7 +101,7 @@ export class JournalTrimmer {
     const segments = groups.flatMap((group) =>
       [...group.journal.segments()].flatMap((segment) =>
         segment.bytes > 0 &&
-        archiveOf(segment) === undefined &&
+        consumerOf(segment).kind === 'stream' &&
         supports(group.level, 'wrong-clocks')
           ? { group, segment }
           : [],
@@ -198,10 +198,9 @@ export class JournalTrimmer {
 
   /** Whether the segment belongs to a stream, an archive or a feed that the map does not have. */
   #isOrphan(segment: Readonly<Segment>, map: ClusterMap): boolean {
-    const feed = feedOf(segment);
-    if (feed !== undefined) return !feedsOf(map).has(feed);
-    const archive = archiveOf(segment);
-    if (archive === undefined) return recordWith(map.streams ?? [], segment.stream) === undefined;
+    const consumer = consumerOf(segment);
+    if (consumer.kind === 'region') return !feedsOf(map).has(consumer.id);
+    if (consumer.kind === 'stream') return recordWith(map.streams ?? [], consumer.id) === undefined;
     if (this.#archives?.map !== map) {
       const all = [
         ...map.tables.flatMap((table) => table.archive ?? []),
@@ -209,7 +208,7 @@ export class JournalTrimmer {
       ];
       this.#archives = { map, ids: new Set(all.map(({ id }) => id)) };
     }
-    return !this.#archives.ids.has(archive);
+    return !this.#archives.ids.has(consumer.id);
   }
 
   /** Resolves with the size of the records that were deleted. */
@@ -263,11 +262,9 @@ function isWrittenTo(group: LedGroup, segment: Readonly<Segment>): boolean {
   const shard = group.shard(segment.shard);
   if (shard?.epoch !== segment.epoch) return false;
   const { stream, archive, replication } = shard.settings;
-  const feed = feedOf(segment);
-  if (feed !== undefined) return replication?.feeds.includes(feed) ?? false;
-  return archiveOf(segment) === undefined
-    ? stream?.id === segment.stream
-    : archive === archiveOf(segment);
+  const { kind, id } = consumerOf(segment);
+  if (kind === 'region') return replication?.feeds.includes(id) ?? false;
+  return id === (kind === 'stream' ? stream?.id : archive);
 }
 
 function hasOldBlock({ bytes, oldestTime, lastTime }: Readonly<Segment>, before: number): boolean {

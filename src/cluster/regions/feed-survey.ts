@@ -1,12 +1,14 @@
-import { wait } from '../../base/ports/index.ts';
+import { invariant } from '../../base/invariant/index.ts';
+import { fromMs, wait } from '../../base/ports/index.ts';
 import {
   type ClusterMap,
   CONTROLLER_GROUP,
   type GroupId,
   recordWith,
+  type ShardRecord,
   type Table,
 } from '../../state/controller/index.ts';
-import { type FeedSegment, type FeedState, feedOf } from '../../state/store/index.ts';
+import { type FeedSegment, type FeedState, feedOf, lowestShard } from '../../state/store/index.ts';
 import type { ClusterClient } from '../router/index.ts';
 import { feedsOfTable } from './feeds.ts';
 
@@ -24,6 +26,10 @@ export class FeedSurvey {
     for (const [group, { shards, segments }] of states) {
       for (const shard of shards) this.#shards.set(`${shard.shard} ${shard.epoch}`, shard);
       for (const segment of segments) {
+        invariant(
+          segment.acknowledged <= segment.last,
+          '[U4] a feed is acknowledged beyond its end',
+        );
         const others = this.#segments.get(feedOf(segment)) ?? new Map<string, FeedSegment>();
         this.#segments.set(
           feedOf(segment),
@@ -41,14 +47,13 @@ export class FeedSurvey {
     table: Table['id'],
   ): { readonly resolved: number; readonly preparedAt: number } | undefined {
     const shards = recordWith(this.map.tables, table)?.shards ?? [];
-    let [resolved, preparedAt] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
-    for (const { id, epoch } of shards) {
-      const shard = this.#shards.get(`${id} ${epoch}`);
-      if (!shard) return undefined;
-      resolved = Math.min(resolved, shard.closed);
-      preparedAt = Math.min(preparedAt, shard.preparedAt || preparedAt);
-    }
-    return shards.length > 0 ? { resolved, preparedAt } : undefined;
+    const stateOf = ({ id, epoch }: ShardRecord) => this.#shards.get(`${id} ${epoch}`);
+    const { timestamp: resolved } = lowestShard(shards, (one) => stateOf(one)?.closed);
+    const { timestamp: preparedAt = 0 } = lowestShard(
+      shards,
+      (one) => stateOf(one)?.preparedAt || Number.POSITIVE_INFINITY,
+    );
+    return shards.length > 0 && resolved !== undefined ? { resolved, preparedAt } : undefined;
   }
 
   /**
@@ -85,7 +90,7 @@ export async function drainFeeds(
 ): Promise<boolean> {
   const { clock, cluster } = client;
   const until = clock.monotonic() + msMax;
-  const since = 1000 * client.timeOfDay();
+  const since = fromMs(client.timeOfDay());
   let first: FeedSurvey | undefined;
   for (; clock.monotonic() < until && !cluster.isStopped; await wait(clock, DRAIN_POLL_MS)) {
     const survey = await surveyFeeds(client);

@@ -6,6 +6,7 @@ import {
   utf8Text,
 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
+import type { Timestamp } from '../../base/ports/index.ts';
 import { type KeyAttribute, localIndexesOf, type Table } from '../../state/controller/index.ts';
 import {
   attributeMapText,
@@ -37,8 +38,8 @@ import { TIMESTAMP_MAX } from './table-shapes.ts';
 export interface SentChange {
   readonly partition: Uint8Array;
   readonly sort: Uint8Array;
-  readonly timestamp: number;
-  readonly date: number;
+  readonly timestamp: Timestamp;
+  readonly date: Timestamp;
   readonly json: Uint8Array;
 }
 

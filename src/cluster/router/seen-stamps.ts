@@ -1,4 +1,4 @@
-import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, fromMs } from '../../base/ports/index.ts';
 import type { Table, TableId } from '../../state/controller/index.ts';
 
 /**
@@ -23,7 +23,7 @@ export class SeenStamps {
   /** 0 if there is none. */
   get newest(): number {
     // The stamp of a wrong clock would undo the rewind of a group (P17).
-    if (this.#newest > 1000 * (this.#now() + CLOCK_ERROR_MS)) this.#newest = 0;
+    if (this.#newest > fromMs(this.#now() + CLOCK_ERROR_MS)) this.#newest = 0;
     return this.#newest;
   }
 

@@ -17,7 +17,7 @@ import {
   readRun,
 } from '../../cluster/backup/index.ts';
 import { lookupOf, type RestoreSource, type Table } from '../../state/controller/index.ts';
-import { archiveOf, imagesFrom, savedImages } from '../../state/store/index.ts';
+import { consumerOf, imagesFrom, savedImages } from '../../state/store/index.ts';
 import { WALL_ORIGIN } from '../process.ts';
 import type { SimRandom } from '../random.ts';
 import type { Client } from '../run/client.ts';
@@ -200,7 +200,7 @@ export class BackupClient {
           return `${name} has saved images`;
         if (
           [...machine.journal.segments()].some(
-            (one) => archiveOf(one) !== undefined && one.bytes > 0,
+            (one) => consumerOf(one).kind === 'archive' && one.bytes > 0,
           )
         )
           return `${name} has records for an archive`;

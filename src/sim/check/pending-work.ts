@@ -1,8 +1,9 @@
 import { nameOf } from '../../base/bytes/index.ts';
+import { fromMs } from '../../base/ports/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { CONTROLLER_GROUP, type GroupId, recordWith } from '../../state/controller/index.ts';
 import {
-  archiveOf,
+  consumerOf,
   dueEntries,
   dueSeconds,
   feedOf,
@@ -90,11 +91,7 @@ export const PENDING_WORK = {
     const now = world.time.wall + world.wallErrorMs;
     const reports = () => world.leader(CONTROLLER_GROUP)?.node?.monitor.backups.archives ?? [];
     return [
-      ...unacknowledged(
-        world,
-        'the backup store',
-        (one) => archiveOf(one) !== undefined && feedOf(one) === undefined,
-      ),
+      ...unacknowledged(world, 'the backup store', (one) => consumerOf(one).kind === 'archive'),
       ...(world.map?.tables ?? []).map(({ id, spec: { name } }) => ({
         what: `the archive of table ${name} is not complete up to ${now}`,
         isDone: () =>
@@ -113,7 +110,7 @@ export const PENDING_WORK = {
       // This includes the changes that a copy has to bring, because a journal has lost them.
       ...peers().map(({ feed, region }) => ({
         what: `the changes of ${region} up to ${now} are not known to have arrived`,
-        isDone: () => peers().every((peer) => peer.feed !== feed || peer.delivered >= 1000 * now),
+        isDone: () => peers().every((peer) => peer.feed !== feed || peer.delivered >= fromMs(now)),
       })),
     ];
   },

@@ -58,7 +58,7 @@ export type { OutboxView } from './index-outbox.ts';
 export { ENTRIES_MAX } from './index-tombstones.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
-export { archiveOf, feedOf, type Segment, type SegmentId } from './journal/segment.ts';
+export { consumerOf, feedOf, type Segment, type SegmentId } from './journal/segment.ts';
 export { isStorable, RESTORED_RANGES } from './keys.ts';
 export type { RestOfChange } from './pending-changes.ts';
 export {
@@ -99,6 +99,7 @@ export {
   type VersionSlice,
   versionsAfter,
 } from './queries/replica-versions.ts';
+export { lowestShard } from './queries/resolved.ts';
 export { type SearchRequest, scannedBytes } from './queries/search-vectors.ts';
 export {
   contentsWith,
@@ -110,7 +111,7 @@ export {
 } from './queries/shard-contents.ts';
 export { splitExcessOf } from './queries/split-excess.ts';
 export { splitPointOf } from './queries/split-point-finder.ts';
-export { changeIn } from './regions/feeds.ts';
+export { type FeedRecord, readFeedRecords } from './regions/feeds.ts';
 export { compareVersions, itemJson, type ReplicatedChange } from './regions/versions.ts';
 export {
   type ClientAttempt,

@@ -1,5 +1,6 @@
 import { type ByteReader, ByteWriter, equalBytes, MalformedError } from '../../base/bytes/index.ts';
 import type { Feature } from '../../base/levels/index.ts';
+import type { Timestamp } from '../../base/ports/index.ts';
 import {
   DISTANCE_FUNCTIONS,
   type IndexKey,
@@ -28,9 +29,9 @@ export interface ReplicationSettings {
   /** One for each other replica. The shard takes changes only from those. */
   readonly feeds: readonly number[];
   /** Every change that the shard makes from now on is dated after this stamp (U3). */
-  readonly closed: number;
+  readonly closed: Timestamp;
   /** All replicas have all changes up to this stamp (U5). -1: there is no such stamp yet. */
-  readonly gcThreshold: number;
+  readonly gcThreshold: Timestamp;
 }
 
 /** The settings that are written with a tag and a length, and only if they are set. All of them need level 4 or higher. */

@@ -194,7 +194,7 @@ test('[U1] a rewrite keeps the stamps of a global table and its tombstones, and 
   expect(jsonStamps().filter((stamp) => stamp > 70)).toHaveLength(1);
 
   while (replica.apply(1, { kind: 'rewrite-items', ...SHARD, keys: 2 }).kind === 'done');
-  expect(jsonStamps()).toEqual([deletion.stamp]);
+  expect(jsonStamps()).toEqual([deletion.timestamp]);
   expect(stateOf()).toEqual(before);
   expect(replica.machine.shard(1)).toMatchObject(
     replica.machine.query(recount(1), replica.state) ?? [],

@@ -1,4 +1,4 @@
-import { isKeyPrefix, wait } from '../../../base/ports/index.ts';
+import { fromMs, isKeyPrefix, toMs, wait } from '../../../base/ports/index.ts';
 import type { Backups, ExportPlan, Transfer } from '../../../cluster/backup/index.ts';
 import {
   exportFolderOf,
@@ -150,13 +150,13 @@ async function stampOf(
   const archived = (await backups.head(map))?.tables.find(({ id }) => id === table.archive?.id);
   if (!archived?.windows.length) throw unavailable(table.spec.name, table);
   const now = backups.now();
-  const limit = 1000 * (now + AHEAD_MS_MAX);
+  const limit = fromMs(now + AHEAD_MS_MAX);
   if (seconds === undefined) {
     // Stamps are ahead of this node's time if a leader's clock is, or if the time has been set back.
     const { stamps, clock } = backups.client;
-    const stamp = nextSecond(Math.max(1000 * (now + 1), stamps.newest));
+    const stamp = nextSecond(Math.max(fromMs(now + 1), stamps.newest));
     if (stamp > limit) return stamps.newest;
-    await wait(clock, stamp / 1000 + 1 - now);
+    await wait(clock, toMs(stamp) + 1 - now);
     return stamp;
   }
   const stamp = Math.round(SECOND * seconds);

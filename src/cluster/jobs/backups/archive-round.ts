@@ -1,6 +1,6 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import type { ArchiveReport } from '../../../base/monitor/index.ts';
-import { olderThan, type TestSettings } from '../../../base/ports/index.ts';
+import { fromMs, olderThan, type TestSettings, toMs } from '../../../base/ports/index.ts';
 import type {
   ArchivePointer,
   BackupState,
@@ -179,7 +179,7 @@ export class ArchiveRound {
   async #settings(): Promise<{ readonly settings: HeadSettings; readonly file: FileRef }> {
     const { before, map, newOwner } = this.#input;
     // A deleted table can be restored to the beginning of its period for as long again.
-    const earliest = 1000 * (this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS);
+    const earliest = fromMs(this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS);
     const settings = this.#steps.ofCluster(before.settings, map, earliest);
     const known = this.#unlessDamaged(before.head?.settings);
     if (known && JSON.stringify(settings) === JSON.stringify(before.settings))
@@ -255,7 +255,7 @@ export class ArchiveRound {
     if (table.status === 'ACTIVE')
       this.reports.push({
         table: spec.name,
-        completeAt: sealed > 0 ? Math.floor(sealed / 1000) : this.#timeline.time,
+        completeAt: sealed > 0 ? Math.floor(toMs(sealed)) : this.#timeline.time,
         isRestorable,
         wasRestorable: archive.isRestorable,
         obstacle,
@@ -288,7 +288,7 @@ export class ArchiveRound {
     const isFinal = !deletion || (unfinished ?? survey.obstacleFor(deletion.groups)) === undefined;
     // Nothing changes any more, so that the archive is complete up to any stamp.
     const stamps = [
-      1000 * time,
+      fromMs(time),
       ...index.runs.map(({ lastStamp }) => lastStamp),
       ...index.bases.map(({ from }) => from),
     ];
@@ -357,7 +357,7 @@ export class ArchiveRound {
   #withGaps(old: ArchiveIndex, groups: readonly GroupId[], sealed: number): ArchiveIndex {
     const { survey, time } = this.#input;
     if (time === undefined || sealed === 0) return old;
-    const present = Math.max(1000 * time, survey.highestStamp) + 1;
+    const present = Math.max(fromMs(time), survey.highestStamp) + 1;
     const misdated: Window[] = survey.hasMisdated(groups, sealed) ? [[sealed, present]] : [];
     const gaps = [...this.#input.gaps, ...misdated]
       .filter(([from]) => from < (groups.length > 0 ? present : sealed))
@@ -368,7 +368,7 @@ export class ArchiveRound {
     const fresh = gaps.find((gap) => !isKnown(gap));
     if (fresh) {
       const [from, until] = [Math.max(fresh[0], old.bases[0]?.from ?? 0), fresh[1]].map((stamp) =>
-        timeText(Math.floor(stamp / 1000)),
+        timeText(Math.floor(toMs(stamp))),
       );
       this.losses.push(
         `table ${old.table.spec.name} cannot be restored to the times from ${from} to ${until}, since a clock was wrong`,
@@ -422,8 +422,9 @@ export class ArchiveRound {
   ): Promise<ArchivedTable> {
     const { before, newOwner } = this.#input;
     const periodMs = (changed.table.recoveryDays ?? RECOVERY_DAYS_MAX) * DAY_MS;
-    const earliest =
-      1000 * Math.max(0, olderThan(periodMs, periodEnd, this.#context.client.tests()));
+    const earliest = fromMs(
+      Math.max(0, olderThan(periodMs, periodEnd, this.#context.client.tests())),
+    );
     const index = withoutExpired(changed, earliest, sealed, pending);
     const isStored = known && this.#unlessDamaged(known) && index === before.indexes.get(id);
     const file = isStored ? known : await this.#folder.putDocument(newOwner('index'), index);

@@ -1,5 +1,5 @@
 import { supports } from '../../../base/levels/index.ts';
-import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, fromMs, toMs } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
 import { afterSetback, aheadSince, timeText, type Window, wasBehind } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
@@ -32,7 +32,7 @@ export function judged(
   if (time === undefined) return { before, survey: survey.withObstacle(UNCERTAIN), ahead: [] };
   const { name: archive } = before;
   const head = hasSealed(before) ? before.head : undefined;
-  const highest = Math.floor(survey.highestStamp / 1000);
+  const highest = Math.floor(toMs(survey.highestStamp));
   let next = before;
   if (highest > time + CLOCK_ERROR_MS && supports(level, 'wrong-clocks')) {
     if (head) {
@@ -47,7 +47,7 @@ export function judged(
     next = newArchive(context, before, { archive, reason, ambiguousFrom: 0 }, head.passed);
   }
   const since = (head && aheadSince(head, highest - time)) ?? time;
-  const from = 1000 * Math.min(since, time - context.thresholds.archiveMs - CLOCK_SKEW_MS);
+  const from = fromMs(Math.min(since, time - context.thresholds.archiveMs - CLOCK_SKEW_MS));
   const ahead: Window[] = highest > time + CLOCK_SKEW_MS ? [[from, survey.highestStamp + 1]] : [];
   return { before: next, survey, ahead };
 }

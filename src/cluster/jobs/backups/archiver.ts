@@ -1,6 +1,6 @@
 import { supports } from '../../../base/levels/index.ts';
 import type { ArchiveReport } from '../../../base/monitor/index.ts';
-import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap, GroupId, Table } from '../../../state/controller/index.ts';
 import {
   archivingGroups,
@@ -311,10 +311,10 @@ export class Archiver {
     const { client } = this.#context;
     const { clusterClock } = this.#node;
     const mayRewind = supports(map.level, 'wrong-clocks');
-    if (mayRewind && this.#highestStamp > 1000 * (clusterClock.now() + CLOCK_ERROR_MS))
+    if (mayRewind && this.#highestStamp > fromMs(clusterClock.now() + CLOCK_ERROR_MS))
       this.#highestStamp = 0;
     const stamp = clusterClock.isCertain
-      ? Math.max(1000 * clusterClock.now(), this.#highestStamp + 1)
+      ? Math.max(fromMs(clusterClock.now()), this.#highestStamp + 1)
       : 0;
     const rewinds = (mayRewind && before.head && !hasSealed(before)) || undefined;
     const states = new Map<GroupId, ArchiveState>();

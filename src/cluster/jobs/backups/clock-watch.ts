@@ -1,4 +1,4 @@
-import { CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
+import { CLOCK_SKEW_MS, fromMs } from '../../../base/ports/index.ts';
 import type { Window } from '../../backup/index.ts';
 
 /** The monotonic clock may gain or lose this share on the time of day. */
@@ -25,7 +25,7 @@ export class ClockWatch {
     if (this.#jump && Math.abs(this.#jump.byMs + byMs) <= errorMs)
       from = Math.min(from, this.#jump.from);
     this.#jump = { byMs, from };
-    this.gaps = [...this.gaps, [1000 * from, 1000 * until]];
+    this.gaps = [...this.gaps, [fromMs(from), fromMs(until)]];
     return true;
   }
 

@@ -1,5 +1,5 @@
 import type { GroupId, ShardId, Table, TableArchive } from '../../../state/controller/index.ts';
-import { type ArchiveState, archiveOf } from '../../../state/store/index.ts';
+import { type ArchiveState, consumerOf, lowestShard } from '../../../state/store/index.ts';
 import type { ReportedSegment } from './journal-drain.ts';
 
 /** The answers of the groups in one round. All were asked after the map of the round was read. */
@@ -8,7 +8,7 @@ export class GroupSurvey {
   /** Why no table can advance in this round. */
   readonly #obstacle: string | undefined;
   readonly #resolved = new Map<string, number>();
-  readonly #segments = new Map<number | undefined, ReportedSegment[]>();
+  readonly #segments = new Map<number, ReportedSegment[]>();
 
   constructor(states: ReadonlyMap<GroupId, ArchiveState>, obstacle?: string) {
     this.#states = states;
@@ -17,8 +17,11 @@ export class GroupSurvey {
       for (const { archive, shard, epoch, resolved } of shards)
         this.#resolved.set(`${archive} ${shard} ${epoch}`, resolved);
       for (const segment of segments) {
-        const others = this.#segments.get(archiveOf(segment)) ?? [];
-        this.#segments.set(archiveOf(segment), others);
+        const { kind, id } = consumerOf(segment);
+        // Nodes of level 5 also report the segments of feeds.
+        if (kind !== 'archive') continue;
+        const others = this.#segments.get(id) ?? [];
+        this.#segments.set(id, others);
         others.push({ group, stamp, segment });
       }
     }
@@ -58,12 +61,11 @@ export class GroupSurvey {
   ): { readonly stamp: number; readonly lowest: ShardId } | string {
     const obstacle = this.obstacleFor(groups);
     if (obstacle !== undefined) return obstacle;
-    let found = { stamp: Number.POSITIVE_INFINITY, lowest: 0 };
-    for (const { id, epoch } of shards) {
-      const stamp = this.#resolved.get(`${archive} ${id} ${epoch}`);
-      if (stamp === undefined) return `shard ${id} is not served with the archive`;
-      if (stamp < found.stamp) found = { stamp, lowest: id };
-    }
-    return found;
+    const { shard, timestamp } = lowestShard(shards, ({ id, epoch }) =>
+      this.#resolved.get(`${archive} ${id} ${epoch}`),
+    );
+    return timestamp === undefined
+      ? `shard ${shard} is not served with the archive`
+      : { stamp: timestamp, lowest: shard };
   }
 }

@@ -1,3 +1,4 @@
+import { fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap, TableSpec } from '../../../state/controller/index.ts';
 import { recordChanges, recordWith } from '../../../state/controller/index.ts';
 import type { ClusterSettings, Dated, FlatSettings } from '../../backup/index.ts';
@@ -27,9 +28,9 @@ export class SettingsLog {
     const known = this.#known;
     if (known && map.number <= known.number) return false;
     this.#known = map;
-    if (!known?.backups) this.#first = { map: map.number, stamp: 1000 * now };
+    if (!known?.backups) this.#first = { map: map.number, stamp: fromMs(now) };
     if (!known?.backups || !map.backups) return false;
-    const at = { map: map.number, stamp: 1000 * now };
+    const at = { map: map.number, stamp: fromMs(now) };
     const found: Change[] = [];
     for (const table of recordChanges(known.tables, map.tables).changed) {
       const old = recordWith(known.tables, table.id);

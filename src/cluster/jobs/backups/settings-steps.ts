@@ -1,3 +1,4 @@
+import { fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
 import type { ArchiveIndex, Dated, HeadSettings, Undo } from '../../backup/index.ts';
 import {
@@ -19,7 +20,7 @@ export class SettingsSteps {
 
   constructor(changes: SettingsChanges, lastTime: number, time: number) {
     this.#changes = changes;
-    this.#span = [1000 * lastTime + 1, 1000 * time];
+    this.#span = [fromMs(lastTime) + 1, fromMs(time)];
   }
 
   /** The keys, the schedule and the tables without archives, with their histories from the stamp `earliest` on. */

@@ -1,7 +1,7 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { compareBytes, utf8 } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
-import { CLOCK_ERROR_MS } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, fromMs, toMs } from '../../../base/ports/index.ts';
 import { type ClusterMap, type RestoreSource, shareOf } from '../../../state/controller/index.ts';
 import { decodeBase64, decodeStoredItem, encodeBase64 } from '../../../state/item/index.ts';
 import type { ExportedFile, ExportPlan, KeyVersion } from '../../backup/index.ts';
@@ -43,7 +43,7 @@ export async function sourceOfExport(
   if (table.deletedAt === undefined) {
     if (backups.isInDoubt(head)) return undefined;
     // The archive would reach the time of a wrong clock late or never, and with another state (P17).
-    if (asked > Math.max(table.sealed, 1000 * backups.now()) + 1000 * CLOCK_ERROR_MS)
+    if (asked > Math.max(table.sealed, fromMs(backups.now())) + fromMs(CLOCK_ERROR_MS))
       throw new TransferError('InvalidExportTime', 'The clock was ahead when the export began');
     if (table.sealed < asked) return undefined;
   }
@@ -133,7 +133,7 @@ export async function writeExport(
       manifestFilesS3Key: `${folder}manifest-files.json`,
       billedSizeBytes: counts.bytes,
     },
-    { startTime: beganAt, endTime: time, exportTime: plan.stamp / 1000 },
+    { startTime: beganAt, endTime: time, exportTime: toMs(plan.stamp) },
   );
   for (const [name, text] of manifests) await bucket.put(folder + name, utf8(text));
   await task.advance({ end: { time, status: 'COMPLETED' } });

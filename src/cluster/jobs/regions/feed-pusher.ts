@@ -1,12 +1,13 @@
+import { invariant } from '../../../base/invariant/index.ts';
 import { type RegionReport, worstByRegion } from '../../../base/monitor/index.ts';
+import { toMs } from '../../../base/ports/index.ts';
 import { type GroupId, isJoining, lookupOf, stateOf } from '../../../state/controller/index.ts';
 import {
   type AcknowledgedPosition,
-  changeIn,
   encodeCommand,
+  type FeedRecord,
   feedOf,
-  type JournalRecord,
-  readRecords,
+  readFeedRecords,
   recordsAfter,
   type Segment,
 } from '../../../state/store/index.ts';
@@ -98,7 +99,7 @@ export class FeedPusher {
     const gaps = segments.filter((one) => one.trimmed > this.#progressIn(one).position);
     if (gaps.length > 0) return this.#resync(feed, gaps);
     const changes: SentChange[] = [];
-    const reached = new Map<Readonly<Segment>, JournalRecord>();
+    const reached = new Map<Readonly<Segment>, FeedRecord>();
     let bytes = 0;
     for (const { segment } of waiting) {
       if (changes.length >= BATCH_CHANGES || bytes >= BATCH_BYTES) break;
@@ -106,9 +107,9 @@ export class FeedPusher {
       const page = await group.inSlices(
         recordsAfter(segment, progress.position, BATCH_CHANGES - changes.length),
       );
-      const records = page ? readRecords(page.records) : [];
+      const records = page ? readFeedRecords(page.records) : [];
       progress.nextAt = records[0]?.time ?? progress.nextAt;
-      for (const record of records) changes.push(sentChange(changeIn(record)));
+      for (const record of records) changes.push(sentChange(record.change));
       const last = records.at(-1);
       if (last) reached.set(segment, last);
       bytes += page?.records.length ?? 0;
@@ -153,6 +154,10 @@ export class FeedPusher {
     const progress = this.#progress.get(segment) ?? { position: 0, nextAt: undefined };
     if (segment.acknowledged > progress.position)
       Object.assign(progress, { position: segment.acknowledged, nextAt: undefined });
+    invariant(
+      progress.position <= segment.last,
+      '[U4] a peer has confirmed records beyond the end of a segment',
+    );
     this.#progress.set(segment, progress);
     return progress;
   }
@@ -185,7 +190,7 @@ export class FeedPusher {
           ? links.troubleOf(feed)?.failure
           : undefined;
       const isCreating = isJoining(table) || stateOf(replication, peer.uuid) === 'creating';
-      const heardAt = Math.max(table.createdAt, peer.delivered / 1000, replication.complete / 1000);
+      const heardAt = Math.max(table.createdAt, toMs(peer.delivered), toMs(replication.complete));
       return {
         region,
         lagMs,
@@ -225,5 +230,5 @@ export class FeedPusher {
 
 /** The time up to which the peer is known to have everything. */
 function completeAt({ table, peer }: Feed): number {
-  return Math.max(table.createdAt, peer.complete / 1000);
+  return Math.max(table.createdAt, toMs(peer.complete));
 }

@@ -1,3 +1,4 @@
+import { fromMs } from '../../../base/ports/index.ts';
 import {
   isStranded,
   lookupOf,
@@ -193,7 +194,7 @@ export class RegionProgress {
     // The seal stays below open transactions, so that they commit with the stamp of their own time however late that is.
     const seal =
       timestamps && clusterClock.isCertain
-        ? Math.min(1000 * clusterClock.now(), timestamps.preparedAt - 1)
+        ? Math.min(fromMs(clusterClock.now()), timestamps.preparedAt - 1)
         : 0;
     const refusing = peers.filter(
       ({ feed }) => this.#context.links.troubleOf(feed)?.failure.kind === 'refused',

@@ -1,6 +1,6 @@
 import type { Node } from '../../../cluster/node/index.ts';
 import { backupsOf } from '../../../state/controller/index.ts';
-import { archiveOf } from '../../../state/store/index.ts';
+import { consumerOf } from '../../../state/store/index.ts';
 import { counter, gauge, type Metric } from './metric.ts';
 
 /** The metrics of backups. A node without a store has none, unless its cluster uses one. */
@@ -66,7 +66,12 @@ export function backupMetrics({ map, monitor, clusterClock, replicas }: Node): r
     gauge(
       'flotilla_archive_journal_bytes',
       'Size of the records for archives in the replicas of this node.',
-      used(segments.reduce((sum, one) => sum + (archiveOf(one) === undefined ? 0 : one.bytes), 0)),
+      used(
+        segments.reduce(
+          (sum, one) => sum + (consumerOf(one).kind === 'archive' ? one.bytes : 0),
+          0,
+        ),
+      ),
     ),
   ];
 }

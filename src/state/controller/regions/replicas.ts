@@ -1,3 +1,5 @@
+import { invariant } from '../../../base/invariant/index.ts';
+import { toMs } from '../../../base/ports/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
@@ -225,6 +227,10 @@ function advanced(
   const sealed = Math.max(known.sealed, seal, least);
   const complete = Math.max(known.complete, Math.min(sealed, delivered));
   const floor = Math.max(known.floor, Math.min(complete, ...completes));
+  invariant(
+    floor <= complete && complete <= sealed,
+    `[U5] table ${table.id} has the GC threshold ${floor}, is complete up to ${complete}, and closed up to ${sealed}`,
+  );
   const peers = known.peers.map(
     (peer): ReplicaPeer => ({ ...peer, refuses: refusing.includes(peer.region) || undefined }),
   );
@@ -288,7 +294,7 @@ export function withoutLostReplicas(state: ControllerState): {
     );
     const { uuid, replication } = table;
     const left = alone(uuid, replication, map.number);
-    return { ...table, replication: withLosses(replication, left, replication.sealed / 1000) };
+    return { ...table, replication: withLosses(replication, left, toMs(replication.sealed)) };
   });
   return { state: findings.length > 0 ? { ...state, map: { ...map, tables } } : state, findings };
 }

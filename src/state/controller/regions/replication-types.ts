@@ -1,3 +1,4 @@
+import type { Timestamp } from '../../../base/ports/index.ts';
 import type { HashRange } from '../backups/backup-types.ts';
 
 /** Stands for a stamp that is not known yet. It is below 0, the stamp of items that are older than their table's first replica. */
@@ -21,9 +22,9 @@ export interface ReplicaPeer extends Pick<ReplicaMember, 'uuid' | 'region'> {
   /** Names the segments of the journals that have the changes for the peer. It is counted together with the ids of shards. */
   readonly feed: number;
   /** This region has all changes of the peer up to this stamp, as reported for the present members. */
-  readonly delivered: number;
+  readonly delivered: Timestamp;
   /** The peer has all changes of all members up to this stamp. */
-  readonly complete: number;
+  readonly complete: Timestamp;
   readonly copy?: ReplicaCopy | undefined;
   /** The peer has refused this region's key. */
   readonly refuses?: true | undefined;
@@ -47,7 +48,7 @@ export interface LostPeer {
 /** A setting that all replicas have in common. The higher stamp wins, and then the greater value. */
 export interface SharedSetting {
   readonly name: string;
-  readonly stamp: number;
+  readonly stamp: Timestamp;
   /** JSON. See shared-settings.ts. */
   readonly value: string;
 }
@@ -64,10 +65,10 @@ export interface TableReplication {
   /** Each stays until the region is a peer again, or a client deletes its replica. Undefined if there are none. */
   readonly lost?: readonly LostPeer[] | undefined;
   /** See `ReplicationSettings` in store/. These three never fall. */
-  readonly sealed: number;
-  readonly floor: number;
+  readonly sealed: Timestamp;
+  readonly floor: Timestamp;
   /** This region has all changes of all members up to this stamp. */
-  readonly complete: number;
+  readonly complete: Timestamp;
   /** In the order of their names. */
   readonly shared: readonly SharedSetting[];
 }
@@ -78,18 +79,18 @@ export interface ReplicaReport
   /** The uuid of the sender. */
   readonly from: string;
   /** The receiver has all changes of the sender up to this stamp. */
-  readonly delivered: number;
+  readonly delivered: Timestamp;
   /** The highest `complete` that the receiver has reported. */
-  readonly heard: number;
+  readonly heard: Timestamp;
 }
 
 /** What a round has found out about one table. */
 export interface ReplicaProgress {
   readonly table: number;
   /** The lowest `sealed` among its shards, if all are known. */
-  readonly resolved: number;
+  readonly resolved: Timestamp;
   /** The stamp up to which they may be sealed next. */
-  readonly seal: number;
+  readonly seal: Timestamp;
   /** The regions that refuse this region's key. */
   readonly refusing: readonly string[];
 }

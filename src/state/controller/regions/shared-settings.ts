@@ -1,3 +1,4 @@
+import { fromMs } from '../../../base/ports/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command, ControllerCommand } from '../command.ts';
 import { changesIndexes } from '../placement/rest.ts';
@@ -96,7 +97,7 @@ export function mergedSettings(own: Shared, others: Shared): Shared {
 
 /** The new value beats every one that this region has seen. `time` is in milliseconds since the Unix epoch. */
 export function withSetting(shared: Shared, name: string, value: unknown, time = 0): Shared {
-  const stamp = Math.max(1000 * time, (shared.find((one) => one.name === name)?.stamp ?? 0) + 1);
+  const stamp = Math.max(fromMs(time), (shared.find((one) => one.name === name)?.stamp ?? 0) + 1);
   return mergedSettings(shared, [{ name, stamp, value: textOf(value) }]);
 }
 

@@ -1,6 +1,6 @@
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
-import { archiveOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { consumerOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 
 /** The group forgets a segment of its journal that has no records left, and that no shard writes to. */
@@ -19,12 +19,12 @@ export const dropSegment: CommandKind<DropSegmentCommand> = {
 
   apply({ segment }, group) {
     const shard = group.shards.get(segment.shard);
-    const archive = archiveOf(segment);
+    const { kind, id } = consumerOf(segment);
+    // Only the leader checks that a feed is closed, as at level 5.
     const isOpen =
       shard?.epoch === segment.epoch &&
-      (archive === undefined
-        ? shard.settings.stream?.id === segment.stream
-        : shard.settings.archive === archive);
+      kind !== 'region' &&
+      id === (kind === 'stream' ? shard.settings.stream?.id : shard.settings.archive);
     const writes: Write[] = [];
     return !isOpen && group.journal.drop(segment, writes) ? done(group, writes) : refused(group);
   },

@@ -1,6 +1,6 @@
 import { levelFor, supports } from '../../../base/levels/index.ts';
 import { readList } from '../../item/index.ts';
-import { archiveOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
+import { consumerOf, readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
 /**
@@ -49,7 +49,7 @@ export const sealJournal: CommandKind<SealJournalCommand> = {
 
   isApplicable: ({ acknowledged, rewinds }, level) =>
     (!rewinds || supports(level, 'wrong-clocks')) &&
-    acknowledged.every(({ segment }) => archiveOf(segment) !== undefined),
+    acknowledged.every(({ segment }) => consumerOf(segment).kind !== 'stream'),
 
   apply({ stamp, acknowledged, rewinds }, group) {
     if (rewinds) group.journal.clock.rewind();

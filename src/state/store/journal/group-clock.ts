@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
-import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, fromMs } from '../../../base/ports/index.ts';
 
 /**
  * The time of day as the entries of a group have brought it, and the hybrid clock that orders the changes of archived tables (P5). Times are
@@ -33,7 +33,7 @@ export class GroupClock {
 
   /** The time as a stamp. 0: it is not certain. */
   get present(): number {
-    return this.#isCertain ? 1000 * this.#time : 0;
+    return this.#isCertain ? fromMs(this.#time) : 0;
   }
 
   /** The newest stamp that keeps the order of its change, but does not say when it was made (P17). 0: there was none. */
@@ -75,7 +75,7 @@ export class GroupClock {
    */
   stampOfCommit(agreed: number): number {
     const isFromBefore =
-      agreed > this.#stamp + 1000 * CLOCK_ERROR_MS && this.#isAhead(agreed, CLOCK_ERROR_MS);
+      agreed > this.#stamp + fromMs(CLOCK_ERROR_MS) && this.#isAhead(agreed, CLOCK_ERROR_MS);
     if (isFromBefore && this.#distrusts()) {
       this.#misdated = this.nextStamp();
       return this.#misdated;
@@ -91,7 +91,7 @@ export class GroupClock {
   /** Brings a stamp that a wrong clock has left in the future back to the present. No archive may rely on the stamps before. */
   rewind(): void {
     if (!this.#isCertain || !this.#isAhead(this.#stamp, CLOCK_ERROR_MS)) return;
-    this.#stamp = 1000 * this.#time;
+    this.#stamp = fromMs(this.#time);
     this.#misdated = 0;
   }
 
@@ -117,6 +117,6 @@ export class GroupClock {
   }
 
   #isAhead(stamp: number, byMs: number): boolean {
-    return stamp > 1000 * (this.#time + byMs);
+    return stamp > fromMs(this.#time + byMs);
   }
 }

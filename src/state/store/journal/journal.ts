@@ -6,7 +6,7 @@ import { JOURNAL_KEY, journalBlockKey, SEGMENT_RANGE, segmentKey } from '../keys
 import { GroupClock } from './group-clock.ts';
 import { type Change, roomFor, writeRecord } from './record.ts';
 import {
-  archiveOf,
+  consumerOf,
   decodeSegment,
   encodeSegment,
   newSegment,
@@ -160,7 +160,7 @@ export class Journal {
     segment.oldestTime = trim.nextTime;
     segment.bytes = bytes;
     this.#bytes -= trim.bytes;
-    if (archiveOf(segment) === undefined)
+    if (consumerOf(segment).kind === 'stream')
       this.#trimmedTime = Math.max(
         0,
         ...[this.#trimmedTime, trim.time].filter((time) => !this.clock.isWrong(time)),

@@ -14,21 +14,29 @@ export function archiveStream(archive: number): number {
   return FIRST_ARCHIVE + archive;
 }
 
-/** The id of the archive for which the segment has its records. Undefined: it belongs to a stream. */
-export function archiveOf({ stream }: Pick<SegmentId, 'stream'>): number | undefined {
-  return stream < FIRST_ARCHIVE ? undefined : stream - FIRST_ARCHIVE;
-}
-
-/** A feed is an archive whose store is another region. Its segments have stream ids from this one on. */
+/** The segments of the feeds for other regions have stream ids from this one on. */
 const FIRST_FEED = 0xc000_0000;
 
 export function feedStream(feed: number): number {
   return FIRST_FEED + feed;
 }
 
-/** The id of the feed for which the segment has its records. Undefined: it belongs to a stream or to the backup store. */
-export function feedOf({ stream }: Pick<SegmentId, 'stream'>): number | undefined {
-  return stream < FIRST_FEED ? undefined : stream - FIRST_FEED;
+/** The reader of a segment. `id` is that of its stream, archive or feed. Archives and regions acknowledge records, and streams do not. */
+export interface Consumer {
+  readonly kind: 'stream' | 'archive' | 'region';
+  readonly id: number;
+}
+
+export function consumerOf({ stream }: Pick<SegmentId, 'stream'>): Consumer {
+  if (stream >= FIRST_FEED) return { kind: 'region', id: stream - FIRST_FEED };
+  if (stream >= FIRST_ARCHIVE) return { kind: 'archive', id: stream - FIRST_ARCHIVE };
+  return { kind: 'stream', id: stream };
+}
+
+/** The id of the segment's feed. Undefined: its consumer is not a region. */
+export function feedOf(segment: Pick<SegmentId, 'stream'>): number | undefined {
+  const { kind, id } = consumerOf(segment);
+  return kind === 'region' ? id : undefined;
 }
 
 /** Times are in milliseconds since the Unix epoch. */
@@ -79,7 +87,7 @@ export function encodeSegment(segment: Segment): Uint8Array {
   writeSegmentId(writer, segment);
   for (const number of [last, lastTime, trimmed, oldestTime, bytes, tailTime])
     writer.varint(number);
-  if (archiveOf(segment) !== undefined) writer.varint(segment.acknowledged);
+  if (consumerOf(segment).kind !== 'stream') writer.varint(segment.acknowledged);
   if (tail) writer.raw(tail.view());
   return writer.view();
 }
@@ -93,7 +101,7 @@ export function decodeSegment(value: Uint8Array): Segment {
   segment.oldestTime = reader.varint();
   segment.bytes = reader.varint();
   segment.tailTime = reader.varint();
-  if (archiveOf(segment) !== undefined) segment.acknowledged = reader.varint();
+  if (consumerOf(segment).kind !== 'stream') segment.acknowledged = reader.varint();
   const { remaining } = reader;
   if (remaining > 0) segment.tail = new ByteWriter(remaining).raw(reader.raw(remaining));
   return segment;

@@ -1,10 +1,11 @@
 import { levelFor } from '../../../base/levels/index.ts';
+import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList } from '../../item/index.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
 import type { Segment, SegmentId } from '../journal/segment.ts';
-import { archiveOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
-import type { Shard } from '../shards.ts';
+import { consumerOf, readSegmentId, writeSegmentId } from '../journal/segment.ts';
 import type { Query, QueryKind } from './query.ts';
+import { lowestPrepared } from './resolved.ts';
 
 /** Asks how far the archived tables of a group are complete, and which records they have in its journal. */
 export interface ArchiveStateRequest {
@@ -15,8 +16,8 @@ export interface ArchiveStateRequest {
 export interface ArchiveState {
   readonly kind: 'archive-state';
   /** See `GroupClock`. Only groups of level 5 have misdated stamps, so that older builds are never sent one. */
-  readonly stamp: number;
-  readonly misdated: number;
+  readonly stamp: Timestamp;
+  readonly misdated: Timestamp;
   /** The archived shards that the group serves. */
   readonly shards: readonly ResolvedShard[];
   readonly segments: readonly ArchiveSegment[];
@@ -25,7 +26,7 @@ export interface ArchiveState {
 export interface ResolvedShard extends ShardEpoch {
   readonly archive: number;
   /** No change of the shard that is still to come has this stamp or a lower one. */
-  readonly resolved: number;
+  readonly resolved: Timestamp;
 }
 
 export type ArchiveSegment = SegmentId &
@@ -34,15 +35,10 @@ export type ArchiveSegment = SegmentId &
 const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
   const { stamp, misdated } = journal.clock;
   // A transaction commits with a stamp that is at least that of each of its votes.
-  const belowLocks = new Map<Shard | undefined, number>();
-  for (const { place, vote, lock } of ledger.locks()) {
-    if (!lock.effect) continue;
-    const shard = shards.at(place);
-    const voted = vote.mark?.stamp ?? 0;
-    // A vote from before a rewind says nothing about the stamp of its commit.
-    const below = voted > stamp ? 0 : Math.max(0, voted - 1);
-    belowLocks.set(shard, Math.min(below, belowLocks.get(shard) ?? stamp));
-  }
+  // A vote from before a rewind says nothing about the stamp of its commit.
+  const belowLocks = lowestPrepared({ shards, ledger }, (voted) =>
+    voted > stamp ? 0 : Math.max(0, voted - 1),
+  );
   const served: ResolvedShard[] = [];
   for (const shard of shards.all()) {
     const {
@@ -55,7 +51,7 @@ const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
     served.push({ shard: id, epoch, archive, resolved: belowLocks.get(shard) ?? stamp });
   }
   const segments = [...journal.segments()]
-    .filter((segment) => archiveOf(segment) !== undefined)
+    .filter((segment) => consumerOf(segment).kind === 'archive')
     .map(({ stream, shard, epoch, trimmed, acknowledged, last }) => ({
       stream,
       shard,

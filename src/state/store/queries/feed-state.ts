@@ -1,4 +1,5 @@
 import { levelFor } from '../../../base/levels/index.ts';
+import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList } from '../../item/index.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from '../commands/shard-epoch.ts';
 import {
@@ -8,8 +9,8 @@ import {
   type SegmentId,
   writeSegmentId,
 } from '../journal/segment.ts';
-import type { Shard } from '../shards.ts';
 import type { Query, QueryKind } from './query.ts';
+import { lowestPrepared } from './resolved.ts';
 
 /** Asks how far the shards of global tables in a group are sealed, and how far their feeds are confirmed. */
 export interface FeedStateRequest {
@@ -25,20 +26,15 @@ export interface FeedState {
 }
 
 export interface ClosedShard extends ShardEpoch {
-  readonly closed: number;
+  readonly closed: Timestamp;
   /** The stamp of the oldest transaction that is prepared in the shard. 0: there is none. */
-  readonly preparedAt: number;
+  readonly preparedAt: Timestamp;
 }
 
 export type FeedSegment = SegmentId & Readonly<Pick<Segment, 'acknowledged' | 'last'>>;
 
 const stateOfFeeds: Query<FeedState> = ({ shards, ledger, journal }) => {
-  const prepared = new Map<Shard | undefined, number>();
-  for (const { place, vote, lock } of ledger.locks()) {
-    const stamp = vote.mark?.stamp;
-    const shard = shards.at(place);
-    if (lock.effect && stamp) prepared.set(shard, Math.min(stamp, prepared.get(shard) ?? stamp));
-  }
+  const prepared = lowestPrepared({ shards, ledger }, (voted) => voted || undefined);
   const served: ClosedShard[] = [];
   for (const shard of shards.all()) {
     const { id, epoch, state, settings } = shard;

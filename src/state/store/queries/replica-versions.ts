@@ -1,4 +1,5 @@
-import { afterKey, compareBytes, copyBytes } from '../../../base/bytes/index.ts';
+import { afterKey, compareBytes, copyBytes, equalBytes } from '../../../base/bytes/index.ts';
+import { invariant } from '../../../base/invariant/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
@@ -57,6 +58,12 @@ export function versionsAfter(
       .flatMap((slice) => slice.changes)
       .filter(({ key, date }) => date > timestamp && (!next || compareBytes(key, next) < 0))
       .sort((a, b) => compareBytes(a.key, b.key));
+    invariant(
+      changes.every(
+        ({ key }, i) => i === 0 || !equalBytes(key, (changes[i - 1] as ReplicatedChange).key),
+      ),
+      `[U5] a key of shard ${id} has both an item and a tombstone`,
+    );
     return { changes, next, bytes: slices.reduce((sum, { bytes }) => sum + bytes, 0) };
   });
 }

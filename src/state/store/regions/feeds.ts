@@ -1,6 +1,6 @@
 import type { Write } from '../../../storage/engine/index.ts';
 import type { GroupState } from '../group-state.ts';
-import type { JournalRecord } from '../journal/record.ts';
+import { type JournalRecord, readRecords } from '../journal/record.ts';
 import { feedStream } from '../journal/segment.ts';
 import type { Shard } from '../shards.ts';
 import type { ReplicatedChange } from './versions.ts';
@@ -32,12 +32,20 @@ export function appendToFeeds(
   }
 }
 
-export function changeIn({
-  key,
-  version: timestamp,
-  size,
-  newImage,
-}: JournalRecord): ReplicatedChange {
+export interface FeedRecord extends Pick<JournalRecord, 'position' | 'time'> {
+  readonly change: ReplicatedChange;
+}
+
+/** Decodes a page of a feed's segment. The bytes are views. */
+export function readFeedRecords(page: Uint8Array): FeedRecord[] {
+  return readRecords(page).map((record) => ({
+    position: record.position,
+    time: record.time,
+    change: changeIn(record),
+  }));
+}
+
+function changeIn({ key, version: timestamp, size, newImage }: JournalRecord): ReplicatedChange {
   return newImage
     ? { key, timestamp, date: timestamp, item: { size, json: newImage } }
     : { key, timestamp, date: timestamp + size, item: undefined };

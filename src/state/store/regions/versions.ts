@@ -1,15 +1,16 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
+import type { Timestamp } from '../../../base/ports/index.ts';
 import type { StoredItem } from '../../item/index.ts';
 import { decodeStoredValue, type Layouts, stampIn } from '../stored-value.ts';
 
 /** What a key of a global table holds: an item, or the tombstone of one. Stamps are in microseconds since the Unix epoch. */
 export interface Version {
-  readonly timestamp: number;
+  readonly timestamp: Timestamp;
   /**
    * The timestamp by which the version is delivered, copied and collected. It equals `timestamp`, except after an expiry: that keeps the timestamp of
    * the item, so that a refresh in any other region wins, and has the date of its own time.
    */
-  readonly date: number;
+  readonly date: Timestamp;
   readonly item: StoredItem | undefined;
 }
 
