@@ -40,7 +40,10 @@ function makeTables(): Int32Array {
  */
 export function crc32c(bytes: Uint8Array, previous = 0, start = 0, end = bytes.length): number {
   if (end - start >= NATIVE_BYTES_MIN && native)
-    return native(bytes.subarray(start, end), previous >>> 0);
+    return native(
+      end - start === bytes.length ? bytes : bytes.subarray(start, end),
+      previous >>> 0,
+    );
   const tables = TABLES;
   const view = end - start < VIEW_BYTES_MIN ? undefined : viewOf(bytes.buffer);
   const offset = view ? bytes.byteOffset : 0;

@@ -20,35 +20,48 @@ export function hash32(bytes: Uint8Array, seed: number): number {
 
 /** Hashes `bytes[start, end)`. The seed may be the hash of what comes before. */
 export function murmur3(seed: number, bytes: Uint8Array, start: number, end: number): number {
-  let h = seed;
-  const blocks = start + ((end - start) & ~3);
   // A view reads words twice as fast, and making it takes as long as some hundred bytes do.
-  const view = end - start < 512 ? undefined : new DataView(bytes.buffer, bytes.byteOffset, end);
-  let k = 0;
+  if (end - start >= 512)
+    return murmur3In(seed, new DataView(bytes.buffer, bytes.byteOffset, end), start, end) >>> 0;
+  let h = seed | 0;
+  const blocks = start + ((end - start) & ~3);
   for (let i = start; i < blocks; i += 4) {
-    k = view
-      ? view.getInt32(i, true)
-      : (bytes[i] as number) |
-        ((bytes[i + 1] as number) << 8) |
-        ((bytes[i + 2] as number) << 16) |
-        ((bytes[i + 3] as number) << 24);
-    k = Math.imul(k, 0xcc9e2d51);
-    k = (k << 15) | (k >>> 17);
-    h ^= Math.imul(k, 0x1b873593);
-    h = (h << 13) | (h >>> 19);
-    h = (Math.imul(h, 5) + 0xe6546b64) | 0;
+    const block =
+      (bytes[i] as number) |
+      ((bytes[i + 1] as number) << 8) |
+      ((bytes[i + 2] as number) << 16) |
+      ((bytes[i + 3] as number) << 24);
+    h = mixed(h, block);
   }
-  k = 0;
-  for (let i = end - 1; i >= blocks; i--) k = (k << 8) | (bytes[i] as number);
-  k = Math.imul(k, 0xcc9e2d51);
-  k = (k << 15) | (k >>> 17);
-  h ^= Math.imul(k, 0x1b873593) ^ (end - start);
-  h ^= h >>> 16;
-  h = Math.imul(h, 0x85ebca6b);
-  h ^= h >>> 13;
-  h = Math.imul(h, 0xc2b2ae35);
-  h ^= h >>> 16;
-  return h >>> 0;
+  let rest = 0;
+  for (let i = end - 1; i >= blocks; i--) rest = (rest << 8) | (bytes[i] as number);
+  return finished(h ^ scrambled(rest) ^ (end - start)) >>> 0;
+}
+
+/** {@link murmur3} through a view that the caller keeps. The result is signed, which V8 need not allocate. */
+export function murmur3In(seed: number, view: DataView, start: number, end: number): number {
+  let h = seed | 0;
+  let at = start;
+  for (; at + 16 <= end; at += 16) {
+    h = mixed(h, view.getInt32(at, true));
+    h = mixed(h, view.getInt32(at + 4, true));
+    h = mixed(h, view.getInt32(at + 8, true));
+    h = mixed(h, view.getInt32(at + 12, true));
+  }
+  for (; at + 4 <= end; at += 4) h = mixed(h, view.getInt32(at, true));
+  let rest = 0;
+  for (let i = end - 1; i >= at; i--) rest = (rest << 8) | view.getUint8(i);
+  return finished(h ^ scrambled(rest) ^ (end - start));
+}
+
+function scrambled(block: number): number {
+  const k = Math.imul(block, 0xcc9e2d51);
+  return Math.imul((k << 15) | (k >>> 17), 0x1b873593);
+}
+
+function mixed(hash: number, block: number): number {
+  const h = hash ^ scrambled(block);
+  return (Math.imul((h << 13) | (h >>> 19), 5) + (0xe6546b64 | 0)) | 0;
 }
 
 /** Returns an initial state for {@link mix128}. */

@@ -39,6 +39,24 @@ export function utf8Text(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
+/** Decodes `bytes[start, end)`. For short ASCII, this is several times faster than a view and {@link utf8Text}. */
+export function utf8TextIn(bytes: Uint8Array, start: number, end: number): string {
+  if (end - start <= SHORT) {
+    const codes = characterCodes(end - start);
+    let at = start;
+    for (; at < end && (bytes[at] as number) < 0x80; at++) codes[at - start] = bytes[at] as number;
+    if (at === end) return String.fromCharCode(...codes);
+  }
+  return decoder.decode(bytes.subarray(start, end));
+}
+
+const CODES = Array.from({ length: SHORT + 1 }, (_, length) => Array.from({ length }, () => 0));
+
+/** Returns a shared array of up to 64 numbers, for the arguments of `String.fromCharCode`. */
+export function characterCodes(length: number): number[] {
+  return CODES[length] as number[];
+}
+
 /**
  * Returns the length of the UTF-8 form in bytes without creating it. A lone surrogate counts as its replacement, which has three
  * bytes.

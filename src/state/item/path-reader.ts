@@ -3,7 +3,6 @@ import { decodeAttributes, Picker } from './compact/pick.ts';
 import type { Path } from './expression.ts';
 import type { StoredItem } from './operation.ts';
 import { PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
-import { makePathTree } from './path.ts';
 import { decodeStoredItem } from './stored-item.ts';
 import type { Item } from './value.ts';
 
@@ -24,12 +23,22 @@ export class PathReader {
   /** Returns an item in which each path leads to the same value as in the whole item, or likewise to none. Nothing else is promised of it. */
   read(item: StoredItem): Item {
     if (item instanceof CompactItem) {
-      this.#picker ??= new Picker(makePathTree(this.#paths.map((path) => [path, true])));
+      this.#picker ??= new Picker(this.#paths);
       return this.#picker.read(item);
     }
     if (item.json.length < PARTIAL_BYTES_MIN) return decodeStoredItem(item.json);
     this.#names ??= new Set(this.#paths.map(([name]) => name));
     return new PartialItem(item, this.#names).attributes;
+  }
+
+  /** Like `read`, but the next call may change the result. */
+  lend(item: StoredItem): Item {
+    return this.#picker && item instanceof CompactItem ? this.#picker.lend(item) : this.read(item);
+  }
+
+  /** See `Picker`. */
+  get hasDecodedCollection(): boolean {
+    return this.#picker?.hasDecodedCollection ?? false;
   }
 }
 

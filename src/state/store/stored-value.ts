@@ -69,7 +69,7 @@ export function encodeCompactValue(
   const at = putVarint(value, putVarint(value, header + 1, jsonLength), number);
   if (id === undefined) value.set(layout.bytes, at);
   value.set(values, header + before);
-  writeU32(value, 0, compactChecksum(value, layout, header + before));
+  writeU32(value, 0, compactChecksum(item, value, 0));
   return value;
 }
 
@@ -87,25 +87,33 @@ function withHeader(
   return value;
 }
 
-function headerBytes(value: Uint8Array): number {
-  return isStamped(value) ? STAMPED_HEADER_BYTES : HEADER_BYTES;
+function headerBytes(bytes: Uint8Array, start = 0): number {
+  return isStamped(bytes, start) ? STAMPED_HEADER_BYTES : HEADER_BYTES;
 }
 
-function compactChecksum(value: Uint8Array, layout: Layout, start: number): number {
-  return crc32c(value, crc32c(value, layout.checksum, 4, headerBytes(value)), start);
+/** The header of the item is at `start`. */
+function compactChecksum(item: CompactItem, bytes: Uint8Array, start: number): number {
+  const head = crc32c(bytes, item.layout.checksum, start + 4, start + headerBytes(bytes, start));
+  return crc32c(item.bytes, head, item.start);
 }
 
 /**
- * The item as it is stored, for reading parts of it. It is a view of `value`, and may be a `CompactItem`. Throws if the checksum does not
- * match, so that damaged data is never served.
+ * The item that is stored in `bytes[start, end)`, for reading parts of it. It is a view of these bytes, and may be a `CompactItem`. Throws
+ * if the checksum does not match, so that damaged data is never served.
  */
-export function openStoredValue(value: Uint8Array, layouts: Layouts): StoredItem {
-  const item = uncheckedItem(value, layouts);
+export function openStoredValue(
+  bytes: Uint8Array,
+  layouts: Layouts,
+  start = 0,
+  end = bytes.length,
+): StoredItem {
+  if (end - start < HEADER_BYTES) throw damaged(end - start);
+  const item = uncheckedItem(bytes, layouts, start, end);
   const checksum =
     item instanceof CompactItem
-      ? compactChecksum(value, item.layout, item.start)
-      : crc32c(value, 0, 4);
-  if (value.length < HEADER_BYTES || checksumIn(value) !== checksum) throw damaged(value);
+      ? compactChecksum(item, bytes, start)
+      : crc32c(bytes, 0, start + 4, end);
+  if (readU32(bytes, start) !== checksum) throw damaged(end - start);
   return item;
 }
 
@@ -115,19 +123,25 @@ export function decodeStoredValue(value: Uint8Array, layouts: Layouts): StoredIt
   return { json, size };
 }
 
-/** The item of a value that is only replaced, and neither served nor evaluated. */
-export function uncheckedItem(value: Uint8Array, layouts: Layouts): StoredItem {
-  const size = sizeIn(value);
-  if (isJsonValue(value)) return { json: value.subarray(headerBytes(value)), size };
-  const at = afterVarint(value, headerBytes(value) + 1);
-  const number = varintAt(value, at);
-  const names = afterVarint(value, at);
-  const start = sharesLayout(value) ? names : names + number;
-  const layout = sharesLayout(value)
-    ? layouts.get(number)
-    : new Layout(value.subarray(names, start));
-  if (!layout || start > value.length) throw damaged(value);
-  return new CompactItem(size, varintAt(value, headerBytes(value) + 1), layout, value, start);
+/** Decodes each of the stored forms. Without the checksum, it is only for a value that is replaced, and neither served nor evaluated. */
+export function uncheckedItem(
+  bytes: Uint8Array,
+  layouts: Layouts,
+  start = 0,
+  end = bytes.length,
+): StoredItem {
+  const size = sizeIn(bytes, start);
+  const body = start + headerBytes(bytes, start);
+  // The saved image of an absent item ends with its header.
+  const form = body < end ? bytes[body] : undefined;
+  if (!isCompactForm(form)) return { json: bytes.subarray(body, end), size };
+  const at = afterVarint(bytes, body + 1);
+  const number = varintAt(bytes, at);
+  const names = afterVarint(bytes, at);
+  const values = form === SHARED ? names : names + number;
+  const layout = form === SHARED ? layouts.get(number) : new Layout(bytes.subarray(names, values));
+  if (!layout || values > end) throw damaged(end - start);
+  return new CompactItem(size, varintAt(bytes, body + 1), layout, bytes.subarray(values, end));
 }
 
 /** The value in a form that needs no dictionary, with the same checksum. Throws if that does not match. */
@@ -138,7 +152,11 @@ export function selfContained(value: Uint8Array, layouts: Layouts): Uint8Array {
 }
 
 export function isJsonValue(value: Uint8Array): boolean {
-  return value[headerBytes(value)] !== COMPACT && !sharesLayout(value);
+  return !isCompactForm(value[headerBytes(value)]);
+}
+
+function isCompactForm(form: number | undefined): boolean {
+  return form === COMPACT || form === SHARED;
 }
 
 function sharesLayout(value: Uint8Array): boolean {
@@ -152,8 +170,8 @@ export function weightOf(value: Uint8Array): number {
     : headerBytes(value) + varintAt(value, headerBytes(value) + 1);
 }
 
-function damaged(value: Uint8Array): Error {
-  return new InvariantError(`a stored item of ${value.length} bytes fails its checksum`);
+function damaged(length: number): Error {
+  return new InvariantError(`a stored item of ${length} bytes fails its checksum`);
 }
 
 /** The checksum in a stored value. It stands for the item when contents are compared. */
@@ -162,8 +180,8 @@ export function checksumIn(value: Uint8Array): number {
 }
 
 /** The size of the item by DynamoDB's rules, in bytes. */
-export function sizeIn(value: Uint8Array): number {
-  return readU32(value, 4) & ~STAMPED;
+export function sizeIn(value: Uint8Array, start = 0): number {
+  return readU32(value, start + 4) & ~STAMPED;
 }
 
 export function versionIn(value: Uint8Array): number {
@@ -175,6 +193,6 @@ export function stampIn(value: Uint8Array): number {
   return isStamped(value) ? readU64(value, HEADER_BYTES) : 0;
 }
 
-function isStamped(value: Uint8Array): boolean {
-  return (readU32(value, 4) & STAMPED) !== 0;
+function isStamped(value: Uint8Array, start = 0): boolean {
+  return (readU32(value, start + 4) & STAMPED) !== 0;
 }

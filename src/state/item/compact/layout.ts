@@ -28,10 +28,11 @@ export class Layout {
 
   /** The bytes of the shape with its length, as a view. */
   bytesOf(position: number): Uint8Array {
-    return this.bytes.subarray(this.#startOf(position), this.#startOf(position + 1));
+    return this.bytes.subarray(this.startOf(position), this.startOf(position + 1));
   }
 
-  #startOf(position: number): number {
+  /** Where the shape begins, with its length. Unlike `shape`, this parses no names. */
+  startOf(position: number): number {
     const { bytes } = this;
     const starts = this.#starts;
     while (starts.length <= position) {
@@ -45,9 +46,9 @@ export class Layout {
 
   #parse(position: number): Shape {
     const { bytes } = this;
-    const end = this.#startOf(position + 1);
+    const end = this.startOf(position + 1);
     const shape: number[] = [];
-    for (let at = afterVarint(bytes, this.#startOf(position)); at < end; ) {
+    for (let at = afterVarint(bytes, this.startOf(position)); at < end; ) {
       const start = afterVarint(bytes, at);
       at = start + varintAt(bytes, at);
       if (at > end) throw damaged(start);

@@ -5,8 +5,8 @@ import type { AttributeValue, Item } from '../value.ts';
 import { CompactItem } from './compact-item.ts';
 import { afterValue } from './format.ts';
 import { Layout } from './layout.ts';
+import { NameFinder, storedName } from './name-finder.ts';
 import { packValue } from './pack.ts';
-import { NameFinder, storedName } from './pick.ts';
 import { unpackValue } from './unpack.ts';
 
 /** The JSON of an attribute has two quotes, a colon, and a comma or the closing brace besides its name and value. */

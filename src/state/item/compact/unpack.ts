@@ -29,7 +29,8 @@ import {
   UUID_HYPHENS,
   varintAt,
 } from './format.ts';
-import type { Layout } from './layout.ts';
+import { Layout } from './layout.ts';
+import type { PathNode } from './path-node.ts';
 import { Scratch } from './scratch.ts';
 
 /** The part of a `CompactItem` that is read here. */
@@ -42,10 +43,34 @@ export interface Packed {
 
 /** Returns the JSON that the item was packed from. Throws if the bytes are damaged. */
 export function unpack(item: Packed): Uint8Array {
-  const start = load(item, item.start, item.bytes.length, undefined);
-  const end = writeValues(MAP, 0, item.layout.bytes.length, start, start, 1);
-  if (end - start !== item.jsonLength) throw damaged(end - start);
-  return copyBytes(scratch.bytes, start, end);
+  output.reserve(roomFor(item));
+  return copyBytes(output.bytes, 0, unpackInto(item, output, 0));
+}
+
+/** The room that a target needs for the JSON of an item, or of parts of it. */
+export function roomFor({ jsonLength }: Packed): number {
+  if (jsonLength > JSON_LENGTH_MAX) throw damaged(0);
+  return jsonLength + SLACK_BYTES;
+}
+
+/** Writes the JSON of an item at `from`, and returns the position after it. */
+export function unpackInto(item: Packed, into: Scratch, from: number): number {
+  const end = load(item, item.start, item.bytes.length, into, from);
+  const to = writeValues(MAP, 0, item.layout.bytes.length, end, from, 1);
+  if (to !== limit) throw damaged(to - from);
+  return to;
+}
+
+/** Like {@link unpackInto}, for the parts of the item that `project` returns for these paths. */
+export function unpackPathsInto(
+  item: Packed,
+  paths: PathNode,
+  into: Scratch,
+  from: number,
+): number {
+  const end = load(item, item.start, item.bytes.length, into, from);
+  paths.findMembers(item.layout, 0, source.bytes, item.layout.bytes.length, end);
+  return enclose(true, from, writeParts(paths.membersByRank, true, from, 1));
 }
 
 /**
@@ -53,13 +78,11 @@ export function unpack(item: Packed): Uint8Array {
  * the map ends, which is the order in which the packer numbers them.
  */
 export function unpackValue(item: Packed, at: number, shapes?: Set<number>): Uint8Array {
-  const start = load(item, at, afterValue(item.bytes, at, item.bytes.length), shapes);
-  const end = writeValues(LIST, 0, item.layout.bytes.length, start, start, 1);
-  return scratch.bytes.subarray(start + 1, end - 1);
+  output.reserve(roomFor(item));
+  const end = load(item, at, afterValue(item.bytes, at, item.bytes.length), output, 0);
+  seen = shapes;
+  return output.bytes.subarray(1, writeValues(LIST, 0, item.layout.bytes.length, end, 0, 1) - 1);
 }
-
-// Separate from `scratch`, which must keep the layout between the values of an item. Copying it for each value would take quadratic time.
-const digitScratch = new Scratch();
 
 /**
  * Decodes the elements of a list, which are between `start` and `end`, if all are short numbers. A vector has thousands, and their JSON
@@ -71,8 +94,8 @@ export function unpackNumbers(
   end: number,
 ): AttributeValue[] | undefined {
   if (start < end && !isShortNumber(bytes[start] as number)) return undefined;
-  digitScratch.reserve(2 * (end - start));
-  const { view } = digitScratch;
+  output.reserve(2 * (end - start));
+  const { view } = output;
   let [to, count] = [0, 0];
   for (let at = start; at < end; count++) {
     const tag = bytes[at] as number;
@@ -82,7 +105,7 @@ export function unpackNumbers(
       view.setUint16(next, DIGIT_PAIRS[bytes[at] as number] as number, true);
     to += charactersOf(tag);
   }
-  const digits = utf8Text(digitScratch.bytes.subarray(0, to));
+  const digits = utf8Text(output.bytes.subarray(0, to));
   const numbers = new Array<AttributeValue>(count);
   for (let i = 0, at = start, from = 0; i < count; i++) {
     const length = charactersOf(bytes[at] as number);
@@ -105,30 +128,30 @@ const OPEN_BRACKET = 0x5b;
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACKET = 0x5d;
 const CLOSE_BRACE = 0x7d;
-/** Longer strings are copied by native code. */
-const LOOP_BYTES_MAX = 96;
-/** The length is checked before each value and each copy. No more is written between two checks, also by a word that ends a text. */
+/** Longer texts are copied by native code. */
+const LOOP_BYTES_MAX = 127;
+/** The length is checked before each value and each long copy. No more is written between two checks, or read beyond a text. */
 const SLACK_BYTES = 512;
 
-/** Texts of up to 16 bytes, as four words and the length. A word is written as quickly as a byte. */
+/** Texts of up to 12 bytes, as three words and the length. A word is written as quickly as a byte. */
 function wordsOf(text: string): Int32Array {
-  const padded = new Uint8Array(16);
+  const padded = new Uint8Array(12);
   padded.set(utf8(text));
   const view = new DataView(padded.buffer);
-  return Int32Array.from([0, 4, 8, 12].map((at) => view.getInt32(at, true)).concat(text.length));
+  return Int32Array.from([0, 4, 8].map((at) => view.getInt32(at, true)).concat(text.length));
 }
 
-/** The beginning of the JSON of a value, by its tag. */
+/** What follows `{"` in the JSON of a value, by its tag. */
 const HEADS = Array.from({ length: 256 }, (_, tag) => {
   const text = {
-    [TRUE]: '{"BOOL":true',
-    [FALSE]: '{"BOOL":false',
-    [NULL]: '{"NULL":true',
-    [STRING_SET]: '{"SS":',
-    [NUMBER_SET]: '{"NS":',
-    [BINARY_SET]: '{"BS":',
-    [LIST]: '{"L":',
-    [MAP]: '{"M":',
+    [TRUE]: 'BOOL":true',
+    [FALSE]: 'BOOL":false',
+    [NULL]: 'NULL":true',
+    [STRING_SET]: 'SS":',
+    [NUMBER_SET]: 'NS":',
+    [BINARY_SET]: 'BS":',
+    [LIST]: 'L":',
+    [MAP]: 'M":',
   }[tag];
   return text === undefined ? undefined : wordsOf(text);
 });
@@ -140,8 +163,12 @@ const LETTERS = Uint8Array.from({ length: 256 }, (_, tag) => {
   if ((tag >= NUMBER && tag < HEX_TEXT) || tag === LONG_NUMBER) return N;
   return tag <= UUID || tag === LONG_TEXT ? S : 0;
 });
-/** `{"?"` without the letter. */
-const SCALAR_HEAD = OPEN_BRACE | (QUOTE << 8) | (QUOTE << 24);
+/** `":{"`, between a name and the type of its value. */
+const AFTER_NAME = QUOTE | (COLON << 8) | (OPEN_BRACE << 16) | (QUOTE << 24);
+/** `,{"`, before the type of an element of a list. */
+const BEFORE_ELEMENT = COMMA | (OPEN_BRACE << 8) | (QUOTE << 16);
+/** `?":"` without the letter. */
+const AFTER_LETTER = (QUOTE << 8) | (COLON << 16) | (QUOTE << 24);
 
 /** The two characters that each byte stands for. */
 function pairsOf(alphabet: string): Uint16Array {
@@ -152,129 +179,227 @@ function pairsOf(alphabet: string): Uint16Array {
 const DIGIT_PAIRS = pairsOf(DIGITS);
 const HEX_PAIRS = pairsOf(HEX_DIGITS);
 
-// The conversion in progress. The scratch has the layout, the values and the JSON, one after the other, so that texts can be copied in
-// whole words whatever follows them.
-const scratch = new Scratch();
-let layout: Layout | undefined;
+// The conversion in progress. The source has the layout and then the values, so that texts can be copied in whole words whatever follows
+// them. The layout stays there between the values of an item, since copying it for each would take quadratic time.
+const source = new Scratch();
+/** The target of the conversions whose caller has none. */
+const output = new Scratch();
+let target = output;
+let layout = new Layout(new Uint8Array(0));
 let limit = 0;
 let seen: Set<number> | undefined;
 
-/** Returns where the values end in the scratch, and the JSON begins. */
-function load(item: Packed, start: number, end: number, shapes: Set<number> | undefined): number {
-  if (item.jsonLength > JSON_LENGTH_MAX) throw damaged(0);
+/** Returns where the values end in the source. */
+function load(item: Packed, start: number, end: number, into: Scratch, from: number): number {
+  const { bytes } = item;
   const names = item.layout.bytes;
-  const after = names.length + end - start;
-  limit = after + item.jsonLength;
-  seen = shapes;
-  if (scratch.reserve(limit + SLACK_BYTES) || layout !== item.layout) scratch.bytes.set(names);
+  const isLost = source.reserve(names.length + bytes.length + SLACK_BYTES);
+  if (isLost || layout !== item.layout) source.bytes.set(names);
+  source.bytes.set(end - start === bytes.length ? bytes : bytes.subarray(start, end), names.length);
   layout = item.layout;
-  scratch.bytes.set(item.bytes.subarray(start, end), names.length);
-  return after;
+  target = into;
+  limit = from + item.jsonLength;
+  seen = undefined;
+  return names.length + end - start;
+}
+
+/** Writes what the nodes select of their values, each after a comma. A map or list of which nothing is selected is left out. */
+function writeParts(
+  nodes: readonly PathNode[],
+  isMap: boolean,
+  from: number,
+  level: number,
+): number {
+  const { view } = target;
+  let to = from;
+  for (const node of nodes) {
+    if (to > limit || level > MAX_VALUE_LEVELS) throw damaged(node.start);
+    let separator = to;
+    if (isMap) {
+      view.setUint16(to, COMMA | (QUOTE << 8), true);
+      separator = copy(node.nameStart, node.nameEnd, to + 2) + 1;
+      view.setUint8(separator - 1, QUOTE);
+    }
+    const after = writePart(node, separator + 1, level);
+    if (after === separator + 1) continue;
+    view.setUint8(separator, isMap ? COLON : COMMA);
+    to = after;
+  }
+  return to;
+}
+
+/** Returns `from` if nothing of the value is selected. The byte before `from` is overwritten. */
+function writePart(node: PathNode, from: number, level: number): number {
+  if (node.isLeaf) return writeValues(LIST, 0, node.start, node.end, from - 1, level) - 1;
+  const tag = source.bytes[node.start] as number;
+  const found = node.findWithin(layout, source.bytes);
+  if (found.length === 0) return from;
+  const isMap = tag === MAP;
+  target.view.setUint16(from, OPEN_BRACE | (QUOTE << 8), true);
+  const first = writeHead(tag, from + 2);
+  const last = writeParts(isMap ? node.membersByRank : found, isMap, first, level + 1);
+  if (last === first) return from;
+  target.view.setUint8(enclose(isMap, first, last), CLOSE_BRACE);
+  return last + 2;
 }
 
 /**
- * Writes the values of a map, list or set from `from` on, with the braces or brackets, and returns the position after them. Strings and
- * numbers are handled in this one loop, since a call for each would take as long as copying it.
+ * Writes the values of a map, list or set from `from` on, with the braces or brackets, and returns the position after them. Names, strings
+ * and numbers are handled in this one loop, since a call for each would take as long as copying it.
  */
 function writeValues(
   kind: number,
-  shapePosition: number,
+  shape: number,
   start: number,
   end: number,
   from: number,
   level: number,
 ): number {
-  const { bytes, view } = scratch;
+  const { bytes, view: words } = source;
+  const { view } = target;
   const last = limit;
-  const shape = kind === MAP ? layout?.shape(shapePosition) : undefined;
+  const isMap = kind === MAP;
   const member = kind >= LIST ? 0 : kind === STRING_SET ? S : kind === NUMBER_SET ? N : B;
+  if (level > MAX_VALUE_LEVELS && member === 0 && start < end) throw damaged(start);
+  const namesEnd = isMap ? layout.startOf(shape + 1) : 0;
+  let name = isMap ? afterVarint(bytes, layout.startOf(shape)) : 0;
   let to = from;
-  let name = 0;
-  for (let at = start, after = 0; at < end; at = after) {
-    if (to > last || (level > MAX_VALUE_LEVELS && member === 0)) throw damaged(at);
-    bytes[to++] = COMMA;
-    if (shape) {
-      if (name === shape.length) throw damaged(at);
-      bytes[to] = QUOTE;
-      to = copy(view, shape[name] as number, shape[name + 1] as number, to + 1, last);
-      view.setUint16(to, QUOTE | (COLON << 8), true);
-      to += 2;
-      name += 2;
-    }
-    after = afterValue(bytes, at, end);
-    const tag = bytes[at] as number;
+  let at = start;
+  while (at < end) {
+    if (to > last) throw damaged(at);
+    const tag = words.getUint8(at);
     const letter = LETTERS[tag] as number;
+    if (isMap) {
+      if (name >= namesEnd) throw damaged(at);
+      view.setUint16(to, COMMA | (QUOTE << 8), true);
+      const length = words.getUint8(name);
+      if (length <= LOOP_BYTES_MAX) {
+        copyWords(words, name + 1, length, view, to + 2);
+        name += 1 + length;
+        to += 2 + length;
+      } else {
+        const first = afterVarint(bytes, name);
+        name = first + varintAt(bytes, name);
+        to = copy(first, name, to + 2);
+      }
+      view.setInt32(to, AFTER_NAME, true);
+      to += 4;
+    } else if (member === 0) {
+      view.setInt32(to, BEFORE_ELEMENT, true);
+      to += 3;
+    }
     if (member !== 0) {
       if (letter !== member) throw damaged(at);
-    } else if (letter === 0) {
-      to = writeOther(tag, at, after, to, level);
-      continue;
+      view.setUint16(to, COMMA | (QUOTE << 8), true);
+      to += 2;
+    } else if (letter !== 0) {
+      view.setInt32(to, letter | AFTER_LETTER, true);
+      to += 4;
     } else {
-      view.setInt32(to, SCALAR_HEAD | (letter << 16), true);
-      bytes[to + 4] = COLON;
-      to += 5;
+      const after = afterValue(bytes, at, end);
+      to = writeOther(tag, at, after, to, level);
+      at = after;
+      continue;
     }
-    bytes[to++] = QUOTE;
-    if (tag <= TEXT_BYTES_MAX) to = copy(view, at + 1, after, to, last);
-    else if (tag < UUID) {
+    if (tag <= TEXT_BYTES_MAX) {
+      copyWords(words, at + 1, tag, view, to);
+      at += 1 + tag;
+      to += tag;
+    } else if (tag < UUID) {
       const pairs = tag < HEX_TEXT ? DIGIT_PAIRS : HEX_PAIRS;
-      for (let i = at + 1, next = to; i < after; i++, next += 2)
-        view.setUint16(next, pairs[bytes[i] as number] as number, true);
-      to += charactersOf(tag);
-    } else to = writeLong(tag, at, after, to);
+      const length = charactersOf(tag);
+      for (let i = 0; i < length; i += 4) {
+        const two = words.getUint16(at + 1 + (i >> 1), true);
+        view.setInt32(
+          to + i,
+          (pairs[two & 0xff] as number) | ((pairs[two >> 8] as number) << 16),
+          true,
+        );
+      }
+      at += (length + 3) >> 1;
+      to += length;
+    } else {
+      const after = afterValue(bytes, at, end);
+      to = writeLong(tag, at, after, to);
+      at = after;
+    }
     view.setUint16(to, QUOTE | (CLOSE_BRACE << 8), true);
     to += member === 0 ? 2 : 1;
   }
-  if (shape && name !== shape.length) throw damaged(end);
-  if (to === from) to++;
-  bytes[from] = shape ? OPEN_BRACE : OPEN_BRACKET;
-  bytes[to] = shape ? CLOSE_BRACE : CLOSE_BRACKET;
-  return to + 1;
+  if (at !== end || name !== namesEnd) throw damaged(end);
+  return enclose(isMap, from, to);
 }
 
-/** Writes a value that is no string, number or binary. */
-function writeOther(tag: number, at: number, end: number, from: number, level: number): number {
-  const { bytes, view } = scratch;
+/** Puts braces or brackets around values that each follow a comma. Returns the position after them. */
+function enclose(isMap: boolean, from: number, to: number): number {
+  const { view } = target;
+  const last = to === from ? to + 1 : to;
+  view.setUint8(from, isMap ? OPEN_BRACE : OPEN_BRACKET);
+  view.setUint8(last, isMap ? CLOSE_BRACE : CLOSE_BRACKET);
+  return last + 1;
+}
+
+function writeHead(tag: number, from: number): number {
+  const { view } = target;
   const head = HEADS[tag];
-  if (!head) throw damaged(at);
-  for (let i = 0; i < 4; i++) view.setInt32(from + 4 * i, head[i] as number, true);
-  let to = from + (head[4] as number);
+  if (!head) throw damaged(from);
+  for (let i = 0; i < 3; i++) view.setInt32(from + 4 * i, head[i] as number, true);
+  return from + (head[3] as number);
+}
+
+/** Writes a value that is no string, number or binary, from its type on. */
+function writeOther(tag: number, at: number, end: number, from: number, level: number): number {
+  const { bytes } = source;
+  let to = writeHead(tag, from);
   if (tag === MAP) {
     const start = afterVarint(bytes, at + 1);
-    const first = afterVarint(bytes, start);
-    if (first > end) throw damaged(at);
-    const position = varintAt(bytes, start);
-    to = writeValues(MAP, position, first, end, to, level + 1);
-    seen?.add(position);
+    const shape = varintAt(bytes, start);
+    to = writeValues(MAP, shape, afterVarint(bytes, start), end, to, level + 1);
+    seen?.add(shape);
   } else if (tag > NULL) to = writeValues(tag, 0, afterVarint(bytes, at + 1), end, to, level + 1);
-  bytes[to] = CLOSE_BRACE;
+  target.view.setUint8(to, CLOSE_BRACE);
   return to + 1;
 }
 
 /** Writes the text of a UUID, or of a string, number or binary that has its length after the tag. */
 function writeLong(tag: number, at: number, end: number, from: number): number {
-  const { bytes, view } = scratch;
+  const { bytes } = source;
+  const { view } = target;
   if (tag === UUID) {
     let to = from;
     for (let i = 0; i < UUID_BYTES; i++) {
       view.setUint16(to, HEX_PAIRS[bytes[at + 1 + i] as number] as number, true);
       to += 2;
-      if ((UUID_HYPHENS >> i) & 1) bytes[to++] = HYPHEN;
+      if ((UUID_HYPHENS >> i) & 1) view.setUint8(to++, HYPHEN);
     }
     return to;
   }
   const start = afterVarint(bytes, at + 1);
-  if (tag !== BINARY) return copy(view, start, end, from, limit);
+  if (tag !== BINARY) return copy(start, end, from);
   if (from + (4 * (end - start)) / 3 > limit) throw damaged(at);
   return encodeBase64Into(bytes, start, end, view, from);
 }
 
-function copy(view: DataView, start: number, end: number, from: number, last: number): number {
+function copy(start: number, end: number, from: number): number {
   const to = from + end - start;
-  if (to > last) throw damaged(start);
-  if (end - start > LOOP_BYTES_MAX) scratch.bytes.copyWithin(from, start, end);
-  else
-    for (let i = start; i < end; i += 4)
-      view.setInt32(from + i - start, view.getInt32(i, true), true);
+  if (to > limit) throw damaged(start);
+  if (end - start > LOOP_BYTES_MAX) target.bytes.set(source.bytes.subarray(start, end), from);
+  else copyWords(source.view, start, end - start, target.view, from);
   return to;
+}
+
+/** Copies up to eight bytes too many, which what follows overwrites. */
+function copyWords(
+  words: DataView,
+  start: number,
+  length: number,
+  view: DataView,
+  from: number,
+): void {
+  let i = 0;
+  do {
+    view.setInt32(from + i, words.getInt32(start + i, true), true);
+    view.setInt32(from + i + 4, words.getInt32(start + i + 4, true), true);
+    i += 8;
+  } while (i < length);
 }
