@@ -100,6 +100,11 @@ export const FEATURES = {
   'clock-lags': [6, 'start times of streams allow for a corrected clock, also after a restart'],
   'throughput-history': [6, 'tables count the decreases of their throughput'],
   'link-probes': [6, 'nodes measure round trips, and replace a silent or slow leader sooner'],
+  'compact-changes': [
+    6,
+    'stream records, index updates and transactions keep items in the compact form',
+  ],
+  'shared-names': [6, 'items share their names even if their attributes or their order differ'],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

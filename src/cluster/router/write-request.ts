@@ -1,5 +1,5 @@
 import { InvariantError } from '../../base/invariant/index.ts';
-import { supports } from '../../base/levels/index.ts';
+import { type Feature, supports } from '../../base/levels/index.ts';
 import type {
   ClusterMap,
   GroupId,
@@ -9,8 +9,7 @@ import type {
 } from '../../state/controller/index.ts';
 import {
   type ItemKey,
-  jsonLengthOf,
-  pack,
+  inForm,
   storageKey,
   type WriteOperation,
   type WriteOutcome,
@@ -41,9 +40,6 @@ import type { Failure } from './types.ts';
 
 /** A write is sent again for this long while the records of streams and archives wait for a flush (Y5), in milliseconds. */
 const FLUSH_PATIENCE_MS = 5_500;
-
-/** An item with more JSON is sent as it is, so that the limit for commands also bounds what streams, indexes and backups get. */
-const PACKED_JSON_BYTES_MAX = 1024 * 1024;
 
 type TooLarge = typeof COMMAND_TOO_LARGE;
 
@@ -262,13 +258,16 @@ export class WriteRequest extends SessionWrite<WriteOutcome> {
   }
 }
 
-/** The item of a put is packed here once, and not by each replica. Log and network then carry the shorter form as well. */
-export function asSent(operation: WriteOperation, { client }: RouterMemory): WriteOperation {
-  if (operation.kind !== 'put' || !supports(client.routing.map.level, 'compact-items'))
-    return operation;
-  if (jsonLengthOf(operation.item) > PACKED_JSON_BYTES_MAX) return operation;
+/** The item of a put is packed once before it is sent, and not by each replica. Log and network then carry the shorter form as well. */
+export function asSent(
+  operation: WriteOperation,
+  { client }: RouterMemory,
+  feature: Feature = 'compact-items',
+): WriteOperation {
+  if (operation.kind !== 'put') return operation;
+  const item = inForm(operation.item, supports(client.routing.map.level, feature));
+  if (item === operation.item) return operation;
   const { kind, condition, returnItemOnConditionFailure, returnValues } = operation;
-  const item = pack(operation.item) ?? operation.item;
   return { kind, condition, returnItemOnConditionFailure, returnValues, item };
 }
 

@@ -7,16 +7,14 @@ import {
   writeProjection,
   writeUpdate,
 } from './codec-expression.ts';
+import { readStoredItem, writeStoredItem } from './codec-item.ts';
 import { readAttributeMap, readList, writeAttributeMap } from './codec-value.ts';
-import { CompactItem } from './compact/compact-item.ts';
-import { Layout } from './compact/layout.ts';
 import type {
   IndexPage,
   IndexUnits,
   PageOperation,
   PageOutcome,
   ReturnValues,
-  StoredItem,
   WriteOperation,
   WriteOutcome,
 } from './operation.ts';
@@ -248,19 +246,6 @@ export function readPageOutcome(reader: ByteReader): PageOutcome {
   const hasFetched = reader.boolean();
   const work = { steps: reader.varint(), isRefused: reader.boolean() };
   return { ...outcome, ...(hasFetched && { fetched }), work };
-}
-
-/** No JSON is empty, so that a length of 0 announces the compact form. Only a router whose cluster has `compact-items` sends it. */
-function writeStoredItem(writer: ByteWriter, item: StoredItem): void {
-  writer.varint(item.size);
-  if (!(item instanceof CompactItem)) writer.bytes(item.json);
-  else writer.u8(0).varint(item.jsonLength).bytes(item.layout.bytes).bytes(item.values);
-}
-
-function readStoredItem(reader: ByteReader): StoredItem {
-  const size = reader.varint();
-  if (!reader.skip(0)) return { json: reader.bytes(), size };
-  return new CompactItem(size, reader.varint(), new Layout(reader.bytes()), reader.bytes());
 }
 
 function writeOptional(writer: ByteWriter, bytes: Uint8Array | undefined): void {

@@ -2,8 +2,8 @@
  * Items: attribute values, numbers, sizes, ordered keys, expression trees and their evaluation. All functions are pure and do not
  * depend on where items are stored.
  *
- * Input: the attribute values of a request after JSON.parse (`parseAttributeValue`, `parseAttributeMap`), which are checked here
- * once and can then be relied on, and bytes that this folder has written (`decodeStoredItem`, the `read…` functions). Output:
+ * Input: the attribute values of a request after JSON.parse (`parseAttributeValue`, `parseAttributeMap`) or the bytes of its items
+ * (`packInput`), which are checked here once and can then be relied on, and bytes that this folder has written (`decodeStoredItem`, the `read…` functions). Output:
  * canonical values, in which equal numbers and sets have equal forms, stored items, storage keys, operations and their outcomes.
  *
  * An item has two forms of bytes, which convert into each other exactly: the JSON of the protocol (stored-item.ts), and the compact form
@@ -20,6 +20,7 @@
 export { type Action, decodeAction, encodeAction, isBlind, runAction } from './action.ts';
 export { decodeBase64, encodeBase64 } from './base64.ts';
 export { readCondition, readUpdate, writeCondition, writeUpdate } from './codec-expression.ts';
+export { EarlierLayouts, readStoredItem, writeStoredItem } from './codec-item.ts';
 export {
   readPageOperation,
   readPageOutcome,
@@ -33,8 +34,9 @@ export {
 export { readList, readValue, writeValue } from './codec-value.ts';
 export { CompactItem, jsonLengthOf } from './compact/compact-item.ts';
 export { afterVarint, putVarint, varintAt, varintBytes } from './compact/format.ts';
+export { ItemView, storedFormOf } from './compact/item-view.ts';
 export { Layout } from './compact/layout.ts';
-export { pack } from './compact/pack.ts';
+export { inForm, pack, packInput } from './compact/pack.ts';
 export { compareValues, equalValues, MAX_VALUE_LEVELS } from './compare.ts';
 export { ConditionEvaluator, countIn, MAX_EXPRESSION_LEVELS } from './evaluate.ts';
 export type {
@@ -57,7 +59,7 @@ export {
   indexPartition,
   indexSortPrefix,
 } from './index-key.ts';
-export { afterString } from './json-strings.ts';
+export { afterBlanks, afterString } from './json-strings.ts';
 export {
   compareHash,
   decodeKeyValue,
@@ -138,7 +140,9 @@ export {
   DISTANCE_FUNCTIONS,
   type DistanceFunction,
   FLOAT_BYTES,
+  firstNonFloat,
   isFloat,
+  lengthOfList,
   packVector,
   shortestDecimal,
   unpackVector,

@@ -21,3 +21,13 @@ export function afterString(json: Uint8Array, start: number): number {
     at = quote + 1;
   }
 }
+
+/** The first position from `start` on that is not white space. */
+export function afterBlanks(json: Uint8Array, start: number): number {
+  let at = start;
+  for (; at < json.length; at++) {
+    const byte = json[at];
+    if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) break;
+  }
+  return at;
+}

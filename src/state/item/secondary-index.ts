@@ -1,4 +1,5 @@
-import { byteLengthUtf8 } from '../../base/bytes/index.ts';
+import { byteLengthUtf8, equalBytes } from '../../base/bytes/index.ts';
+import { NumberList } from './compact/number-list.ts';
 import { equalValues } from './compare.ts';
 import { encodeKeyValue } from './key.ts';
 import type { IndexUnits } from './operation.ts';
@@ -124,6 +125,8 @@ export function indexUnits(
   const [sizeBefore, sizeAfter] = [sizesIn(before), sizesIn(after)];
   const isSame = once((name) => {
     const [one, other] = [before?.get(name), after?.get(name)];
+    if (one instanceof NumberList && other instanceof NumberList)
+      return equalBytes(one.bytes, other.bytes);
     return one !== undefined && other !== undefined && equalValues(one, other);
   });
   const unitsIn = (index: SecondaryIndex): number => {

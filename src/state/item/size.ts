@@ -1,4 +1,5 @@
 import { byteLengthUtf8 } from '../../base/bytes/index.ts';
+import { NumberList } from './compact/number-list.ts';
 import type { AttributeValue, Item } from './value.ts';
 
 /** The maximum size of an item in bytes, as {@link sizeOfItem} counts it. */
@@ -14,8 +15,8 @@ export const MAX_ATTRIBUTE_NAME_BYTES = 65_535;
 export const MAX_KEY_NAME_BYTES = 255;
 
 // The size of a list or map without its elements, and the size that each element adds.
-const CONTAINER_BYTES = 3;
-const ELEMENT_BYTES = 1;
+export const CONTAINER_BYTES = 3;
+export const ELEMENT_BYTES = 1;
 
 /** More than any request can hold, and a small integer for the JavaScript engine. */
 const UNLIMITED = 2 ** 30 - 1;
@@ -92,6 +93,8 @@ function measureValue(value: AttributeValue, measure: Measure, limit: number): n
     case 'BS':
       return value.value.reduce((size, member) => size + member.length, 0);
     case 'L': {
+      if (value instanceof NumberList)
+        return CONTAINER_BYTES + ELEMENT_BYTES * value.length + value.sum(sizeOfDigits);
       let size = CONTAINER_BYTES;
       for (const element of value.value) {
         size += ELEMENT_BYTES + measureValue(element, measure, limit - size);
@@ -125,7 +128,11 @@ function sizeOfNumber(canonical: string): number {
     if (first < 0) first = i;
     last = i;
   }
-  if (first < 0) return 2;
+  return first < 0 ? 2 : sizeOfDigits(first, last, point, sign);
+}
+
+/** The size of a number, by the positions of its first and last significant digit and of its point, and the length of its sign. */
+export function sizeOfDigits(first: number, last: number, point: number, sign: number): number {
   return 1 + (pairAt(first, point) - pairAt(last, point) + 1) + sign;
 }
 

@@ -1,5 +1,6 @@
 import { byteLengthUtf8, dataViewOf } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
+import { NumberList } from './compact/number-list.ts';
 import { parseNumber } from './number.ts';
 import { MAX_ITEM_BYTES, MAX_PARTITION_KEY_BYTES, sizeOfValue } from './size.ts';
 import type { AttributeValue, Item, KeyType } from './value.ts';
@@ -34,6 +35,17 @@ export function isFloat(value: AttributeValue): boolean {
   return text.length <= SURELY_FINITE_LENGTH || Number.isFinite(Math.fround(Number(text)));
 }
 
+type List = Extract<AttributeValue, { type: 'L' }>;
+
+export function lengthOfList(list: List): number {
+  return list instanceof NumberList ? list.length : list.value.length;
+}
+
+/** The position of the first element of which {@link isFloat} does not hold, or -1. */
+export function firstNonFloat(list: List): number {
+  return list instanceof NumberList ? -1 : list.value.findIndex((element) => !isFloat(element));
+}
+
 /** Returns DynamoDB's message if the item cannot be in the vector index of this name. */
 export function vectorProblem(
   { attribute, dimensions, filters }: VectorSettings,
@@ -51,10 +63,10 @@ export function vectorProblem(
     `One or more parameter values were invalid. Invalid ${problem} IndexName: ${index}`;
   if (vector.type !== 'L')
     return invalid(`type for parameter ${attribute}, Expected: 32-bit floating point number list`);
-  const { length } = vector.value;
+  const length = lengthOfList(vector);
   if (length !== dimensions)
     return invalid(`size for parameter ${attribute}, Expected: ${dimensions}, Actual: ${length}`);
-  const at = vector.value.findIndex((element) => !isFloat(element));
+  const at = firstNonFloat(vector);
   if (at < 0) return undefined;
   const { type } = vector.value[at] as AttributeValue;
   const actual = type === 'N' ? 'a number beyond its range' : type;
@@ -101,7 +113,8 @@ export function unpackVector(bytes: Uint8Array, floats: Float64Array): Float64Ar
 export function withPackedVector({ attribute }: VectorSettings, projected: Item): Item {
   const vector = projected.get(attribute);
   if (vector?.type !== 'L') throw new InvariantError('an item of a vector index has no vector');
-  return new Map(projected).set(attribute, { type: 'B', value: packVector(vector.value) });
+  const value = vector instanceof NumberList ? vector.floats() : packVector(vector.value);
+  return new Map(projected).set(attribute, { type: 'B', value });
 }
 
 /** Some attributes of an entry as clients get them. The vector, if it is among them, becomes a list again. */
@@ -150,7 +163,7 @@ export function billedItemSize(
   for (const { vector } of indexes) {
     if (!vector || counted.includes(vector.attribute)) continue;
     const list = item?.get(vector.attribute);
-    if (list?.type !== 'L' || list.value.length !== vector.dimensions) continue;
+    if (list?.type !== 'L' || lengthOfList(list) !== vector.dimensions) continue;
     counted = [...counted, vector.attribute];
     billed += FLOAT_BYTES * vector.dimensions - sizeOfValue(list);
   }

@@ -1,12 +1,15 @@
+import { utf8 } from '../../base/bytes/index.ts';
+import { ItemView, packInput } from '../../state/item/index.ts';
 import { IonParser } from './ion-parser.ts';
 import { ExactNumber, JsonParser } from './json-parser.ts';
-import { foldedName, rowOf } from './keys.ts';
+import { checkedRow, foldedName, rowOf } from './keys.ts';
 import { isMembers, type Members, membersOf } from './members.ts';
 import type { ReadOptions } from './options.ts';
 import { attributesOf, isTypedValue } from './plain.ts';
 import { FormatError, type Row, shown } from './rows.ts';
 import { INCOMPLETE, SyntaxFault, type TextWindow } from './text-window.ts';
 
+const EXPORTED_LINE = /\{"Item":([^\r\n]*)/y;
 const MORE_PAGES = ['LastEvaluatedKey', 'NextToken'];
 const SCAN_MEMBERS = ['Count', 'ScannedCount', 'ConsumedCapacity', '$metadata', ...MORE_PAGES];
 const BATCH_MEMBERS = ['ReturnConsumedCapacity', 'ReturnItemCollectionMetrics'];
@@ -21,6 +24,7 @@ export class DocumentReader {
   readonly #parser: JsonParser;
   readonly #keyNames: readonly string[];
   #hasMorePages = false;
+  #triedLine = 0;
   /** The table that the first batch names. */
   #table: string | undefined;
 
@@ -47,7 +51,7 @@ export class DocumentReader {
           (await this.#leadsToList((parser) => this.#toRequests(parser) !== undefined))
         )
           yield* this.#batch();
-        else yield await this.#window.read(() => this.#line());
+        else yield this.#packedLine() ?? (await this.#window.read(() => this.#line()));
       }
     } catch (error) {
       if (!(error instanceof SyntaxFault)) throw error;
@@ -64,6 +68,23 @@ export class DocumentReader {
       this.#window.advance(this.#parser.at);
       return result;
     });
+  }
+
+  /** Packs a line of DynamoDB's exports without making objects of its values. Undefined: the parser has to read it. */
+  #packedLine(): Row | undefined {
+    const { format, isStrict, keys } = this.#options;
+    const { text, at, line } = this.#window;
+    // A line with many items is tried only once.
+    if (format !== 'json' || !isStrict || line === this.#triedLine) return undefined;
+    this.#triedLine = line;
+    EXPORTED_LINE.lastIndex = at;
+    const rest = EXPORTED_LINE.exec(text)?.[1];
+    if (!rest?.endsWith('}')) return undefined;
+    const bytes = utf8(rest);
+    const packed = packInput(bytes, 0);
+    if (packed?.end !== bytes.length - 1) return undefined;
+    this.#window.at = EXPORTED_LINE.lastIndex;
+    return checkedRow(line, new ItemView(packed.item), keys);
   }
 
   /** After a fault, a file with an item on each line goes on in the next line. In an indented one, nothing tells where to go on. */

@@ -1,10 +1,12 @@
 import {
   type AttributeValue,
   attributeMapText,
+  firstNonFloat,
   fitsItemLimit,
   type Item,
-  isFloat,
+  ItemView,
   type KeyType,
+  lengthOfList,
   MAX_ITEM_BYTES,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
@@ -74,13 +76,16 @@ export function foldedName(name: string): string {
 /** Checks an item in the JSON of the API, as PutItem would. */
 export function rowOf(line: number, typed: Members, keys: readonly KeyAttribute[]): Row {
   const parsed = parseAttributeMap(typed);
-  if (parsed.ok) {
-    const problem = problemOf(parsed.value, keys);
-    return problem === undefined ? { line, item: parsed.value } : { line, problem };
-  }
+  if (parsed.ok) return checkedRow(line, parsed.value, keys);
   const name = Object.keys(typed).find((one) => !parseAttributeValue(typed[one]).ok);
   const reason = parsed.problem.message.slice(0, PROBLEM_LENGTH_MAX).replaceAll(/\p{Cc}/gu, ' ');
   return { line, problem: name === undefined ? reason : `${shown(name)}: ${reason}` };
+}
+
+/** Checks the keys and the size of an item whose values are valid. */
+export function checkedRow(line: number, item: Item, keys: readonly KeyAttribute[]): Row {
+  const problem = problemOf(item, keys);
+  return problem === undefined ? { line, item } : { line, problem };
 }
 
 function problemOf(item: Item, keys: readonly KeyAttribute[]): string | undefined {
@@ -89,7 +94,8 @@ function problemOf(item: Item, keys: readonly KeyAttribute[]): string | undefine
     const role = key.dimensions ? 'vector' : key.isOfIndex ? 'index key' : 'key';
     if (problem) return `the ${role} ${shown(key.name)} ${problem}`;
   }
-  if (fitsItemLimit(item)) return undefined;
+  if (item instanceof ItemView ? item.stored.size <= MAX_ITEM_BYTES : fitsItemLimit(item))
+    return undefined;
   return `the item has ${sizeOfItem(item)} bytes, and the limit is ${MAX_ITEM_BYTES}`;
 }
 
@@ -104,9 +110,9 @@ function keyProblemOf(value: AttributeValue | undefined, key: KeyAttribute): str
 
 function vectorProblemOf(value: AttributeValue, dimensions: number): string | undefined {
   if (value.type !== 'L') return `has the type ${value.type}, and the index needs a list`;
-  const { length } = value.value;
+  const length = lengthOfList(value);
   if (length !== dimensions) return `has ${length} elements, and the index needs ${dimensions}`;
-  const at = value.value.findIndex((element) => !isFloat(element));
+  const at = firstNonFloat(value);
   return at < 0 ? undefined : `has no 32-bit floating-point number at position ${at}`;
 }
 

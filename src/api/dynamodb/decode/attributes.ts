@@ -2,6 +2,7 @@ import {
   type AttributeValue,
   encodeBase64,
   type Item,
+  ItemView,
   type Parsed,
   parseAttributeMap,
   parseAttributeValue,
@@ -28,7 +29,10 @@ export function attributeValue(reading?: Reading): Shape<Parsed<AttributeValue>>
 /** Names and attribute values: an item or a key. */
 export function attributeMap(reading?: Reading): Shape<Parsed<Item>> {
   return {
-    decode: (json) => refuseWrongJson(parseAttributeMap(json, reading)),
+    decode: (json) =>
+      json instanceof ItemView
+        ? { ok: true, value: json }
+        : refuseWrongJson(parseAttributeMap(json, reading)),
     check() {},
     print(parsed, sketch) {
       if (parsed.ok) printItem(parsed.value, sketch);

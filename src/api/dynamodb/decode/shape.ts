@@ -1,5 +1,6 @@
 import { serializationError } from '../errors.ts';
 import { lengthAtLeast, lengthAtMost, Sketch, type Violations } from '../validate/violations.ts';
+import type { ItemPlaces } from './packed-items.ts';
 
 /**
  * The declaration of a parameter. It gives the type in TypeScript, the conversion from JSON and the
@@ -20,6 +21,8 @@ export interface Shape<T> {
   readonly decisive?: true;
   /** The state of each field of a structure, for docs/compatibility.md. */
   readonly fields?: ReadonlyMap<string, FieldState>;
+  /** Set for the input of an operation that puts items. */
+  readonly items?: ItemPlaces;
 }
 
 /**

@@ -8,9 +8,10 @@ import {
 import type { Table } from '../../../state/controller/index.ts';
 import {
   attributeMapText,
-  encodeStoredItem,
   type Item,
+  jsonLengthOf,
   MAX_ITEM_BYTES,
+  storedFormOf,
   type WriteOperation,
   type WriteOutcome,
 } from '../../../state/item/index.ts';
@@ -62,6 +63,7 @@ const whole = structure('BatchWriteItemInput', {
 /** The requests are checked only if the other parameters are right. */
 const input: typeof whole = {
   ...whole,
+  items: { path: ['RequestItems', '*', '*', 'PutRequest'], reading: 'older' },
   check(value, path, violations) {
     answers.check(value, path, violations);
     if (violations.count === 0) whole.check(value, path, violations);
@@ -143,7 +145,7 @@ function checkedWrites(
   refuseDuplicates(writes);
   if (
     writes.some(
-      ({ operation: one }) => one.kind === 'put' && one.item.json.length > COMMAND_BYTES_MAX,
+      ({ operation: one }) => one.kind === 'put' && jsonLengthOf(one.item) > COMMAND_BYTES_MAX,
     )
   )
     throw validationError(COMMAND_TOO_LARGE.message);
@@ -158,7 +160,7 @@ function plan({ PutRequest: put, DeleteRequest: remove }: WriteRequest): Planned
   }
   const item = accept(put ? put.Item : (remove as NonNullable<typeof remove>).Key);
   if (put === undefined) return { item, operation: { kind: 'delete', ...UNCONDITIONAL } };
-  const stored = encodeStoredItem(item);
+  const stored = storedFormOf(item);
   if (stored.size > MAX_ITEM_BYTES) {
     throw validationError('Item size has exceeded the maximum allowed size');
   }

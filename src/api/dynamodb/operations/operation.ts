@@ -1,5 +1,6 @@
 import type { Call } from '../call.ts';
 import { parseBody } from '../decode/json.ts';
+import { parseBodyWithItems } from '../decode/packed-items.ts';
 import type { FieldState, Shape } from '../decode/shape.ts';
 import { Violations } from '../validate/violations.ts';
 
@@ -36,7 +37,8 @@ export function operation<I>(
 }
 
 function parametersOf<I>(input: Shape<I>, body: Uint8Array): I {
-  const parameters = input.decode(parseBody(body), 'field');
+  const json = (input.items && parseBodyWithItems(body, input.items)) ?? parseBody(body);
+  const parameters = input.decode(json, 'field');
   const violations = new Violations();
   input.check(parameters, '', violations);
   violations.throwIfAny();

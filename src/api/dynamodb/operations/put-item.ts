@@ -1,4 +1,4 @@
-import { encodeStoredItem, MAX_ITEM_BYTES } from '../../../state/item/index.ts';
+import { MAX_ITEM_BYTES, storedFormOf } from '../../../state/item/index.ts';
 import { authorizeWrite } from '../access/items.ts';
 import { accept, attributeMap, refuseFaulty } from '../decode/attributes.ts';
 import { required, structure } from '../decode/collections.ts';
@@ -19,7 +19,7 @@ const Item = required(attributeMap());
 const { ReturnValues, ConditionalOperator, ...others } = incompleteParameters;
 const input = judgedWithout(
   'Item',
-  structure('PutItemInput', { TableName, Item, ...writeParameters }),
+  { ...structure('PutItemInput', { TableName, Item, ...writeParameters }), items: { path: [] } },
   structure('PutItemInput', { TableName, ReturnValues, ConditionalOperator, Item, ...others }),
 );
 
@@ -30,7 +30,7 @@ export const putItem = operation('PutItem', input, (parameters, call) => {
     return planOverwrite(parameters);
   });
   const item = accept(parameters.Item);
-  const stored = encodeStoredItem(item);
+  const stored = storedFormOf(item);
   if (stored.size > MAX_ITEM_BYTES) {
     throw validationError('Item size has exceeded the maximum allowed size');
   }

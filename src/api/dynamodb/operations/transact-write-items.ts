@@ -39,7 +39,7 @@ const member: typeof transactWriteItem = {
   },
 };
 
-const input = structure('TransactWriteItemsInput', {
+const whole = structure('TransactWriteItemsInput', {
   ClientRequestToken: optional(requestToken),
   ReturnConsumedCapacity: optional(returnConsumedCapacity),
   ReturnItemCollectionMetrics: optional(returnItemCollectionMetrics),
@@ -47,6 +47,8 @@ const input = structure('TransactWriteItemsInput', {
     list(member, { min: 1, max: ACTIONS_MAX, unseen: () => 'TransactItems' }),
   ),
 });
+
+const input: typeof whole = { ...whole, items: { path: ['TransactItems', '*', 'Put'] } };
 
 const ACTIONS = {
   put: 'PutItem',

@@ -2,11 +2,11 @@ import type { Table } from '../../../state/controller/index.ts';
 import {
   type Action,
   type Condition,
-  encodeStoredItem,
   type Item,
   MAX_ITEM_BYTES,
   sizeOfItem,
   sizeOfValue,
+  storedFormOf,
   type Update,
 } from '../../../state/item/index.ts';
 import { accept, attributeMap, attributeValue, refuseFaulty } from '../decode/attributes.ts';
@@ -120,7 +120,7 @@ function actionOf(
     };
   if (given.Delete)
     return { kind: 'delete', condition, returnItemOnConditionFailure, returnValues };
-  const item = encodeStoredItem(attributes);
+  const item = storedFormOf(attributes);
   if (item.size > MAX_ITEM_BYTES)
     throw validationError('Item size has exceeded the maximum allowed size');
   return { kind: 'put', item, condition, returnItemOnConditionFailure, returnValues };

@@ -4,6 +4,7 @@ import {
   type TransactionIdentity,
   tokenOf,
 } from '../../../cluster/router/index.ts';
+import { ItemView } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { attemptOf } from '../plan/retry-token.ts';
 
@@ -50,6 +51,7 @@ function textOf(value: unknown, state: Uint32Array): string {
     mix128(state, value);
     return 'bytes;';
   }
+  if (value instanceof ItemView) return textOf(value.decoded, state);
   let text = '(';
   if (value instanceof Map) {
     for (const key of [...value.keys()].sort())

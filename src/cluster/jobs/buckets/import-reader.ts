@@ -4,10 +4,10 @@ import type { BucketObject } from '../../../base/ports/index.ts';
 import type { FileRef, RestoreSource } from '../../../state/controller/index.ts';
 import {
   encodeKeyValue,
-  encodeStoredItem,
   type Item,
   makeItemKey,
   storageKey,
+  storedFormOf,
 } from '../../../state/item/index.ts';
 import type { FileRow, ImportPlan, KeyVersion, NamedBucket } from '../../backup/index.ts';
 import { withoutTable } from '../../backup/index.ts';
@@ -140,7 +140,8 @@ export class ImportReader {
     const stamp = ++this.#counts.items;
     this.#weight += ROW_BYTES;
     if (item) {
-      const record = { key: this.#keyOf(item), stamp, ...encodeStoredItem(item) };
+      const { json, size } = storedFormOf(item);
+      const record = { key: this.#keyOf(item), stamp, json, size };
       this.#records.push(record);
       this.#weight += record.key.length + record.json.length;
       return;

@@ -1,7 +1,13 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { wait } from '../../../base/ports/index.ts';
-import { encodeAction, type StoredItem, storageKey } from '../../../state/item/index.ts';
+import {
+  type Action,
+  CompactItem,
+  encodeAction,
+  type StoredItem,
+  storageKey,
+} from '../../../state/item/index.ts';
 import {
   type Attempt,
   decisionOf,
@@ -28,6 +34,7 @@ import type {
   TransactionOutcome,
   Written,
 } from '../types.ts';
+import { asSent } from '../write-request.ts';
 import { refusalIn, writtenIn } from './answers.ts';
 import { AttemptBook } from './attempt-book.ts';
 import { askPlaces } from './places.ts';
@@ -75,7 +82,13 @@ export class Coordinator {
     const { map } = this.#memory.client.routing;
     if (token && this.#tokens.isMismatch(token, caller, now, map)) return { kind: 'mismatch' };
     const refersBack = supports(map.level, 'work-budget');
-    const items = actions.map((one, i) => itemOf(one, i, encodeAction(one.action, refersBack)));
+    const items = actions.map((one, i) => {
+      const action =
+        one.action.kind === 'put'
+          ? asSent(one.action, this.#memory, 'compact-changes')
+          : one.action;
+      return itemOf(one, i, encodeAction(action, refersBack), savedBytesOf(action));
+    });
     const reasons = items.map(({ bytes }) =>
       bytes > COMMAND_BYTES_MAX ? COMMAND_TOO_LARGE : undefined,
     );
@@ -215,10 +228,24 @@ function itemOf(
   { table, key }: ItemAddress,
   position: number,
   action: Uint8Array,
+  savedBytes = 0,
 ): TransactionItem {
   const stored = storageKey(table.id, key);
   const place = { table: table.id, hash: key.hash };
-  return { position, key: stored, action, place, bytes: stored.length + action.length };
+  return {
+    position,
+    key: stored,
+    action,
+    place,
+    bytes: stored.length + action.length + savedBytes,
+  };
+}
+
+/** An item counts with its JSON, so that the compact form does not put more work into one command (E9). */
+function savedBytesOf(action: Action): number {
+  if (action.kind !== 'put' || !(action.item instanceof CompactItem)) return 0;
+  const { jsonLength, layout, values } = action.item;
+  return jsonLength - layout.bytes.length - values.length;
 }
 
 function found(items: readonly (StoredItem | undefined)[]): ReadTogetherOutcome {

@@ -21,6 +21,12 @@ export class Layout {
     return this.#checksum;
   }
 
+  /** Returns a layout that keeps no larger buffer alive (E8). */
+  detached(): Layout {
+    const { bytes } = this;
+    return bytes.length === bytes.buffer.byteLength ? this : new Layout(new Uint8Array(bytes));
+  }
+
   /** Throws if there is no such shape. */
   shape(position: number): Shape {
     return this.#shapes[position] ?? this.#parse(position);

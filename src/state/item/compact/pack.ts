@@ -1,39 +1,31 @@
-import { copyBytes, crc32c, utf8 } from '../../../base/bytes/index.ts';
-import { decodeBase64Into } from '../base64.ts';
+import { utf8, utf8Text } from '../../../base/bytes/index.ts';
 import { MAX_VALUE_LEVELS } from '../compare.ts';
-import { afterString } from '../json-strings.ts';
+import { afterBlanks } from '../json-strings.ts';
+import type { Reading } from '../number.ts';
 import type { StoredItem } from '../operation.ts';
-import { CompactItem } from './compact-item.ts';
+import { parseAttributeValue } from '../parse-value.ts';
+import { CONTAINER_BYTES, ELEMENT_BYTES, MAX_ATTRIBUTE_NAME_BYTES, sizeOfValue } from '../size.ts';
+import { unescaped, valueText } from '../stored-item.ts';
+import { CompactItem, jsonLengthOf } from './compact-item.ts';
 import {
-  BINARY,
+  afterVarint,
   BINARY_SET,
-  DIGIT_TEXT,
-  DIGITS,
-  DIGITS_MAX,
   FALSE,
-  HEX_DIGITS,
-  HEX_DIGITS_MAX,
-  HEX_TEXT,
   JSON_LENGTH_MAX,
   LIST,
-  LONG_NUMBER,
-  LONG_TEXT,
   MAP,
   NULL,
-  NUMBER,
   NUMBER_SET,
-  putVarint,
   STRING_SET,
-  TEXT_BYTES_MAX,
   TRUE,
-  UUID,
-  UUID_BYTES,
-  UUID_HYPHENS,
-  UUID_LENGTH,
-  varintBytes,
 } from './format.ts';
-import { Layout } from './layout.ts';
-import { Scratch } from './scratch.ts';
+import { hasPlainNames } from './input-names.ts';
+import { InputText } from './input-text.ts';
+import type { Layout } from './layout.ts';
+import { CompactWriter } from './writer.ts';
+
+/** An item with more JSON is sent as JSON, so that the limit for commands also bounds what streams, indexes and backups get. */
+export const PACKED_JSON_BYTES_MAX = 1024 * 1024;
 
 /**
  * Converts an item to the compact form, from which the same JSON comes back byte for byte. Undefined: the JSON is not in the form of
@@ -41,13 +33,38 @@ import { Scratch } from './scratch.ts';
  */
 export function pack(item: StoredItem): CompactItem | undefined {
   if (item instanceof CompactItem) return item;
-  if (!begin(item.json, undefined) || readMembers(0, 1) !== json.length) return undefined;
-  // The item's own shape is known last, and comes first.
-  const others = shapeStarts.at(-1) as number;
-  const end = writeShape(0, others);
-  shapes.copyWithin(end, 0, others);
-  const layout = new Layout(copyBytes(shapes, others, end + others));
-  return new CompactItem(item.size, json.length, layout, copyBytes(out, 0, to));
+  const { json, size } = item;
+  if (json.length > JSON_LENGTH_MAX) return undefined;
+  writer.begin(json.length);
+  if (new Packer(json, 0).members(0, 1) !== json.length) return undefined;
+  return new CompactItem(size, json.length, writer.takeLayout(), writer.takeValues());
+}
+
+/** Returns the item in the compact form if its receiver knows that form, and otherwise as JSON. */
+export function inForm(item: StoredItem, isCompact: boolean): StoredItem {
+  if (isCompact && jsonLengthOf(item) <= PACKED_JSON_BYTES_MAX) return pack(item) ?? item;
+  return item instanceof CompactItem ? { json: item.json, size: item.size } : item;
+}
+
+/**
+ * Checks and converts the item that begins at `start` in the JSON of a client, in one pass. The result is that of `parseAttributeMap`,
+ * `encodeStoredItem` and `pack`. Undefined: the item is invalid, very long, or written as no SDK writes it, and those functions must decide.
+ */
+export function packInput(
+  json: Uint8Array,
+  start: number,
+  reading: Reading = 'newer',
+): { readonly item: CompactItem; readonly end: number } | undefined {
+  writer.begin(PACKED_JSON_BYTES_MAX);
+  const packer = new Packer(json, start, reading);
+  const end = packer.members(start, 1);
+  if (end < 0 || packer.isTooLong(end)) return undefined;
+  const layout = writer.takeLayout();
+  if (!hasPlainNames(layout)) return undefined;
+  return {
+    item: new CompactItem(packer.size, packer.lengthAt(end), layout, writer.takeValues()),
+    end,
+  };
 }
 
 /**
@@ -59,257 +76,219 @@ export function packValue(
   layout: Layout,
   positions: readonly number[],
 ): Uint8Array | undefined {
-  if (!begin(value, positions) || readValue(0, 1) !== json.length) return undefined;
+  if (value.length > JSON_LENGTH_MAX) return undefined;
+  writer.begin(value.length);
+  if (new Packer(value, 0, undefined, positions).value(0, 1) !== value.length) return undefined;
   const isSame = (position: number, i: number) => {
     const shape = layout.bytesOf(position);
-    return isShape(i, shape, 0, shape.length);
+    return writer.hasNames(i, shape, afterVarint(shape, 0), shape.length);
   };
-  const fits = shapeStarts.length - 1 === positions.length && positions.every(isSame);
-  return fits ? copyBytes(out, 0, to) : undefined;
+  const fits = writer.shapeCount === positions.length && positions.every(isSame);
+  return fits ? writer.takeValues() : undefined;
 }
 
+const SPACE = 0x20;
 const QUOTE = 0x22;
 const COMMA = 0x2c;
-const HYPHEN = 0x2d;
 const COLON = 0x3a;
 const OPEN_BRACKET = 0x5b;
 const CLOSE_BRACKET = 0x5d;
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
-const [S, N, B] = [0x53, 0x4e, 0x42];
-/** Longer strings are copied by native code. */
-const LOOP_BYTES_MAX = 48;
+const [S, N, B, M, L] = [0x53, 0x4e, 0x42, 0x4d, 0x4c];
 /** Stands for a position in JSON that is not as it must be. */
 const MALFORMED = -1;
 
-/** The beginnings of the values that are no strings, numbers or binaries. The most common ones come first. */
-const HEADS = (
-  [
-    [MAP, '{"M":'],
-    [LIST, '{"L":'],
-    [TRUE, '{"BOOL":true'],
-    [FALSE, '{"BOOL":false'],
-    [NULL, '{"NULL":true'],
-    [STRING_SET, '{"SS":'],
-    [NUMBER_SET, '{"NS":'],
-    [BINARY_SET, '{"BS":'],
-  ] as const
-).map(([tag, text]) => ({ tag, text: utf8(text) }));
+const [BOOL_TYPE, NULL_TYPE] = [utf8('"BOOL"'), utf8('"NULL"')];
+const [TRUE_WORD, FALSE_WORD] = [utf8('true'), utf8('false')];
 
-/** The position of each byte in the alphabet, or 16. */
-function nibblesOf(alphabet: string): Uint8Array {
-  const nibbles = new Uint8Array(256).fill(16);
-  for (let i = 0; i < 16; i++) nibbles[alphabet.charCodeAt(i)] = i;
-  return nibbles;
-}
-const DIGIT_NIBBLES = nibblesOf(DIGITS);
-const HEX_NIBBLES = nibblesOf(HEX_DIGITS);
+const writer = new CompactWriter();
+const text = new InputText();
 
-// The conversion in progress. Each function that reads gets a position in the JSON, and returns the one after what it has read.
-const [valueScratch, shapeScratch] = [new Scratch(), new Scratch()];
-let json: Uint8Array = valueScratch.bytes;
-let out = valueScratch.bytes;
-let to = 0;
-/** The shapes of the maps that have ended. */
-let shapes = shapeScratch.bytes;
-let shapeStarts = [0];
-let byChecksum: Map<number, number> | undefined;
-let givenPositions: readonly number[] | undefined;
-/** Where the names of the open maps begin and end in the JSON. */
-let names: number[] = [];
-let nameCount = 0;
+/**
+ * Parses the JSON of an item, and passes its parts to the writer. With a `reading`, the JSON comes from a client, and is checked, measured
+ * and made canonical. Otherwise it must be canonical already. Each method gets a position, and returns the one after what it has read.
+ */
+class Packer {
+  /** The size by DynamoDB's rules of what was read from a client. */
+  size = 0;
+  readonly #json: Uint8Array;
+  readonly #reading: Reading | undefined;
+  readonly #positions: readonly number[] | undefined;
+  /** The difference between a position in the canonical JSON and that in the input. */
+  #shift: number;
 
-function begin(text: Uint8Array, positions: readonly number[] | undefined): boolean {
-  if (text.length > JSON_LENGTH_MAX) return false;
-  // A long member of a set has up to two bytes more than its JSON. The layout is put together behind the shapes.
-  valueScratch.reserve(text.length + (text.length >> 10) + 64);
-  shapeScratch.reserve(2 * text.length + 64);
-  json = text;
-  out = valueScratch.bytes;
-  to = 0;
-  shapes = shapeScratch.bytes;
-  shapeStarts = [0];
-  byChecksum = undefined;
-  givenPositions = positions;
-  if (names.length > 1024) names = [];
-  nameCount = 0;
-  return true;
-}
-
-/** Reads `{…}`, writes its values, and leaves its names in `names`. */
-function readMembers(start: number, level: number): number {
-  if (json[start] !== OPEN_BRACE) return MALFORMED;
-  if (json[start + 1] === CLOSE_BRACE) return start + 2;
-  for (let at = start + 1; ; at++) {
-    const colon = afterString(json, at);
-    if (colon < 0 || json[colon] !== COLON) return MALFORMED;
-    names[nameCount++] = at + 1;
-    names[nameCount++] = colon - 1;
-    at = readValue(colon + 1, level);
-    if (at < 0) return MALFORMED;
-    if (json[at] !== COMMA) return json[at] === CLOSE_BRACE ? at + 1 : MALFORMED;
+  constructor(json: Uint8Array, start: number, reading?: Reading, positions?: readonly number[]) {
+    this.#json = json;
+    this.#reading = reading;
+    this.#positions = positions;
+    this.#shift = 0 - start;
   }
-}
 
-function readValue(start: number, level: number): number {
-  if (level > MAX_VALUE_LEVELS || json[start] !== OPEN_BRACE || json[start + 1] !== QUOTE)
+  /** The length of the canonical JSON up to the current position. */
+  lengthAt(at: number): number {
+    return at + this.#shift;
+  }
+
+  isTooLong(at: number): boolean {
+    return this.#reading !== undefined && this.lengthAt(at) > PACKED_JSON_BYTES_MAX;
+  }
+
+  /** Reads `{…}`, and leaves its names open in the writer. */
+  members(start: number, level: number): number {
+    const json = this.#json;
+    let at = this.#past(OPEN_BRACE, start);
+    if (at >= 0 && json[at] === CLOSE_BRACE) return at + 1;
+    while (at >= 0) {
+      at = this.#text(S, at);
+      if (at < 0) break;
+      if (this.#reading && (text.size === 0 || text.size > MAX_ATTRIBUTE_NAME_BYTES)) break;
+      writer.name(text.bytes, text.start, text.end);
+      this.size += level > 1 ? ELEMENT_BYTES + text.size : text.size;
+      at = this.#past(COLON, at);
+      if (at >= 0) at = this.value(at, level);
+      if (at < 0) break;
+      at = this.#skip(at);
+      if (json[at] === CLOSE_BRACE) return at + 1;
+      at = this.#past(COMMA, at);
+    }
     return MALFORMED;
-  const letter = json[start + 2];
-  const isScalar =
-    (letter === S || letter === N || letter === B) &&
-    json[start + 3] === QUOTE &&
-    json[start + 4] === COLON;
-  const end = isScalar ? readScalar(letter, start + 5) : readOther(start, level);
-  return end >= 0 && json[end] === CLOSE_BRACE ? end + 1 : MALFORMED;
-}
+  }
 
-function readOther(start: number, level: number): number {
-  for (const { tag, text } of HEADS) {
-    let length = 2;
-    while (length < text.length && json[start + length] === text[length]) length++;
-    if (length < text.length) continue;
-    out[to++] = tag;
-    if (tag <= NULL) return start + length;
-    const lengthAt = to++;
-    const at = start + length;
-    const end = tag === MAP ? readMap(at, level + 1) : readElements(tag, at, level + 1);
-    if (end >= 0) insertVarint(lengthAt, to - lengthAt - 1);
+  /** Reads `{"TYPE":…}`. */
+  value(start: number, level: number): number {
+    const json = this.#json;
+    let at = this.#past(OPEN_BRACE, start);
+    if (at < 0 || level > MAX_VALUE_LEVELS || json[at] !== QUOTE) return MALFORMED;
+    if (json[at + 2] === QUOTE) {
+      const letter = json[at + 1] as number;
+      at = this.#past(COLON, at + 3);
+      if (at < 0) return MALFORMED;
+      if (letter === M) at = this.#map(at, level + 1);
+      else if (letter === L) at = this.#elements(L, at, level + 1);
+      else at = this.#scalar(letter, at);
+    } else at = json[at + 2] === S ? this.#set(at) : this.#constant(at);
+    if (at < 0) return MALFORMED;
+    at = this.#skip(at);
+    return json[at] === CLOSE_BRACE && !this.isTooLong(at) ? at + 1 : MALFORMED;
+  }
+
+  #map(start: number, level: number): number {
+    writer.byte(MAP);
+    const lengthAt = writer.byte(0);
+    const positionAt = writer.byte(0);
+    const names = writer.beginShape();
+    const end = this.members(start, level);
+    if (end < 0) return MALFORMED;
+    const shape = writer.endShape(names);
+    writer.patch(positionAt, this.#positions?.[shape] ?? shape + 1);
+    writer.patchLength(lengthAt);
+    this.size += CONTAINER_BYTES;
     return end;
   }
-  return MALFORMED;
-}
 
-function readMap(start: number, level: number): number {
-  const positionAt = to++;
-  const firstName = nameCount;
-  const end = readMembers(start, level);
-  if (end < 0) return MALFORMED;
-  const number = shapeOf(firstName);
-  nameCount = firstName;
-  insertVarint(positionAt, givenPositions?.[number] ?? number + 1);
-  return end;
-}
+  /** Reads a list, or a canonical set of the type with this letter. */
+  #elements(letter: number, start: number, level: number): number {
+    const json = this.#json;
+    writer.byte(
+      letter === L ? LIST : letter === S ? STRING_SET : letter === N ? NUMBER_SET : BINARY_SET,
+    );
+    const lengthAt = writer.byte(0);
+    this.size += CONTAINER_BYTES;
+    let at = this.#past(OPEN_BRACKET, start);
+    if (at >= 0 && json[at] === CLOSE_BRACKET) return at + 1;
+    while (at >= 0) {
+      at = letter === L ? this.value(at, level) : this.#scalar(letter, at);
+      if (at < 0) break;
+      this.size += ELEMENT_BYTES;
+      at = this.#skip(at);
+      if (json[at] === CLOSE_BRACKET) {
+        writer.patchLength(lengthAt);
+        return at + 1;
+      }
+      at = this.#past(COMMA, at);
+    }
+    return MALFORMED;
+  }
 
-function readElements(tag: number, start: number, level: number): number {
-  if (json[start] !== OPEN_BRACKET) return MALFORMED;
-  if (json[start + 1] === CLOSE_BRACKET) return start + 2;
-  const letter = tag === STRING_SET ? S : tag === NUMBER_SET ? N : B;
-  for (let at = start + 1; ; at++) {
-    at = tag === LIST ? readValue(at, level) : readScalar(letter, at);
+  #set(type: number): number {
+    const letter = this.#json[type + 1];
+    if ((letter !== S && letter !== N && letter !== B) || this.#json[type + 3] !== QUOTE)
+      return MALFORMED;
+    const at = this.#past(COLON, type + 4);
     if (at < 0) return MALFORMED;
-    if (json[at] !== COMMA) return json[at] === CLOSE_BRACKET ? at + 1 : MALFORMED;
+    return this.#reading ? this.#unsortedSet(letter, at) : this.#elements(letter, at, 0);
   }
-}
 
-/** Reads a string, number or binary in quotes. */
-function readScalar(letter: number, quote: number): number {
-  const after = afterString(json, quote);
-  if (after < 0) return MALFORMED;
-  const start = quote + 1;
-  const end = after - 1;
-  const length = end - start;
-  if (letter === B) return writeBinary(start, end) ? after : MALFORMED;
-  const isShort = length > 0 && length <= DIGITS_MAX;
-  if (isShort && writeNibbles(letter === N ? NUMBER : DIGIT_TEXT, DIGIT_NIBBLES, start, end))
-    return after;
-  if (letter === S && length > 0 && length <= HEX_DIGITS_MAX) {
-    if (writeNibbles(HEX_TEXT, HEX_NIBBLES, start, end)) return after;
-    if (length === UUID_LENGTH && writeUuid(start)) return after;
+  /** The members of a client's set are decoded, since they have to be sorted. */
+  #unsortedSet(letter: number, start: number): number {
+    const members: string[] = [];
+    let at = start;
+    do {
+      at = this.#past(members.length === 0 ? OPEN_BRACKET : COMMA, at);
+      if (at >= 0) at = this.#text(letter, at);
+      if (at < 0) return MALFORMED;
+      members.push(unescaped(utf8Text(text.bytes.subarray(text.start, text.end))));
+      at = this.#skip(at);
+    } while (this.#json[at] !== CLOSE_BRACKET);
+    const given = letter === S ? { SS: members } : letter === N ? { NS: members } : { BS: members };
+    const set = parseAttributeValue(given, this.#reading);
+    if (!set.ok) return MALFORMED;
+    this.size += sizeOfValue(set.value);
+    return new Packer(utf8(valueText(set.value)), 0).value(0, 1) < 0 ? MALFORMED : at + 1;
   }
-  if (letter === S && length <= TEXT_BYTES_MAX) out[to++] = length;
-  else {
-    out[to] = letter === S ? LONG_TEXT : LONG_NUMBER;
-    to = putVarint(out, to + 1, length);
+
+  /** Reads a boolean or a null, with its type. */
+  #constant(type: number): number {
+    const isBoolean = this.#has(BOOL_TYPE, type);
+    if (!isBoolean && !this.#has(NULL_TYPE, type)) return MALFORMED;
+    const at = this.#past(COLON, type + BOOL_TYPE.length);
+    const isFalse = at >= 0 && isBoolean && this.#has(FALSE_WORD, at);
+    if (at < 0 || (!isFalse && !this.#has(TRUE_WORD, at))) return MALFORMED;
+    writer.byte(isFalse ? FALSE : isBoolean ? TRUE : NULL);
+    this.size += 1;
+    return at + (isFalse ? FALSE_WORD : TRUE_WORD).length;
   }
-  to = copy(start, end, out, to);
-  return after;
-}
 
-/** Returns false and writes nothing if a character is not in the alphabet. */
-function writeNibbles(firstTag: number, nibbles: Uint8Array, start: number, end: number): boolean {
-  let next = to + 1;
-  for (let at = start; at < end; at += 2) {
-    const high = nibbles[json[at] as number] as number;
-    const low = at + 1 < end ? (nibbles[json[at + 1] as number] as number) : 0;
-    if ((high | low) > 15) return false;
-    out[next++] = (high << 4) | low;
+  /** Reads a string, number or binary in quotes. */
+  #scalar(letter: number, quote: number): number {
+    const after = this.#text(letter, quote);
+    if (after < 0) return MALFORMED;
+    let { size } = text;
+    if (letter === S) writer.string(text.bytes, text.start, text.end);
+    else if (letter === N) writer.number(text.bytes, text.start, text.end);
+    else size = letter === B ? writer.binary(text.bytes, text.start, text.end) : -1;
+    this.size += size;
+    return size < 0 ? MALFORMED : after;
   }
-  out[to] = firstTag + end - start - 1;
-  to = next;
-  return true;
-}
 
-function writeUuid(start: number): boolean {
-  for (let i = 0, at = start; i < UUID_BYTES; i++) {
-    const high = HEX_NIBBLES[json[at++] as number] as number;
-    const low = HEX_NIBBLES[json[at++] as number] as number;
-    if ((high | low) > 15 || ((UUID_HYPHENS >> i) & 1 && json[at++] !== HYPHEN)) return false;
-    out[to + 1 + i] = (high << 4) | low;
+  /** Reads something in quotes into `text`. */
+  #text(letter: number, quote: number): number {
+    const json = this.#json;
+    if (!this.#reading) return text.readStored(json, quote);
+    const after =
+      letter === N ? text.readNumber(json, quote, this.#reading) : text.readString(json, quote);
+    if (after < 0) return MALFORMED;
+    this.#shift += text.end - text.start + 2 - (after - quote);
+    return this.isTooLong(after) ? MALFORMED : after;
   }
-  out[to] = UUID;
-  to += 1 + UUID_BYTES;
-  return true;
-}
 
-function writeBinary(start: number, end: number): boolean {
-  const lengthAt = to + 1;
-  const after = decodeBase64Into(json, start, end, out, lengthAt + 1);
-  if (after === undefined) return false;
-  out[to] = BINARY;
-  to = after;
-  insertVarint(lengthAt, after - lengthAt - 1);
-  return true;
-}
-
-/** Writes a number where one byte was left for it, and moves what follows if it needs more. */
-function insertVarint(at: number, number: number): void {
-  const more = varintBytes(number) - 1;
-  if (more > 0) out.copyWithin(at + 1 + more, at + 1, to);
-  to += more;
-  putVarint(out, at, number);
-}
-
-/** Returns the number of the shape that has the names from `firstName` on, counted from 0. A new one is added. */
-function shapeOf(firstName: number): number {
-  const count = shapeStarts.length - 1;
-  const start = shapeStarts[count] as number;
-  const end = writeShape(firstName, start);
-  // The maps of a list usually have the same names.
-  if (count > 0 && isShape(count - 1, shapes, start, end)) return count - 1;
-  const checksum = crc32c(shapes, 0, start, end) >>> 2;
-  byChecksum ??= new Map();
-  const known = byChecksum.get(checksum);
-  if (known !== undefined && isShape(known, shapes, start, end)) return known;
-  byChecksum.set(checksum, count);
-  shapeStarts.push(end);
-  return count;
-}
-
-function isShape(number: number, bytes: Uint8Array, start: number, end: number): boolean {
-  const from = shapeStarts[number] as number;
-  if ((shapeStarts[number + 1] as number) - from !== end - start) return false;
-  for (let i = 0; i < end - start; i++) if (shapes[from + i] !== bytes[start + i]) return false;
-  return true;
-}
-
-/** Returns where the shape ends. */
-function writeShape(firstName: number, start: number): number {
-  let length = 0;
-  for (let i = firstName; i < nameCount; i += 2) {
-    const nameLength = (names[i + 1] as number) - (names[i] as number);
-    length += varintBytes(nameLength) + nameLength;
+  #has(word: Uint8Array, at: number): boolean {
+    for (let i = 0; i < word.length; i++) if (this.#json[at + i] !== word[i]) return false;
+    return true;
   }
-  let at = putVarint(shapes, start, length);
-  for (let i = firstName; i < nameCount; i += 2) {
-    const [from, end] = [names[i] as number, names[i + 1] as number];
-    at = copy(from, end, shapes, putVarint(shapes, at, end - from));
-  }
-  return at;
-}
 
-function copy(start: number, end: number, target: Uint8Array, from: number): number {
-  const source = json;
-  if (end - start > LOOP_BYTES_MAX) target.set(source.subarray(start, end), from);
-  else for (let i = start, next = from; i < end; i++, next++) target[next] = source[i] as number;
-  return from + end - start;
+  /** Reads a punctuation mark with the white space around it. */
+  #past(mark: number, start: number): number {
+    if (this.#json[start] === mark) return this.#skip(start + 1);
+    const at = this.#skip(start);
+    return this.#json[at] === mark ? this.#skip(at + 1) : MALFORMED;
+  }
+
+  #skip(start: number): number {
+    if ((this.#json[start] as number) > SPACE || !this.#reading) return start;
+    const at = afterBlanks(this.#json, start);
+    this.#shift -= at - start;
+    return at;
+  }
 }

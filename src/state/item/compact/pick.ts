@@ -25,6 +25,8 @@ import {
   UUID,
 } from './format.ts';
 import { PathNode } from './path-node.ts';
+import { NameFinder } from './name-finder.ts';
+import { NumberList } from './number-list.ts';
 import { unpackNumbers, unpackValue } from './unpack.ts';
 
 /** Stands in a list for the elements before one that is wanted. */
@@ -96,6 +98,20 @@ export class Picker {
   }
 }
 
+/** Decodes one attribute. Undefined: the item has none of this name. */
+export function decodeAttribute(item: CompactItem, name: string): AttributeValue | undefined {
+  const { layout, bytes } = item;
+  const shape = layout.shape(0);
+  const finder = new NameFinder([[name, true]]);
+  for (let i = 0, at = item.start; i < shape.length; i += 2) {
+    const end = afterValue(bytes, at, bytes.length);
+    if (finder.find(layout.bytes, shape[i] as number, shape[i + 1] as number))
+      return decodeValue(item, at, end);
+    at = end;
+  }
+  return undefined;
+}
+
 /** Decodes all attributes one by one. This is faster than the JSON of the whole item if most of it is a binary or a vector. */
 export function decodeAttributes(item: CompactItem): Item {
   const { layout, bytes } = item;
@@ -115,6 +131,8 @@ function decodeValue(item: CompactItem, at: number, end: number): AttributeValue
   const { bytes } = item;
   const tag = bytes[at] as number;
   if (tag === BINARY) return { type: 'B', value: bytes.slice(afterVarint(bytes, at + 1), end) };
+  const vector = tag === LIST && NumberList.of(bytes, afterVarint(bytes, at + 1), end);
+  if (vector) return vector;
   const numbers = tag === LIST && unpackNumbers(bytes, afterVarint(bytes, at + 1), end);
   if (numbers) return { type: 'L', value: numbers };
   if (tag <= TEXT_BYTES_MAX || tag === LONG_TEXT) {
