@@ -1,7 +1,8 @@
 import { nameOf } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import { wait } from '../../base/ports/index.ts';
 import { type GroupId, recordWith, type ShardRecord } from '../../state/controller/index.ts';
-import { storagePlace } from '../../state/item/index.ts';
+import { inForm, jsonLengthOf, storagePlace } from '../../state/item/index.ts';
 import {
   type CommandResult,
   decodeResult,
@@ -23,7 +24,9 @@ const LATE_MS = 2_000;
 /** The entries of one command, which go to one shard of an index. */
 interface Batch {
   readonly shard: ShardRecord;
-  readonly entries: GlobalEntry[];
+  readonly entries: Omit<GlobalEntry, 'index'>[];
+  /** Their keys, by `nameOf`. */
+  readonly names: string[];
   bytes: number;
 }
 
@@ -95,6 +98,7 @@ class Sending {
       if (entry.version > (newest.get(name)?.version ?? 0)) newest.set(name, entry);
     }
     const now = this.#known.client.clock.monotonic();
+    const isCompact = supports(this.#routing.map.level, 'compact-changes');
     let isDiskFull = false;
     const taken = new Set<string>();
     const batches: Batch[] = [];
@@ -113,18 +117,20 @@ class Sending {
       }
       let batch = open.get(shard.id);
       if (!batch || batch.entries.length === ENTRIES_MAX || batch.bytes >= COMMAND_BYTES) {
-        batch = { shard, entries: [], bytes: 0 };
+        batch = { shard, entries: [], names: [], bytes: 0 };
         open.set(shard.id, batch);
         batches.push(batch);
       }
-      batch.entries.push(entry);
-      batch.bytes += entry.key.length + (entry.item?.json.length ?? 0);
+      const { key, version, item } = entry;
+      batch.entries.push({ key, version, item: item && inForm(item, isCompact) });
+      batch.names.push(name);
+      batch.bytes += key.length + (item ? jsonLengthOf(item) : 0);
     }
     let isExpired = false;
     const waiting = new Set(batches);
     const answers = batches.map(async (batch) => {
       const result = await this.#sendBatch(batch);
-      if (result === 'done') for (const { key } of batch.entries) taken.add(nameOf(key));
+      if (result === 'done') for (const name of batch.names) taken.add(name);
       if (result === 'expired') isExpired = true;
       waiting.delete(batch);
     });

@@ -1,5 +1,6 @@
 import { nameOf } from '../../base/bytes/index.ts';
 import { lookupOf, recordWith, type ShardId, type TableId } from '../../state/controller/index.ts';
+import { jsonLengthOf } from '../../state/item/index.ts';
 import { ENTRIES_MAX, entriesFrom, type GlobalEntry } from '../../state/store/index.ts';
 import { EntrySender } from './entry-sender.ts';
 import type { JobContext } from './job-context.ts';
@@ -83,5 +84,5 @@ export class IndexBackfill {
 }
 
 function bytesOf(entries: readonly GlobalEntry[]): number {
-  return entries.reduce((sum, { item }) => sum + ENTRY_BYTES + (item?.json.length ?? 0), 0);
+  return entries.reduce((sum, { item }) => sum + ENTRY_BYTES + (item ? jsonLengthOf(item) : 0), 0);
 }

@@ -32,7 +32,7 @@ export {
   writeWriteOutcome,
 } from './codec-operation.ts';
 export { readList, readValue, writeValue } from './codec-value.ts';
-export { CompactItem, jsonLengthOf } from './compact/compact-item.ts';
+export { CompactItem, copyOfItem, jsonLengthOf } from './compact/compact-item.ts';
 export { afterVarint, putVarint, varintAt, varintBytes } from './compact/format.ts';
 export { ItemView, storedFormOf } from './compact/item-view.ts';
 export { Layout } from './compact/layout.ts';
@@ -104,6 +104,7 @@ export { type Parsed, parseAttributeMap, parseAttributeValue } from './parse-val
 export { valueAt, valuesAt } from './path.ts';
 export { decodeWithVector, PathReader } from './path-reader.ts';
 export { project, projector } from './project.ts';
+export { isSameItem } from './same-item.ts';
 export {
   entryOf,
   type IndexKey,

@@ -1,10 +1,12 @@
 import { afterKey, equalBytes, nameOf } from '../../base/bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../storage/engine/index.ts';
 import {
+  copyOfItem,
   encodeStoredItem,
   entryOf,
   globalEntryKey,
   type Item,
+  jsonLengthOf,
   type SecondaryIndex,
   type StoredItem,
   splitStorageKey,
@@ -94,7 +96,7 @@ export class ChangeReader {
     const { found, entries } = read;
     if (!entries.has(index.id)) {
       const entry = found && entryFor(index, found);
-      this.bytes += entry?.item?.json.length ?? 0;
+      this.bytes += entry?.item ? jsonLengthOf(entry.item) : 0;
       entries.set(index.id, entry);
     }
     return entries.get(index.id);
@@ -123,7 +125,7 @@ function entryFor(
     index: index.id,
     key: entry,
     version,
-    item: content === item ? { json: stored.json, size: stored.size } : encodeStoredItem(content),
+    item: content === item ? copyOfItem(stored) : encodeStoredItem(content),
   };
 }
 

@@ -87,7 +87,7 @@ export class GroupState {
     this.retried = new RetriedCalls(retryBlockBytes);
     this.tokens = new IdempotencyStore(retryBlockBytes, REQUEST_TOKENS);
     this.changes = new ChangeLog(changes);
-    this.journal = new Journal(journalBlockBytes, () => supports(this.level, 'wrong-clocks'));
+    this.journal = new Journal((feature) => supports(this.level, feature), journalBlockBytes);
     this.removed = new IndexTombstones(entryLifeMs);
   }
 

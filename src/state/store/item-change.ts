@@ -1,3 +1,4 @@
+import { supports } from '../../base/levels/index.ts';
 import type { Reader, Write } from '../../storage/engine/index.ts';
 import {
   type Action,
@@ -9,7 +10,9 @@ import {
   indexProblem,
   indexUnits,
   isBlind,
+  isSameItem,
   type Meter,
+  pack,
   runAction,
   type SecondaryIndex,
   type StoragePlace,
@@ -28,7 +31,7 @@ import { changedIndex } from './global-indexes.ts';
 import type { GroupState } from './group-state.ts';
 import { assertEntriesCounted, countEntries } from './index-sizes.ts';
 import { indexedAttributesOf } from './indexed-attributes.ts';
-import { changeFor, isSameItem } from './journal/change.ts';
+import { changeFor } from './journal/change.ts';
 import { archiveStream } from './journal/segment.ts';
 import { itemKey } from './keys.ts';
 import type { LayoutDictionary } from './layout-dictionary.ts';
@@ -67,6 +70,7 @@ export class ItemChange {
   readonly #value: Uint8Array | undefined;
   readonly #state: Reader;
   #opened: StoredItem | undefined;
+  #isSame: boolean | undefined;
   #indexed: Indexed | undefined;
   #units: readonly IndexUnits[] | undefined;
 
@@ -120,6 +124,10 @@ export class ItemChange {
     author: Author = 'client',
     mark?: Mark,
   ): number | undefined {
+    if (this.effect?.kind === 'put' && supports(group.level, 'compact-changes')) {
+      const item = pack(this.effect.item);
+      if (item && item !== this.effect.item) this.effect = { kind: 'put', item };
+    }
     const { effect } = this;
     if (!effect) return undefined;
     const storageKey = this.#storageKey;
@@ -213,8 +221,14 @@ export class ItemChange {
     const write = { key: this.#storageKey, version, isByService: author === 'service' };
     const before = this.#before(layouts);
     const after = this.effect?.kind === 'put' ? this.effect.item : undefined;
-    const change = changeFor(stream, write, before, after);
-    if (change) journal.append(stream.id, id, epoch, change, writes);
+    if (!this.#isReordered(before, after))
+      journal.append(stream.id, id, epoch, changeFor(stream, write, before, after), writes);
+  }
+
+  /** Whether the item has the same value as before, at most in another order (Y2). */
+  #isReordered(before: StoredItem | undefined, after: StoredItem | undefined): boolean {
+    this.#isSame ??= before !== undefined && after !== undefined && isSameItem(before, after);
+    return this.#isSame;
   }
 
   /** A transaction that was prepared before any of its tables was archived has no stamp. It precedes every time that can be restored. */
@@ -235,7 +249,7 @@ export class ItemChange {
       isByService: false,
       size: item?.size ?? 0,
       oldImage: undefined,
-      newImage: item?.json,
+      newImage: item,
     };
     journal.append(archiveStream(archive), this.#shard.id, this.#shard.epoch, change, writes);
     return stamp;
@@ -261,7 +275,7 @@ export class ItemChange {
     const whole = {
       sizeBefore: old?.size ?? 0,
       sizeAfter: next?.size ?? 0,
-      areEqual: hasAll && old !== undefined && next !== undefined && isSameItem(old, next),
+      areEqual: hasAll && this.#isReordered(old, next),
     };
     return { indexes, before: old && read(old), after: next && read(next), whole };
   }

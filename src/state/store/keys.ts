@@ -29,6 +29,7 @@ import type { ItemId } from './transactions/attempt.ts';
  *     14 · stream, u32 · shard id, u32 · epoch, u32  a segment of the journal, with its newest records: journal/segment.ts
  *     15 · stream, u32 · shard id, u32 · epoch, u32 · position, u64  a block of records up to this position: journal/record.ts
  *     20 · id, u32                     a layout that items share: layout-dictionary.ts
+ *     20 · table, u32 · number, u32    a name that the items of a table share: likewise
  *     21                               like 05, for the tokens of retried calls: retried-calls.ts. 22 is reserved for them
  */
 const ITEM = 0x01;
@@ -139,6 +140,20 @@ export function layoutKey(id: number): Uint8Array {
   return withKind(LAYOUT, shardKey(id));
 }
 
+const NAME_KEY_BYTES = 9;
+
+export function nameKey(table: number, number: number): Uint8Array {
+  const key = new Uint8Array(NAME_KEY_BYTES);
+  key.set(layoutKey(table));
+  writeU32(key, 5, number);
+  return key;
+}
+
+export function isNameKey(key: Uint8Array): boolean {
+  return key.length === NAME_KEY_BYTES;
+}
+
+/** The id of a layout, or the table of a name. */
 export function layoutIdIn(key: Uint8Array): number {
   return new ByteReader(key, 1).u32();
 }

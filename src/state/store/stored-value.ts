@@ -16,14 +16,16 @@ import {
   varintAt,
   varintBytes,
 } from '../item/index.ts';
+import type { NameDictionary } from './name-dictionary.ts';
 
 /**
- * An item as a value of the engine (E4): a header of 16 bytes, and the item in one of three forms.
+ * An item as a value of the engine (E4): a header of 16 bytes, and the item in one of four forms.
  *
  *     header   crc32c, u32 · size by DynamoDB's rules, u32 · version, u64
  *     JSON     as a plain GetItem answers with it
  *     compact  01 · length of the JSON · length of the layout · layout · values
  *     shared   02 · length of the JSON · id of the layout in the group's dictionary · values
+ *     named    03 · length of the JSON · length of the next two · table · layout, abbreviated by that table's names · values
  *
  * The version is the shard's sequence number of the write (S5). In an entry of a global index, it is that of the item. If the top bit of the
  * size is set, the header ends with the stamp of a global table, as a u64 (replication/versions.ts).
@@ -36,14 +38,22 @@ const STAMPED_HEADER_BYTES = 24;
 const STAMPED = 0x8000_0000;
 const COMPACT = 1;
 const SHARED = 2;
+const NAMED = 3;
 
 /** The layouts that the items of a group share (layout-dictionary.ts). */
 export interface Layouts {
   get(id: number): Layout | undefined;
+  namesOf(table: number): NameDictionary | undefined;
+}
+
+/** A layout as the `NameDictionary` of a table abbreviates it. */
+export interface Abbreviation {
+  readonly table: number;
+  readonly bytes: Uint8Array;
 }
 
 /** For values that have their own layouts. */
-export const NO_LAYOUTS: Layouts = { get: () => undefined };
+export const NO_LAYOUTS: Layouts = { get: () => undefined, namesOf: () => undefined };
 
 export function encodeJsonValue(item: StoredItem, version: number, stamp = 0): Uint8Array {
   const value = withHeader(item.json.length, item, version, stamp);
@@ -52,22 +62,26 @@ export function encodeJsonValue(item: StoredItem, version: number, stamp = 0): U
   return value;
 }
 
-/** Without the id of its layout, the value has the layout itself. */
+/** Without the id or an abbreviation of its layout, the value has the layout itself. */
 export function encodeCompactValue(
   item: CompactItem,
   version: number,
   stamp = 0,
-  id?: number,
+  reference?: number | Abbreviation,
 ): Uint8Array {
   const { layout, jsonLength, values } = item;
-  const names = id === undefined ? layout.bytes.length : 0;
+  const id = typeof reference === 'number' ? reference : undefined;
+  const named = typeof reference === 'object' ? reference : undefined;
+  const own = named ? varintBytes(named.table) + named.bytes.length : layout.bytes.length;
+  const names = id === undefined ? own : 0;
   const number = id ?? names;
   const before = 1 + varintBytes(jsonLength) + varintBytes(number) + names;
   const value = withHeader(before + values.length, item, version, stamp);
   const header = headerBytes(value);
-  value[header] = id === undefined ? COMPACT : SHARED;
+  value[header] = named ? NAMED : id === undefined ? COMPACT : SHARED;
   const at = putVarint(value, putVarint(value, header + 1, jsonLength), number);
-  if (id === undefined) value.set(layout.bytes, at);
+  if (named) value.set(named.bytes, putVarint(value, at, named.table));
+  else if (id === undefined) value.set(layout.bytes, at);
   value.set(values, header + before);
   writeU32(value, 0, compactChecksum(item, value, 0));
   return value;
@@ -139,15 +153,22 @@ export function uncheckedItem(
   const number = varintAt(bytes, at);
   const names = afterVarint(bytes, at);
   const values = form === SHARED ? names : names + number;
-  const layout = form === SHARED ? layouts.get(number) : new Layout(bytes.subarray(names, values));
-  if (!layout || values > end) throw damaged(end - start);
+  if (values > end) throw damaged(end - start);
+  let layout: Layout | undefined;
+  if (form === SHARED) layout = layouts.get(number);
+  else if (form === COMPACT) layout = new Layout(bytes.subarray(names, values));
+  else
+    layout = layouts
+      .namesOf(varintAt(bytes, names))
+      ?.expand(bytes, afterVarint(bytes, names), values);
+  if (!layout) throw damaged(end - start);
   return new CompactItem(size, varintAt(bytes, body + 1), layout, bytes.subarray(values, end));
 }
 
 /** The value in a form that needs no dictionary, with the same checksum. Throws if that does not match. */
 export function selfContained(value: Uint8Array, layouts: Layouts): Uint8Array {
   const item = openStoredValue(value, layouts);
-  const isShared = item instanceof CompactItem && sharesLayout(value);
+  const isShared = item instanceof CompactItem && value[headerBytes(value)] !== COMPACT;
   return isShared ? encodeCompactValue(item, versionIn(value), stampIn(value)) : value;
 }
 
@@ -156,11 +177,7 @@ export function isJsonValue(value: Uint8Array): boolean {
 }
 
 function isCompactForm(form: number | undefined): boolean {
-  return form === COMPACT || form === SHARED;
-}
-
-function sharesLayout(value: Uint8Array): boolean {
-  return value[headerBytes(value)] === SHARED;
+  return form === COMPACT || form === SHARED || form === NAMED;
 }
 
 /** The length that the value would have with JSON. Work on items is bounded by this, since a short value may stand for many names. */

@@ -5,6 +5,7 @@ import { InvariantError } from '../../../src/base/invariant/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import {
   type AttributeValue,
+  attributeMapText,
   CompactItem,
   decodeWithVector,
   encodeStoredItem,
@@ -190,7 +191,7 @@ test('an item with a vector is decoded like its JSON, also between the conversio
     ]);
     const stored = encodeStoredItem(whole);
     const compact = packed(stored);
-    expect([...decodeWithVector(compact)]).toEqual([...whole]);
+    expect(attributeMapText(decodeWithVector(compact))).toBe(attributeMapText(whole));
     expect(utf8Text(compact.json)).toBe(utf8Text(stored.json));
   });
   fc.assert(property, runs(200));

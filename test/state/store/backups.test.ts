@@ -119,7 +119,7 @@ it('[P7] a late batch of a restore does not overwrite the write of a client', as
     shard: 1,
     epoch: 1,
     sequence,
-    items: [{ key, size: 3, json: utf8('{"pk":{"S":"a"}}') }],
+    items: [{ key, item: { size: 3, json: utf8('{"pk":{"S":"a"}}') } }],
   });
   const replica = await archived(batch(0), putting(1, 1, 'a', 'of a client'));
   expect([0, 1].map((sequence) => replica.apply(1, batch(sequence)).kind)).toEqual([

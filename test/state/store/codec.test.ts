@@ -68,7 +68,9 @@ const indexCommand: fc.Arbitrary<DataCommand> = fc.oneof(
       fc.record({
         key: bytes,
         version: number,
-        item: fc.option(fc.record({ size: number, json: bytes }), { nil: undefined }),
+        item: fc.option(fc.record({ size: number, json: fc.uint8Array({ minLength: 1 }) }), {
+          nil: undefined,
+        }),
       }),
       { maxLength: 3 },
     ),

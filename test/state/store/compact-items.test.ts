@@ -12,7 +12,9 @@ import {
   type WriteOperation,
 } from '../../../src/state/item/index.ts';
 import { encodeShardPart, NO_SETTINGS, pendingEntries } from '../../../src/state/store/index.ts';
+import { LayoutDictionary } from '../../../src/state/store/layout-dictionary.ts';
 import { partOf } from '../../../src/state/store/queries/read-part.ts';
+import { recordsAfter } from '../../../src/state/store/queries/read-records.ts';
 import { itemsOf, recount } from '../../../src/state/store/queries/shard-contents.ts';
 import {
   decodeStoredValue,
@@ -273,4 +275,111 @@ test('[I1] [I2] indexes get the same entries, sizes and write units at both leve
     expect(await historyAt(LEVEL, operations)).toEqual(await historyAt(LEVEL - 1, operations));
   });
   await fc.assert(property, runs(60));
+});
+
+const NAMES_LEVEL = levelFor('shared-names');
+const OPTIONAL = Array.from({ length: 32 }, (_, i) => `optionalAttribute${i}`);
+
+/** An item with half of the optional attributes. With `random`, they are any half in any order. */
+function sparseItem(key: string, random?: Prng): StoredItem {
+  const left = [...OPTIONAL];
+  const names = Array.from({ length: 16 }, () => left.splice(random?.below(left.length) ?? 0, 1));
+  const attributes = Object.fromEntries(names.map(([name]) => [name, { S: 'a value' }]));
+  return encodeStoredItem(item({ pk: { S: key }, ...attributes, m: { M: {} } }));
+}
+
+function fillSparse(replica: TestReplica, from: number, to: number, random?: Prng): void {
+  for (let i = from; i < to; i++) put(replica, `k${i}`, sparseItem(`k${i}`, random));
+}
+
+function storedBytes(replica: TestReplica): number {
+  return recordsOf(replica, '01').reduce((sum, { length }) => sum + length, 0);
+}
+
+test('[E4] optional attributes in any order take at most a quarter more than a fixed layout', async () => {
+  const [fixed, old] = [await replicaAt(NAMES_LEVEL), await replicaAt(NAMES_LEVEL - 1)];
+  const varied = await replicaAt(NAMES_LEVEL);
+  fillSparse(fixed, 0, 600);
+  for (const replica of [old, varied]) fillSparse(replica, 0, 600, new Prng(1));
+  expect(storedBytes(old)).toBeGreaterThan(2 * storedBytes(fixed));
+  expect(storedBytes(varied)).toBeLessThan(1.25 * storedBytes(fixed));
+  expect(itemsIn(varied)).toEqual(itemsIn(old));
+});
+
+test('[E4] [S3] shared names survive restarts and a move, and end with their table', async () => {
+  let [steady, restarted] = [await replicaAt(NAMES_LEVEL), await replicaAt(NAMES_LEVEL)];
+  for (let i = 0; i < 400; i += 50) {
+    for (const replica of [steady, restarted]) {
+      fillSparse(replica, i, i + 50, new Prng(i));
+      // These names fill the room for those of maps, and most of them stay in their items.
+      const ids = Array.from({ length: 400 }, (_, id) => [`id-${i}-${id}`, { NULL: true }]);
+      const wide = encodeStoredItem(item({ ids: { M: Object.fromEntries(ids) } }));
+      for (let n = 0; n < 9; n++) put(replica, `wide${i + n}`, wide);
+    }
+    restarted = await restarted.restart();
+  }
+  for (const kind of ['01', '20'] as const)
+    expect(recordsOf(restarted, kind).map(toHex)).toEqual(recordsOf(steady, kind).map(toHex));
+  expect(layoutsOf(restarted).bytes).toBe(layoutsOf(steady).bytes);
+  expect(layoutsOf(steady).bytes).toBeLessThanOrEqual(96 * 1024);
+
+  const target = await TestReplica.open();
+  target.apply(0, { kind: 'raise-level', level: NAMES_LEVEL });
+  move(restarted, target);
+  expect(itemsIn(target)).toEqual(itemsIn(steady));
+  steady.apply(1, { kind: 'purge-shard', ...SHARD, config: 1, keys: 500 });
+  expect([recordsOf(steady, '20'), layoutsOf(steady).bytes]).toEqual([[], 0]);
+});
+
+test('[E4] damage to an item with abbreviated names is found', async () => {
+  const replica = await replicaAt(NAMES_LEVEL);
+  fillSparse(replica, 0, 100, new Prng(2));
+  const value = recordsOf(replica, '01').find((one) => one[16] === 3) as Uint8Array;
+  for (const [at, byte] of value.entries())
+    for (const bit of [1, 16, 128])
+      expect(() => decodeStoredValue(value.with(at, byte ^ bit), layoutsOf(replica))).toThrow(
+        InvariantError,
+      );
+});
+
+test.each([
+  [NAMES_LEVEL - 1, false],
+  [NAMES_LEVEL, true],
+])(
+  '[E4] at level %i, a table shares layouts after others have filled the dictionary: %s',
+  (level, shares) => {
+    const dictionary = new LayoutDictionary({ level, extra: [] });
+    // The version 0 is always sampled.
+    for (let i = 0; i < 17 * 70; i++)
+      dictionary.encode(orderOf('k', `${i}`.padEnd(1_000, 'x')), 0, i % 17);
+    const value = dictionary.encode(orderOf('k', 'y'.repeat(1_000)), 0, 99);
+    expect(value.length < 100).toBe(shares);
+  },
+);
+
+test('[Y1] a stream has the same records if its images become compact in the middle, in half the room', async () => {
+  const level = levelFor('compact-changes');
+  const stream = { id: 3, hasOldImages: true, hasNewImages: true };
+  const segment = { stream: stream.id, ...SHARD };
+  const run = async (later: number) => {
+    let replica = await replicaAt(level - 1);
+    const settings = { ...NO_SETTINGS, map: 1, stream };
+    replica.apply(1, { kind: 'configure-shard', ...SHARD, settings });
+    for (let i = 0; i < 600; i++) {
+      if (i === 10) replica.apply(1, { kind: 'raise-level', level: later });
+      if (i % 200 === 50) replica = await replica.restart();
+      put(replica, `k${i % 7}`, orderOf(`v${i}`, `description${i % 3}`));
+    }
+    // The table's dictionary ends here.
+    replica.apply(1, { kind: 'purge-shard', ...SHARD, config: 1, keys: 500 });
+    const { machine, state } = replica;
+    const pages = [0, 9, 11, 333, 599].map((after) =>
+      toHex(machine.query(recordsAfter(segment, after, 400), state).records),
+    );
+    return { pages, bytes: machine.journal.bytes };
+  };
+  const [json, compact] = [await run(level - 1), await run(level)];
+  expect(json.pages).not.toContain('');
+  expect(compact.pages).toEqual(json.pages);
+  expect(compact.bytes).toBeLessThan(json.bytes / 2);
 });

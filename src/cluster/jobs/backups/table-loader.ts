@@ -1,8 +1,10 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
+import { supports } from '../../../base/levels/index.ts';
 import { MissingKeyError } from '../../../base/ports/index.ts';
 import type { HashRange, Table, TableId } from '../../../state/controller/index.ts';
 import { lookupOf, missingIn, recordWith } from '../../../state/controller/index.ts';
+import { inForm, jsonLengthOf } from '../../../state/item/index.ts';
 import { encodeCommand, type LoadItemsCommand, type Shard } from '../../../state/store/index.ts';
 import type { KeyVersion } from '../../backup/index.ts';
 import { DamagedError, hashOf, itemsFrom, withoutTable, withTable } from '../../backup/index.ts';
@@ -77,14 +79,15 @@ export class TableLoader {
     const map = await client.refreshMap();
     const table = map && recordWith(map.tables, id);
     const group = servedHere(this.#node, shard.id)?.group;
-    if (!table?.restore?.source || !group || !isConfigured(group, table, shard.id))
+    if (!map || !table?.restore?.source || !group || !isConfigured(group, table, shard.id))
       return undefined;
     const missing = missingIn(shard, table.restore.loaded);
     if (missing?.hashStart !== range.hashStart || missing.hashEnd !== range.hashEnd)
       return undefined;
 
     const records = itemsFrom(backups.catalogue.access, table.restore.source, range);
-    const batches = batchesOf(records, id, Math.min(BATCH_BYTES, group.commandBytesMax / 2));
+    const bytesMax = Math.min(BATCH_BYTES, group.commandBytesMax / 2);
+    const batches = batchesOf(records, id, bytesMax, supports(map.level, 'compact-changes'));
     let inFlight = Promise.resolve(true);
     return {
       step: async (_, first) => {
@@ -102,7 +105,7 @@ export class TableLoader {
         inFlight = this.#propose(id, { kind: 'load-items', ...place, sequence, items });
         inFlight.catch(() => {});
         sequence += items.length;
-        const bytes = items.reduce((sum, { json }) => sum + ITEM_COST_BYTES + json.length, 0);
+        const bytes = items.reduce((sum, one) => sum + ITEM_COST_BYTES + jsonLengthOf(one.item), 0);
         return { next: item.key, bytes };
       },
       checkpoint: (done) =>
@@ -133,6 +136,7 @@ async function* batchesOf(
   records: AsyncIterable<readonly KeyVersion[]>,
   table: TableId,
   bytesMax: number,
+  isCompact: boolean,
 ): AsyncGenerator<Batch, undefined> {
   let batch: Batch[number][] = [];
   let bytes = 0;
@@ -144,7 +148,7 @@ async function* batchesOf(
         yield batch;
         [batch, bytes, isFull] = [[], 0, true];
       }
-      batch.push({ key: withTable(table, key), size, json });
+      batch.push({ key: withTable(table, key), item: inForm({ json, size }, isCompact) });
       bytes += more;
     }
     if (!isFull && read.length < BATCH_ITEMS / 4) yield [];

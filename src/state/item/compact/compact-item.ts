@@ -1,3 +1,4 @@
+import { copyBytes } from '../../../base/bytes/index.ts';
 import type { StoredItem } from '../operation.ts';
 import type { Layout } from './layout.ts';
 import { unpack } from './unpack.ts';
@@ -34,4 +35,11 @@ export class CompactItem implements StoredItem {
 /** The length of an item's JSON, without making it. Limits and budgets count this, so that they do not depend on how an item is stored. */
 export function jsonLengthOf(item: StoredItem): number {
   return item instanceof CompactItem ? item.jsonLength : item.json.length;
+}
+
+/** A copy in the same form, for an item that is kept for longer than the bytes that it was read from (E8). */
+export function copyOfItem(item: StoredItem): StoredItem {
+  if (!(item instanceof CompactItem)) return { json: copyBytes(item.json), size: item.size };
+  const { size, jsonLength, layout, bytes, start } = item;
+  return new CompactItem(size, jsonLength, layout.detached(), copyBytes(bytes, start));
 }

@@ -1,7 +1,6 @@
-import { copyBytes, dataViewOf } from '../../../base/bytes/index.ts';
+import { allocateBytes, copyBytes, dataViewOf, utf8Text } from '../../../base/bytes/index.ts';
 import type { AttributeValue } from '../value.ts';
 import { charactersOf, DIGITS, damaged, HEX_TEXT, NUMBER } from './format.ts';
-import { unpackNumbers } from './unpack.ts';
 
 /** A shorter list is decoded at once. */
 const BYTES_MIN = 32;
@@ -41,8 +40,26 @@ export class NumberList {
   }
 
   get value(): readonly AttributeValue[] {
-    this.#elements ??= unpackNumbers(this.bytes, 0, this.bytes.length) ?? [];
+    this.#elements ??= this.#decode();
     return this.#elements;
+  }
+
+  /** All bytes become one text, of which each number is a slice. */
+  #decode(): AttributeValue[] {
+    const { bytes } = this;
+    const characters = allocateBytes(2 * bytes.length);
+    for (let i = 0; i < characters.length; i++)
+      characters[i] = DIGITS.charCodeAt(characterAt(bytes, -1, i));
+    const text = utf8Text(characters);
+    const elements: AttributeValue[] = [];
+    for (let at = 0; at < bytes.length; at += bytesOf(bytes[at] as number)) {
+      const start = 2 * (at + 1);
+      elements.push({
+        type: 'N',
+        value: text.slice(start, start + charactersOf(bytes[at] as number)),
+      });
+    }
+    return elements;
   }
 
   /** Sums a function of the positions of each number's first and last significant digit and of its point, and of the length of its sign. */

@@ -24,10 +24,10 @@ import {
   TRUE,
   UUID,
 } from './format.ts';
-import { PathNode } from './path-node.ts';
 import { NameFinder } from './name-finder.ts';
 import { NumberList } from './number-list.ts';
-import { unpackNumbers, unpackValue } from './unpack.ts';
+import { PathNode } from './path-node.ts';
+import { unpackValue } from './unpack.ts';
 
 /** Stands in a list for the elements before one that is wanted. */
 const SKIPPED: AttributeValue = { type: 'NULL' };
@@ -133,8 +133,6 @@ function decodeValue(item: CompactItem, at: number, end: number): AttributeValue
   if (tag === BINARY) return { type: 'B', value: bytes.slice(afterVarint(bytes, at + 1), end) };
   const vector = tag === LIST && NumberList.of(bytes, afterVarint(bytes, at + 1), end);
   if (vector) return vector;
-  const numbers = tag === LIST && unpackNumbers(bytes, afterVarint(bytes, at + 1), end);
-  if (numbers) return { type: 'L', value: numbers };
   if (tag <= TEXT_BYTES_MAX || tag === LONG_TEXT) {
     const start = tag === LONG_TEXT ? afterVarint(bytes, at + 1) : at + 1;
     return { type: 'S', value: unescaped(utf8TextIn(bytes, start, end)) };

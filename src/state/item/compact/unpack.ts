@@ -1,7 +1,6 @@
-import { copyBytes, utf8, utf8Text } from '../../../base/bytes/index.ts';
+import { copyBytes, utf8 } from '../../../base/bytes/index.ts';
 import { encodeBase64Into } from '../base64.ts';
 import { MAX_VALUE_LEVELS } from '../compare.ts';
-import type { AttributeValue } from '../value.ts';
 import {
   afterValue,
   afterVarint,
@@ -82,42 +81,6 @@ export function unpackValue(item: Packed, at: number, shapes?: Set<number>): Uin
   const end = load(item, at, afterValue(item.bytes, at, item.bytes.length), output, 0);
   seen = shapes;
   return output.bytes.subarray(1, writeValues(LIST, 0, item.layout.bytes.length, end, 0, 1) - 1);
-}
-
-/**
- * Decodes the elements of a list, which are between `start` and `end`, if all are short numbers. A vector has thousands, and their JSON
- * would be longer than their digits.
- */
-export function unpackNumbers(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): AttributeValue[] | undefined {
-  if (start < end && !isShortNumber(bytes[start] as number)) return undefined;
-  output.reserve(2 * (end - start));
-  const { view } = output;
-  let [to, count] = [0, 0];
-  for (let at = start; at < end; count++) {
-    const tag = bytes[at] as number;
-    if (!isShortNumber(tag)) return undefined;
-    const after = afterValue(bytes, at, end);
-    for (let next = to; ++at < after; next += 2)
-      view.setUint16(next, DIGIT_PAIRS[bytes[at] as number] as number, true);
-    to += charactersOf(tag);
-  }
-  const digits = utf8Text(output.bytes.subarray(0, to));
-  const numbers = new Array<AttributeValue>(count);
-  for (let i = 0, at = start, from = 0; i < count; i++) {
-    const length = charactersOf(bytes[at] as number);
-    numbers[i] = { type: 'N', value: digits.slice(from, from + length) };
-    from += length;
-    at += 1 + ((length + 1) >> 1);
-  }
-  return numbers;
-}
-
-function isShortNumber(tag: number): boolean {
-  return tag >= NUMBER && tag < HEX_TEXT;
 }
 
 const QUOTE = 0x22;

@@ -1,7 +1,14 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
-import { readList, type StoredItem, storagePlace } from '../../item/index.ts';
+import {
+  EarlierLayouts,
+  readList,
+  readStoredItem,
+  type StoredItem,
+  storagePlace,
+  writeStoredItem,
+} from '../../item/index.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
@@ -15,8 +22,8 @@ export interface LoadItemsCommand extends ShardEpoch {
   readonly kind: 'load-items';
   /** The sequence that the shard must have. Each item adds one to it. */
   readonly sequence: number;
-  /** In the order of their storage keys. */
-  readonly items: readonly (StoredItem & { readonly key: Uint8Array })[];
+  /** In the order of their storage keys. They are sent as JSON until the cluster has `compact-changes`. */
+  readonly items: readonly { readonly key: Uint8Array; readonly item: StoredItem }[];
 }
 
 export const loadItems: CommandKind<LoadItemsCommand> = {
@@ -28,38 +35,41 @@ export const loadItems: CommandKind<LoadItemsCommand> = {
   write(writer, command) {
     writeShardEpoch(writer, command);
     writer.varint(command.sequence).varint(command.items.length);
-    for (const { key, size, json } of command.items) writer.bytes(key).varint(size).bytes(json);
+    const earlier = new EarlierLayouts();
+    for (const { key, item } of command.items) writeStoredItem(writer.bytes(key), item, earlier);
   },
 
-  read: (reader) => ({
-    kind: 'load-items',
-    ...readShardEpoch(reader),
-    sequence: reader.varint(),
-    items: readList(reader, () => ({
-      key: reader.bytes(),
-      size: reader.varint(),
-      json: reader.bytes(),
-    })),
-  }),
+  read(reader) {
+    const earlier = new EarlierLayouts();
+    return {
+      kind: 'load-items',
+      ...readShardEpoch(reader),
+      sequence: reader.varint(),
+      items: readList(reader, () => ({
+        key: reader.bytes(),
+        item: readStoredItem(reader, earlier),
+      })),
+    };
+  },
 
   items: ({ items }) => items.map(({ key }) => key),
 
   // An item that came twice would be counted twice.
   isApplicable: ({ items }) =>
-    items.every(({ key, json }, i) => {
+    items.every(({ key }, i) => {
       const before = items[i - 1];
-      return isStorable(key) && json.length > 0 && (!before || compareBytes(before.key, key) < 0);
+      return isStorable(key) && (!before || compareBytes(before.key, key) < 0);
     }),
 
   apply({ shard: id, epoch, sequence, items }, group, state) {
     const shard = group.shards.get(id);
     if (shard?.epoch !== epoch || shard.state !== 'serving') return refused(group);
     if (shard.sequence !== sequence || shard.cuts.length > 0) return refused(group);
-    const placed = items.map((item) => ({ item, place: storagePlace(item.key) }));
+    const placed = items.map(({ key, item }) => ({ key, item, place: storagePlace(key) }));
     if (!placed.every(({ place }) => group.shards.covers(shard, place))) return refused(group);
     const writes: Write[] = [];
-    for (const { item, place } of placed) {
-      const change = new ItemChange(item.key, place, shard, state);
+    for (const { key, item, place } of placed) {
+      const change = new ItemChange(key, place, shard, state);
       change.effect = { kind: 'put', item };
       change.install(group, writes, 'service');
     }

@@ -217,7 +217,8 @@ function record(
       );
     } else {
       const marked = marks[i] ? { ...vote, mark: marks[i] } : vote;
-      ledger.put({ id, place, vote: marked, attempt, lock: lockOf(key, change.effect, token) });
+      const lock = lockOf(key, change.effect, token, supports(group.level, 'compact-changes'));
+      ledger.put({ id, place, vote: marked, attempt, lock });
     }
   }
 }

@@ -1,7 +1,13 @@
 import { type ByteReader, type ByteWriter, nameOf } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
-import { type StoredItem, storagePlace } from '../../item/index.ts';
+import {
+  EarlierLayouts,
+  readStoredItem,
+  type StoredItem,
+  storagePlace,
+  writeStoredItem,
+} from '../../item/index.ts';
 import { assertCounted, countIn, countOut, itemHashIn } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { ENTRIES_MAX, type ENTRY_LIFE_MS } from '../index-tombstones.ts';
@@ -17,7 +23,7 @@ export interface IndexEntry {
   readonly key: Uint8Array;
   /** The version of the item by which the entry is there, or by which it is gone. */
   readonly version: number;
-  /** Undefined: the entry is removed. */
+  /** Undefined: the entry is removed. It is sent as JSON until the cluster has `compact-changes`. */
   readonly item: StoredItem | undefined;
 }
 
@@ -46,14 +52,16 @@ export const updateEntries: CommandKind<UpdateEntriesCommand> = {
   write(writer, command) {
     writeShardEpoch(writer, command);
     writer.varint(command.readAfter).varint(command.entries.length);
-    for (const entry of command.entries) writeEntry(writer, entry);
+    const earlier = new EarlierLayouts();
+    for (const entry of command.entries) writeEntry(writer, entry, earlier);
   },
 
   read(reader) {
     const shard = readShardEpoch(reader);
     const readAfter = reader.varint();
     const entries: IndexEntry[] = [];
-    for (let left = reader.varint(); left > 0; left--) entries.push(readEntry(reader));
+    const earlier = new EarlierLayouts();
+    for (let left = reader.varint(); left > 0; left--) entries.push(readEntry(reader, earlier));
     return { kind: 'update-entries', ...shard, readAfter, entries };
   },
 
@@ -106,18 +114,20 @@ function update(
   group.codes.noteChange(shard.id, key);
 }
 
-function writeEntry(writer: ByteWriter, { key, version, item }: IndexEntry): void {
+function writeEntry(
+  writer: ByteWriter,
+  { key, version, item }: IndexEntry,
+  earlier: EarlierLayouts,
+): void {
   writer
     .bytes(key)
     .varint(version)
     .boolean(item !== undefined);
-  if (item) writer.varint(item.size).bytes(item.json);
+  if (item) writeStoredItem(writer, item, earlier);
 }
 
-function readEntry(reader: ByteReader): IndexEntry {
+function readEntry(reader: ByteReader, earlier: EarlierLayouts): IndexEntry {
   const key = reader.bytes();
   const version = reader.varint();
-  if (!reader.boolean()) return { key, version, item: undefined };
-  const size = reader.varint();
-  return { key, version, item: { size, json: reader.bytes() } };
+  return { key, version, item: reader.boolean() ? readStoredItem(reader, earlier) : undefined };
 }

@@ -1,10 +1,12 @@
 import { ByteReader, ByteWriter, equalBytes } from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
+import type { Feature } from '../../../base/levels/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
+import type { EarlierLayouts } from '../../item/index.ts';
 import { BLOCK_BYTES } from '../block-stream.ts';
 import { JOURNAL_KEY, journalBlockKey, SEGMENT_RANGE, segmentKey } from '../keys.ts';
 import { GroupClock } from './group-clock.ts';
-import { type Change, roomFor, writeRecord } from './record.ts';
+import { type Change, layoutsIn, placesIn, roomFor, writeRecord } from './record.ts';
 import {
   consumerOf,
   decodeSegment,
@@ -46,20 +48,24 @@ export type JournalView = Pick<
  */
 export class Journal {
   readonly clock: GroupClock;
+  readonly #has: (feature: Feature) => boolean;
   readonly #blockBytes: number;
   /** By the ids of their shards. */
   readonly #segments = new Map<number, Segment[]>();
   /** The segments whose records in the engine may be older. */
   readonly #changed = new Set<Segment>();
   readonly #withTail = new Set<Segment>();
+  /** The layouts in each tail. After a restart, they are read from it again. */
+  readonly #layouts = new WeakMap<ByteWriter, EarlierLayouts>();
   #bytes = 0;
   #tailBytes = 0;
   #positions = 0;
   #trimmedTime = 0;
 
-  /** See {@link GroupClock} for `distrusts`. */
-  constructor(blockBytes = BLOCK_BYTES, distrusts = () => true) {
-    this.clock = new GroupClock(distrusts);
+  /** `has` says whether the group's level has a feature now. */
+  constructor(has: (feature: Feature) => boolean, blockBytes = BLOCK_BYTES) {
+    this.clock = new GroupClock(() => has('wrong-clocks'));
+    this.#has = has;
     this.#blockBytes = blockBytes;
   }
 
@@ -117,7 +123,8 @@ export class Journal {
     const segment =
       this.#find(stream, shard, epoch) ?? this.#hold(newSegment({ stream, shard, epoch }));
     const time = this.clock.timeAfter(segment.lastTime);
-    const room = roomFor(change);
+    const isCompact = this.#has('compact-changes');
+    const room = roomFor(change, isCompact);
     const isFull = (segment.tail?.length ?? 0) + room > this.#blockBytes;
     if (isFull || time < segment.lastTime || time - segment.tailTime > BLOCK_SPAN_MS)
       this.#pack(segment, writes);
@@ -131,7 +138,7 @@ export class Journal {
     const before = tail.length;
     segment.last += 1;
     segment.lastTime = time;
-    writeRecord(tail, segment.last, time, change);
+    writeRecord(tail, segment.last, time, change, isCompact ? this.#layoutsOf(tail) : undefined);
     const bytes = tail.length - before;
     segment.bytes += bytes;
     this.#bytes += bytes;
@@ -228,6 +235,15 @@ export class Journal {
 
   #find(stream: number, shard: number, epoch: number): Segment | undefined {
     return this.#segments.get(shard)?.find((one) => one.stream === stream && one.epoch === epoch);
+  }
+
+  #layoutsOf(tail: ByteWriter): EarlierLayouts {
+    let earlier = this.#layouts.get(tail);
+    if (!earlier) {
+      earlier = layoutsIn(tail.view(), placesIn(tail.view()));
+      this.#layouts.set(tail, earlier);
+    }
+    return earlier;
   }
 
   #hold(segment: Segment): Segment {

@@ -1,6 +1,7 @@
-import { concatBytes, copyBytes } from '../../../base/bytes/index.ts';
+import { ByteWriter, copyBytes } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
-import { BLOCKS_MAX, blocksAfter, wantedAfter } from '../journal/blocks.ts';
+import { BLOCKS_MAX, type Block, blocksAfter, wantedAfter } from '../journal/blocks.ts';
+import { copyAsJson, layoutsIn } from '../journal/record.ts';
 import { readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
 import { type Query, type QueryKind, withAhead } from './query.ts';
 
@@ -41,27 +42,32 @@ export function recordsAfter(
     const { trimmed = 0, last = 0 } = segment ?? {};
     const from = after ?? trimmed;
     if (!segment || from < trimmed) return { kind: 'records', trimmed, last, records: NO_RECORDS };
-    const parts: Uint8Array[] = [];
-    let [count, size] = [0, 0];
-    for (const { bytes, places, first } of blocksAfter(segment, from, state)) {
-      const wanted = places.slice(Math.max(0, from + 1 - first.position));
-      const start = wanted[0]?.start ?? 0;
-      const fitting = wanted.filter(
-        ({ end }, i) => count + i === 0 || (count + i < limit && size + end - start <= PAGE_BYTES),
-      );
-      const part = copyBytes(bytes.subarray(start, fitting.at(-1)?.end ?? start));
-      parts.push(part);
-      count += fitting.length;
-      size += part.length;
-      if (fitting.length < wanted.length || count === limit || parts.length === BLOCKS_MAX) break;
-    }
-    return { kind: 'records', trimmed, last, records: concatBytes(parts) };
+    const records = pageOf(blocksAfter(segment, from, state), from, limit);
+    return { kind: 'records', trimmed, last, records };
   };
   return withAhead(({ journal }) => {
     const { trimmed = 0, last = 0 } = journal.get(id) ?? {};
     const from = Math.max(after ?? 0, trimmed);
     return from < last ? [[wantedAfter(id, from, PAGE_BYTES)]] : [];
   }, query);
+}
+
+/** The records after a position, with their images as JSON. The first one is always included. */
+function pageOf(blocks: Iterable<Block>, after: number, limit: number): Uint8Array {
+  const page = new ByteWriter();
+  let [count, blockCount] = [0, 0];
+  for (const { bytes, places, first } of blocks) {
+    const skipped = Math.max(0, after + 1 - first.position);
+    const earlier = layoutsIn(bytes, places.slice(0, skipped));
+    for (const place of places.slice(skipped)) {
+      const { length } = page;
+      copyAsJson(page, bytes, place, earlier);
+      if (count > 0 && page.length > PAGE_BYTES) return page.view().subarray(0, length);
+      if (++count >= limit) return page.view();
+    }
+    if (++blockCount === BLOCKS_MAX) break;
+  }
+  return page.view();
 }
 
 export const readRecordPage: QueryKind<RecordsRequest, RecordsReply> = {

@@ -22,7 +22,7 @@ export function appendToFeeds(
     isByService: false,
     size: item ? item.size : date - timestamp,
     oldImage: undefined,
-    newImage: item?.json,
+    newImage: item,
   };
   for (const feed of settings.replication?.feeds ?? []) {
     const stream = feedStream(feed);

@@ -1,5 +1,13 @@
 import { type ByteReader, type ByteWriter, copyBytes, nameOf } from '../../../base/bytes/index.ts';
-import type { StoragePlace, WriteEffect } from '../../item/index.ts';
+import {
+  copyOfItem,
+  inForm,
+  jsonLengthOf,
+  readStoredItem,
+  type StoragePlace,
+  type WriteEffect,
+  writeStoredItem,
+} from '../../item/index.ts';
 import {
   type Attempt,
   type ItemId,
@@ -48,17 +56,20 @@ export interface LowWatermark {
   readonly sequence: number;
 }
 
-/** Copies the bytes of the key and the effect, because a lock outlives its entry (E8). */
+/** Copies the bytes of the key and the effect, because a lock outlives its entry (E8). Unless `isCompact`, the item becomes JSON. */
 export function lockOf(
   key: Uint8Array,
   effect: WriteEffect | undefined,
   token: RequestToken | undefined,
+  isCompact = true,
 ): Lock {
   const item = effect?.kind === 'put' ? effect.item : undefined;
   return {
     key: copyBytes(key),
     name: nameOf(key),
-    effect: item ? { kind: 'put', item: { size: item.size, json: copyBytes(item.json) } } : effect,
+    effect: item
+      ? { kind: 'put', item: copyOfItem(isCompact ? item : inForm(item, false)) }
+      : effect,
     token,
   };
 }
@@ -77,7 +88,7 @@ const OVERHEAD_BYTES = 400;
 const PLACE_BYTES = 12;
 
 export function recordBytes({ vote, attempt, lock }: ItemRecord): number {
-  const item = lock?.effect?.kind === 'put' ? lock.effect.item.json.length : 0;
+  const item = lock?.effect?.kind === 'put' ? jsonLengthOf(lock.effect.item) : 0;
   const places = PLACE_BYTES * (attempt?.places.length ?? 0);
   return OVERHEAD_BYTES + vote.outcome.length + places + 2 * (lock?.key.length ?? 0) + item;
 }
@@ -93,7 +104,7 @@ export function writeRecord(writer: ByteWriter, record: ItemRecord): void {
   if (!lock) return;
   const { key, effect, token } = lock;
   writer.bytes(key).u8(EFFECTS.indexOf(effect?.kind));
-  if (effect?.kind === 'put') writer.varint(effect.item.size).bytes(effect.item.json);
+  if (effect?.kind === 'put') writeStoredItem(writer, effect.item);
   writeRequestToken(writer, token);
 }
 
@@ -113,5 +124,5 @@ export function readRecord(reader: ByteReader): ItemRecord {
 function readEffect(reader: ByteReader): WriteEffect | undefined {
   const kind = EFFECTS[reader.u8()];
   if (kind !== 'put') return kind && { kind };
-  return { kind, item: { size: reader.varint(), json: reader.bytes() } };
+  return { kind, item: readStoredItem(reader) };
 }
