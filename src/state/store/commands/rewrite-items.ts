@@ -1,4 +1,4 @@
-import { afterKey, compareBytes } from '../../../base/bytes/index.ts';
+import { compareBytes } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Pair, Write } from '../../../storage/engine/index.ts';
 import { countIn, countOut, itemHashIn } from '../contents.ts';
@@ -7,32 +7,21 @@ import { storageKeyOf } from '../keys.ts';
 import { countersOf, type Shard } from '../shards.ts';
 import { isJsonValue, openStoredValue, stampIn, versionIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
-import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
+import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';
 
-/** One entry reads about so many bytes at most (E9). */
-const STEP_BYTES = 256 * 1024;
+const LIMIT: StepLimit = { bytes: 256 * 1024, measure: (value) => value.length };
 
 /**
  * The group looks at up to `keys` more items of a shard, and stores those in the compact form that are still JSON. They keep their contents
  * and versions, so that streams, archives, indexes and transactions see no change.
  */
-export interface RewriteItemsCommand extends ShardEpoch {
-  readonly kind: 'rewrite-items';
-  readonly keys: number;
-}
+export type RewriteItemsCommand = ScanCommand<'rewrite-items'>;
 
 export const rewriteItems: CommandKind<RewriteItemsCommand> = {
-  kind: 'rewrite-items',
+  ...scanCodec('rewrite-items'),
   code: 70,
   level: levelFor('compact-items'),
   isBulk: () => true,
-
-  write(writer, command) {
-    writeShardEpoch(writer, command);
-    writer.varint(command.keys);
-  },
-
-  read: (reader) => ({ kind: 'rewrite-items', ...readShardEpoch(reader), keys: reader.varint() }),
 
   reads({ shard: id, keys }, { shards }) {
     const shard = shards.get(id);
@@ -43,18 +32,17 @@ export const rewriteItems: CommandKind<RewriteItemsCommand> = {
     const shard = group.shards.get(id);
     if (shard?.epoch !== epoch || !isRewritable(shard)) return refused(group);
     const writes: Write[] = [];
-    const cursor = state.range(group.shards.rest(shard, shard.jsonFrom));
-    try {
-      for (let left = keys, bytes = 0; left > 0 && bytes < STEP_BYTES; left--) {
-        const pair = cursor.next();
-        shard.jsonFrom = pair && afterKey(storageKeyOf(pair.key));
-        if (!pair) break;
+    scanStep(state, {
+      range: group.shards.rest(shard, shard.jsonFrom),
+      keys,
+      limit: LIMIT,
+      advance(next) {
+        shard.jsonFrom = next;
+      },
+      visit(pair) {
         if (isJsonValue(pair.value)) writes.push(rewritten(pair, shard, group));
-        bytes += pair.value.length;
-      }
-    } finally {
-      cursor.close();
-    }
+      },
+    });
     return done(group, writes);
   },
 };
