@@ -34,7 +34,7 @@ test('the status names a hot key by a segment in which a Scan finds it, and not 
   expect(hotKeys(status)[0]).toMatch(new RegExp(`tab +${shard} +${perSecond} +${segment}$`));
   const range = segmentRange(table.id, segment, 1_000_000);
   const page = await world.settle(router.page(table, wholeTable(table, range), true));
-  expect(page.kind === 'page' && page.items.map((json) => utf8Text(json))).toEqual([
+  expect(page.kind === 'page' && page.items.toArray().map((json) => utf8Text(json))).toEqual([
     expect.stringContaining('secret'),
   ]);
 });

@@ -57,7 +57,12 @@ describe('reads', () => {
       } else {
         const page = await world.settle(router.page(table, wholeTable(table), false));
         if (page.kind !== 'page') throw new Error(page.kind);
-        expect(page.items.map((item) => utf8Text(item)).join()).toContain(`"${i}"`);
+        expect(
+          page.items
+            .toArray()
+            .map((item) => utf8Text(item))
+            .join(),
+        ).toContain(`"${i}"`);
       }
     }
   });

@@ -123,7 +123,7 @@ export class ReadProbe {
     const limit = Math.min(operation.limit + versions.size, NO_LIMIT);
     const page = await database.page(table, { ...operation, ...whole, limit }, false);
     if (page.kind !== 'page') return page;
-    const present = page.items.flatMap((json) => {
+    const present = page.items.toArray().flatMap((json) => {
       const item = decodeStoredItem(json);
       return locate(item).map((place) => {
         const origin = versions.get(nameOf(place.key))?.origin;

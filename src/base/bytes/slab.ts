@@ -4,7 +4,7 @@ const SLAB_BYTES = 64 * 1024;
 /** Up to this length, in bytes, a loop is faster than a view and a call. */
 const LOOP_BYTES_MAX = 64;
 
-let slab = new Uint8Array(SLAB_BYTES);
+let slab = new ArrayBuffer(SLAB_BYTES);
 let used = 0;
 
 /**
@@ -29,10 +29,10 @@ export function writeBytes(lengthMax: number, write: (target: Uint8Array) => num
 
 function room(length: number): Uint8Array {
   if (used + length > SLAB_BYTES) {
-    slab = new Uint8Array(SLAB_BYTES);
+    slab = new ArrayBuffer(SLAB_BYTES);
     used = 0;
   }
-  return slab.subarray(used, used + length);
+  return new Uint8Array(slab, used, length);
 }
 
 /** Returns a copy of `bytes[start, end)`, allocated like {@link allocateBytes}. */

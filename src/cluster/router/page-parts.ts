@@ -2,6 +2,7 @@ import { compareBytes, type Hash64, readU32 } from '../../base/bytes/index.ts';
 import type { TableId } from '../../state/controller/index.ts';
 import {
   hashBound,
+  JsonList,
   type PageOperation,
   type PageOutcome,
   tableEnd,
@@ -115,13 +116,13 @@ export function joinPages(pages: readonly PageOutcome[]): PageOutcome {
   };
   const work = pages.at(-1)?.work;
   return {
-    items: pages.flatMap(({ items }) => items),
+    items: JsonList.join(pages.map(({ items }) => items)),
     count: sum(({ count }) => count),
     scannedCount: sum(({ scannedCount }) => scannedCount),
     bytesRead: sum(({ bytesRead }) => bytesRead),
     lastKey: pages.at(-1)?.lastKey,
-    ...(fetched.units > 0 && { fetched }),
-    ...(work && { work: { ...work, steps: sum((page) => page.work?.steps ?? 0) } }),
+    fetched: fetched.units > 0 ? fetched : undefined,
+    work: work && { ...work, steps: sum((page) => page.work?.steps ?? 0) },
   };
 }
 

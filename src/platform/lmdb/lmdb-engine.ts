@@ -5,13 +5,14 @@ import { AT_ONCE, DiskError, type Pace } from '../../base/ports/index.ts';
 import {
   type Commit,
   type Cursor,
+  DelegatingCursor,
   damageText,
   type Engine,
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,
+  LentRecord,
   MAX_KEY_BYTES,
-  type Pair,
   type Range,
   type Reader,
   type ScrubStatus,
@@ -29,7 +30,7 @@ import { SMALL_COMMIT_BYTES } from './options.ts';
 import { packWrites, WriteBuffers } from './packed-writes.ts';
 import { RangeCheck } from './range-check.ts';
 import type { ReaderPool } from './reader-pool.ts';
-import type { RecordCopies } from './record-copies.ts';
+import type { RecordDecoder } from './record-decoder.ts';
 import type { ScrubRecord } from './scrub-record.ts';
 import { ScrubSchedule } from './scrub-schedule.ts';
 import type { ScrubStep } from './scrubber.ts';
@@ -42,7 +43,8 @@ interface LmdbRange {
   readonly reverse?: boolean;
   readonly exclusiveStart?: boolean;
   readonly inclusiveEnd?: boolean;
-  readonly transaction?: Transaction;
+  readonly transaction?: Transaction | undefined;
+  readonly values?: boolean;
 }
 
 /** The options of a read from a snapshot. Without them, a read uses the transaction of the present turn. */
@@ -50,7 +52,6 @@ interface ReadOptions {
   readonly transaction: Transaction;
 }
 
-const NO_VALUE = new Uint8Array(0);
 /** The key that is reported if a commit finds damage in the tree itself. */
 const NO_KEY = new Uint8Array(0);
 const ANY_KEY = Uint8Array.of(0);
@@ -62,7 +63,7 @@ export interface Database {
   /** The length of the last result of `getBinaryFast`. Its buffer is reused and may be longer. */
   readonly lastSize: number;
   getBinaryFast(key: Uint8Array, options?: ReadOptions): Uint8Array<ArrayBuffer> | undefined;
-  getRange(options: LmdbRange): Iterable<Pair>;
+  getRange(options: LmdbRange): Iterable<unknown>;
   getKeys(options: LmdbRange): Iterable<Uint8Array>;
   useReadTransaction(): Transaction;
   resetReadTxn(): void;
@@ -74,7 +75,7 @@ export interface LmdbParts {
   readonly root: { close(): Promise<void> };
   readonly records: Database;
   readonly digests: Database;
-  readonly copies: RecordCopies;
+  readonly decoder: RecordDecoder;
   readonly thread: WriterThread;
   readonly readers: ReaderPool;
   readonly scrub: ScrubRecord;
@@ -93,6 +94,7 @@ interface Waiting {
  */
 export class LmdbEngine implements Engine {
   readonly maxKeyBytes = MAX_KEY_BYTES;
+  readonly hasStrictLoans = false;
   onFailure: ((error: DiskError) => void) | undefined;
   onScrubbed: ((records: number) => void) | undefined;
   isGarbage: (key: Uint8Array) => boolean = () => false;
@@ -103,7 +105,7 @@ export class LmdbEngine implements Engine {
   readonly #root: { close(): Promise<void> };
   readonly #records: Database;
   readonly #digests: Database;
-  readonly #copies: RecordCopies;
+  readonly #decoder: RecordDecoder;
   readonly #thread: WriterThread;
   readonly #readers: ReaderPool;
   readonly #scrub: ScrubSchedule;
@@ -124,13 +126,13 @@ export class LmdbEngine implements Engine {
   #open = true;
 
   constructor(parts: LmdbParts) {
-    const { file, root, records, digests, copies, thread, readers, scrub, freeBytesMin } = parts;
+    const { file, root, records, digests, decoder, thread, readers, scrub, freeBytesMin } = parts;
     this.#file = file;
     this.#diskShare = parts.diskShare;
     this.#root = root;
     this.#records = records;
     this.#digests = digests;
-    this.#copies = copies;
+    this.#decoder = decoder;
     this.#thread = thread;
     this.#readers = readers;
     this.#freeBytesMin = freeBytesMin;
@@ -281,39 +283,39 @@ export class LmdbEngine implements Engine {
       throw this.#unreadable(key, codeOf(error), reasonOf(error));
     }
     if (!found) return undefined;
-    const value = this.#copies.value(found, this.#records.lastSize);
-    this.#verify(key, value);
-    return value;
+    const record = new LentRecord();
+    record.setKey(key, 0, key.length);
+    this.#decoder.noteValue(found, this.#records.lastSize);
+    this.#lendValue(record, checksum(0, key, 0, key.length) | 0);
+    return record.value();
   }
 
   /** Reads a range. Snapshots use this as well. */
   cursor(range: Range, options: ReadOptions | undefined, check: () => void): Cursor {
-    const { from, to, reverse, keysOnly } = range;
-    const bounds = reverse
-      ? { start: to, end: from, reverse, exclusiveStart: true, inclusiveEnd: true }
-      : { start: from, end: to };
-    const steps = keysOnly
-      ? this.#records.getKeys({ ...bounds, ...options })[Symbol.iterator]()
-      : this.#records.getRange({ ...bounds, ...options })[Symbol.iterator]();
-    return {
-      next: () => {
-        check();
-        let step: IteratorResult<Uint8Array | Pair>;
-        try {
-          step = steps.next();
-        } catch (error) {
-          throw this.#unreadable(from, codeOf(error), reasonOf(error));
-        }
-        if (step.done) return undefined;
-        const found = step.value;
-        if (ArrayBuffer.isView(found)) return { key: found, value: NO_VALUE };
-        this.#verify(found.key, found.value);
-        return found;
-      },
-      close: () => {
-        steps.return?.();
-      },
+    const { from, to, reverse = false, keysOnly } = range;
+    const records = this.#records.getRange({
+      start: reverse ? to : from,
+      end: reverse ? from : to,
+      reverse,
+      exclusiveStart: reverse,
+      inclusiveEnd: reverse,
+      values: !keysOnly,
+      transaction: options?.transaction,
+    });
+    const steps = records[Symbol.iterator]();
+    const record = new LentRecord();
+    const lend = () => {
+      check();
+      try {
+        if (steps.next().done) return undefined;
+      } catch (error) {
+        throw this.#unreadable(from, codeOf(error), reasonOf(error));
+      }
+      this.#decoder.lendKey(record);
+      if (!keysOnly) this.#lendValue(record, this.#decoder.keyChecksum);
+      return record;
     };
+    return new DelegatingCursor(lend, () => steps.return?.());
   }
 
   /** See `EngineSnapshot.verified`. */
@@ -348,38 +350,36 @@ export class LmdbEngine implements Engine {
   #counting(cursor: Cursor, range: Range, options: ReadOptions, found: RangeCheck): Cursor {
     const { keysOnly } = range;
     let isFirst = true;
-    return {
-      next: () => {
-        const pair = cursor.next();
-        try {
-          if (!pair) found.end();
-          else if (!isFirst || !found.has(pair.key)) {
-            const { key } = pair;
-            found.add(key, keysOnly ? this.#checksumAt(key, options) : this.#copies.lastChecksum);
-          }
-        } catch (error) {
-          if (error instanceof EngineDamagedError) throw error;
-          throw this.#unreadable(range.from, codeOf(error), reasonOf(error));
-        }
-        isFirst = false;
-        return pair;
-      },
-      close: () => cursor.close(),
+    const lend = () => {
+      // Reading a digest ends the loan.
+      const record = cursor.lend()?.detach();
+      const key = record?.keys;
+      try {
+        if (!key) found.end();
+        else if (!isFirst || !found.has(key))
+          found.add(key, keysOnly ? this.#checksumAt(key, options) : this.#decoder.storedChecksum);
+      } catch (error) {
+        if (error instanceof EngineDamagedError) throw error;
+        throw this.#unreadable(range.from, codeOf(error), reasonOf(error));
+      }
+      isFirst = false;
+      return record;
     };
+    return new DelegatingCursor(lend, () => cursor.close());
   }
 
   /** The stored checksum of a record that a cursor has passed. A large value is neither copied nor read. */
   #checksumAt(key: Uint8Array, options: ReadOptions): number {
     const found = this.#records.getBinaryFast(key, options);
     if (!found) throw this.#damaged(key, 'the tree does not lead to this record');
-    return this.#copies.checksumIn(found, this.#records.lastSize);
+    this.#decoder.noteValue(found, this.#records.lastSize);
+    return this.#decoder.storedChecksum;
   }
 
-  /** Throws if the value that was read last does not belong to the key. */
-  #verify(key: Uint8Array, value: Uint8Array): void {
-    const keySum = checksum(0, key, 0, key.length);
-    if (checksum(keySum, value, 0, value.length) === this.#copies.lastChecksum) return;
-    throw this.#damaged(key, `a record of ${value.length} bytes fails its checksum`, true);
+  /** Points the record at the value that was read last. Throws if that does not belong to the record's key. */
+  #lendValue(record: LentRecord, keyChecksum: number): void {
+    if (this.#decoder.lendValue(record, keyChecksum)) return;
+    throw this.#damaged(record.key(), `a record of ${record.end} bytes fails its checksum`, true);
   }
 
   /** Handles a failed read. The caller throws the result. */

@@ -10,7 +10,7 @@ import { type Database, LmdbEngine } from './lmdb-engine.ts';
 import { reasonOf } from './lmdb-error.ts';
 import { DATA_FILE, DIGESTS, ENVIRONMENT, RECORDS } from './options.ts';
 import { ReaderPool } from './reader-pool.ts';
-import { RecordCopies } from './record-copies.ts';
+import { RecordDecoder } from './record-decoder.ts';
 import { readScrubRecord, writeScrubRecord } from './scrub-record.ts';
 import { startWriterThread } from './writer-thread.ts';
 
@@ -63,9 +63,9 @@ export async function openLmdb(directory: string, options: LmdbOptions = {}): Pr
     await writeScrubRecord(directory, scrub);
     await beginUse(directory);
     const root = open({ ...ENVIRONMENT, path: directory });
-    const copies = new RecordCopies();
+    const decoder = new RecordDecoder();
     const { name } = RECORDS;
-    const records = root.openDB({ name, ...copies.options }) as unknown as Database;
+    const records = root.openDB({ name, ...decoder.options }) as unknown as Database;
     const digests = root.openDB(DIGESTS) as unknown as Database;
     const thread = startWriterThread(directory, options.watchdog);
     const readers = new ReaderPool(file, notice, options.readersBytes);
@@ -74,7 +74,7 @@ export async function openLmdb(directory: string, options: LmdbOptions = {}): Pr
       root,
       records,
       digests,
-      copies,
+      decoder,
       thread,
       readers,
       scrub,

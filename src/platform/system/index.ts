@@ -11,7 +11,7 @@ export { nodeNetwork, splitAddress } from './network.ts';
 export { openFiles, openFilesMax } from './open-files.ts';
 export { nodeRandom } from './random.ts';
 export { availableResources, type Resources } from './resources.ts';
-export { prepareRuntime, tuneRuntime } from './runtime.ts';
+export { nativeChecksums, prepareRuntime, tuneRuntime } from './runtime.ts';
 export {
   appendLineSync,
   readTextFile,

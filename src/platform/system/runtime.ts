@@ -16,7 +16,7 @@ export function prepareRuntime(): void {
   // The first buffer that goes to another thread makes V8 discard all optimised code that reads bytes. Now there is none yet.
   const buffer = new ArrayBuffer(1);
   structuredClone(buffer, { transfer: [buffer] });
-  useNativeCrc32c(nativeCrc32c());
+  useNativeCrc32c(nativeChecksums()?.crc32c);
 }
 
 /**
@@ -29,9 +29,9 @@ export function tuneRuntime(): void {
 }
 
 /** Undefined if the library has no binary for this platform. Checksums are then the same, and take longer. */
-export function nativeCrc32c(): typeof Crc32.crc32c | undefined {
+export function nativeChecksums(): typeof Crc32 | undefined {
   try {
-    return (createRequire(import.meta.url)('@node-rs/crc32') as typeof Crc32).crc32c;
+    return createRequire(import.meta.url)('@node-rs/crc32') as typeof Crc32;
   } catch {
     return undefined;
   }

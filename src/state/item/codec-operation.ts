@@ -1,4 +1,9 @@
-import { type ByteReader, type ByteWriter, MalformedError } from '../../base/bytes/index.ts';
+import {
+  type ByteReader,
+  type ByteWriter,
+  copyBytes,
+  MalformedError,
+} from '../../base/bytes/index.ts';
 import {
   readCondition,
   readProjection,
@@ -9,6 +14,7 @@ import {
 } from './codec-expression.ts';
 import { readStoredItem, writeStoredItem } from './codec-item.ts';
 import { readAttributeMap, readList, writeAttributeMap } from './codec-value.ts';
+import { JsonList } from './json-list.ts';
 import type {
   IndexPage,
   IndexUnits,
@@ -204,9 +210,9 @@ export function readPageOperation(reader: ByteReader): PageOperation {
     countOnly: (flags & COUNT_ONLY) !== 0,
     filter: (flags & HAS_FILTER) !== 0 ? readCondition(reader) : undefined,
     projection: (flags & HAS_PROJECTION) !== 0 ? readProjection(reader) : undefined,
-    ...((flags & HAS_INDEX) !== 0 && { index: readIndexPage(reader) }),
-    ...((flags & HAS_LAST_KEY) !== 0 && { lastKey: readProjection(reader) }),
-    ...((flags & HAS_BUDGET) !== 0 && { budget: reader.varint() }),
+    index: (flags & HAS_INDEX) !== 0 ? readIndexPage(reader) : undefined,
+    lastKey: (flags & HAS_LAST_KEY) !== 0 ? readProjection(reader) : undefined,
+    budget: (flags & HAS_BUDGET) !== 0 ? reader.varint() : undefined,
   };
 }
 
@@ -231,21 +237,19 @@ export function writePageOutcome(writer: ByteWriter, outcome: PageOutcome): void
       .boolean(work.isRefused);
 }
 
-/** Decodes the outcome of a page operation, to the end of the reader. Throws {@link MalformedError}. */
+/** Decodes the outcome of a page operation, to the end of the reader. Its bytes are copies. Throws {@link MalformedError}. */
 export function readPageOutcome(reader: ByteReader): PageOutcome {
-  const outcome = {
-    items: readList(reader, () => reader.bytes()),
-    count: reader.varint(),
-    scannedCount: reader.varint(),
-    bytesRead: reader.varint(),
-    lastKey: readOptional(reader),
-  };
-  if (reader.remaining === 0) return outcome;
-  const fetched = { bytes: reader.varint(), units: reader.varint() };
-  if (reader.remaining === 0) return { ...outcome, fetched };
-  const hasFetched = reader.boolean();
-  const work = { steps: reader.varint(), isRefused: reader.boolean() };
-  return { ...outcome, ...(hasFetched && { fetched }), work };
+  const items = JsonList.of(readList(reader, () => reader.bytes()));
+  const count = reader.varint();
+  const scannedCount = reader.varint();
+  const bytesRead = reader.varint();
+  const lastKey = reader.boolean() ? copyBytes(reader.bytes()) : undefined;
+  let fetched =
+    reader.remaining > 0 ? { bytes: reader.varint(), units: reader.varint() } : undefined;
+  const hasWork = reader.remaining > 0;
+  if (hasWork && !reader.boolean()) fetched = undefined;
+  const work = hasWork ? { steps: reader.varint(), isRefused: reader.boolean() } : undefined;
+  return { items, count, scannedCount, bytesRead, lastKey, fetched, work };
 }
 
 function writeOptional(writer: ByteWriter, bytes: Uint8Array | undefined): void {

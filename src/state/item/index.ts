@@ -59,6 +59,7 @@ export {
   indexPartition,
   indexSortPrefix,
 } from './index-key.ts';
+export { JsonList } from './json-list.ts';
 export { afterBlanks, afterString } from './json-strings.ts';
 export {
   compareHash,
@@ -102,7 +103,7 @@ export { decodeOrderedNumber, encodeOrderedNumber } from './ordered-number.ts';
 export { PageCollector } from './page.ts';
 export { type Parsed, parseAttributeMap, parseAttributeValue } from './parse-value.ts';
 export { valueAt, valuesAt } from './path.ts';
-export { decodeWithVector, PathReader } from './path-reader.ts';
+export { decodeWithVector, PathReader, returnedItems } from './path-reader.ts';
 export { project, projector } from './project.ts';
 export { isSameItem } from './same-item.ts';
 export {

@@ -93,7 +93,6 @@ export function subtractNumbers(a: string, b: string): NumberResult {
 
 /** Compares two canonical numbers by value. The result is negative, zero or positive. */
 export function compareNumbers(a: string, b: string): number {
-  if (a.length <= SHORT && b.length <= SHORT) return Number(a) - Number(b);
   if (a === b) return 0;
   const negative = a.charCodeAt(0) === MINUS;
   if (negative !== (b.charCodeAt(0) === MINUS)) return negative ? -1 : 1;

@@ -1,4 +1,5 @@
 import type { Condition, Projection, Update } from './expression.ts';
+import type { JsonList } from './json-list.ts';
 import type { Item } from './value.ts';
 
 /**
@@ -119,7 +120,7 @@ export interface PageWork {
 
 export interface PageOutcome {
   /** The JSON of each item that passed the filter, after the projection, in order. Empty for `countOnly`. */
-  readonly items: readonly Uint8Array[];
+  readonly items: JsonList;
   readonly count: number;
   readonly scannedCount: number;
   /** The sum of the sizes of all items and index entries that were read. */

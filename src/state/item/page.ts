@@ -1,6 +1,8 @@
-import { jsonLengthOf } from './compact/compact-item.ts';
+import { CompactItem, jsonLengthOf } from './compact/compact-item.ts';
+import { PathNode } from './compact/path-node.ts';
 import { ConditionEvaluator } from './evaluate.ts';
 import { pathsOf } from './expression-paths.ts';
+import { JsonListWriter } from './json-list-writer.ts';
 import {
   type FetchedItems,
   type PageOperation,
@@ -8,27 +10,28 @@ import {
   READ_UNIT_BYTES,
   type StoredItem,
 } from './operation.ts';
-import { PathReader } from './path-reader.ts';
+import { PathReader, returnedItems } from './path-reader.ts';
 import { projector } from './project.ts';
 import { sizeOfItem } from './size.ts';
-import { encodeAttributeMap } from './stored-item.ts';
 import type { Item } from './value.ts';
 import { ITEM_STEPS_MAX, PAGE_STEPS_MAX, STEPS } from './work.ts';
 
 /**
  * Collects one page of a Query or Scan. The caller passes each item of the range to `add` in the order of the page, until it
- * returns `full` or the range ends, and then calls `finish`. The collected items may be views of the bytes that were passed.
+ * returns `full` or the range ends, and then calls `finish`. An item's bytes need only be valid during `add`.
  */
 export class PageCollector {
   readonly #operation: PageOperation;
-  readonly #items: Uint8Array[] = [];
+  readonly #items = new JsonListWriter();
   readonly #filter: ConditionEvaluator | undefined;
-  /** Makes the entry of a local index from its item. */
-  readonly #entryOf: ((item: Item) => Item) | undefined;
-  readonly #returnedOf: ((item: Item) => Item) | undefined;
   /** Reads what decides whether an item passes, and what it counts. */
   readonly #seen: PathReader | undefined;
-  readonly #returned: PathReader | undefined;
+  /** The projection, for compact items. */
+  readonly #returned: PathNode | undefined;
+  /** For items that are stored as JSON: the entry of a local index, and the projection. */
+  #entryOf: ((item: Item) => Item) | undefined;
+  #returnedOf: ((item: StoredItem) => Uint8Array) | undefined;
+  #convertedBytes = 0;
   #steps = 0;
   #isRefused = false;
   #count = 0;
@@ -38,20 +41,23 @@ export class PageCollector {
 
   constructor(operation: PageOperation) {
     if (operation.limit < 1) throw new RangeError(`a page of at most ${operation.limit} items`);
-    const { filter, projection, countOnly, index, budget } = operation;
+    const { filter, projection, index, budget } = operation;
     const stepsMax = budget === undefined ? Number.POSITIVE_INFINITY : ITEM_STEPS_MAX;
     this.#operation = operation;
     this.#filter = filter && new ConditionEvaluator(filter, stepsMax);
-    this.#entryOf = index?.attributes && projector(index.attributes);
-    this.#returnedOf = projection && !countOnly ? projector(projection) : undefined;
     const paths = index?.attributes ?? (filter && pathsOf(filter));
     this.#seen = paths && new PathReader(paths);
-    this.#returned = projection && new PathReader(projection);
+    this.#returned = projection && PathNode.rootOf(projection);
   }
 
   /** The work so far that `maxBytes` does not bound: that of the filter, and reading items for the entries of a local index. */
   get steps(): number {
     return this.#steps;
+  }
+
+  /** The length of the JSON that was written for the last item, or that stands for what was decoded of it. */
+  get convertedBytes(): number {
+    return this.#convertedBytes;
   }
 
   /** Returns `full` if this was the last item of the page. The range may end at the same item. */
@@ -65,30 +71,41 @@ export class PageCollector {
 
   /** `lastKey` is the storage key of the item that completed the page. It is undefined if the range ended before. */
   finish(lastKey: Uint8Array | undefined): PageOutcome {
+    const { index, budget } = this.#operation;
     return {
-      items: this.#items,
+      items: this.#items.finish(),
       count: this.#count,
       scannedCount: this.#scannedCount,
       bytesRead: this.#bytesRead,
       lastKey,
-      ...(this.#operation.index?.fetches && { fetched: this.#fetched }),
-      ...(this.#operation.budget !== undefined && {
-        work: { steps: this.#steps, isRefused: this.#isRefused },
-      }),
+      fetched: index?.fetches ? this.#fetched : undefined,
+      work: budget === undefined ? undefined : { steps: this.#steps, isRefused: this.#isRefused },
     };
   }
 
   #take(stored: StoredItem): void {
-    const item = this.#seen?.read(stored);
-    // The filter sees what an index has, and no more.
-    const seen = this.#entryOf && item ? this.#entryOf(item) : item;
+    const seen = this.#visibleOf(stored);
+    this.#convertedBytes = this.#seen?.hasDecodedCollection ? jsonLengthOf(stored) : 0;
     this.#measure(stored, seen);
     if (!this.#passes(seen)) return;
     this.#count += 1;
     if (this.#operation.countOnly) return;
-    const parts = this.#returned?.read(stored);
-    const returned = parts && this.#returnedOf?.(parts);
-    this.#items.push(returned ? encodeAttributeMap(returned) : stored.json);
+    if (stored instanceof CompactItem) {
+      const written = this.#items.addCompact(stored, this.#returned);
+      this.#convertedBytes = Math.max(this.#convertedBytes, written);
+    } else {
+      this.#returnedOf ??= returnedItems(this.#operation.projection);
+      this.#items.addJson(this.#returnedOf(stored));
+    }
+  }
+
+  /** The filter sees what an index has, and no more. Of a compact item, no other attributes are decoded in the first place. */
+  #visibleOf(stored: StoredItem): Item | undefined {
+    const item = this.#seen?.lend(stored);
+    const attributes = this.#operation.index?.attributes;
+    if (!item || !attributes || stored instanceof CompactItem) return item;
+    this.#entryOf ??= projector(attributes);
+    return this.#entryOf(item);
   }
 
   #passes(item: Item | undefined): boolean {

@@ -1,9 +1,10 @@
 import { CompactItem } from './compact/compact-item.ts';
 import { decodeAttributes, Picker } from './compact/pick.ts';
-import type { Path } from './expression.ts';
+import type { Path, Projection } from './expression.ts';
 import type { StoredItem } from './operation.ts';
 import { PARTIAL_BYTES_MIN, PartialItem } from './partial-item.ts';
-import { decodeStoredItem } from './stored-item.ts';
+import { projector } from './project.ts';
+import { decodeStoredItem, encodeAttributeMap } from './stored-item.ts';
 import type { Item } from './value.ts';
 
 /** Decodes as little of stored items as some paths need, in whichever form they are. The paths may overlap. */
@@ -40,6 +41,20 @@ export class PathReader {
   get hasDecodedCollection(): boolean {
     return this.#picker?.hasDecodedCollection ?? false;
   }
+}
+
+/** Prepares a function that returns the JSON of an item after the projection, if there is one. */
+export function returnedItems(
+  projection: Projection | undefined,
+): (item: StoredItem) => Uint8Array {
+  if (projection === undefined) return jsonOf;
+  const project = projector(projection);
+  const reader = new PathReader(projection);
+  return (item) => encodeAttributeMap(project(reader.read(item)));
+}
+
+function jsonOf({ json }: StoredItem): Uint8Array {
+  return json;
 }
 
 /** Decodes a whole item that has a vector, as a list or as the binary of an index entry. */

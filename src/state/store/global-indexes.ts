@@ -154,16 +154,17 @@ export function entriesIn(
   const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
   try {
     for (let items = 0, bytes = 0; ; items++) {
-      const pair = cursor.next();
-      if (!pair) {
+      const record = cursor.lend();
+      if (!record) {
         const { pausedAt } = cursor;
         return { entries, next: pausedAt && afterKey(storageKeyOf(pausedAt)) };
       }
-      const key = storageKeyOf(pair.key);
+      const key = storageKeyOf(record.key());
       if (items === limits.items || bytes >= limits.bytes) return { entries, next: key.slice() };
-      const entry = entryFor(index, foundItem(key, pair.value, layouts, attributes));
+      const value = record.bytes.subarray(record.start, record.end);
+      const entry = entryFor(index, foundItem(key, value, layouts, attributes));
       if (entry) entries.push(entry);
-      bytes += weightOf(pair.value);
+      bytes += weightOf(value);
     }
   } finally {
     cursor.close();

@@ -2,6 +2,8 @@ import { afterKey, equalBytes } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import {
   type Cursor,
+  DelegatingCursor,
+  LentRecord,
   type Range,
   type Reader,
   SLICE_DELETED_MAX,
@@ -69,18 +71,17 @@ export class ReadAhead implements Reader {
     const { found, rest } = searched;
     let at = 0;
     let beyond: Cursor | undefined;
-    return {
-      next: () => {
-        const key = found[at++];
-        if (!key) {
-          beyond ??= rest && this.#state.range({ ...asked, from: rest });
-          return beyond?.next();
-        }
-        const value = asked.keysOnly ? NO_VALUE : this.get(key);
-        if (!value) throw new InvariantError('a key that was read ahead is gone');
-        return { key, value };
-      },
-      close: () => beyond?.close(),
+    const record = new LentRecord();
+    const lend = () => {
+      const key = found[at++];
+      if (!key) {
+        beyond ??= rest && this.#state.range({ ...asked, from: rest });
+        return beyond?.lend();
+      }
+      const value = asked.keysOnly ? NO_VALUE : this.get(key);
+      if (!value) throw new InvariantError('a key that was read ahead is gone');
+      return record.own(key, value);
     };
+    return new DelegatingCursor(lend, () => beyond?.close());
   }
 }

@@ -1,4 +1,3 @@
-import { allocateBytes } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 
 /** A chunk has at most 1 MiB, so that an address has 12 bits for the chunk and 20 bits for the offset. */
@@ -77,14 +76,6 @@ export class Arena {
     if (bytes.length > 0) this.chunk(address).set(bytes, address & OFFSET_MASK);
   }
 
-  copy(address: number, length: number): Uint8Array {
-    if (length === 0) return new Uint8Array(0);
-    const at = address & OFFSET_MASK;
-    const copy = allocateBytes(length);
-    copy.set(this.chunk(address).subarray(at, at + length));
-    return copy;
-  }
-
   copyTo(address: number, length: number, target: Uint8Array, position: number): void {
     const chunk = this.chunk(address);
     const at = address & OFFSET_MASK;
@@ -111,8 +102,14 @@ export class Arena {
   }
 
   chunk(address: number): Uint8Array {
-    return this.#chunks[address >>> OFFSET_BITS] as Uint8Array;
+    // An empty allocation may have no chunk.
+    return this.#chunks[address >>> OFFSET_BITS] ?? this.#chunk;
   }
+}
+
+/** The position of an address in its chunk. */
+export function offsetOf(address: number): number {
+  return address & OFFSET_MASK;
 }
 
 /** Returns a copy of twice the length, for tables that grow. */

@@ -1,5 +1,6 @@
 import { toHex } from '../../base/bytes/index.ts';
 import type { DiskError, Pace } from '../../base/ports/index.ts';
+import type { Cursor } from './cursor.ts';
 
 /**
  * The engine port: one ordered key-value store per node. Keys are compared as unsigned bytes.
@@ -10,6 +11,8 @@ import type { DiskError, Pace } from '../../base/ports/index.ts';
 export interface Engine extends Reader {
   /** The maximum length of a key, in bytes. A longer one is a broken invariant and throws. */
   readonly maxKeyBytes: number;
+  /** Whether lent records are overwritten after their use (strict-loans.ts). States then do the same with those of their memtables. */
+  readonly hasStrictLoans: boolean;
   /**
    * Called for all data that is not what was written, if a read or the scrub finds it. The scrub starts when this is set. The same
    * damage may be reported again.
@@ -143,19 +146,6 @@ export interface StateRange extends Range {
    * this may not influence the state.
    */
   readonly deletedMax?: number;
-}
-
-export interface Pair {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
-
-/** Reads pairs in the order of their keys, one with each call, and returns undefined at the end. The memory belongs to the caller. */
-export interface Cursor {
-  next(): Pair | undefined;
-  /** Set if `next` has returned undefined because of `StateRange.deletedMax`: the last key that was passed. */
-  readonly pausedAt?: Uint8Array | undefined;
-  close(): void;
 }
 
 export interface Reader {

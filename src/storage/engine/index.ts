@@ -19,6 +19,7 @@
  * - It calls `tick` regularly, so that deleted keys are flushed after a quiet time.
  * - It closes a range, or reads it to its end, in the turn in which it was opened. It closes views soon, since they keep memory and
  *   pages of the disk in use.
+ * - It copies what it needs of a lent record before it reads anything else (`LentRecord`).
  * - It calls `deleteSpaces` when `hasDeletedSpaces` is true, with the pace at which old states are deleted.
  * - While `isCold` is true, it calls `prefetch` before it reads, since a read from the disk stops the event loop (E12).
  * - It sets `onDamage`, and stops serving a replica whose state is reported as damaged. Reads that meet damage throw (F4).
@@ -33,18 +34,17 @@
  */
 
 export { CacheModel } from './cache-model.ts';
+export { Cursor, DelegatingCursor, LentRecord, type Pair } from './cursor.ts';
 export { SLICE_DELETED_MAX } from './deleted-keys.ts';
 export { DISK_RESERVE_BYTES } from './disk-reserve.ts';
 export {
   type Commit,
-  type Cursor,
   damageText,
   type Engine,
   type EngineDamage,
   EngineDamagedError,
   type EngineSnapshot,
   FETCHES_MAX,
-  type Pair,
   type Range,
   type Reader,
   type ScrubStatus,

@@ -1,6 +1,7 @@
 import { readU32 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
-import type { Cursor, Engine, Reader, StateRange } from './engine.ts';
+import type { Cursor } from './cursor.ts';
+import type { Engine, Reader, StateRange } from './engine.ts';
 import { type Memtable, NOW } from './memtable.ts';
 import { MergedCursor } from './merged-cursor.ts';
 import type { Prefetcher } from './prefetcher.ts';
@@ -119,7 +120,7 @@ function retained({ active, frozen }: Layers, epoch: number): readonly TableAt[]
 }
 
 function mergedRange(
-  { prefix, work }: Layers,
+  { prefix, work, engine: { hasStrictLoans } }: Layers,
   tables: readonly TableAt[],
   reader: Reader,
   range: Partial<StateRange>,
@@ -133,5 +134,12 @@ function mergedRange(
     reverse,
     keysOnly,
   });
-  return new MergedCursor(cursors, engine, { reverse, keysOnly, deletedMax, work, onClose });
+  return new MergedCursor(cursors, engine, {
+    reverse,
+    keysOnly,
+    deletedMax,
+    work,
+    hasStrictLoans,
+    onClose,
+  });
 }

@@ -2,9 +2,9 @@ import { compareBytes, concatBytes, copyBytes, toHex } from '../../base/bytes/in
 import { InvariantError } from '../../base/invariant/index.ts';
 import { AT_ONCE, DiskError } from '../../base/ports/index.ts';
 import type { CacheModel } from './cache-model.ts';
+import { type Cursor, DelegatingCursor, LentRecord } from './cursor.ts';
 import {
   type Commit,
-  type Cursor,
   type Engine,
   type EngineDamage,
   EngineDamagedError,
@@ -16,6 +16,7 @@ import {
 } from './engine.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
 import { unpacked } from './packed.ts';
+import { endLoan, lendStrictly } from './strict-loans.ts';
 import { Tree } from './tree.ts';
 
 export interface MemoryEngineOptions {
@@ -50,6 +51,7 @@ interface PendingCommit {
  */
 export class MemoryEngine implements Engine {
   readonly maxKeyBytes = MAX_KEY_BYTES;
+  readonly hasStrictLoans = true;
   /** Called before each commit. If it returns an error code, the commit fails with it. */
   fault: (() => 'full' | 'failed' | undefined) | undefined;
   capacityBytes: number;
@@ -145,7 +147,7 @@ export class MemoryEngine implements Engine {
     for (let pair = cursor.next(); pair && keys.length < 200; pair = cursor.next()) {
       keys.push(pair.key);
     }
-    return keys[number % Math.max(1, keys.length)];
+    return keys[number % Math.max(1, keys.length)]?.slice();
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -297,6 +299,7 @@ export class MemoryEngine implements Engine {
   }
 
   #check(): void {
+    endLoan();
     if (this.#state === 'closed') throw new InvariantError('the engine is closed');
     if (this.#failure) throw this.#failure;
   }
@@ -329,15 +332,17 @@ class MemorySnapshot implements EngineSnapshot {
 
   range(range: Range): Cursor {
     const cursor = this.#opened().range(range);
-    return {
-      next: () => {
-        this.#opened();
-        const pair = cursor.next();
-        if (pair && !range.keysOnly) this.#checkRecord(pair.key);
-        return pair;
-      },
-      close: () => cursor.close(),
+    const record = new LentRecord();
+    const lend = () => {
+      this.#opened();
+      const pair = cursor.next();
+      if (pair && !range.keysOnly) this.#checkRecord(pair.key);
+      return pair && lendStrictly(record, pair.key, pair.value);
     };
+    return new DelegatingCursor(lend, () => {
+      endLoan();
+      cursor.close();
+    });
   }
 
   verified(whole: Pick<Range, 'from' | 'to'>): Reader {
@@ -345,12 +350,12 @@ class MemorySnapshot implements EngineSnapshot {
       get: (key) => this.get(key),
       range: (range) => {
         const cursor = this.range(range);
-        const next = () => {
-          const pair = cursor.next();
-          if (!pair) this.#checkComplete(whole);
-          return pair;
+        const lend = () => {
+          const record = cursor.lend();
+          if (!record) this.#checkComplete(whole);
+          return record;
         };
-        return { next, close: () => cursor.close() };
+        return new DelegatingCursor(lend, () => cursor.close());
       },
     };
   }

@@ -1,6 +1,7 @@
 import { concatBytes, hash32 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
-import { Arena, type ChunkPool, doubled } from './arena.ts';
+import { Arena, type ChunkPool, doubled, offsetOf } from './arena.ts';
+import { LentRecord } from './cursor.ts';
 import type { Write } from './engine.ts';
 import { KeyOrder, NOWHERE } from './key-order.ts';
 
@@ -145,8 +146,11 @@ export class Memtable {
 
   /** Returns a copy of the value, null if the key is deleted, or undefined if the table does not know it. */
   get(key: Uint8Array, epoch = NOW): Uint8Array | null | undefined {
+    if (this.size === 0) return undefined;
     const entry = this.#slots[this.#slot(key, hash32(key, this.#seed)) + 1] as number;
-    return entry === 0 ? undefined : this.valueOf(entry, epoch);
+    if (entry === 0 || !this.isIn(entry, epoch)) return undefined;
+    const record = new LentRecord();
+    return this.lendValue(entry, epoch, record) ? record.value() : null;
   }
 
   /**
@@ -194,11 +198,16 @@ export class Memtable {
     }
   }
 
-  /** Returns a copy of the entry's key, for the cursor. */
-  keyOf(entry: number): Uint8Array {
+  /** Points the record at the entry's key, which stays in place as long as the table. */
+  lendKey(entry: number, record: LentRecord): void {
     const at = entry * ENTRY_WORDS;
-    const length = this.#entries[at + KEY_LENGTH] as number;
-    return this.#arena.copy(this.#entries[at + KEY] as number, length);
+    const address = this.#entries[at + KEY] as number;
+    const start = offsetOf(address);
+    record.setKey(
+      this.#arena.chunk(address),
+      start,
+      start + (this.#entries[at + KEY_LENGTH] as number),
+    );
   }
 
   /** Whether the entry was there in this epoch, maybe as deleted. */
@@ -213,22 +222,24 @@ export class Memtable {
     return written <= epoch;
   }
 
-  /** Returns the value of an entry in the same way as `get`, for the cursor. If `instead` is given, it stands for the copy. */
-  valueOf(entry: number, epoch: number, instead?: Uint8Array): Uint8Array | null | undefined {
+  /** Points the record at the value of an entry that was there in this epoch. Returns false if the key is deleted. */
+  lendValue(entry: number, epoch: number, record: LentRecord): boolean {
     const at = entry * ENTRY_WORDS;
     let address = this.#entries[at + VALUE] as number;
     let length = this.#entries[at + VALUE_LENGTH] as number;
     let written = this.#entries[at + EPOCH] as number;
     let older = this.#entries[at + OLDER] as number;
     while (written > epoch) {
-      if (older === 0) return undefined;
+      if (older === 0) throw new InvariantError(`the entry is newer than epoch ${epoch}`);
       const version = older * VERSION_WORDS;
       address = this.#versions[version + OLD_VALUE] as number;
       length = this.#versions[version + OLD_LENGTH] as number;
       written = this.#versions[version + OLD_EPOCH] as number;
       older = this.#versions[version + OLD_OLDER] as number;
     }
-    return length === DELETED ? null : (instead ?? this.#arena.copy(address, length));
+    if (length === DELETED) return false;
+    record.setValue(this.#arena.chunk(address), offsetOf(address), offsetOf(address) + length);
+    return true;
   }
 
   /** Compares the entry's key with `key`, in the order of `compareBytes`. */
@@ -319,7 +330,7 @@ export class Memtable {
   }
 }
 
-/** Reads entries one by one in one direction. `key` is undefined at the end. */
+/** Reads entries one by one in one direction. */
 export class MemtableCursor {
   readonly #table: Memtable;
   readonly #bound: Uint8Array | undefined;
@@ -328,9 +339,9 @@ export class MemtableCursor {
   #place: number;
   /** The version of the order for which `#place` is valid. */
   #version: number;
-  /** The entry at `key`. */
   #entry = 0;
-  key: Uint8Array | undefined;
+  /** Has the present key, and no value. Undefined at the end. */
+  head: LentRecord | undefined = new LentRecord();
 
   constructor(
     table: Memtable,
@@ -348,15 +359,16 @@ export class MemtableCursor {
     this.#load();
   }
 
-  /** Returns a copy of the value at `key`, or `instead` if that is given. Null: the key is deleted. */
-  value(instead?: Uint8Array): Uint8Array | null {
-    return this.#table.valueOf(this.#entry, this.#epoch, instead) ?? null;
+  /** Points a record at the present key and its value. Returns false if the key is deleted. */
+  lendTo(record: LentRecord): boolean {
+    this.#table.lendKey(this.#entry, record);
+    return this.#table.lendValue(this.#entry, this.#epoch, record);
   }
 
   advance(): void {
-    if (!this.key) return;
+    if (!this.head) return;
     if (this.#version !== this.#table.order.version) {
-      this.#place = this.#table.order.seek(this.key);
+      this.#place = this.#table.order.seek(this.head.key());
       this.#version = this.#table.order.version;
     }
     this.#step();
@@ -365,7 +377,7 @@ export class MemtableCursor {
 
   close(): void {
     this.#place = NOWHERE;
-    this.key = undefined;
+    this.head = undefined;
   }
 
   #step(): void {
@@ -375,14 +387,14 @@ export class MemtableCursor {
 
   /** Skips entries that were written after the epoch. */
   #load(): void {
-    for (; this.#place !== NOWHERE; this.#step()) {
+    for (; this.head && this.#place !== NOWHERE; this.#step()) {
       const entry = this.#table.order.entryAt(this.#place);
       if (this.#bound) {
         const order = this.#table.compare(entry, this.#bound);
         if (this.#reverse ? order < 0 : order >= 0) break;
       }
       if (!this.#table.isIn(entry, this.#epoch)) continue;
-      this.key = this.#table.keyOf(entry);
+      this.#table.lendKey(entry, this.head);
       this.#entry = entry;
       return;
     }

@@ -1,15 +1,15 @@
-import { compareBytes } from '../../base/bytes/index.ts';
-import type { Cursor, Pair } from './engine.ts';
+import { Cursor, LentRecord } from './cursor.ts';
 import type { MemtableCursor } from './memtable.ts';
 import type { SpaceCursor } from './space-cursor.ts';
+import { lendStrictly } from './strict-loans.ts';
 import type { Work } from './work.ts';
-
-const NO_VALUE = new Uint8Array(0);
 
 export interface MergedOptions {
   readonly reverse: boolean;
   readonly keysOnly: boolean;
   readonly work: Work;
+  /** See `Engine`. */
+  readonly hasStrictLoans: boolean;
   /** See `StateRange`. */
   readonly deletedMax: number;
   /** Called once, at the end of the range or by `close`, with the number of deleted keys that were passed. */
@@ -20,7 +20,7 @@ export interface MergedOptions {
  * Reads memtables and a space of the engine as one range. If several have the same key, the first table that knows it decides. Keys are
  * merged first, and only the value that counts is read.
  */
-export class MergedCursor implements Cursor {
+export class MergedCursor extends Cursor {
   readonly #tables: readonly MemtableCursor[];
   readonly #engine: SpaceCursor;
   readonly #sign: number;
@@ -28,15 +28,19 @@ export class MergedCursor implements Cursor {
   readonly #deletedMax: number;
   readonly #keysOnly: boolean;
   readonly #work: Work;
+  readonly #hasStrictLoans: boolean;
+  /** The record that is lent from a memtable. */
+  readonly #record = new LentRecord();
   #passed = 0;
   #open = true;
-  pausedAt: Uint8Array | undefined;
 
   constructor(
     tables: readonly MemtableCursor[],
     engine: SpaceCursor,
-    { reverse, keysOnly, work, deletedMax, onClose }: MergedOptions,
+    { reverse, keysOnly, work, deletedMax, hasStrictLoans, onClose }: MergedOptions,
   ) {
+    super();
+    this.#hasStrictLoans = hasStrictLoans;
     this.#tables = tables;
     this.#engine = engine;
     this.#sign = reverse ? -1 : 1;
@@ -46,18 +50,24 @@ export class MergedCursor implements Cursor {
     this.#onClose = onClose;
   }
 
-  next(): Pair | undefined {
+  lend(): LentRecord | undefined {
+    const record = this.#record;
     while (this.#open) {
-      let key = this.#engine.key;
-      for (const table of this.#tables) {
-        if (table.key && (!key || this.#sign * compareBytes(table.key, key) < 0)) key = table.key;
-      }
-      if (!key) break;
-      const value = this.#take(key);
-      this.#work.count(value);
-      if (value) return { key, value };
+      const stored = this.#engine.peek();
+      const table = this.#firstTable();
+      const order = stored && table?.head ? this.#sign * stored.compare(table.head) : -1;
+      if (stored && order < 0) return this.#counted(this.#engine.take(stored));
+      if (!table) break;
+      const isLive = table.lendTo(record);
+      for (const other of this.#tables)
+        if (other === table || other.head?.compare(record) === 0) other.advance();
+      if (stored && order === 0) this.#engine.skip(stored);
+      // The caller may read other keys before this record has its turn.
+      else if (isLive) stored?.detach();
+      if (isLive) return this.#counted(this.#fromTable(record));
+      this.#work.keys++;
       if (++this.#passed < this.#deletedMax) continue;
-      this.pausedAt = key;
+      this.pausedAt = record.key();
       break;
     }
     this.close();
@@ -72,20 +82,25 @@ export class MergedCursor implements Cursor {
     this.#onClose(this.#passed);
   }
 
-  /** Moves every source past `key` and returns the value of the first source that knows the key. Undefined: it was deleted. */
-  #take(key: Uint8Array): Uint8Array | undefined {
-    let isKnown = false;
-    let value: Uint8Array | undefined;
-    for (const table of this.#tables) {
-      if (!table.key || compareBytes(table.key, key) !== 0) continue;
-      if (!isKnown) value = table.value(this.#keysOnly ? NO_VALUE : undefined) ?? undefined;
-      isKnown = true;
-      table.advance();
-    }
-    if (this.#engine.key && compareBytes(this.#engine.key, key) === 0) {
-      if (!isKnown) value = this.#keysOnly ? NO_VALUE : this.#engine.value();
-      this.#engine.advance();
-    }
-    return value;
+  /** The table whose key comes first, or the newest of several. */
+  #firstTable(): MemtableCursor | undefined {
+    let first: MemtableCursor | undefined;
+    for (const table of this.#tables)
+      if (table.head && (!first?.head || this.#sign * table.head.compare(first.head) < 0))
+        first = table;
+    return first;
+  }
+
+  #fromTable(record: LentRecord): LentRecord {
+    if (this.#keysOnly) record.end = record.start;
+    if (!this.#hasStrictLoans) return record;
+    const { keys, keyStart, keyEnd, bytes, start, end } = record;
+    return lendStrictly(record, keys.subarray(keyStart, keyEnd), bytes.subarray(start, end));
+  }
+
+  #counted(record: LentRecord): LentRecord {
+    this.#work.keys++;
+    this.#work.bytes += record.end - record.start;
+    return record;
   }
 }

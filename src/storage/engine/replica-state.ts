@@ -1,9 +1,10 @@
 import { InvariantError } from '../../base/invariant/index.ts';
 import { DiskError, type Pace } from '../../base/ports/index.ts';
 import type { ChunkPool } from './arena.ts';
+import type { Cursor } from './cursor.ts';
 import { DeletedKeys } from './deleted-keys.ts';
 import type { DiskReserve } from './disk-reserve.ts';
-import type { Cursor, Engine, Range, Reader, StateRange, Wanted, Write } from './engine.ts';
+import type { Engine, Range, Reader, StateRange, Wanted, Write } from './engine.ts';
 import { PartedFlush, type SealedFlush } from './flush.ts';
 import { type Layers, type ReplicaView, rangeOf, viewOf } from './layers.ts';
 import { Memtable } from './memtable.ts';

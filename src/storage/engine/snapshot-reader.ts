@@ -5,7 +5,7 @@ import {
   crc32c,
   MalformedError,
 } from '../../base/bytes/index.ts';
-import type { Pair } from './engine.ts';
+import type { Pair } from './cursor.ts';
 import {
   CHUNK_BYTES_MAX,
   CHUNK_HEADER_BYTES,

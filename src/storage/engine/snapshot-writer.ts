@@ -1,6 +1,6 @@
 import { afterKey, ByteWriter, crc32c } from '../../base/bytes/index.ts';
+import type { Cursor } from './cursor.ts';
 import { SLICE_DELETED_MAX } from './deleted-keys.ts';
-import type { Cursor } from './engine.ts';
 import type { ReplicaView } from './layers.ts';
 import { CHUNK_BYTES, encodeChunkHeader, encodeHead } from './snapshot-format.ts';
 

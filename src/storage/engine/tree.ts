@@ -1,5 +1,6 @@
-import { compareBytes, copyBytes } from '../../base/bytes/index.ts';
-import type { Cursor, Pair, Range } from './engine.ts';
+import { compareBytes } from '../../base/bytes/index.ts';
+import type { Pair } from './cursor.ts';
+import type { Range } from './engine.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
@@ -53,7 +54,7 @@ export class Tree {
     return new Tree(root);
   }
 
-  range(range: Range): Cursor {
+  range(range: Range): TreeCursor {
     return new TreeCursor(this.#root, range);
   }
 }
@@ -168,7 +169,8 @@ function deleteFrom(shared: Node, key: Uint8Array, owner: object): Node {
  * Reads the leaves of one version. `#path` has the branches above the current leaf, each with the index of the child that was
  * taken.
  */
-class TreeCursor implements Cursor {
+/** Returns the tree's own arrays, which must not be changed. */
+class TreeCursor {
   readonly #range: Range;
   readonly #path: { readonly branch: Branch; at: number }[] = [];
   #leaf: Leaf | undefined;
@@ -199,7 +201,7 @@ class TreeCursor implements Cursor {
     }
     const value = leaf.values[this.#at] as Uint8Array;
     this.#at += reverse ? -1 : 1;
-    return { key: copyBytes(key), value: this.#range.keysOnly ? NO_VALUE : copyBytes(value) };
+    return { key, value: this.#range.keysOnly ? NO_VALUE : value };
   }
 
   close(): void {

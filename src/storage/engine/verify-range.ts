@@ -37,9 +37,9 @@ function readSlice(reader: Reader, range: Range): Uint8Array | undefined {
   const cursor = reader.range(range);
   try {
     let { keys, bytes } = SLICE;
-    for (let pair = cursor.next(); pair; pair = cursor.next()) {
-      bytes -= pair.value.length;
-      if (--keys === 0 || bytes <= 0) return afterKey(pair.key);
+    for (let record = cursor.lend(); record; record = cursor.lend()) {
+      bytes -= record.end - record.start;
+      if (--keys === 0 || bytes <= 0) return afterKey(record.key());
     }
     return undefined;
   } finally {

@@ -10,6 +10,7 @@ import type { Table } from '../../../src/state/controller/index.ts';
 import {
   hashBound,
   hashFromHex,
+  JsonList,
   type PageOutcome,
   storageKey,
   tableEnd,
@@ -357,7 +358,7 @@ describe('a plain read', () => {
     const { fake, table, writeAt } = await setUp();
     await writeAt(100);
     const page: PageOutcome = {
-      items: [],
+      items: JsonList.EMPTY,
       count: 0,
       scannedCount: 0,
       bytesRead: 0,
@@ -395,7 +396,7 @@ describe('a page', () => {
       if (reverse) inside.reverse();
       const taken = inside.slice(0, limit);
       const page: PageOutcome = {
-        items: taken,
+        items: JsonList.of(taken),
         count: taken.length,
         scannedCount: taken.length,
         bytesRead: 10 * taken.length,

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { crc32c, useNativeCrc32c } from '../../../src/base/bytes/index.ts';
-import { nativeCrc32c } from '../../../src/platform/system/runtime.ts';
+import { nativeChecksums } from '../../../src/platform/system/runtime.ts';
 
 test('native code gives the same checksums, for any part of any view and any seed', () => {
-  const native = nativeCrc32c();
+  const native = nativeChecksums()?.crc32c;
   expect(native).toBeTypeOf('function');
   onTestFinished(() => useNativeCrc32c(undefined));
   const long = fc.uint8Array({ minLength: 700, maxLength: 5_000, size: 'max' });

@@ -5,6 +5,7 @@ import {
   type AttributeValue,
   type Condition,
   encodeStoredItem,
+  JsonList,
   MAX_EXPRESSION_LEVELS,
   type PageOperation,
   type PageOutcome,
@@ -75,7 +76,7 @@ const pageOperation: fc.Arbitrary<PageOperation> = fc.record({
 });
 
 const pageOutcome: fc.Arbitrary<PageOutcome> = fc.record({
-  items: fc.array(bytes, { maxLength: 4 }),
+  items: fc.array(bytes, { maxLength: 4 }).map((all) => JsonList.of(all)),
   count,
   scannedCount: count,
   bytesRead: count,

@@ -48,8 +48,11 @@ test.each<[string, (item: StoredItem) => unknown, unknown]>([
 test('[S7] reading many paths converts only the names of the item', () => {
   const item = pack(encodeStoredItem(ITEM)) ?? expect.unreachable();
   const conversions = vi.spyOn(TextDecoder.prototype, 'decode');
+  const ofAscii = vi.spyOn(String, 'fromCharCode');
   PathReader.ofNames(NAMES.map((_, i) => `absent${i}`)).read(item);
-  expect(conversions.mock.calls.length).toBe(ITEM.size);
+  const count = conversions.mock.calls.length + ofAscii.mock.calls.length;
+  ofAscii.mockRestore();
+  expect(count).toBe(ITEM.size);
 });
 
 test('[S7] a tree of paths allocates no map for each leaf', () => {

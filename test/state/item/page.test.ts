@@ -1,11 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import {
   type Condition,
   encodeStoredItem,
+  JsonList,
   PageCollector,
   type PageOperation,
   type PageOutcome,
+  pack,
   project,
   type StoredItem,
 } from '../../../src/state/item/index.ts';
@@ -61,7 +64,12 @@ describe('limit', () => {
 
   test('[DB27] counts items before the filter; an empty page can have a last key', () => {
     const outcome = page({ limit: 3, filter: below(0) }, numbered(5));
-    expect(outcome).toMatchObject({ items: [], count: 0, scannedCount: 3, lastKey: key(2) });
+    expect(outcome).toMatchObject({
+      items: { length: 0 },
+      count: 0,
+      scannedCount: 3,
+      lastKey: key(2),
+    });
   });
 
   test('a page of no items is refused', () => {
@@ -97,13 +105,13 @@ describe('filter, projection and count', () => {
   test('[E4] without filter and projection the bytes go out as they are stored', () => {
     const damaged: StoredItem = { json: Uint8Array.of(1, 2, 3), size: 3 };
     const outcome = page({}, [damaged]);
-    expect(outcome.items[0]).toBe(damaged.json);
+    expect(outcome.items.toArray()).toEqual([damaged.json]);
     expect(page({ countOnly: true, projection: [['a']] }, [damaged]).count).toBe(1);
   });
 
   test('[DB31] a count returns no items', () => {
     expect(page({ countOnly: true, filter: below(2) }, numbered(5))).toMatchObject({
-      items: [],
+      items: { length: 0 },
       count: 2,
       scannedCount: 5,
       lastKey: undefined,
@@ -121,12 +129,42 @@ describe('filter, projection and count', () => {
           const kept = items.filter((one) => evaluateCondition(filter, one));
           expect(outcome.count).toBe(kept.length);
           expect(outcome.scannedCount).toBe(items.length);
-          expect(outcome.items.map((bytes) => item(jsonOf(bytes)))).toEqual(
+          expect(outcome.items.toArray().map((bytes) => item(jsonOf(bytes)))).toEqual(
             kept.map((one) => project(projection, one)),
           );
         },
       ),
       runs(200),
     );
+  });
+});
+
+describe('the JSON of a page', () => {
+  const textOf = (items: readonly StoredItem[]) => items.map(({ json }) => utf8Text(json)).join();
+
+  test('is intact if pages are written in turns, or exceed the shared buffer', () => {
+    const items = [1, 300_000, 0, 200_000, 399_000, 7].map((length) =>
+      encodeStoredItem(item({ s: { S: 'x"'.repeat(length >> 1) } })),
+    );
+    const collectors = [new PageCollector(everything), new PageCollector(everything)];
+    for (const [i, collector] of [...collectors, ...collectors].entries())
+      for (const one of items) collector.add(i % 2 === 0 ? one : (pack(one) as StoredItem));
+    const lists = collectors.map((collector) => collector.finish(undefined).items);
+    const joined = JsonList.join([JsonList.EMPTY, ...lists]);
+    const expected = textOf([...items, ...items, ...items, ...items]);
+    expect(utf8Text(joined.between(utf8('['), utf8(']'))) === `[${expected}]`).toBe(true);
+    expect(joined.toArray().map(utf8Text).join() === expected).toBe(true);
+  });
+
+  test('[E8] becomes a response in place, which later responses leave unchanged', () => {
+    const { items } = page({}, numbered(300));
+    const tails = ['long'.repeat(500), 'first', 'second'];
+    const bodies = tails.map((tail) => items.between(utf8('['), utf8(tail)));
+    expect(bodies.map(utf8Text)).toEqual(tails.map((tail) => `[${textOf(numbered(300))}${tail}`));
+    expect(bodies.map(({ buffer }) => buffer === items.toArray()[0]?.buffer)).toEqual([
+      false,
+      true,
+      false,
+    ]);
   });
 });

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter, MalformedError } from '../../../src/base/bytes/index.ts';
+import { JsonList } from '../../../src/state/item/index.ts';
 import {
   type CommandResult,
   type DataCommand,
@@ -246,7 +247,7 @@ const reply: fc.Arbitrary<GroupReply> = fc.oneof(
   fc.record({
     kind: fc.constant('page' as const),
     page: fc.record({
-      items: fc.array(bytes, { maxLength: 4 }),
+      items: fc.array(bytes, { maxLength: 4 }).map((all) => JsonList.of(all)),
       count: number,
       scannedCount: number,
       bytesRead: number,

@@ -6,7 +6,7 @@ import { encodeCommand } from '../../../src/state/store/index.ts';
 import { PageReader } from '../../../src/state/store/queries/page-reader.ts';
 import { pageOf as pageQuery } from '../../../src/state/store/queries/read-page.ts';
 import { NO_LAYOUTS } from '../../../src/state/store/stored-value.ts';
-import type { Reader } from '../../../src/storage/engine/index.ts';
+import { DelegatingCursor, type Reader } from '../../../src/storage/engine/index.ts';
 import { keyOf, wholeTable } from '../../support/world.ts';
 import { contentOf, counted, install, putting, TestReplica, write } from './machine.ts';
 
@@ -90,7 +90,7 @@ describe('shards', () => {
     await replica.flush();
     const cursor = replica.state.range({ from: Uint8Array.of(1), to: Uint8Array.of(3) });
     let left = 0;
-    while (cursor.next()) left++;
+    while (cursor.lend()) left++;
     expect(left).toBe(keys.length - low.length + 1); // items, and the record of shard 2
   });
 });
@@ -174,11 +174,11 @@ describe('pages', () => {
   test('[E7] [B5] a long page comes in slices, each of which goes on by key', async () => {
     const replica = await TestReplica.open();
     replica.apply(0, install());
-    for (let i = 1; i <= 900; i++) replica.apply(1, putting(7, i, `k${i}`, 'v'));
+    for (let i = 1; i <= 1_300; i++) replica.apply(1, putting(7, i, `k${i}`, 'v'));
     for (const reverse of [false, true]) {
       const { outcome, slices } = pageOf(replica, 1, 1, { reverse });
       expect(slices).toBeGreaterThan(3);
-      expect(outcome).toMatchObject({ count: 900, scannedCount: 900, lastKey: undefined });
+      expect(outcome).toMatchObject({ count: 1_300, scannedCount: 1_300, lastKey: undefined });
     }
   });
 
@@ -197,11 +197,11 @@ describe('pages', () => {
         get: (key) => replica.state.get(key),
         range: (range) => {
           const cursor = replica.state.range(range);
-          const next = () => {
+          const lend = () => {
             read++;
-            return cursor.next();
+            return cursor.lend();
           };
-          return { next, close: () => cursor.close() };
+          return new DelegatingCursor(lend, () => cursor.close());
         },
       };
       let slices = 1;
@@ -247,7 +247,7 @@ describe('pages', () => {
   test('[E7] a shard that leaves between two slices ends the page', async () => {
     const replica = await TestReplica.open();
     replica.apply(0, install());
-    for (let i = 1; i <= 300; i++) replica.apply(1, putting(7, i, `k${i}`, 'v'));
+    for (let i = 1; i <= 500; i++) replica.apply(1, putting(7, i, `k${i}`, 'v'));
     const reader = pageQuery({
       shard: 1,
       epoch: 1,

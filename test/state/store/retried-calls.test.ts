@@ -5,6 +5,7 @@ import { FINISHED_CALLS_MAX, FinishedCalls } from '../../../src/state/controller
 import { RetriedCalls } from '../../../src/state/store/retried-calls.ts';
 import { tokenOf } from '../../../src/state/store/retry-token.ts';
 import type { Reader, Write } from '../../../src/storage/engine/index.ts';
+import { cursorOver } from '../../support/cursors.ts';
 
 const PLACE = { table: 1, hash: { high: 1, low: 2 } };
 
@@ -19,8 +20,7 @@ class Records implements Reader {
   readonly all = new Map<string, { key: Uint8Array; value: Uint8Array }>();
   get = (key: Uint8Array) => this.all.get(toHex(key))?.value;
   range() {
-    const pairs = this.all.values();
-    return { next: () => pairs.next().value, close() {} };
+    return cursorOver(this.all.values());
   }
   write(writes: readonly Write[]): void {
     for (const { key, value } of writes) {

@@ -4,6 +4,7 @@ import { DEADLINE_AHEAD_MAX_MS } from '../../../src/state/store/index.ts';
 import { SESSION_RANGE } from '../../../src/state/store/keys.ts';
 import { Sessions } from '../../../src/state/store/sessions.ts';
 import { MemoryEngine } from '../../../src/storage/engine/index.ts';
+import { cursorOver } from '../../support/cursors.ts';
 import { counted, install, TestReplica, write } from './machine.ts';
 
 async function replica() {
@@ -165,7 +166,7 @@ describe('bounds', () => {
         const pairs = [
           { key: new ByteWriter().u8(3).u64(7).take(), value: Uint8Array.of(1, 2, 3, 4) },
         ];
-        return { next: () => pairs.shift(), close: () => {} };
+        return cursorOver(pairs);
       },
     };
     expect(() => sessions.restore(damaged)).toThrow(/bytes/);

@@ -1,6 +1,13 @@
 import { afterEach, expect, it } from 'vitest';
 import { compareBytes, equalBytes, utf8, utf8Text } from '../../../src/base/bytes/index.ts';
-import type { Cursor, Engine, Pair, Range, Write } from '../../../src/storage/engine/index.ts';
+import {
+  type Cursor,
+  type Engine,
+  openReplicaStates,
+  type Pair,
+  type Range,
+  type Write,
+} from '../../../src/storage/engine/index.ts';
 import { pack, packedBytes } from '../../../src/storage/engine/packed.ts';
 import { Prng } from '../../support/prng.ts';
 
@@ -61,6 +68,42 @@ export function engineContract(harness: () => EngineHarness): void {
     await engine.commit([del('a'), put('b', '2'), del('never')]).durable;
     expect(textAt(engine, 'a')).toBeUndefined();
     expect(textAt(engine, 'b')).toBe('2');
+  });
+
+  it('[E8] lends the records of a state with two memtables, whatever is read between them', async () => {
+    const state = await openReplicaStates(await start()).open(1);
+    const random = new Prng(8);
+    const model = new Map<string, string>();
+    const someKey = () => `k${100 + random.below(300)}`;
+    const change = (count: number) => {
+      const writes = Array.from({ length: count }, (_, i) => {
+        const [key, value] = [
+          someKey(),
+          `${count}.${i}`.repeat(random.once(20) ? 9_000 : random.below(9)),
+        ];
+        const isDeleted = random.once(3);
+        if (isDeleted) model.delete(key);
+        else model.set(key, value);
+        return isDeleted ? del(key) : put(key, value);
+      });
+      state.apply(state.appliedIndex + 1, 1, writes);
+    };
+    change(400);
+    await state.flush();
+    change(60);
+    const flushing = state.flush();
+    change(50);
+    const expected = Array.from(model, ([key, value]) => `${key}=${value}`).sort();
+    for (const reverse of [false, true]) {
+      const found: string[] = [];
+      const cursor = state.range({ from: bytes('k'), to: bytes('l'), reverse });
+      for (let record = cursor.lend(); record; record = cursor.lend()) {
+        found.push(`${utf8Text(record.key())}=${utf8Text(record.value())}`);
+        state.get(bytes(someKey()));
+      }
+      expect(reverse ? found.reverse() : found).toEqual(expected);
+    }
+    await flushing;
   });
 
   it('gives bytes that are the caller’s own', async () => {

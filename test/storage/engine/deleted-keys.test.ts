@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import {
   type Cursor,
+  DelegatingCursor,
   MemoryEngine,
   openReplicaStates,
   type Range,
@@ -24,13 +25,11 @@ class CountingEngine extends MemoryEngine {
 
   override range(range: Range): Cursor {
     const cursor = super.range(range);
-    return {
-      next: () => {
-        if (!range.keysOnly) this.values++;
-        return cursor.next();
-      },
-      close: () => cursor.close(),
+    const lend = () => {
+      if (!range.keysOnly) this.values++;
+      return cursor.lend();
     };
+    return new DelegatingCursor(lend, () => cursor.close());
   }
 }
 
@@ -103,13 +102,34 @@ describe('keys that were deleted and not flushed yet', () => {
     state.apply(2, 1, [
       { key: keyOf(20), value: undefined },
       { key: keyOf(21), value: undefined },
+      { key: keyOf(22), value: undefined },
       { key: keyOf(40), value: utf8('new') },
     ]);
     const expected = writes.flatMap((_, i) => {
-      if (i === 20 || i === 21) return [];
+      if (i >= 20 && i <= 22) return [];
       return [`${utf8Text(keyOf(i))}=${i === 40 ? 'new' : i}`];
     });
     expect(read(state.range(ALL))).toEqual(expected);
     expect(read(state.range({ ...ALL, reverse: true }))).toEqual(expected.toReversed());
   });
 });
+
+it.each(['engine', 'memtable'])(
+  '[E8] a record that is lent from the %s is overwritten when its loan ends',
+  async (source) => {
+    const { state } = await queue();
+    if (source === 'memtable') state.apply(3, 1, [{ key: keyOf(999), value: utf8('v999') }]);
+    for (const end of [
+      (cursor: Cursor) => cursor.close(),
+      (cursor: Cursor) => cursor.lend(),
+      () => state.get(utf8('other')),
+    ]) {
+      const cursor = state.range({ ...ALL, from: keyOf(999) });
+      const { bytes, start, end: after } = cursor.lend() ?? expect.unreachable();
+      expect(utf8Text(bytes.subarray(start, after))).toBe('v999');
+      end(cursor);
+      expect(utf8Text(bytes.subarray(start, after))).not.toBe('v999');
+      cursor.close();
+    }
+  },
+);

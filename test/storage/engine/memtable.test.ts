@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fromHex, toHex, utf8 } from '../../../src/base/bytes/index.ts';
-import { Memtable } from '../../../src/storage/engine/index.ts';
+import { LentRecord, Memtable } from '../../../src/storage/engine/index.ts';
 import { Prng } from '../../support/prng.ts';
 
 /** Returns everything in [from, to) in hexadecimal form, with null for deleted keys. */
@@ -14,9 +14,10 @@ function listed(
   const bound = (hex: string | undefined) => (hex === undefined ? undefined : fromHex(hex));
   const cursor = table.cursor(bound(from), bound(to), reverse, epoch);
   const pairs: [string, string | null][] = [];
-  for (; cursor.key; cursor.advance()) {
-    const value = cursor.value();
-    pairs.push([toHex(cursor.key), value && toHex(value)]);
+  for (; cursor.head; cursor.advance()) {
+    const record = new LentRecord();
+    const value = cursor.lendTo(record) ? record.value() : null;
+    pairs.push([toHex(cursor.head.key()), value && toHex(value)]);
   }
   return pairs;
 }
@@ -114,8 +115,8 @@ describe('a memtable', () => {
       const cursor = table.cursor(undefined, undefined, reverse);
       const seen: string[] = [];
       let next = 1;
-      for (; cursor.key; cursor.advance()) {
-        seen.push(toHex(cursor.key));
+      for (; cursor.head; cursor.advance()) {
+        seen.push(toHex(cursor.head.key()));
         table.put(at(next), at(next));
         next = ((next + 14) % 2000) | 1;
       }

@@ -1,4 +1,5 @@
 import { concatBytes, utf8 } from '../../../base/bytes/index.ts';
+import type { JsonList } from '../../../state/item/index.ts';
 
 /**
  * The JSON body of a response, put together from parts: members that are stored as JSON already
@@ -6,6 +7,13 @@ import { concatBytes, utf8 } from '../../../base/bytes/index.ts';
  */
 export class JsonBody {
   readonly #parts: Uint8Array[] = [];
+  readonly #items: JsonList | undefined;
+
+  /** The items of a page become the first member, `Items`, and the body is built around them. */
+  constructor(items?: JsonList) {
+    this.#items = items;
+    if (items) this.#parts.push(LIST_CLOSE);
+  }
 
   /** A member from a value for JSON.stringify; undefined leaves it out. */
   member(name: string, value: unknown): this {
@@ -33,7 +41,8 @@ export class JsonBody {
   finish(): Uint8Array {
     if (this.#parts.length === 0) return EMPTY_BODY;
     this.#parts.push(CLOSE);
-    return concatBytes(this.#parts);
+    const members = concatBytes(this.#parts);
+    return this.#items ? this.#items.between(ITEMS_OPEN, members) : members;
   }
 
   #opening(name: string): Uint8Array {
@@ -42,6 +51,7 @@ export class JsonBody {
   }
 }
 
+const ITEMS_OPEN = utf8('{"Items":[');
 const LIST_OPEN = utf8('[');
 const LIST_CLOSE = utf8(']');
 const COMMA = utf8(',');

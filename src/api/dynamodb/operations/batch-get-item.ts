@@ -4,6 +4,7 @@ import {
   attributeMapText,
   type Item,
   type Parsed,
+  returnedItems,
   type StoredItem,
 } from '../../../state/item/index.ts';
 import { authorizeGet } from '../access/items.ts';
@@ -24,7 +25,6 @@ import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { type PlannedProjection, planProjection } from '../plan/projection.ts';
 import { withTables } from '../plan/table.ts';
 import { Sketch } from '../validate/violations.ts';
-import { returnedItems } from './get-item.ts';
 import { operation } from './operation.ts';
 import { expressionNames, returnConsumedCapacity } from './parameters.ts';
 

@@ -50,8 +50,7 @@ function select(call: Call, request: SelectRequest, parameters: Input): Promise<
     authorizeStatement(call, request, table, false);
     const page = await selectPage(call, request, table, options);
     const { ReturnConsumedCapacity: asked } = parameters;
-    return new JsonBody()
-      .rawList('Items', page.items)
+    return new JsonBody(page.items)
       .member('NextToken', page.nextToken)
       .raw('LastEvaluatedKey', page.lastKey && encodeAttributeMap(page.lastKey))
       .member('ConsumedCapacity', consumedCapacity(asked, name, page.cost))

@@ -1,11 +1,5 @@
 import type { Failure, Found } from '../../../cluster/router/index.ts';
-import {
-  encodeAttributeMap,
-  PathReader,
-  type Projection,
-  projector,
-  type StoredItem,
-} from '../../../state/item/index.ts';
+import { type Projection, returnedItems, type StoredItem } from '../../../state/item/index.ts';
 import { authorizeGet } from '../access/items.ts';
 import { accept } from '../decode/attributes.ts';
 import { optional, structure } from '../decode/collections.ts';
@@ -57,18 +51,4 @@ export const getItem = operation('GetItem', input, (parameters, call) => {
 /** The JSON to send. Without a projection these are the bytes as the shard has returned them (E4). */
 export function returnedItem(item: StoredItem, projection: Projection | undefined): Uint8Array {
   return returnedItems(projection)(item);
-}
-
-/** Prepares {@link returnedItem} for many items. */
-export function returnedItems(
-  projection: Projection | undefined,
-): (item: StoredItem) => Uint8Array {
-  if (projection === undefined) return jsonOf;
-  const project = projector(projection);
-  const reader = new PathReader(projection);
-  return (item) => encodeAttributeMap(project(reader.read(item)));
-}
-
-function jsonOf({ json }: StoredItem): Uint8Array {
-  return json;
 }

@@ -2,6 +2,7 @@ import {
   type AttributeValue,
   decodeStoredItem,
   encodeAttributeMap,
+  JsonList,
   type Projection,
   valuesAt,
 } from '../../../state/item/index.ts';
@@ -16,12 +17,9 @@ export function projectionOf(columns: readonly Column[] | undefined): Projection
 }
 
 /** The items of a response, from those that a read with this projection returned. */
-export function withColumns(
-  items: readonly Uint8Array[],
-  columns: readonly Column[] | undefined,
-): readonly Uint8Array[] {
+export function withColumns(items: JsonList, columns: readonly Column[] | undefined): JsonList {
   if (!columns?.some(({ path }) => path.length > 1)) return items;
-  return items.map(columnsOf(columns));
+  return JsonList.of(items.toArray().map(columnsOf(columns)));
 }
 
 /** The columns of one item. */

@@ -1,5 +1,5 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
-import { type Item, PAGE_STEPS_MAX, type Projection } from '../../../state/item/index.ts';
+import { type Item, JsonList, PAGE_STEPS_MAX, type Projection } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import { type Cost, readUnits, sumOfCosts } from '../encode/capacity.ts';
 import type { PlannedFilter } from '../plan/filter.ts';
@@ -23,7 +23,7 @@ export interface PageOptions {
 }
 
 interface StatementPage {
-  readonly items: readonly Uint8Array[];
+  readonly items: JsonList;
   /** Where the next page begins. Undefined: there is none. */
   readonly next: Position | undefined;
   readonly cost: Cost;
@@ -44,7 +44,7 @@ export async function scanPage(
 ): Promise<StatementPage> {
   const whole = segmentRange(source.id, WHOLE.segment, WHOLE.totalSegments);
   const range = start?.after ? restOfScan(source, whole, start.after, WHOLE) : whole;
-  const request = { ...plan, ...options, range, goesOn: true, reverse: false };
+  const request = { range, goesOn: true, reverse: false, ...plan, ...options };
   const { items, lastKey, cost } = await fetchPage(call, source, request);
   return { items, next: lastKey && { read: 0, after: lastKey }, cost };
 }
@@ -98,7 +98,7 @@ export async function queryPage(
       : { read: next.read + 1, after: undefined };
   }
   return {
-    items: pages.flatMap(({ items }) => items),
+    items: JsonList.join(pages.map(({ items }) => items)),
     next: next.read < reads.length ? next : undefined,
     cost:
       pages.length > 0

@@ -1,5 +1,5 @@
 import type { Table } from '../../../state/controller/index.ts';
-import { type Condition, type Item, pathsOf } from '../../../state/item/index.ts';
+import { type Condition, type Item, type JsonList, pathsOf } from '../../../state/item/index.ts';
 import type { Call } from '../call.ts';
 import type { Cost } from '../encode/capacity.ts';
 import { ApiError, validationError } from '../errors.ts';
@@ -20,7 +20,7 @@ export interface SelectOptions extends PageOptions {
 }
 
 export interface SelectedPage {
-  readonly items: readonly Uint8Array[];
+  readonly items: JsonList;
   /** Both are undefined after the last page. */
   readonly nextToken: string | undefined;
   readonly lastKey: Item | undefined;

@@ -4,6 +4,7 @@ import type { Table } from '../../../state/controller/index.ts';
 import {
   encodeAttributeMap,
   type Item,
+  JsonList,
   PAGE_STEPS_MAX,
   type PageOperation,
   type Projection,
@@ -71,7 +72,7 @@ interface PlannedPage {
   /** Whether the response has the last key, from which another page can continue. */
   readonly goesOn: boolean;
   /** A page that reaches the far bound of the range is the last one. */
-  readonly endsAtBound?: boolean;
+  readonly endsAtBound?: boolean | undefined;
   readonly reverse: boolean;
   readonly filter: PlannedFilter;
   readonly projection: Projection | undefined;
@@ -86,14 +87,17 @@ export async function readPage(
 ): Promise<Uint8Array> {
   const { Select: select, TableName: name, ReturnConsumedCapacity: asked } = input;
   const page = await fetchPage(call, source, {
-    ...plan,
+    range: plan.range,
+    goesOn: plan.goesOn,
+    endsAtBound: plan.endsAtBound,
+    reverse: plan.reverse,
+    filter: plan.filter,
+    projection: plan.projection,
     select,
     limit: input.Limit,
     consistent: input.ConsistentRead ?? false,
   });
-  const body = new JsonBody();
-  if (select !== 'COUNT') body.rawList('Items', page.items);
-  return body
+  return new JsonBody(select === 'COUNT' ? undefined : page.items)
     .member('Count', page.count)
     .member('ScannedCount', page.scannedCount)
     .raw('LastEvaluatedKey', page.lastKey && encodeAttributeMap(page.lastKey))
@@ -122,20 +126,26 @@ export interface FetchedPage extends Pick<Page, 'items' | 'count' | 'scannedCoun
 export async function fetchPage(
   call: Call,
   source: Source,
-  { select, limit, consistent, bytesBefore = 0, stepsBefore = 0, ...plan }: PageRequest,
+  plan: PageRequest,
 ): Promise<FetchedPage> {
+  const { select, limit, consistent, bytesBefore = 0, stepsBefore = 0 } = plan;
+  const read = planRead(source, { select, projection: plan.projection });
+  // Node.js 20 gives each object a hidden class of its own if it adds names to a spread, which slows all code that reads it.
   const page = await pageOf(
     call,
     source.reads,
     {
-      ...plan.range,
-      reverse: plan.reverse,
+      from: plan.range.from,
+      to: plan.range.to,
       limit: Math.min(limit ?? NO_LIMIT, NO_LIMIT),
       maxBytes: PAGE_BYTES_MAX - bytesBefore,
-      budget: PAGE_STEPS_MAX - stepsBefore,
-      filter: plan.filter.condition,
+      reverse: plan.reverse,
       countOnly: select === 'COUNT',
-      ...planRead(source, { select, projection: plan.projection }),
+      filter: plan.filter.condition,
+      projection: read.projection,
+      index: read.index,
+      lastKey: read.lastKey,
+      budget: PAGE_STEPS_MAX - stepsBefore,
     },
     consistent,
   );
@@ -163,7 +173,14 @@ function pageOf(
   if (compareBytes(operation.from, operation.to) < 0) {
     return call.database.page(table, operation, consistent, call.onBackoff);
   }
-  return { kind: 'page', items: [], count: 0, scannedCount: 0, bytesRead: 0, lastKey: undefined };
+  return {
+    kind: 'page',
+    items: JsonList.EMPTY,
+    count: 0,
+    scannedCount: 0,
+    bytesRead: 0,
+    lastKey: undefined,
+  };
 }
 
 /** The cost of a page is that of the index, if it reads one, and of the items that are fetched from the table. */

@@ -137,8 +137,9 @@ export class IndexReader {
       await wait(this.#client.clock, PAGE_PAUSE_MS);
       const { items, lastKey }: Page = await this.#page(this.#index.id, afterKey(last), 1);
       last = lastKey && this.#entryAt(lastKey);
-      if (!last || !items[0]) continue;
-      const key = this.#keyOf(decodeStoredItem(items[0]));
+      const [entry] = items;
+      if (!last || !entry) continue;
+      const key = this.#keyOf(decodeStoredItem(entry));
       pairs.push({ item: storageKey(this.#table.id, key), entry: last });
     }
     return { read: pairs.length, pairs, last };
@@ -148,7 +149,7 @@ export class IndexReader {
     if (this.isGlobal) return (await this.#withContents(keys)).map(({ item }) => item?.json);
     await wait(this.#client.clock, PAGE_PAUSE_MS * keys.length);
     const pages = keys.map((key) => this.#page(this.#index.id, key, 1, afterKey(key)));
-    return (await Promise.all(pages)).map(({ items }) => items[0]);
+    return (await Promise.all(pages)).map(({ items: [first] }) => first);
   }
 
   /** A group leaves out items that are too large together. */
@@ -192,8 +193,8 @@ export class IndexReader {
     return page;
   }
 
-  #pairsOf(items: readonly Uint8Array[], index = this.#index): readonly Pair[] {
-    return items.flatMap((json) => {
+  #pairsOf(items: Page['items'], index = this.#index): readonly Pair[] {
+    return items.toArray().flatMap((json) => {
       const item = decodeStoredItem(json);
       const entry = this.#entryKey(item, index);
       return entry ? { item: storageKey(this.#table.id, this.#keyOf(item)), entry } : [];

@@ -324,7 +324,10 @@ export class FastConnection implements ExchangeOwner {
       socket.write(renderer.renderRepeated(OVERLOADED, count));
       return;
     }
-    if (count > 1) socket.cork();
+    // The head and the body of a large response also go into one system call.
+    const first = this.#pending[0]?.reply;
+    const isCorked = count > 1 || (first !== undefined && !isRenderedWhole(first));
+    if (isCorked) socket.cork();
     for (let i = 1; i <= count; i++) {
       const exchange = this.#pending.shift() as Pending;
       budget.give(exchange.charge);
@@ -333,7 +336,7 @@ export class FastConnection implements ExchangeOwner {
       socket.write(renderer.render(reply, isLast && i === count));
       if (!isRenderedWhole(reply)) socket.write(reply.body);
     }
-    if (count > 1) socket.uncork();
+    if (isCorked) socket.uncork();
   }
 
   /** Continues after a response was written, or read by the client. */

@@ -5,6 +5,7 @@ import {
   validateHeaderValue,
 } from 'node:http';
 import { crc32 } from 'node:zlib';
+import { nativeChecksums } from '../../../platform/system/index.ts';
 import { JSON_TYPE } from '../replies.ts';
 import type { HttpReply } from '../request.ts';
 
@@ -12,6 +13,16 @@ import type { HttpReply } from '../request.ts';
 const COPIED_BELOW_BYTES = 16 * 1024;
 /** The checksum of a larger body is not remembered, since the body would stay in memory with it. */
 const REMEMBERED_BELOW_BYTES = 64;
+/** From this length on, the library that uses the processor's instructions is faster than zlib, although a call costs more. */
+const NATIVE_BYTES_MIN = 2048;
+
+let longCrc32: ((body: Uint8Array) => number) | undefined;
+
+function checksumOf(body: Uint8Array): number {
+  if (body.length < NATIVE_BYTES_MIN) return crc32(body);
+  longCrc32 ??= nativeChecksums()?.crc32 ?? crc32;
+  return longCrc32(body);
+}
 
 /**
  * Writes status and headers. The checksum is that of the bytes on the wire. The caller sends the
@@ -28,7 +39,7 @@ export function writeHead(
     'x-amzn-RequestId',
     reply.requestId ?? requestId,
     'x-amz-crc32',
-    String(crc32(body)),
+    String(checksumOf(body)),
     'Content-Type',
     contentType,
     'Content-Length',
@@ -131,7 +142,7 @@ export class ReplyRenderer {
 
   #checksum(body: Uint8Array): number {
     if (body === this.#lastBody) return this.#lastChecksum;
-    const checksum = crc32(body);
+    const checksum = checksumOf(body);
     if (body.length <= REMEMBERED_BELOW_BYTES) {
       this.#lastBody = body;
       this.#lastChecksum = checksum;

@@ -46,9 +46,10 @@ export class PathNode {
     this.#tree = tree;
   }
 
-  /** The members that were found last, in the order of the paths. */
+  /** The members that were found last, in the order of the paths. It stays the same array while all of them are found. */
   get membersByRank(): readonly PathNode[] {
-    this.#byRank ??= this.#members.toSorted((a, b) => a.rank - b.rank);
+    const members = this.#members;
+    this.#byRank ??= members.length < 2 ? members : members.toSorted((a, b) => a.rank - b.rank);
     return this.#byRank;
   }
 

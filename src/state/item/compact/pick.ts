@@ -59,8 +59,9 @@ export class Picker {
   /** Like `read`, but the next call may change the result. Making a map takes longer than decoding a value. */
   lend(item: CompactItem): Item {
     const members = this.#find(item);
-    if (!this.#lent || members !== this.#lentMembers) this.#lent = new Map();
-    this.#lentMembers = members;
+    const names = this.#root.membersByRank;
+    if (!this.#lent || names !== this.#lentMembers) this.#lent = new Map();
+    this.#lentMembers = names;
     return this.#fill(this.#lent, item, members, 1);
   }
 

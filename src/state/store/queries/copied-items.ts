@@ -1,10 +1,10 @@
 import { afterKey, compareBytes, copyBytes, equalBytes } from '../../../base/bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
-import { type StoredItem, tableEnd } from '../../item/index.ts';
+import { CompactItem, type StoredItem, tableEnd } from '../../item/index.ts';
 import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
 import type { Shard, Shards } from '../shards.ts';
-import { decodeStoredValue, type Layouts } from '../stored-value.ts';
+import { type Layouts, openStoredValue } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** The items of a backup are read as of its cut. Those for the base of an archive are read as they are, since the journal corrects them. */
@@ -87,12 +87,13 @@ function sliceOf(
   const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
   try {
     for (let bytes = 0; ; ) {
-      const pair = cursor.next();
-      if (!pair) return { items, next: cursor.pausedAt && afterKey(keyOf(cursor.pausedAt)) };
-      const key = keyOf(pair.key);
+      const record = cursor.lend();
+      if (!record) return { items, next: cursor.pausedAt && afterKey(keyOf(cursor.pausedAt)) };
+      const key = keyOf(record.key());
       if (items.length >= keys || bytes >= SLICE_BYTES) return { items, next: key };
-      const { size, json } = decodeStoredValue(pair.value, layouts);
-      items.push({ key, size, json: copyBytes(json) });
+      const item = openStoredValue(record.bytes, layouts, record.start, record.end);
+      const json = item instanceof CompactItem ? item.json : copyBytes(item.json);
+      items.push({ key, size: item.size, json });
       bytes += key.length + json.length;
     }
   } finally {

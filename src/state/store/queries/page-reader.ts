@@ -1,15 +1,18 @@
 import { afterKey } from '../../../base/bytes/index.ts';
 import { InvariantError } from '../../../base/invariant/index.ts';
-import type { Reader, Wanted } from '../../../storage/engine/index.ts';
 import {
-  encodeAttributeMap,
+  type Cursor,
+  type LentRecord,
+  type Reader,
+  SLICE_DELETED_MAX,
+  type Wanted,
+} from '../../../storage/engine/index.ts';
+import {
   encodeIndexPlace,
-  jsonLengthOf,
   PageCollector,
   type PageOperation,
   type PageOutcome,
-  PathReader,
-  project,
+  returnedItems,
   type StoredItem,
 } from '../../item/index.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
@@ -17,7 +20,10 @@ import { type Layouts, openStoredValue } from '../stored-value.ts';
 
 // One slice must stay under 5 ms (E7). Reading takes up to 4 µs a KB, parsing for a filter 10 µs a KB, and the last item of a
 // slice may have 400 KB.
-const SLICE_ITEMS = 200;
+const SLICE_ITEMS = 400;
+/** An item of a local index takes a lookup of its own. */
+const INDEX_SLICE_ITEMS = 200;
+/** An item counts with its stored length, or with that of the JSON which was made of it, whichever is more. */
 const SLICE_BYTES = 128 * 1024;
 /** A slice also ends after this much work of a filter (item/work.ts). */
 const SLICE_STEPS = 1024 * 1024;
@@ -34,6 +40,7 @@ const EMPTY_SLICES_MAX = 50;
 export class PageReader {
   readonly #operation: PageOperation;
   readonly #sliceItems: number;
+  readonly #deletedMax: number;
   readonly #collector: PageCollector;
   #from: Uint8Array;
   #to: Uint8Array;
@@ -42,9 +49,13 @@ export class PageReader {
   /** The next slice reads no more items than were fetched for it. */
   #fetchedItems: number | undefined;
 
-  constructor(operation: PageOperation, sliceItems = SLICE_ITEMS) {
+  constructor(
+    operation: PageOperation,
+    sliceItems = operation.index ? INDEX_SLICE_ITEMS : SLICE_ITEMS,
+  ) {
     this.#operation = operation;
     this.#sliceItems = sliceItems;
+    this.#deletedMax = Math.min(SLICE_DELETED_MAX, DELETED_PER_ITEM * sliceItems);
     this.#collector = new PageCollector(operation);
     this.#from = itemKey(operation.from);
     this.#to = itemKey(operation.to);
@@ -57,11 +68,10 @@ export class PageReader {
     const most = index ? Math.max(FIRST_FETCHED_ITEMS, this.#items) : this.#sliceItems;
     const keys = Math.max(1, Math.min(this.#sliceItems, most, limit - this.#items));
     this.#fetchedItems = keys;
-    const range = { from: this.#from, to: this.#to, reverse };
-    yield [{ ...range, keys, bytes: SLICE_BYTES }];
+    yield [{ from: this.#from, to: this.#to, reverse, keys, bytes: SLICE_BYTES }];
     if (!index) return;
     const items: Uint8Array[] = [];
-    const cursor = state.range({ ...range, deletedMax: DELETED_PER_ITEM * this.#sliceItems });
+    const cursor = this.#rest(state);
     try {
       for (let bytes = 0; items.length < keys && bytes < SLICE_BYTES; ) {
         const entry = cursor.next();
@@ -76,39 +86,32 @@ export class PageReader {
   }
 
   step(state: Reader, layouts: Layouts): PageOutcome | 'more' {
-    const { reverse, index } = this.#operation;
-    const range = {
-      from: this.#from,
-      to: this.#to,
-      reverse,
-      deletedMax: DELETED_PER_ITEM * this.#sliceItems,
-    };
-    const itemsMax = this.#fetchedItems ?? this.#sliceItems;
+    const collector = this.#collector;
+    const itemsMax = this.#items + (this.#fetchedItems ?? this.#sliceItems);
+    const stepsMax = collector.steps + SLICE_STEPS;
     this.#fetchedItems = undefined;
-    const cursor = state.range(range);
+    const cursor = this.#rest(state);
     try {
-      let bytes = 0;
-      let last: Uint8Array | undefined;
-      const stepsMax = this.#collector.steps + SLICE_STEPS;
-      for (let items = 0; items < itemsMax && bytes < SLICE_BYTES; items++) {
-        const pair = cursor.next();
-        if (!pair) {
-          return cursor.pausedAt ? this.#pass(cursor.pausedAt) : this.#collector.finish(undefined);
-        }
-        const item = openStoredValue(index ? itemOf(pair, state) : pair.value, layouts);
-        if (this.#collector.add(item) === 'full')
-          return this.#collector.finish(this.#placeOf(storageKeyOf(pair.key), pair.value, item));
-        this.#items++;
-        // The JSON of many small values is several times as long as their size.
-        bytes += jsonLengthOf(item);
-        last = pair.key;
-        if (this.#collector.steps >= stepsMax) break;
+      for (let bytes = 0, record = cursor.lend(); record; record = cursor.lend()) {
+        const fetched = this.#operation.index && itemOf(record.detach(), state);
+        const item = fetched
+          ? openStoredValue(fetched, layouts)
+          : openStoredValue(record.bytes, layouts, record.start, record.end);
+        if (collector.add(item) === 'full') return collector.finish(this.#placeOf(record, item));
+        bytes += Math.max(fetched?.length ?? record.end - record.start, collector.convertedBytes);
+        if (++this.#items < itemsMax && bytes < SLICE_BYTES && collector.steps < stepsMax) continue;
+        this.#continueAfter(record.key());
+        return 'more';
       }
-      if (last) this.#continueAfter(last);
-      return 'more';
+      return cursor.pausedAt ? this.#pass(cursor.pausedAt) : collector.finish(undefined);
     } finally {
       cursor.close();
     }
+  }
+
+  #rest(state: Reader): Cursor {
+    const { reverse } = this.#operation;
+    return state.range({ from: this.#from, to: this.#to, reverse, deletedMax: this.#deletedMax });
   }
 
   #continueAfter(key: Uint8Array): void {
@@ -125,16 +128,17 @@ export class PageReader {
   }
 
   /** The place from which another page can continue. */
-  #placeOf(key: Uint8Array, value: Uint8Array, item: StoredItem): Uint8Array {
+  #placeOf(record: LentRecord, item: StoredItem): Uint8Array {
     const { index, lastKey } = this.#operation;
-    if (index) return encodeIndexPlace(key, value);
-    return lastKey ? encodeAttributeMap(project(lastKey, new PathReader(lastKey).read(item))) : key;
+    const key = storageKeyOf(record.key());
+    if (index) return encodeIndexPlace(key, record.value());
+    return lastKey ? returnedItems(lastKey)(item) : key;
   }
 }
 
 /** The stored value of the item that an index entry is for. Both change in one entry of the log, so that the item is always there. */
-function itemOf({ key, value }: { key: Uint8Array; value: Uint8Array }, state: Reader): Uint8Array {
-  const item = state.get(itemKey(value));
+function itemOf(entry: LentRecord, state: Reader): Uint8Array {
+  const item = state.get(itemKey(entry.value()));
   if (item) return item;
-  throw new InvariantError(`an index entry of ${key.length} bytes has no item`);
+  throw new InvariantError(`an index entry of ${entry.key().length} bytes has no item`);
 }

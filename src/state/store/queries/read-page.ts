@@ -82,9 +82,8 @@ export const readPage: QueryKind<PageRequest, PageReply> = {
     code: 2,
     write: (writer, { page }) => writePageOutcome(writer, page),
     read(reader) {
-      const rest = new ByteReader(copyBytes(reader.raw(reader.remaining)));
-      const page = readPageOutcome(rest);
-      rest.end();
+      const page = readPageOutcome(reader);
+      reader.end();
       return { kind: 'page', page };
     },
   },
