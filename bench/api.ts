@@ -1,5 +1,5 @@
 // Measures what the API itself costs a request. `handle` runs over a database that answers at once. Beside it stands the time for decoding
-// the same body alone (UTF-8 and JSON.parse), below which no implementation in JavaScript can go. Run: npx tsx bench/api.ts
+// the same body alone (UTF-8 and JSON.parse), below which no implementation in JavaScript can go. Run: npm run bench -- api
 
 import { handle } from '../src/api/dynamodb/index.ts';
 import type { Database } from '../src/cluster/router/index.ts';

@@ -1,5 +1,5 @@
 /**
- * Measures the two forms of an item by themselves, for each shape of `shapes.ts`: `npx tsx bench/encoding.ts`. Sizes are bytes for one
+ * Measures the two forms of an item by themselves, for each shape of `shapes.ts`: `npm run bench -- encoding`. Sizes are bytes for one
  * item, and times are microseconds of processor time, as the best of five rounds.
  */
 

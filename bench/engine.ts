@@ -1,5 +1,5 @@
 /**
- * Measures the costs of the log and the engine, in microseconds of this process: `npx tsx bench/engine.ts`. With `--million` it measures
+ * Measures the costs of the log and the engine, in microseconds of this process: `npm run bench -- engine`. With `--million` it measures
  * how long a million items take and how much memory. The files are in the system's directory for temporary files, so that its disk is
  * measured.
  */

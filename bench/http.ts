@@ -1,11 +1,14 @@
 // Measures what HTTP itself costs a request: the processor time of a listener whose handler answers at once, under load from wrk. It does
-// so for the fast path and for node:http alone. Run: npx tsx bench/http.ts [SECONDS]
+// so for the fast path and for node:http alone. Run: npm run bench -- http
+
 import { randomFillSync } from 'node:crypto';
 import { utf8 } from '../src/base/bytes/index.ts';
 import { startHttpServer } from '../src/server/http/index.ts';
+import { Run } from './harness/run.ts';
 import { loadByWrk } from './load/wrk.ts';
+import { WRK } from './systems/rivals.ts';
 
-const SECONDS = Number(process.argv[2] ?? 3);
+const SECONDS = new Run({ name: 'http', options: { seconds: 3 }, tools: [WRK] }).options.seconds;
 const SETTINGS = { table: 'bench', keys: 100_000, valueBytes: 256 };
 const ACTIONS = { PutItem: 'put', GetItem: 'get' } as const;
 const ITEM = utf8(`{"Item":{"pk":{"S":"key-1"},"v":{"S":"${'x'.repeat(200)}"}}}`);

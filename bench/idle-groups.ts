@@ -1,21 +1,19 @@
 /**
- * `npx tsx bench/idle-groups.ts [--groups 3000] [--seconds 20] [--data DIR] [--port N] [--cpu-prof DIR]` measures groups without work on
+ * Measures groups without work on
  * three nodes, which have a replica of each. It prints what they cost, how long it takes after a node was killed until all of its groups
- * have a new leader that has committed an entry, and how long a node takes to stop. It builds the tree first.
+ * have a new leader that has committed an entry, and how long a node takes to stop.
  */
+
 import type { ChildProcess } from 'node:child_process';
-import { cpus, tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { cpuOf, quiet, sleep, total } from './harness/proc.ts';
-import { giveUp, run, stop } from './harness/processes.ts';
+import { giveUp, stop } from './harness/processes.ts';
+import { Run, SERVERS, TREE } from './harness/run.ts';
 import { makeDirectory } from './harness/settings.ts';
 import { row } from './harness/tables.ts';
 import { anonymousMib } from './soak/vitals.ts';
 import { argumentsOf, launchNode, NODES } from './systems/flotilla.ts';
 import { until } from './systems/system.ts';
 
-const TREE = join(import.meta.dirname, '..');
 const SETTLED_MS_MAX = 600_000;
 const FORMATION_POLL_MS = 2_000;
 /** The status of thousands of groups is work for a node, so that it is not requested more often than this. Milliseconds. */
@@ -35,26 +33,11 @@ interface Status {
   readonly groups: readonly Group[];
 }
 
-const { values } = parseArgs({
-  options: {
-    groups: { type: 'string', default: '3000' },
-    seconds: { type: 'string', default: '20' },
-    data: { type: 'string', default: tmpdir() },
-    port: { type: 'string', default: '9400' },
-    'cpu-prof': { type: 'string' },
-  },
+const { options } = new Run({
+  name: 'idle-groups',
+  options: { groups: 3000, seconds: 20, 'cpu-prof': '', ...SERVERS },
 });
-const [groups, seconds, port] = [values.groups, values.seconds, values.port].map(Number) as [
-  number,
-  number,
-  number,
-];
-if (![groups, seconds, port].every((count) => Number.isSafeInteger(count) && count > 0)) {
-  giveUp('--groups, --seconds and --port are whole numbers');
-}
-
-await run('npm', ['run', '--silent', 'build'], {}, TREE);
-console.log(`${cpus()[0]?.model}, Node ${process.version}; ${groups} groups on three nodes`);
+const { groups, seconds, port } = options;
 
 /** The memory of nodes with only as many groups as nodes. Everything above it is what further groups need. */
 const few = await formed(NODES.length);
@@ -117,13 +100,13 @@ const [stopping, last] = others as [ChildProcess, ChildProcess];
 const asked = performance.now();
 await stop(stopping, 'SIGTERM');
 print('seconds for a clean stop', [(performance.now() - asked) / 1000]);
-await stop(last, values['cpu-prof'] ? 'SIGTERM' : 'SIGKILL');
+await stop(last, options['cpu-prof'] ? 'SIGTERM' : 'SIGKILL');
 process.exit();
 
 /** Starts new nodes, and resolves when every group is led by the replica that should lead it. */
 async function formed(count: number): Promise<readonly ChildProcess[]> {
-  const directory = makeDirectory(values.data);
-  const profile = values['cpu-prof'];
+  const directory = makeDirectory(options.data);
+  const profile = options['cpu-prof'];
   const nodeOptions = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
   const started = NODES.map((i) =>
     launchNode(`n${i}`, TREE, nodeOptions, [

@@ -1,43 +1,27 @@
-/**
- * `npx tsx bench/indexes.ts [--seconds 5] [--rounds 5] [--keys 10000] [--large 1000000] [--data DIR] [--port N]` measures what global
- * indexes cost the writes of a table, on three nodes. Every write gives new values to the attributes that are indexed. Each round loads
- * the tables in turn, so that the ratios of its figures hold although the speed of a machine changes. It needs wrk.
- */
-import { cpus, tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { parseArgs } from 'node:util';
+/** What global indexes cost the small writes of a table on three nodes. Every write gives new values to the indexed attributes. */
+
 import { compare } from './harness/alternate.ts';
 import {
   BY_NUMBER_OF_INDEXES,
   fillIndexedTables,
   type IndexedTable,
 } from './harness/indexed-tables.ts';
-import { giveUp, requireTools, run } from './harness/processes.ts';
 import type { Result } from './harness/results.ts';
-import { makeDirectory } from './harness/settings.ts';
+import { Run, SERVERS, TIMING } from './harness/run.ts';
 import { printHeader } from './harness/tables.ts';
 import { printVerdicts } from './harness/verdict.ts';
 import { startFlotilla } from './systems/flotilla.ts';
+import { WRK } from './systems/rivals.ts';
 
-const TREE = join(import.meta.dirname, '..');
 const WRITES = { action: 'put', connections: 66 } as const;
 const VALUE_BYTES = 256;
 
-const { values } = parseArgs({
-  options: {
-    seconds: { type: 'string', default: '5' },
-    rounds: { type: 'string', default: '5' },
-    keys: { type: 'string', default: '10000' },
-    large: { type: 'string', default: '1000000' },
-    data: { type: 'string', default: tmpdir() },
-    port: { type: 'string', default: '9600' },
-  },
+const run = new Run({
+  name: 'indexes',
+  options: { keys: 10_000, large: 1_000_000, ...TIMING, seconds: 5, ...SERVERS },
+  tools: [WRK],
 });
-const numbers = [values.seconds, values.rounds, values.keys, values.large, values.port].map(Number);
-if (!numbers.every((one) => Number.isSafeInteger(one) && one > 0)) {
-  giveUp('--seconds, --rounds, --keys, --large and --port are whole numbers');
-}
-const [seconds, rounds, keys, large, port] = numbers as [number, number, number, number, number];
+const { keys, large } = run.options;
 
 /** The tables of each comparison. */
 const COMPARISONS: readonly (readonly IndexedTable[])[] = [
@@ -48,21 +32,13 @@ const COMPARISONS: readonly (readonly IndexedTable[])[] = [
   ],
 ];
 
-requireTools([{ command: 'wrk', install: 'wrk' }]);
-await run('npm', ['run', '--silent', 'build'], {}, TREE);
-console.log(`${cpus().length} cores (${cpus()[0]?.model}), Node ${process.version}`);
-const settings = {
-  table: 'bench',
-  keys,
-  valueBytes: VALUE_BYTES,
-  directory: makeDirectory(values.data),
-};
-const cluster = await startFlotilla(settings, { name: 'Flotilla', tree: TREE, firstPort: port });
+const settings = { table: 'bench', keys, valueBytes: VALUE_BYTES, directory: run.directory };
+const cluster = await startFlotilla(settings, run.build());
 const results: Result[] = [];
 for (const tables of COMPARISONS) {
   const systems = await fillIndexedTables(settings, cluster, tables);
   printHeader();
-  results.push(await compare(systems, WRITES, { seconds, rounds }));
+  results.push(await compare(systems, WRITES, run.options));
 }
 printVerdicts(results);
-process.exit();
+await run.finish();

@@ -1,120 +1,53 @@
-/** `npm run bench`: runs real processes on this machine under load. README.md explains the output. */
+/** `npm run bench -- NAME [options]` runs one benchmark. README.md explains them, and `harness/run.ts` has what they share. */
+import { giveUp } from './harness/processes.ts';
 
-import { cpus } from 'node:os';
-import { join } from 'node:path';
-import { counts } from './counts/counts.ts';
-import { extremes } from './extremes/extremes.ts';
-import { alternate, fillAll, printIdleCosts } from './harness/alternate.ts';
-import { readOptions } from './harness/options.ts';
-import { requireTools } from './harness/processes.ts';
-import { profile } from './harness/profile.ts';
-import { buildRevision } from './harness/revision.ts';
-import { makeDirectory, type Settings } from './harness/settings.ts';
-import { printHeader } from './harness/tables.ts';
-import { transactions } from './harness/transactions.ts';
-import { printVerdicts } from './harness/verdict.ts';
-import { measureShape } from './items/measure.ts';
-import { measureReport } from './report/measure.ts';
-import { publish, readReport } from './report/publish.ts';
-import { startDynalite } from './systems/dynalite.ts';
-import { startFlotilla, startFlotillaInMemory } from './systems/flotilla.ts';
-import { GO, MONGOD, RIVALS, WRK } from './systems/rivals.ts';
-import type { System } from './systems/system.ts';
-import { vectors } from './vectors/vectors.ts';
-
-const TREE = join(import.meta.dirname, '..');
-/** The number of ports that each system gets. */
-const PORTS = 200;
-/** These modes start their own cluster and print their own tables. */
-const ALONE = { profile, transactions, counts };
-
-const {
-  mode,
-  rivals,
-  revision,
-  plan,
-  shapePlan,
-  isYcsb,
-  keys,
-  scale,
-  valueBytes,
-  parent,
-  port,
-  only,
-} = readOptions();
-if (mode === 'regenerate') {
-  publish(TREE, readReport(TREE));
-  process.exit();
-}
-if (mode === 'extremes') process.exit((await extremes(TREE, only)) ? 0 : 1);
-if (mode === 'vectors') {
-  await vectors(
-    makeDirectory(parent),
-    { name: 'Flotilla', tree: TREE, firstPort: port },
-    plan.rounds,
-    scale,
-  );
-  process.exit();
-}
-if (shapePlan) requireTools(shapePlan.hasMongoDb ? [MONGOD] : []);
-else
-  requireTools([isYcsb || plan.rate ? GO : WRK, ...rivals.flatMap((rival) => RIVALS[rival].tools)]);
-const settings: Settings = {
-  table: 'bench',
-  keys,
-  valueBytes,
-  isYcsb,
-  directory: makeDirectory(parent),
+/** The module of each benchmark, and what it measures. */
+const BENCHMARKS: Readonly<Record<string, readonly [module: string, about: string]>> = {
+  requests: ['requests', 'small writes and reads, also beside other systems (the default)'],
+  reads: ['reads', 'Scan, Query and GetItem of items as applications have them'],
+  writes: ['writes', 'writes of such items to tables with indexes, a stream and recovery'],
+  disk: ['disk', 'the disk space of items and streams'],
+  vectors: ['vectors', 'vector search'],
+  transactions: ['transactions', 'transactions of several sizes beside single writes'],
+  indexes: ['indexes', 'small writes with global indexes'],
+  'index-waits': ['index-waits', 'the cost of --wait-for-indexes'],
+  streams: ['streams', 'small writes with a stream, and the delay of its records'],
+  protection: ['protection', 'the cost of authentication and TLS'],
+  counts: ['counts/counts', 'system calls, frames, log writes and allocated bytes of a request'],
+  extremes: ['extremes/extremes', 'extreme items and requests at the sizes n and 10 n'],
+  growth: ['growth', 'how costs grow with items, tables, shards and age'],
+  'idle-groups': ['idle-groups', 'thousands of groups without work'],
+  scaling: ['scaling', '3 to 96 simulated nodes'],
+  'wire-costs': ['scaling/wire-costs', 'the costs of frames, for the model of `scaling`'],
+  start: ['start', 'the import of the library and the start of a node, beside dynalite'],
+  api: ['api', 'the API without a cluster'],
+  http: ['http', 'the HTTP server alone'],
+  encoding: ['encoding', 'both forms of an item'],
+  store: ['store', 'the state machine alone'],
+  engine: ['engine', 'the log and the engine alone'],
+  sim: ['sim', 'the speed of the simulator'],
+  report: ['report/measure', 'the comparisons with etcd and MongoDB in the manual'],
+  regenerate: ['report/regenerate', "writes the manual's tables from docs/benchmarks.json"],
 };
-const other =
-  revision === undefined ? undefined : await buildRevision(TREE, revision, settings.directory);
+/** These names can also be written as options, such as `--report`. */
+const ALIASES = ['vectors', 'transactions', 'counts', 'extremes', 'report', 'regenerate'];
 
-let portsTaken = 0;
-function firstPort(): number {
-  return port + PORTS * portsTaken++;
-}
+const USAGE = [
+  'npm run bench -- NAME [options]; NAME --help lists the options',
+  ...Object.entries(BENCHMARKS).map(([name, [, about]]) => `  ${name.padEnd(14)}${about}`),
+].join('\n');
 
-async function flotilla(name: string, tree: string): Promise<System> {
-  console.log(`${name}: starting`);
-  return (await startFlotilla(settings, { name, tree, firstPort: firstPort() })).system;
-}
-
-/** Starts the systems of this run. The ratios compare the first one with each other one. */
-async function startSystems(): Promise<System[]> {
-  if (mode === 'memory') {
-    const ours = { name: 'Flotilla', tree: TREE, firstPort: firstPort() };
-    return [
-      await startFlotillaInMemory(settings, ours),
-      await startDynalite(settings, firstPort()),
-    ];
-  }
-  const systems = [await flotilla(other ? 'present tree' : 'Flotilla', TREE)];
-  if (other) systems.push(await flotilla(other.name, other.tree));
-  for (const rival of rivals) {
-    console.log(`${rival}: starting`);
-    systems.push(...(await RIVALS[rival].start(settings, firstPort)));
-  }
-  return systems;
+/** Removes the benchmark's name from the arguments. */
+function takeName(args: string[]): string {
+  if (args[2]?.startsWith('-') === false) return args.splice(2, 1).join();
+  const alias = ALIASES.find((name) => args.includes(`--${name}`));
+  if (alias) args.splice(args.indexOf(`--${alias}`), 1);
+  return alias ?? (args.includes('--shape') ? 'reads' : 'requests');
 }
 
-const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.version}`;
-if (shapePlan) {
-  console.log(`${keys} items, ${machine}`);
-  const trees = [{ name: 'Flotilla', tree: TREE }, ...(other ? [other] : [])];
-  await measureShape(settings, shapePlan, trees, firstPort);
-  process.exit();
+if (process.argv[2] === '--help') console.log(USAGE);
+else {
+  const name = takeName(process.argv);
+  const [module] = BENCHMARKS[name] ?? giveUp(`there is no benchmark ${name}\n${USAGE}`);
+  await import(`./${module}.ts`);
 }
-const values = isYcsb ? 'records of YCSB' : `${valueBytes}-byte values`;
-console.log(`${values}, ${keys} keys, ${plan.seconds} s each, ${machine}`);
-if (mode === 'report') {
-  await measureReport({ tree: TREE, settings, timing: plan, other, firstPort });
-} else if (mode === 'compare' || mode === 'memory') {
-  const systems = await startSystems();
-  await fillAll(systems);
-  await printIdleCosts(systems);
-  printHeader();
-  printVerdicts(await alternate(systems, plan));
-} else {
-  await ALONE[mode](settings, plan, { name: 'Flotilla', tree: TREE, firstPort: firstPort() });
-}
-process.exit();

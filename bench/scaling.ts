@@ -1,5 +1,5 @@
 /**
- * `npm run build && npx tsx bench/scaling.ts` measures how many requests a cluster serves with 3 to 96 nodes, as a part of linear growth from
+ * `npm run bench -- scaling` measures how many requests a cluster serves with 3 to 96 nodes, as a part of linear growth from
  * the first size. The figures are **simulated**: the nodes run the product's code in virtual time, on hosts with one core each.
  * `scaling/host.ts` has the model of a host, its calibration and what it leaves out.
  *
@@ -17,7 +17,9 @@
  *     --frame 17           the microseconds of a frame; may be a list
  *     --joined             three nodes form the cluster and the others join it, which places the replicas less regularly
  */
-import { parseArgs } from 'node:util';
+
+import { counts, someOf } from './harness/options.ts';
+import { Run } from './harness/run.ts';
 import { row } from './harness/tables.ts';
 import { SimulatedCluster, WORKS } from './scaling/cluster.ts';
 import { COSTS } from './scaling/host.ts';
@@ -27,31 +29,24 @@ const [MUST, AIM] = [0.7, 0.9];
 const SEED = 1;
 const TEXT_COLUMN = 10;
 
-const { values: options } = parseArgs({
+const run = new Run({
+  name: 'scaling',
   options: {
-    nodes: { type: 'string', default: '3,12,48,96' },
-    work: { type: 'string', default: WORKS.join(',') },
-    clients: { type: 'string', default: '86' },
-    requests: { type: 'string', default: '3' },
-    frame: { type: 'string', default: `${COSTS.frame}` },
-    joined: { type: 'boolean', default: false },
+    nodes: counts(3, 12, 48, 96),
+    work: someOf(WORKS),
+    clients: counts(86),
+    requests: 3,
+    frame: counts(COSTS.frame),
+    joined: false,
   },
 });
-
-function numbersOf(option: 'nodes' | 'clients' | 'requests' | 'frame'): number[] {
-  const numbers = options[option].split(',').map(Number);
-  if (numbers.every((number) => Number.isInteger(number) && number > 0)) return numbers;
-  throw new RangeError(`--${option} takes whole numbers above 0, not ${options[option]}`);
-}
-
-const [requests = 0] = numbersOf('requests');
-const loads = options.work.split(',').flatMap((name) => {
-  const work = WORKS.find((known) => known === name);
-  if (!work) throw new RangeError(`--work takes ${WORKS.join(', ')}, not ${name}`);
-  return numbersOf('clients').flatMap((clients) =>
-    numbersOf('frame').map((frame) => ({ work, clients, requests, costs: { ...COSTS, frame } })),
-  );
-});
+const { options } = run;
+const { requests } = options;
+const loads = options.work.flatMap((work) =>
+  options.clients.flatMap((clients) =>
+    options.frame.map((frame) => ({ work, clients, requests, costs: { ...COSTS, frame } })),
+  ),
+);
 
 const HEAD = ['nodes', 'clients', 'frame µs', 'requests/s', 'of linear', 'p50 ms', 'p99 ms'];
 console.log('simulated; "µs" and "frames" are those of one request, over all nodes');
@@ -59,7 +54,7 @@ row(['work'], [...HEAD, 'µs', 'frames', 'busy least'], TEXT_COLUMN);
 /** For each load, the rate of one node at the first size. */
 const first: number[] = [];
 let least = Number.POSITIVE_INFINITY;
-for (const nodes of numbersOf('nodes')) {
+for (const nodes of options.nodes) {
   const cluster = new SimulatedCluster(nodes, options.joined ? Math.min(3, nodes) : nodes, SEED);
   await cluster.start();
   for (const [i, load] of loads.entries()) {
@@ -76,4 +71,4 @@ for (const nodes of numbersOf('nodes')) {
 for (const wanted of [MUST, AIM]) {
   console.log(`at least ${wanted} of linear: ${least >= wanted ? 'holds' : 'MISSED'}`);
 }
-process.exit(least >= MUST ? 0 : 1);
+await run.finish(least >= MUST);

@@ -51,6 +51,15 @@ export class Draws {
     return choices[this.between(0, choices.length - 1)] as T;
   }
 
+  shuffled<T>(all: readonly T[]): T[] {
+    const ranked = all.map((one) => ({ one, rank: this.fraction() }));
+    return ranked.sort((a, b) => a.rank - b.rank).map(({ one }) => one);
+  }
+
+  sortKey(): string {
+    return `ORDER#${this.code(CAPITALS, 12)}`;
+  }
+
   code(alphabet: string, length: number): string {
     return Array.from({ length }, () => this.pick(alphabet)).join('');
   }
@@ -171,7 +180,7 @@ export function keyOf(number: number): { pk: { S: string }; sk: { S: string } } 
   const partition = Math.floor(number / ITEMS_PER_PARTITION);
   return {
     pk: { S: `CUSTOMER#${new Draws(-3 - partition).code(HEX, 6)}${partition.toString(16)}` },
-    sk: { S: `ORDER#${new Draws(number ^ 0x40000000).code(CAPITALS, 12)}` },
+    sk: { S: new Draws(number ^ 0x40000000).sortKey() },
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run build && npx tsx bench/sim.ts` measures how much simulated time passes in one second of one core. Each world has three nodes,
+ * `npm run bench -- sim` measures how much simulated time passes in one second of one core. Each world has three nodes,
  * and ten clients that together complete a hundred operations a second. The first worlds only let the compiler warm up, which takes ten
  * seconds and more. Of the others, the fastest one shows what the code needs. The rest shows how much else the machine had to do.
  *

@@ -1,11 +1,13 @@
-// `npm run build && npx tsx bench/start.ts`: the time from the import of the library to one node in memory that serves, beside the same
+// `npm run bench -- start`: the time from the import of the library to one node in memory that serves, beside the same
 // for dynalite. Each measurement has a new process, and the two take turns. dynalite is installed for the run.
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 
-const ROUNDS = 15;
+import { execFileSync } from 'node:child_process';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { median } from './harness/ratios.ts';
+import { inRounds } from './harness/rounds.ts';
+import { PUBLISH, Run, TREE } from './harness/run.ts';
+
 const RATIO_MAX = 2;
 
 /** Each program gets the package as `loaded`. */
@@ -19,36 +21,27 @@ const LOADS = {
   import: { extension: 'mjs', load: (name: string) => `await import('${name}')` },
 };
 
-const project = mkdtempSync(join(tmpdir(), 'flotilla-start-'));
-try {
-  const quiet = ['--no-audit', '--no-fund', '--ignore-scripts', '--silent'];
-  execFileSync('npm', ['install', '--prefix', project, ...quiet, 'dynalite@4']);
-  symlinkSync(join(import.meta.dirname, '..'), join(project, 'node_modules/flotilla'));
-  console.log(`Node.js ${process.version}, medians of ${ROUNDS} processes`);
-  for (const [way, { extension, load }] of Object.entries(LOADS)) {
-    const systems = Object.entries(STARTS).map(([name, start]) => {
-      const file = join(project, `${name}.${extension}`);
-      const body = `const began = performance.now(); const loaded = ${load(name)}; ${start};`;
-      writeFileSync(
-        file,
-        `(async () => { ${body} console.log(performance.now() - began); process.exit(); })();`,
-      );
-      return { file, times: [] as number[] };
-    });
-    for (let round = 0; round < ROUNDS; round++) {
-      for (const { file, times } of systems) {
-        times.push(Number(execFileSync(process.execPath, [file], { encoding: 'utf8' })));
-      }
-    }
-    const [own = 0, other = 0] = systems.map(
-      ({ times }) => times.sort((a, b) => a - b)[ROUNDS >> 1],
+const run = new Run({ name: 'start', options: { rounds: 15, ...PUBLISH } });
+const quiet = ['--no-audit', '--no-fund', '--ignore-scripts', '--silent'];
+execFileSync('npm', ['install', '--prefix', run.directory, ...quiet, 'dynalite@4']);
+symlinkSync(TREE, join(run.directory, 'node_modules/flotilla'));
+let isFast = true;
+for (const [way, { extension, load }] of Object.entries(LOADS)) {
+  const systems = Object.entries(STARTS).map(([name, start]) => {
+    const file = join(run.directory, `${name}.${extension}`);
+    const body = `const began = performance.now(); const loaded = ${load(name)}; ${start};`;
+    writeFileSync(
+      file,
+      `(async () => { ${body} console.log(performance.now() - began); process.exit(); })();`,
     );
-    const ratio = own / other;
-    console.log(
-      `${way}: Flotilla ${own.toFixed(0)} ms, dynalite ${other.toFixed(0)} ms, ratio ${ratio.toFixed(2)} (at most ${RATIO_MAX})`,
-    );
-    if (ratio > RATIO_MAX) process.exitCode = 1;
-  }
-} finally {
-  rmSync(project, { recursive: true });
+    return { name, file };
+  });
+  const samples = await inRounds(systems, run.options.rounds, ({ file }) =>
+    Promise.resolve({ ms: Number(execFileSync(process.execPath, [file], { encoding: 'utf8' })) }),
+  );
+  run.record(way, systems, samples);
+  const [own = 0, other = 0] = samples.map((rounds) => median(rounds.map(({ ms }) => ms)));
+  isFast &&= own <= RATIO_MAX * other;
 }
+console.log(`at most ${RATIO_MAX} times as long as dynalite: ${isFast ? 'holds' : 'MISSED'}`);
+await run.finish(isFast);

@@ -1,5 +1,5 @@
 /**
- * Measures the costs of the state machine, in processor time of this process: `npx tsx bench/store.ts`. First it applies writes and
+ * Measures the costs of the state machine, in processor time of this process: `npm run bench -- store`. First it applies writes and
  * measures their parts. Then it measures what remembering the requests of clients costs (S1): 20 000 writes a second to one group, for
  * longer than answers are remembered, so that generations come and go. The time is session time.
  */

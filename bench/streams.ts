@@ -1,103 +1,53 @@
-/**
- * `npx tsx bench/streams.ts [--seconds 2] [--rounds 7] [--keys 10000] [--against TREE] [--data DIR] [--port N]` measures what a stream
- * with both images costs the writes of a table on three nodes, and how soon another node returns the record of an acknowledged write.
- * `--against` names a built tree of another revision, whose table without a stream takes part in each round. It needs wrk.
- */
-import { cpus, tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { parseArgs } from 'node:util';
-import { quiet } from './harness/proc.ts';
-import { giveUp, requireTools, run } from './harness/processes.ts';
-import { MEASURES, median, medianRatio } from './harness/ratios.ts';
-import { makeDirectory } from './harness/settings.ts';
-import { row } from './harness/tables.ts';
-import { type Measured, withCost } from './load/cost.ts';
-import { rate } from './load/figures.ts';
-import { DynamoDbSystem } from './systems/dynamodb-system.ts';
-import { NODES, startFlotilla } from './systems/flotilla.ts';
+/** What a stream with both images costs small writes on three nodes, and how soon another node returns the record of a write. */
 
-const TREE = join(import.meta.dirname, '..');
+import { percentile } from './harness/ratios.ts';
+import { PUBLISH, Run, SERVERS, TIMING } from './harness/run.ts';
+import { BOTH_IMAGES } from './items/flotilla-store.ts';
+import { sampleOf, withCost } from './load/cost.ts';
+import { DynamoDbSystem } from './systems/dynamodb-system.ts';
+import { startFlotilla } from './systems/flotilla.ts';
+import { WRK } from './systems/rivals.ts';
+
 const CONNECTIONS = 66;
 /** The load beside which the delay of records is measured. */
 const BESIDE_CONNECTIONS = 18;
-const COLUMN = 32;
-const BOTH_IMAGES = {
-  StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
-};
 
-const { values } = parseArgs({
-  options: {
-    seconds: { type: 'string', default: '2' },
-    rounds: { type: 'string', default: '7' },
-    keys: { type: 'string', default: '10000' },
-    against: { type: 'string' },
-    data: { type: 'string', default: tmpdir() },
-    port: { type: 'string', default: '9600' },
-  },
+const run = new Run({
+  name: 'streams',
+  options: { keys: 10_000, ...TIMING, rounds: 7, compare: '', ...PUBLISH, ...SERVERS },
+  tools: [WRK],
 });
-const numbers = [values.seconds, values.rounds, values.keys, values.port].map(Number);
-if (!numbers.every((one) => Number.isSafeInteger(one) && one > 0))
-  giveUp('--seconds, --rounds, --keys and --port are whole numbers');
-const [seconds, rounds, keys, port] = numbers as [number, number, number, number];
-
-requireTools([{ command: 'wrk', install: 'wrk' }]);
-await run('npm', ['run', '--silent', 'build'], {}, TREE);
-console.log(`${cpus().length} cores (${cpus()[0]?.model}), Node ${process.version}`);
+const { keys, seconds } = run.options;
 const settings = {
   table: 'bench',
   keys,
   valueBytes: 256,
-  indexValues: 1_000_000_000,
-  directory: makeDirectory(values.data),
+  indexValues: 1e9,
+  directory: run.directory,
 };
-const ours = await startFlotilla(settings, { name: 'no stream', tree: TREE, firstPort: port });
-const theirs =
-  values.against === undefined
-    ? undefined
-    : await startFlotilla(settings, {
-        name: 'the other revision',
-        tree: values.against,
-        firstPort: port + 10,
-      });
-const ports = NODES.map((i) => port + i);
+const [, other] = await run.builds();
+const ours = await startFlotilla(settings, run.build('no stream'));
+const theirs = other ? [(await startFlotilla(settings, other)).system] : [];
+const { ports } = ours.system;
 const [streamed, probed] = ['both-images', 'probed'].map(
   (table) => new DynamoDbSystem('both images', { ...settings, table }, ports, ours.nodes),
 ) as [DynamoDbSystem, DynamoDbSystem];
 for (const table of [streamed, probed]) await table.createTable([], BOTH_IMAGES);
-const pids = [...ours.system.pids, ...(theirs?.system.pids ?? [])];
-const tables = [...(theirs ? [theirs.system] : []), ours.system, streamed];
-for (const table of tables) {
-  await table.fill();
-  await table.load('put', CONNECTIONS, seconds);
-}
-await quiet(pids);
+const tables = [streamed, ours.system, ...theirs];
+for (const table of tables) await table.fill();
+await run.warmUp(tables, (table, length) => table.load('put', CONNECTIONS, length));
+await run.compare('writes', tables, (table) =>
+  withCost(table.pids, () => table.load('put', CONNECTIONS, seconds)).then(sampleOf),
+);
 
-const figures = tables.map((): Measured[] => []);
-for (let round = 0; round < rounds; round++) {
-  for (const step of tables.keys()) {
-    const i = (step + round) % tables.length;
-    const table = tables[i] as DynamoDbSystem;
-    figures[i]?.push(await withCost(table.pids, () => table.load('put', CONNECTIONS, seconds)));
-  }
-}
-row(['writes'], ['a second', 'p50 ms', 'p99 ms', 'cpu µs/op', 'x above'], COLUMN);
-for (const [i, all] of figures.entries()) {
-  const middle = (of: (one: Measured) => number) => median(all.map(of));
-  const ratio = medianRatio(all, figures[i - 1] ?? all, 'ops/s').toFixed(2);
-  const times = [MEASURES.p50, MEASURES.p99, MEASURES.cpu].map((of) => middle(of).toFixed(1));
-  row([tables[i]?.name ?? ''], [middle(rate).toFixed(0), ...times, ratio], COLUMN);
-}
-
-row(['until a record is read'], ['records', 'p50 ms', 'p99 ms'], COLUMN);
-await reportDelays('at rest', quiet(pids));
+await reportDelays('at rest');
 const load = streamed.load('put', BESIDE_CONNECTIONS, 2 * seconds);
-await reportDelays(`beside ${BESIDE_CONNECTIONS} writers`, Promise.resolve());
+await reportDelays(`beside ${BESIDE_CONNECTIONS} writers`);
 await load;
-process.exit();
+await run.finish();
 
 /** Writes one item again and again through the first node, and polls for each record through the second. */
-async function reportDelays(name: string, ready: Promise<unknown>): Promise<void> {
-  await ready;
+async function reportDelays(name: string): Promise<void> {
   const TableName = 'probed';
   const write = () =>
     probed.call(0, 'PutItem', {
@@ -135,7 +85,6 @@ async function reportDelays(name: string, ready: Promise<unknown>): Promise<void
     }
     delays.push(performance.now() - acknowledgedAt);
   }
-  delays.sort((a, b) => a - b);
-  const at = (share: number) => (delays[Math.floor(share * delays.length)] ?? 0).toFixed(1);
-  row([name], [delays.length, at(0.5), at(0.99)], COLUMN);
+  const sample = { 'p50 ms': percentile(delays, 0.5), 'p99 ms': percentile(delays, 0.99) };
+  run.record(`until a record is read, ${name}`, [probed], [[sample]]);
 }

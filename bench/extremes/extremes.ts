@@ -1,5 +1,7 @@
-/** `npm run bench -- --extremes`: looks for requests whose cost grows faster than their size. */
+/** `npm run bench -- extremes`: looks for requests whose cost grows faster than their size. */
+
 import { giveUp } from '../harness/processes.ts';
+import { Run, TREE } from '../harness/run.ts';
 import { type Attributes, ITEMS } from './items.ts';
 import { type Case, casesOf, itemOf, keyOf } from './requests.ts';
 import { BenchTable, FEATURES, TABLE } from './table.ts';
@@ -24,7 +26,7 @@ interface Cost {
 }
 
 /** `only` has names of tables, items and requests. Returns false if a cost grows too fast. */
-export async function extremes(tree: string, only: readonly string[]): Promise<boolean> {
+async function extremes(tree: string, only: readonly string[]): Promise<boolean> {
   const requestNames = [
     ...new Set(Object.keys(ITEMS).flatMap((item) => Object.keys(casesFor(item, 0.01).cases))),
   ];
@@ -127,3 +129,6 @@ function printRow(names: readonly string[], figures: readonly string[], remark: 
   ];
   console.log([...cells, remark].join(' ').trimEnd());
 }
+
+const run = new Run({ name: 'extremes', options: { only: '' } });
+await run.finish(await extremes(TREE, run.options.only.split(',').filter(Boolean)));

@@ -1,4 +1,5 @@
-import type { Cluster } from './cluster.ts';
+import { each } from '../load/loops.ts';
+import type { Cluster } from '../systems/cluster.ts';
 
 /** The table on which operations are measured. */
 export const TABLE = 'bench';
@@ -23,19 +24,6 @@ export const itemOf = (key: object) => ({
 export const put = (key: object) => ({ PutRequest: { Item: itemOf(key) } });
 export const remove = (Key: object) => ({ DeleteRequest: { Key } });
 
-/** Calls `work` with each number below `count`, for so many at a time. */
-export async function each(
-  count: number,
-  atOnce: number,
-  work: (i: number) => Promise<unknown>,
-): Promise<void> {
-  let next = 0;
-  const worker = async () => {
-    while (next < count) await work(next++);
-  };
-  await Promise.all(Array.from({ length: atOnce }, worker));
-}
-
 export function write(
   cluster: Cluster,
   count: number,
@@ -46,7 +34,7 @@ export function write(
     const length = Math.min(BATCH, count - first);
     let left: object = { [TABLE]: Array.from({ length }, (_, i) => requestOf(first + i)) };
     while (TABLE in left) {
-      const answer = await cluster.ask<{ UnprocessedItems: object }>('BatchWriteItem', {
+      const answer = await cluster.client.ask<{ UnprocessedItems: object }>('BatchWriteItem', {
         RequestItems: left,
       });
       left = answer.UnprocessedItems;
@@ -55,7 +43,7 @@ export function write(
 }
 
 export function createTable(cluster: Cluster, TableName: string): Promise<unknown> {
-  return cluster.ask('CreateTable', {
+  return cluster.client.ask('CreateTable', {
     TableName,
     BillingMode: 'PAY_PER_REQUEST',
     KeySchema: [

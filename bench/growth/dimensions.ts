@@ -1,5 +1,6 @@
-import type { Cluster } from './cluster.ts';
-import { createTable, each, ITEMS, keyIn, keyOf, put, remove, TABLE, write } from './data.ts';
+import { each } from '../load/loops.ts';
+import type { Cluster } from '../systems/cluster.ts';
+import { createTable, ITEMS, keyIn, keyOf, put, remove, TABLE, write } from './data.ts';
 
 /** One way in which a cluster grows. */
 export interface Dimension {
@@ -67,7 +68,9 @@ export const DIMENSIONS: readonly Dimension[] = [
       await write(cluster, size, (i) => put(keyOf(i % ITEMS)));
       await each(size / 100, 48, (i) => createTable(cluster, `past-${i}`));
       await cluster.rest();
-      await each(size / 100, 48, (i) => cluster.ask('DeleteTable', { TableName: `past-${i}` }));
+      await each(size / 100, 48, (i) =>
+        cluster.client.ask('DeleteTable', { TableName: `past-${i}` }),
+      );
     },
   },
 ];

@@ -1,4 +1,4 @@
-import type { Cluster } from './cluster.ts';
+import type { Cluster } from '../systems/cluster.ts';
 import { createTable, itemOf, keyIn, keyOf, put, TABLE, write } from './data.ts';
 
 /** An operation whose response is the same at every size. */
@@ -22,7 +22,7 @@ async function page(
   more: object,
 ): Promise<void> {
   const content = { TableName, Limit, ConsistentRead: true, ...more };
-  const { Count } = await cluster.ask<{ Count: number }>(operation, content);
+  const { Count } = await cluster.client.ask<{ Count: number }>(operation, content);
   if (Count !== Limit) throw new Error(`a ${operation} has found ${Count} of ${Limit} items`);
 }
 
@@ -36,14 +36,14 @@ export const OPERATIONS: readonly Operation[] = [
     name: 'GetItem',
     count: 60,
     run: (cluster, _, item) =>
-      cluster.ask('GetItem', { TableName, Key: keyOf(item), ConsistentRead: true }),
+      cluster.client.ask('GetItem', { TableName, Key: keyOf(item), ConsistentRead: true }),
   },
   {
     name: 'PutItem',
     count: 30,
     writes: true,
     run: (cluster, number) =>
-      cluster.ask('PutItem', { TableName, Item: itemOf(keyIn('queue', number)) }),
+      cluster.client.ask('PutItem', { TableName, Item: itemOf(keyIn('queue', number)) }),
   },
   {
     name: 'Query, front of a queue',
@@ -54,14 +54,15 @@ export const OPERATIONS: readonly Operation[] = [
     name: 'DeleteItem',
     count: 30,
     writes: true,
-    run: (cluster, number) => cluster.ask('DeleteItem', { TableName, Key: keyIn('queue', number) }),
+    run: (cluster, number) =>
+      cluster.client.ask('DeleteItem', { TableName, Key: keyIn('queue', number) }),
   },
   {
     name: 'UpdateItem',
     count: 30,
     writes: true,
     run: (cluster, _, item) =>
-      cluster.ask('UpdateItem', {
+      cluster.client.ask('UpdateItem', {
         TableName,
         Key: keyOf(item),
         UpdateExpression: 'ADD n :one',
@@ -84,7 +85,7 @@ export const OPERATIONS: readonly Operation[] = [
     count: 30,
     run: (cluster, _, item) => {
       const Keys = Array.from({ length: 10 }, (_, i) => keyOf(item - (item % 10) + i));
-      return cluster.ask('BatchGetItem', { RequestItems: { [TABLE]: { Keys } } });
+      return cluster.client.ask('BatchGetItem', { RequestItems: { [TABLE]: { Keys } } });
     },
   },
   {
@@ -103,12 +104,12 @@ export const OPERATIONS: readonly Operation[] = [
   {
     name: 'DescribeTable',
     count: 30,
-    run: (cluster) => cluster.ask('DescribeTable', { TableName }),
+    run: (cluster) => cluster.client.ask('DescribeTable', { TableName }),
   },
   {
     name: 'ListTables, 5 names',
     count: 45,
-    run: (cluster) => cluster.ask('ListTables', { Limit: 5 }),
+    run: (cluster) => cluster.client.ask('ListTables', { Limit: 5 }),
   },
   {
     name: 'status, 5 tables',
@@ -120,6 +121,6 @@ export const OPERATIONS: readonly Operation[] = [
     count: 9,
     writes: true,
     goesOn: true,
-    run: (cluster, number) => cluster.ask('DeleteTable', { TableName: `new-${number}` }),
+    run: (cluster, number) => cluster.client.ask('DeleteTable', { TableName: `new-${number}` }),
   },
 ];

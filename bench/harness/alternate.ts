@@ -1,35 +1,54 @@
-import { withCost } from '../load/cost.ts';
+import { type Measured, sampleOf, withCost } from '../load/cost.ts';
+import { GO, WRK } from '../systems/rivals.ts';
 import type { System } from '../systems/system.ts';
+import { comparisonsOf, tableOf } from './comparison.ts';
+import { counts, namesOf, type Options, someOf } from './options.ts';
 import { loadOf, quiet } from './proc.ts';
-import type { Result, Rounds } from './results.ts';
-import { printFigures, printRatios } from './tables.ts';
-import { type Action, type Load, WORKS } from './work.ts';
-
-export interface Timing {
-  /** The length of each load. */
-  readonly seconds: number;
-  readonly rounds: number;
-}
-
-export interface Plan extends Timing, Pick<Load, 'rate'> {
-  readonly actions: readonly Action[];
-  readonly connections: readonly number[];
-}
+import { giveUp, requireTools } from './processes.ts';
+import type { Profiler } from './profile.ts';
+import type { Result } from './results.ts';
+import { inRounds, warmUp } from './rounds.ts';
+import type { TIMING } from './run.ts';
+import type { Settings } from './settings.ts';
+import { printFigures } from './tables.ts';
+import { isYcsb, type Load, roundUp, WORKS } from './work.ts';
 
 const IDLE_MS = 3000;
-const WARM_UP_SECONDS_MAX = 2;
-/**
- * V8 compiles the path of a request during its first 100 000 or so. The first warm-up of a system's processes is therefore so many times as
- * long, and so is the first one with each further kind of request.
- */
-const FIRST_WARM_UP = { ofProcesses: 12, ofAction: 4 };
-/** The processes, and the systems with an action, that have had their first warm-up. */
-const warm = new Set<string>();
 
-export function loadsOf({ actions, connections, rate }: Plan): Load[] {
-  return actions.flatMap((action) =>
-    connections.map((count) => ({ action, connections: count, rate })),
-  );
+/** The options that choose loads and their items. */
+export const LOADS = {
+  actions: someOf(namesOf(WORKS), []),
+  connections: counts(),
+  rate: 0,
+  keys: 100_000,
+  size: 256,
+};
+
+/** `usual` has the lists for options that were not given. */
+export function planOf(
+  given: Options<typeof LOADS>,
+  usual: Pick<typeof given, 'actions' | 'connections'>,
+  directory: string,
+  nodes = 3,
+): { readonly loads: Load[]; readonly settings: Settings } {
+  const { actions } = given.actions.length > 0 ? given : usual;
+  const { connections } = given.connections.length > 0 ? given : usual;
+  const [rate, hasYcsb] = [given.rate || undefined, actions.some(isYcsb)];
+  if (hasYcsb && !actions.every(isYcsb))
+    giveUp('YCSB has records of its own, so --actions cannot mix it with other loads');
+  requireTools([hasYcsb || rate ? GO : WRK]);
+  return {
+    loads: actions.flatMap((action) =>
+      connections.map((count) => ({ action, connections: roundUp(count, nodes), rate })),
+    ),
+    settings: {
+      table: 'bench',
+      keys: given.keys,
+      valueBytes: given.size,
+      isYcsb: hasYcsb,
+      directory,
+    },
+  };
 }
 
 function signal({ pids, isFrozenBetween }: System, name: 'SIGSTOP' | 'SIGCONT'): void {
@@ -58,49 +77,39 @@ export async function printIdleCosts(systems: readonly System[]): Promise<void> 
   console.log(`idle, of one core: ${shown.join(', ')}`);
 }
 
-/** Compares the systems under each load of the plan. */
-export async function alternate(systems: readonly System[], plan: Plan): Promise<Result[]> {
-  const results: Result[] = [];
-  for (const load of loadsOf(plan)) results.push(await compare(systems, load, plan));
-  return results;
-}
-
-/**
- * Loads one system at a time, in turn. Prints each figure when it is measured, and then the ratios of the first system to each other one.
- * Each round begins with another system, so that none always follows the same one.
- */
+/** Loads the systems in turn. Prints each figure when it is measured, and then the medians and ratios. */
 export async function compare(
   systems: readonly System[],
   load: Load,
-  { seconds, rounds }: Timing,
+  timing: typeof TIMING,
+  profiler?: Profiler,
 ): Promise<Result> {
   const { action, connections, rate } = load;
+  const title = `${WORKS[action].name}, ${connections}`;
   for (const system of systems) signal(system, 'SIGSTOP');
-  const all = new Map<System, Rounds>();
-  for (const system of systems) {
-    const tuned = await awake(system, () =>
-      prepare(system, load, Math.min(seconds, WARM_UP_SECONDS_MAX)),
-    );
-    if (tuned) console.log(`${system.name}: ${tuned}`);
-    all.set(system, { name: system.name, tuned, rounds: [] });
-  }
-  for (let round = 0; round < rounds; round++) {
-    for (const system of rotated(systems, round)) {
+  const tuned: (string | undefined)[] = [];
+  for (const system of systems)
+    tuned.push(await awake(system, () => prepare(system, load, timing['warm-up'])));
+  let all: Measured[][] = [];
+  const rounds = async () => {
+    all = await inRounds(systems, timing.rounds, async (system) => {
       const measured = await awake(system, () =>
-        withCost(system.pids, () => system.load(action, connections, seconds, rate)),
+        withCost(system.pids, () => system.load(action, connections, timing.seconds, rate)),
       );
-      all.get(system)?.rounds.push(measured);
       printFigures(WORKS[action].name, system.name, connections, measured);
-    }
-  }
-  const result = { ...load, systems: [...all.values()] };
-  printRatios(result);
-  return result;
-}
-
-function rotated<T>(all: readonly T[], by: number): T[] {
-  const at = by % all.length;
-  return [...all.slice(at), ...all.slice(0, at)];
+      return measured;
+    });
+    return (all[0] ?? []).reduce((sum, { requests }) => sum + requests, 0);
+  };
+  await (profiler?.measure(title, systems[0]?.pids ?? [], rounds) ?? rounds());
+  const names = systems.map(({ name }) => name);
+  const samples = all.map((figures) => figures.map(sampleOf));
+  if (samples.flat().length > 1)
+    console.log(`\n${tableOf(comparisonsOf(title, names, samples))}\n`);
+  return {
+    ...load,
+    systems: names.map((name, i) => ({ name, tuned: tuned[i], rounds: all[i] ?? [] })),
+  };
 }
 
 /** Wakes a system that may be frozen for some work. */
@@ -111,15 +120,18 @@ async function awake<T>(system: System, work: () => Promise<T>): Promise<T> {
   return result;
 }
 
-/** Tunes a system. One that cannot be tuned gets the same load for a moment, so that its code is compiled, too. */
-async function prepare(system: System, load: Load, seconds: number): Promise<string | undefined> {
-  const tuned = await system.tune?.(load, seconds / 2);
-  const processes = system.pids.join();
-  const action = `${processes} ${system.name} ${load.action}`;
-  const first = warm.has(processes) ? FIRST_WARM_UP.ofAction : FIRST_WARM_UP.ofProcesses;
-  const length = warm.has(action) ? seconds : first * seconds;
-  if (tuned === undefined) await system.load(load.action, load.connections, length, load.rate);
-  warm.add(processes).add(action);
+/** Tunes a system, or else warms it up. */
+async function prepare(
+  system: System,
+  load: Load,
+  secondsMax: number,
+): Promise<string | undefined> {
+  const tuned = await system.tune?.(load, 1);
+  if (tuned) console.log(`${system.name}: ${tuned}`);
+  else
+    await warmUp(system, secondsMax, () =>
+      system.load(load.action, load.connections, 1, load.rate),
+    );
   await quiet(system.pids);
   return tuned;
 }

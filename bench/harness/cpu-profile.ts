@@ -94,20 +94,37 @@ export function sharesOf(
 ): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
   let busy = 0;
-  for (const { nodes, startTime, samples, timeDeltas } of profiles) {
-    const parts = partsOf(nodes, by);
-    let now = startTime;
-    samples.forEach((id, i) => {
-      const delta = timeDeltas[i] ?? 0;
-      now += delta;
+  for (const profile of profiles) {
+    const parts = partsOf(profile.nodes, by);
+    for (const [id, time] of selfTimesOf(profile, span)) {
       const part = parts.get(id);
-      if (now < span.from || now > span.to || part === undefined) return;
-      times.set(part, (times.get(part) ?? 0) + delta);
-      busy += delta;
-    });
+      if (part === undefined) continue;
+      times.set(part, (times.get(part) ?? 0) + time);
+      busy += time;
+    }
   }
   if (busy === 0) throw new Error(`no sample between ${span.from} and ${span.to} us`);
   return new Map([...times].map(([part, time]) => [part, time / busy]));
+}
+
+/** The time within the span that each node of the call tree has taken without its callees, by its id. */
+export function selfTimesOf(
+  { startTime, samples, timeDeltas }: Profile,
+  span: Span,
+): ReadonlyMap<number, number> {
+  const times = new Map<number, number>();
+  let now = startTime;
+  for (const [i, id] of samples.entries()) {
+    const delta = timeDeltas[i] ?? 0;
+    now += delta;
+    if (now >= span.from && now <= span.to) times.set(id, (times.get(id) ?? 0) + delta);
+  }
+  return times;
+}
+
+export function functionOf(frame: CallFrame): string {
+  const module = moduleOf(frame).replace(/^.*\/(dist|node_modules)\//, '');
+  return `${frame.functionName || `line ${frame.lineNumber + 1}`} ${module}`.trim();
 }
 
 /** The part that each node of the call tree belongs to. Idle time and the profiler's own functions have none. */
@@ -115,9 +132,7 @@ function partsOf(nodes: readonly ProfileNode[], by: Grouping): ReadonlyMap<numbe
   const parents = new Map(nodes.flatMap((node) => (node.children ?? []).map((id) => [id, node])));
   const parts = new Map<number, string>();
   const nameOf = (frame: CallFrame) =>
-    by === 'part'
-      ? partOf(moduleOf(frame))
-      : `${frame.functionName || `line ${frame.lineNumber + 1}`} ${moduleOf(frame).replace(/^.*\/(dist|node_modules)\//, '')}`;
+    by === 'part' ? partOf(moduleOf(frame)) : functionOf(frame);
   for (const node of nodes) {
     const { functionName, url } = node.callFrame;
     // Starting the profiler takes some time, which is also in the profile.

@@ -35,9 +35,18 @@ export function cpuOf(pid: number): CpuTime {
 
 /** The threads of a process, in the order in which they were started. */
 export function threadsOf(pid: number): readonly Thread[] {
+  // Ids wrap around, so that those below the process's own came later.
+  const order = ({ id }: Thread) => (id - pid) >>> 0;
   return readdirSync(`/proc/${pid}/task`)
-    .map((id) => ({ id: Number(id), ...readStat(`/proc/${pid}/task/${id}/stat`) }))
-    .sort((a, b) => a.id - b.id);
+    .flatMap((id) => {
+      try {
+        return [{ id: Number(id), ...readStat(`/proc/${pid}/task/${id}/stat`) }];
+      } catch {
+        // The thread has just ended.
+        return [];
+      }
+    })
+    .sort((a, b) => order(a) - order(b));
 }
 
 export function total({ user, system }: CpuTime): number {

@@ -97,6 +97,10 @@ export async function stop(
   await ended;
 }
 
+export async function stopAll(): Promise<void> {
+  await Promise.all([...children].map((child) => stop(child)));
+}
+
 /** Runs a program to its end and returns what it printed. Throws if it failed. */
 export function run(
   command: string,

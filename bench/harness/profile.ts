@@ -2,27 +2,24 @@
  * `--profile`: measures the processor time of one request, by part of the program. The time of each thread comes from the kernel and is
  * exact. The main thread's time is divided in proportion to V8's samples. The threads of the profiler are left out.
  */
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Figures } from '../load/figures.ts';
-import { type FlotillaOptions, startFlotilla } from '../systems/flotilla.ts';
-import type { System } from '../systems/system.ts';
-import { loadsOf, type Plan } from './alternate.ts';
+import { callTreeOf } from './call-tree.ts';
 import { type Profile, readProfiles, type Span, sharesOf } from './cpu-profile.ts';
-import { giveUp, stop } from './processes.ts';
-import type { Settings } from './settings.ts';
-import { printFigures, printHeader, row } from './tables.ts';
+import { giveUp } from './processes.ts';
+import { row } from './tables.ts';
 import { MAIN, ROLES, spent } from './threads.ts';
-import { type Load, WORKS } from './work.ts';
 
-const WARM_UP_SECONDS = 5;
 const SAMPLE_MICROSECONDS = 500;
 /** Parts that cost less than this in every column are shown together. */
 const SHOWN_MICROSECONDS = 0.2;
-const SHOWN_FUNCTIONS = 40;
+const SHOWN_FUNCTIONS = 20;
+/** The call tree leaves out calls below this share of the main thread. */
+const SHOWN_SHARE = 0.01;
 
 /** One column of the table: the processor time of a request under one load, in microseconds. */
-export interface Cost {
+interface Cost {
   readonly title: string;
   readonly span: Span;
   readonly byRole: ReadonlyMap<string, number>;
@@ -33,10 +30,11 @@ export interface Cost {
 export class Profiler {
   readonly nodeOptions: readonly string[];
   readonly #directory: string;
+  readonly #costs: Cost[] = [];
 
-  constructor(settings: Settings) {
+  constructor(directory: string) {
     if (process.platform !== 'linux') giveUp('--profile reads /proc: it needs Linux');
-    this.#directory = join(settings.directory, 'profiles');
+    this.#directory = join(directory, 'profiles');
     mkdirSync(this.#directory);
     this.nodeOptions = [
       ...['--cpu-prof', '--cpu-prof-dir', this.#directory],
@@ -44,51 +42,29 @@ export class Profiler {
     ];
   }
 
+  /** `work` returns the number by which its processor time is divided. */
+  async measure(
+    title: string,
+    pids: readonly number[],
+    work: () => Promise<number>,
+  ): Promise<void> {
+    this.#costs.push(await costOf(title, pids, work));
+  }
+
   /** The nodes must have ended, since they write their profiles then. */
-  print(costs: readonly Cost[], unit: string): void {
+  print(): void {
+    const costs = this.#costs;
     const profiles = readProfiles(this.#directory);
-    console.log(`\nmicroseconds of processor time ${unit}, of all nodes together\n`);
+    console.log(
+      '\nmicroseconds of processor time for a request or an item, of all nodes together\n',
+    );
+    for (const [i, { title }] of costs.entries()) console.log(`(${i + 1}) ${title}`);
     printCosts(costs, profiles);
     for (const cost of costs) printFunctions(cost, profiles);
   }
 }
 
-export async function profile(
-  settings: Settings,
-  plan: Plan,
-  options: Omit<FlotillaOptions, 'nodeOptions'>,
-): Promise<void> {
-  const profiler = new Profiler(settings);
-  const { nodeOptions } = profiler;
-  console.log(`${options.name}: starting with the profiler on`);
-  const { system, nodes } = await startFlotilla(settings, { ...options, nodeOptions });
-  console.log(`${options.name}: writing every key`);
-  await system.fill();
-  printHeader();
-  const costs: Cost[] = [];
-  for (const load of loadsOf(plan)) costs.push(await measure(system, load, plan.seconds));
-  await Promise.all(nodes.map((node) => stop(node)));
-  profiler.print(costs, 'a request');
-}
-
-async function measure(
-  system: System,
-  { action, connections, rate }: Load,
-  seconds: number,
-): Promise<Cost> {
-  await system.load(action, connections, WARM_UP_SECONDS, rate);
-  let figures!: Figures;
-  const cost = await costOf(`${action} ${connections}`, system.pids, async () => {
-    figures = await system.load(action, connections, seconds, rate);
-    return figures.requests;
-  });
-  const cpu = [...cost.byRole.values()].reduce((sum, part) => sum + part, 0);
-  printFigures(WORKS[action].name, system.name, connections, { ...figures, cpu });
-  return cost;
-}
-
-/** `work` returns the number by which its processor time is divided. */
-export async function costOf(
+async function costOf(
   title: string,
   pids: readonly number[],
   work: () => Promise<number>,
@@ -136,7 +112,7 @@ function printCosts(costs: readonly Cost[], profiles: readonly Profile[]): void 
     );
   row(
     ['part of the main thread'],
-    costs.map(({ title }) => title),
+    costs.map((_, i) => `(${i + 1})`),
     32,
   );
   for (const part of shown)
@@ -163,8 +139,14 @@ function printCosts(costs: readonly Cost[], profiles: readonly Profile[]): void 
 }
 
 function printFunctions({ title, span, byRole }: Cost, profiles: readonly Profile[]): void {
-  console.log(`\n${title}: the functions of the main thread that take the most microseconds\n`);
+  const print = (share: number, text: string) =>
+    console.log(
+      `${(share * (byRole.get(MAIN) ?? 0)).toFixed(2).padStart(9)} ${(100 * share).toFixed(1).padStart(5)} %  ${text}`,
+    );
+  console.log(`\n${title}: the call tree of the main thread, in microseconds with callees\n`);
+  for (const { name, depth, share } of callTreeOf(profiles, span, SHOWN_SHARE))
+    print(share, `${' '.repeat(depth)}${name}`);
+  console.log(`\n${title}: the most expensive functions, without callees\n`);
   const shares = [...sharesOf(profiles, span, 'function')].sort(([, a], [, b]) => b - a);
-  for (const [name, share] of shares.slice(0, SHOWN_FUNCTIONS))
-    console.log(`${(share * (byRole.get(MAIN) ?? 0)).toFixed(1).padStart(8)}  ${name}`);
+  for (const [name, share] of shares.slice(0, SHOWN_FUNCTIONS)) print(share, name);
 }

@@ -11,6 +11,13 @@ export const MEASURES = {
 
 export type Measure = keyof typeof MEASURES;
 
+/** The value that the given part of the values (0.9 for p90) does not exceed. Throws if there are no values. */
+export function percentile(values: readonly number[], part: number): number {
+  if (values.length === 0) throw new Error('no values');
+  const sorted = [...values].sort((a, b) => a - b);
+  return sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] as number;
+}
+
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const half = Math.floor(sorted.length / 2);
@@ -21,15 +28,12 @@ export function median(values: readonly number[]): number {
   return (low + high) / 2;
 }
 
-/**
- * The median of the ratios of all rounds. The two figures of a round were measured shortly after one another, so that the machine was in
- * the same state.
- */
+/** The ratio of the medians, which agrees with the columns that show them. */
 export function medianRatio(
   ours: readonly Measured[],
   theirs: readonly Measured[],
   measure: Measure,
 ): number {
   const of = MEASURES[measure];
-  return median(ours.map((figures, round) => of(figures) / of(theirs[round] as Measured)));
+  return median(ours.map(of)) / median(theirs.map(of));
 }

@@ -22,7 +22,7 @@ export function errorsOf({ rounds }: Rounds): number {
   return rounds.reduce((sum, { errors }) => sum + errors, 0);
 }
 
-/** The median ratio of the first system to the named one, or undefined if that took no part. */
+/** The ratio of the first system to the named one, or undefined if that took no part. */
 export function ratioTo({ systems }: Result, rival: string, measure: Measure): number | undefined {
   const [ours, ...others] = systems;
   const theirs = others.find(({ name }) => name === rival);

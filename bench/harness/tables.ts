@@ -1,7 +1,5 @@
 import type { Measured } from '../load/cost.ts';
 import { rate } from '../load/figures.ts';
-import { type Result, ratioTo } from './results.ts';
-import { WORKS } from './work.ts';
 
 const TEXT_COLUMN = 24;
 const NUMBER_COLUMN = 13;
@@ -36,13 +34,19 @@ export function printFigures(
   if (failure) console.log(`  for example: ${failure}`);
 }
 
-/** Prints the ratios of the first system to each other one. */
-export function printRatios(result: Result): void {
-  const others = result.systems.slice(1).map(({ name }) => name);
-  for (const theirs of others) {
-    const ratios = (['ops/s', 'p50', 'p99', 'cpu'] as const).map(
-      (measure) => `x ${ratioTo(result, theirs, measure)?.toFixed(2)}`,
-    );
-    row([`  ${WORKS[result.action].name}`, `against ${theirs}`], [result.connections, ...ratios]);
-  }
+/** A number with at most `digits` significant digits, and with spaces between its thousands. */
+export function figure(value: number, digits = 3): string {
+  return value.toLocaleString('en-US', { maximumSignificantDigits: digits }).replaceAll(',', ' ');
+}
+
+/** The columns of `labels` are aligned to the left, and those of `numbers` to the right. */
+export function table(
+  labels: readonly string[],
+  numbers: readonly string[],
+  rows: readonly (readonly string[])[],
+): string {
+  const rule = [...labels.map(() => '---'), ...numbers.map(() => '---:')];
+  return [[...labels, ...numbers], rule, ...rows]
+    .map((cells) => `| ${cells.join(' | ')} |`.replace(/ {2}/g, ' '))
+    .join('\n');
 }

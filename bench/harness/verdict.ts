@@ -36,7 +36,7 @@ const TARGETS: readonly Target[] = [
 
 export interface Verdict extends Pick<Target, 'must' | 'aim'> {
   readonly title: string;
-  /** The median of the ratios of the rounds. */
+  /** The ratio of the medians. */
   readonly ratio: number;
   readonly isLessBetter: boolean;
   readonly reached: 'aim' | 'must' | 'neither';

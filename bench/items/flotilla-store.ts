@@ -1,103 +1,147 @@
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { sleep } from '../harness/proc.ts';
-import { stop } from '../harness/processes.ts';
-import type { Settings } from '../harness/settings.ts';
-import { dataOf, type FlotillaOptions, NODES, startFlotilla } from '../systems/flotilla.ts';
-import { bytesIn } from './files.ts';
-import { type ItemStore, LARGE_TOTAL, PROJECTED } from './store.ts';
+import { open } from 'lmdb';
+import { ENVIRONMENT, RECORDS } from '../../src/platform/lmdb/options.ts';
+import type { Cluster } from '../systems/cluster.ts';
+import { type DiskUse, type ItemStore, type Key, LARGE_TOTAL, PROJECTED } from './store.ts';
 
-const THROTTLED_MS = 100;
+export const BOTH_IMAGES = {
+  StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
+};
 
-interface Page {
-  readonly Count: number;
-  readonly LastEvaluatedKey?: object;
+const PROJECTION = {
+  ProjectionExpression: PROJECTED.map((name) => `#${name}`).join(', '),
+  ExpressionAttributeNames: Object.fromEntries(PROJECTED.map((name) => [`#${name}`, name])),
+};
+
+export const stringAttributes = (...names: readonly string[]) =>
+  names.map((AttributeName) => ({ AttributeName, AttributeType: 'S' }));
+
+const keySchema = (hash: string, range: string) => [
+  { AttributeName: hash, KeyType: 'HASH' },
+  { AttributeName: range, KeyType: 'RANGE' },
+];
+
+export const DEFINITION = {
+  AttributeDefinitions: stringAttributes('pk', 'sk'),
+  KeySchema: keySchema('pk', 'sk'),
+  BillingMode: 'PAY_PER_REQUEST',
+};
+
+/** A global index that projects everything. */
+export function indexOn(hash: string, range: string) {
+  return {
+    IndexName: `by-${hash}`,
+    KeySchema: keySchema(hash, range),
+    Projection: { ProjectionType: 'ALL' },
+  };
 }
 
-/** Requests go to the nodes in turn. */
-export async function startFlotillaStore(
-  settings: Settings,
-  options: FlotillaOptions,
-  ConsistentRead: boolean,
-): Promise<ItemStore> {
-  const { system, nodes } = await startFlotilla(settings, options, {
-    AttributeDefinitions: [
-      { AttributeName: 'pk', AttributeType: 'S' },
-      { AttributeName: 'sk', AttributeType: 'S' },
-    ],
-    KeySchema: [
-      { AttributeName: 'pk', KeyType: 'HASH' },
-      { AttributeName: 'sk', KeyType: 'RANGE' },
-    ],
-  });
-  const TableName = settings.table;
-  let turn = 0;
-  async function call<Body>(operation: string, content: object): Promise<Body> {
-    for (;;) {
-      try {
-        return await system.call<Body>(turn++ % NODES.length, operation, content);
-      } catch (error) {
-        if (!String(error).includes('ThrottlingException')) throw error;
-        await sleep(THROTTLED_MS);
-      }
-    }
+/** The members that all reads of a store have. */
+interface Source {
+  readonly TableName: string;
+  readonly IndexName?: string;
+  readonly ConsistentRead?: boolean;
+}
+
+export class FlotillaStore implements ItemStore {
+  readonly name: string;
+  readonly cluster: Cluster;
+  readonly #source: Source;
+
+  constructor(cluster: Cluster, source: Source) {
+    this.name = cluster.name;
+    this.cluster = cluster;
+    this.#source = source;
   }
-  async function count(operation: string, content: object): Promise<number> {
+
+  /** `more` replaces parts of the table's definition. */
+  static async create(
+    cluster: Cluster,
+    TableName: string,
+    more: object = {},
+  ): Promise<FlotillaStore> {
+    await cluster.alter('CreateTable', TableName, { ...DEFINITION, ...more });
+    return new FlotillaStore(cluster, { TableName });
+  }
+
+  get pids(): readonly number[] {
+    return this.cluster.pids;
+  }
+
+  writeBatch(items: readonly string[]): Promise<void> {
+    return this.cluster.client.writeBatch(this.#source.TableName, items);
+  }
+
+  put(item: string, node?: number): Promise<unknown> {
+    return this.cluster.client.send(
+      'PutItem',
+      `{"TableName":"${this.#source.TableName}","Item":${item}}`,
+      node,
+    );
+  }
+
+  update(Key: Key, status: string, updatedAt: string): Promise<unknown> {
+    return this.#send('UpdateItem', {
+      Key,
+      UpdateExpression: 'SET #status = :status, updatedAt = :at',
+      ExpressionAttributeNames: { '#status': 'status' },
+      ExpressionAttributeValues: { ':status': { S: status }, ':at': { S: updatedAt } },
+    });
+  }
+
+  async get(Key: Key): Promise<void> {
+    const response = await this.#send('GetItem', { Key });
+    if (!response.includes(Key.sk.S)) throw new Error(`${this.name} lacks ${JSON.stringify(Key)}`);
+  }
+
+  /** The page is not parsed, which would take longer than serving it. */
+  async query({ pk }: Key, isProjected: boolean): Promise<number> {
+    const page = await this.#send('Query', {
+      KeyConditionExpression: 'pk = :pk',
+      ExpressionAttributeValues: { ':pk': pk },
+      ...(isProjected && PROJECTION),
+    });
+    return Number(/"Count":(\d+)/.exec(page.slice(0, 100) + page.slice(-100))?.[1]);
+  }
+
+  async scan(): Promise<number> {
     let [found, ExclusiveStartKey] = [0, undefined as object | undefined];
     do {
-      const request = { TableName, ConsistentRead, ExclusiveStartKey, ...content };
-      const page = await call<Page>(operation, request);
+      const response = await this.#send('Scan', {
+        FilterExpression: '#total > :large',
+        ExpressionAttributeNames: { '#total': 'total' },
+        ExpressionAttributeValues: { ':large': { N: String(LARGE_TOTAL) } },
+        ExclusiveStartKey,
+      });
+      const page = JSON.parse(response) as { Count: number; LastEvaluatedKey?: object };
       found += page.Count;
       ExclusiveStartKey = page.LastEvaluatedKey;
     } while (ExclusiveStartKey);
     return found;
   }
-  return {
-    name: system.name,
-    pids: system.pids,
-    async writeBatch(items) {
-      let RequestItems: object = { [TableName]: items.map((Item) => ({ PutRequest: { Item } })) };
-      for (;;) {
-        const answer = await call<{ UnprocessedItems: object }>('BatchWriteItem', { RequestItems });
-        RequestItems = answer.UnprocessedItems;
-        if (Object.keys(RequestItems).length === 0) return;
-        await sleep(THROTTLED_MS);
-      }
-    },
-    put: (Item) => call('PutItem', { TableName, Item }),
-    update: (Key, status, updatedAt) =>
-      call('UpdateItem', {
-        TableName,
-        Key,
-        UpdateExpression: 'SET #status = :status, updatedAt = :at',
-        ExpressionAttributeNames: { '#status': 'status' },
-        ExpressionAttributeValues: { ':status': { S: status }, ':at': { S: updatedAt } },
-      }),
-    async get(Key) {
-      const { Item } = await call<{ Item?: object }>('GetItem', { TableName, Key, ConsistentRead });
-      if (!Item) throw new Error(`${system.name} lacks ${JSON.stringify(Key)}`);
-    },
-    query: ({ pk }, isProjected) =>
-      count('Query', {
-        KeyConditionExpression: 'pk = :pk',
-        ExpressionAttributeValues: { ':pk': pk },
-        ...(isProjected && {
-          ProjectionExpression: PROJECTED.map((name) => `#${name}`).join(', '),
-          ExpressionAttributeNames: Object.fromEntries(PROJECTED.map((name) => [`#${name}`, name])),
-        }),
-      }),
-    scan: () =>
-      count('Scan', {
-        FilterExpression: '#total > :large',
-        ExpressionAttributeNames: { '#total': 'total' },
-        ExpressionAttributeValues: { ':large': { N: String(LARGE_TOTAL) } },
-      }),
-    async close() {
-      await Promise.all(nodes.map((node) => stop(node)));
-      const mean = (part: string) =>
-        NODES.map((i) =>
-          bytesIn(join(dataOf(i, settings.directory, options.firstPort), part)),
-        ).reduce((sum, bytes) => sum + bytes / NODES.length, 0);
-      return { engine: mean('engine'), log: mean('log') };
-    },
-  };
+
+  async diskUse(): Promise<DiskUse> {
+    await this.cluster.stop();
+    const path = join(this.cluster.nodes[0]?.directory ?? '', 'engine');
+    const root = open({ ...ENVIRONMENT, path, readOnly: true });
+    const database = root.openDB<Buffer, Buffer>(RECORDS);
+    let records = 0;
+    for (const { key, value } of database.getRange()) records += key.length + value.length;
+    const stats = database.getStats() as Record<
+      'treeBranchPageCount' | 'treeLeafPageCount' | 'overflowPages',
+      number
+    >;
+    await root.close();
+    const pages = stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
+    return {
+      records,
+      pages: pages * ENVIRONMENT.pageSize,
+      files: statSync(join(path, 'data.mdb')).size,
+    };
+  }
+
+  #send(operation: string, content: object): Promise<string> {
+    return this.cluster.client.send(operation, JSON.stringify({ ...this.#source, ...content }));
+  }
 }

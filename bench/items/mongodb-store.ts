@@ -2,15 +2,15 @@
  * The items as documents of a replica set. `_id` is the partition key followed by the sort key, so that a Query needs no second index.
  * Writes wait for the journals of a majority, and reads go to the primary.
  */
+
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { run, stop } from '../harness/processes.ts';
-import type { Settings } from '../harness/settings.ts';
+import { requireTools, run } from '../harness/processes.ts';
 import type { Item, Value } from '../shapes.ts';
-import { launchMongoDb, mongoDataOf, REPLICA_SET } from '../systems/mongodb.ts';
+import { launchMongoDb, REPLICA_SET } from '../systems/mongodb.ts';
+import { MONGOD } from '../systems/rivals.ts';
 import { until } from '../systems/system.ts';
-import { bytesIn } from './files.ts';
 import { type ItemStore, type Key, LARGE_TOTAL, PROJECTED } from './store.ts';
 
 const DRIVER = 'mongodb@6.22.0';
@@ -48,18 +48,20 @@ function idOf({ pk, sk }: Key): string {
   return `${pk.S}/${sk.S}`;
 }
 
-function documentOf(item: Item): { _id: string } {
-  const { pk, sk, ...rest } = item;
+function documentOf(json: string): { _id: string } {
+  const { pk, sk, ...rest } = JSON.parse(json) as Item;
   return { _id: idOf({ pk, sk } as Key), ...fieldsOf(rest) };
 }
 
-export async function startMongoDbStore(
-  settings: Settings,
+/** Starts the servers, and returns a function that gives the store for a collection. */
+export async function startMongoDbStores(
+  directory: string,
   firstPort: number,
-  isConsistent: boolean,
-): Promise<ItemStore> {
+  isConsistent = false,
+): Promise<(table: string) => ItemStore> {
+  requireTools([MONGOD]);
   const { MongoClient } = await loadDriver();
-  const { nodes, ports } = launchMongoDb(settings, firstPort);
+  const { nodes, ports } = launchMongoDb({ directory }, firstPort);
   const hosts = ports.map((port) => `127.0.0.1:${port}`);
   const first = new MongoClient(`mongodb://${hosts[0]}/?directConnection=true`);
   const admin = first.db('admin');
@@ -75,7 +77,6 @@ export async function startMongoDbStore(
     return (await admin.command<{ isWritablePrimary: boolean }>({ hello: 1 })).isWritablePrimary;
   });
   const database = first.db('bench');
-  const { table } = settings;
 
   async function write(command: object, count: number): Promise<void> {
     const answer = await database.command<{ n: number; writeConcernError?: object }>({
@@ -85,7 +86,7 @@ export async function startMongoDbStore(
     if (answer.n !== count || answer.writeConcernError)
       throw new Error(`MongoDB answered a write with ${JSON.stringify(answer)}`);
   }
-  async function find(filter: object, more: object = {}): Promise<number> {
+  async function find(table: string, filter: object, more: object = {}): Promise<number> {
     type Found = { cursor: { id: unknown; firstBatch: readonly unknown[] } };
     const readConcern = { level: isConsistent ? 'linearizable' : 'local' };
     const command = { find: table, filter, batchSize: 2 ** 30, readConcern, ...more };
@@ -94,7 +95,7 @@ export async function startMongoDbStore(
     return cursor.firstBatch.length;
   }
   const projection = Object.fromEntries(PROJECTED.map((name) => [name === 'sk' ? '_id' : name, 1]));
-  return {
+  return (table) => ({
     name: 'MongoDB',
     pids: nodes.map(({ pid }) => pid ?? 0),
     writeBatch: (items) =>
@@ -108,19 +109,19 @@ export async function startMongoDbStore(
       return write({ update: table, updates }, 1);
     },
     async get(key) {
-      if ((await find({ _id: idOf(key) })) !== 1) throw new Error(`MongoDB lacks ${idOf(key)}`);
+      if ((await find(table, { _id: idOf(key) })) !== 1)
+        throw new Error(`MongoDB lacks ${idOf(key)}`);
     },
     query: ({ pk }, isProjected) =>
-      find({ _id: { $gt: `${pk.S}/`, $lt: `${pk.S}0` } }, isProjected ? { projection } : {}),
-    scan: () => find({ total: { $gt: LARGE_TOTAL } }),
-    async close() {
+      find(table, { _id: { $gt: `${pk.S}/`, $lt: `${pk.S}0` } }, isProjected ? { projection } : {}),
+    scan: () => find(table, { total: { $gt: LARGE_TOTAL } }),
+    async diskUse() {
       await admin.command({ fsync: 1 });
-      type Sizes = { totalSize: number };
-      const items = await database.command<Sizes>({ collStats: table });
-      const oplog = await first.db('local').command<Sizes>({ collStats: 'oplog.rs' });
-      await Promise.all(nodes.map((node) => stop(node, 'SIGKILL')));
-      const journal = bytesIn(join(mongoDataOf(1, settings.directory, firstPort), 'journal'));
-      return { engine: items.totalSize, log: oplog.totalSize + journal };
+      type Sizes = { totalSize: number; freeStorageSize?: number };
+      const { totalSize, freeStorageSize = 0 } = await database.command<Sizes>({
+        collStats: table,
+      });
+      return { records: Number.NaN, pages: totalSize - freeStorageSize, files: totalSize };
     },
-  };
+  });
 }

@@ -1,5 +1,6 @@
+import type { Sample } from '../harness/comparison.ts';
 import { childrenSeconds, processorSeconds, quiet } from '../harness/proc.ts';
-import type { Figures } from './figures.ts';
+import { type Figures, rate } from './figures.ts';
 
 export interface Measured extends Figures {
   /** The processor time of all servers for each successful request, in microseconds. It is 0 on a system without /proc. */
@@ -23,4 +24,9 @@ export async function withCost(
     cpu: each(processorSeconds(pids) - servers),
     generator: each(childrenSeconds() - generator),
   };
+}
+
+export function sampleOf(measured: Measured): Sample {
+  const { p50, p99, cpu, errors } = measured;
+  return { 'a second': rate(measured), 'p50 ms': p50, 'p99 ms': p99, µs: cpu, errors };
 }

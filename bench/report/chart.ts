@@ -1,7 +1,9 @@
 /** The chart of a report: two columns of grouped bars. It has no background, and its colors can be read on white and on black. */
+
 import { medianOf, type Result } from '../harness/results.ts';
+import { figure } from '../harness/tables.ts';
 import { connectionsText, isYcsb, WORKS } from '../harness/work.ts';
-import { figure, inOrder, type Report } from './report.ts';
+import { inOrder, type Report } from './report.ts';
 
 const COLORS = new Map([
   ['Flotilla', '#2f81f7'],

@@ -1,12 +1,12 @@
-/** `--report`: one run of all comparisons that docs/benchmarks.md shows. Each section has fresh clusters, and is published when it ends. */
+/** One run of all comparisons that docs/benchmarks.md shows. Each section has fresh clusters, and is published when it ends. */
+
 import { readFileSync } from 'node:fs';
-import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { compare, fillAll, type Timing } from '../harness/alternate.ts';
+import { compare, fillAll } from '../harness/alternate.ts';
 import { BY_NUMBER_OF_INDEXES, fillIndexedTables } from '../harness/indexed-tables.ts';
-import { run } from '../harness/processes.ts';
+import { run as execute } from '../harness/processes.ts';
 import { medianOf, type Result } from '../harness/results.ts';
-import type { Revision } from '../harness/revision.ts';
+import { Run, SERVERS, TIMING, TREE } from '../harness/run.ts';
 import type { Settings } from '../harness/settings.ts';
 import { printHeader } from '../harness/tables.ts';
 import { printVerdicts } from '../harness/verdict.ts';
@@ -14,7 +14,8 @@ import { type Load, roundUp, YCSB } from '../harness/work.ts';
 import { startEtcd } from '../systems/etcd.ts';
 import { startFlotilla } from '../systems/flotilla.ts';
 import { startMongoDb } from '../systems/mongodb.ts';
-import { publish } from './publish.ts';
+import { RIVALS, WRK } from '../systems/rivals.ts';
+import { publish, readReport } from './publish.ts';
 import { type Report, resultsOf, type Section } from './report.ts';
 
 const [SOME, MANY] = [roundUp(64), roundUp(256)];
@@ -33,35 +34,31 @@ const OFFERED_SHARE = 0.5;
 /** Each section has this share of `--keys` as its items, so that no fill takes long. */
 const SHARES = { requests: 1, indexes: 0.1, ycsb: 0.5 } as const;
 
-export interface Run {
-  readonly tree: string;
-  readonly settings: Settings;
-  readonly timing: Timing;
-  readonly other: Revision | undefined;
-  /** Each call returns a range of ports that is still free. */
-  readonly firstPort: () => number;
+const run = new Run({
+  name: 'report',
+  options: { keys: 100_000, size: 256, ...TIMING, compare: '', ...SERVERS },
+  tools: [WRK, ...RIVALS.etcd.tools, ...RIVALS.mongodb.tools],
+});
+const { options: timing, firstPort, directory } = run;
+const { keys, size: valueBytes } = run.options;
+const [, other] = await run.builds();
+const report = await emptyReport();
+const sections = { requests, ycsb, indexes };
+for (const section of Object.keys(sections) as Section[]) {
+  const items = { keys: report.items[section], valueBytes, isYcsb: section === 'ycsb' };
+  report.sections[section] = await sections[section]({ table: 'bench', directory, ...items });
+  publish(TREE, report);
+  console.log(`${section}: saved after ${process.uptime().toFixed(0)} s\n`);
 }
+printVerdicts(resultsOf(report));
+await run.finish();
 
-export async function measureReport(given: Run): Promise<void> {
-  const report = await emptyReport(given);
-  const sections = { requests, ycsb, indexes };
-  for (const section of Object.keys(sections) as Section[]) {
-    const settings = { ...given.settings, keys: report.items[section], isYcsb: section === 'ycsb' };
-    report.sections[section] = await sections[section]({ ...given, settings });
-    publish(given.tree, report);
-    console.log(`${section}: saved after ${process.uptime().toFixed(0)} s\n`);
-  }
-  printVerdicts(resultsOf(report));
-}
-
-function flotilla({ settings, tree, firstPort }: Run, revision?: Revision) {
-  return startFlotilla(settings, { name: 'Flotilla', tree, ...revision, firstPort: firstPort() });
-}
-
-async function requests(given: Run): Promise<Result[]> {
-  const { settings, timing, other, firstPort } = given;
-  const both = [(await flotilla(given)).system, await startEtcd(settings, firstPort())];
-  const earlier = other ? [(await flotilla(given, other)).system] : [];
+async function requests(settings: Settings): Promise<Result[]> {
+  const both = [
+    (await startFlotilla(settings, run.build())).system,
+    await startEtcd(settings, firstPort()),
+  ];
+  const earlier = other ? [(await startFlotilla(settings, other)).system] : [];
   await fillAll([...both, ...earlier]);
   printHeader();
   const results: Result[] = [];
@@ -76,10 +73,13 @@ async function requests(given: Run): Promise<Result[]> {
   return results;
 }
 
-async function ycsb(given: Run): Promise<Result[]> {
-  const { settings, timing, firstPort } = given;
+async function ycsb(settings: Settings): Promise<Result[]> {
   const mongoDb = startMongoDb(settings, firstPort());
-  const systems = [(await flotilla(given)).system, await startEtcd(settings, firstPort()), mongoDb];
+  const systems = [
+    (await startFlotilla(settings, run.build())).system,
+    await startEtcd(settings, firstPort()),
+    mongoDb,
+  ];
   await fillAll(systems);
   printHeader();
   const results: Result[] = [];
@@ -89,32 +89,26 @@ async function ycsb(given: Run): Promise<Result[]> {
   return results;
 }
 
-async function indexes(given: Run): Promise<Result[]> {
-  const cluster = await flotilla(given);
-  const tables = await fillIndexedTables(given.settings, cluster, BY_NUMBER_OF_INDEXES);
+async function indexes(settings: Settings): Promise<Result[]> {
+  const cluster = await startFlotilla(settings, run.build());
+  const tables = await fillIndexedTables(settings, cluster, BY_NUMBER_OF_INDEXES);
   printHeader();
-  const result = await compare(tables, WRITES, given.timing);
+  const result = await compare(tables, WRITES, timing);
   await cluster.system.stop();
   return [result];
 }
 
-async function emptyReport({ tree, settings, timing, other }: Run): Promise<Report> {
+async function emptyReport(): Promise<Report> {
   const { seconds, rounds } = timing;
-  const { keys, valueBytes } = settings;
   const versionOf = async (command: string) =>
-    /\d+\.\d+\.\d+/.exec(await run(command, ['--version']))?.[0] ?? '';
-  const { version } = JSON.parse(readFileSync(join(tree, 'package.json'), 'utf8')) as {
+    /\d+\.\d+\.\d+/.exec(await execute(command, ['--version']))?.[0] ?? '';
+  const { version } = JSON.parse(readFileSync(join(TREE, 'package.json'), 'utf8')) as {
     version: string;
   };
   const itemsOf = (section: Section) => Math.ceil(SHARES[section] * keys);
-  const flags = `--seconds ${seconds} --rounds ${rounds} --keys ${keys} --size ${valueBytes}`;
   return {
-    command: `npm run bench -- --report ${other ? `--compare ${other.name} ` : ''}${flags}`,
-    machine: {
-      cores: cpus().length,
-      processor: cpus()[0]?.model.replace(/\((R|TM)\)| Processor/g, '') ?? '',
-      memoryGib: Math.round(totalmem() / 2 ** 30),
-    },
+    ...run.origin,
+    tables: readReport(TREE).tables,
     versions: {
       Flotilla: version,
       'Node.js': process.versions.node,

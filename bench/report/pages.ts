@@ -1,9 +1,12 @@
 /** The Markdown that a report becomes. */
-import { medianRatio } from '../harness/ratios.ts';
+
+import { ratioWithSpread, tableOf } from '../harness/comparison.ts';
+import { MEASURES, medianRatio } from '../harness/ratios.ts';
 import { errorsOf, medianOf, type Result, type Rounds, ratioTo } from '../harness/results.ts';
+import { figure, table } from '../harness/tables.ts';
 import { NO_INDEX, ROUNDS_MIN } from '../harness/verdict.ts';
 import { isYcsb, roundUp, WORKS } from '../harness/work.ts';
-import { figure, inOrder, type Report, resultsOf } from './report.ts';
+import { inOrder, type Published, type Report, resultsOf } from './report.ts';
 
 const WIDTH = 140;
 const CHART = 'Requests a second of Flotilla, etcd and MongoDB';
@@ -32,6 +35,21 @@ export function comparisonsOf(report: Report): string {
   return blocks(overview(report), requests(report), ycsb(report));
 }
 
+export function publishedTableOf({
+  command,
+  commit,
+  machine,
+  node,
+  revision,
+  rows,
+}: Published): string {
+  return blocks(
+    `    ${command}`,
+    tableOf(rows, revision),
+    `Measured at ${commit} on ${machine.cores} cores (${machine.processor}) with Node.js ${node}.`,
+  );
+}
+
 function overview(report: Report): string {
   const { command, machine, versions, rounds, seconds } = report;
   const programs = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
@@ -44,8 +62,7 @@ function overview(report: Report): string {
       is acknowledged when two members have it on the disk, and consistent reads are linearizable
       ([the method](../bench/README.md#what-each-system-gets)).`),
     `![${CHART}](benchmarks.svg)`,
-    prose(`The systems take turns for ${seconds} s each. Figures are the medians of ${rounds} such rounds, and ratios are the medians of the
-      ratios within each round. [benchmarks.json](benchmarks.json) has every round of every system.
+    prose(`The systems take turns for ${seconds} s each. Figures are the medians of ${rounds} such rounds, with the range of single rounds in parentheses. [benchmarks.json](benchmarks.json) has every round of every system.
       ${rounds < ROUNDS_MIN ? `**These are too few rounds to trust: take ${ROUNDS_MIN}.**` : ''}
       ${failures(resultsOf(report))}`),
   );
@@ -125,8 +142,9 @@ function latenciesOf(system: Rounds): string[] {
   return (['p50', 'p99'] as const).map((measure) => `${figure(medianOf(system, measure), 2)} ms`);
 }
 
-function ratioCell(result: Result, rival: string): string {
-  return ratioTo(result, rival, 'ops/s')?.toFixed(2) ?? '';
+function ratioCell({ systems }: Result, rival: string): string {
+  const ratesOf = (system?: Rounds) => system?.rounds.map(MEASURES['ops/s']) ?? [];
+  return ratioWithSpread(ratesOf(systems[0]), ratesOf(systems.find(({ name }) => name === rival)));
 }
 
 function failures(results: readonly Result[]): string {
@@ -140,18 +158,6 @@ function failures(results: readonly Result[]): string {
   );
   if (failed.length === 0) return 'No request failed.';
   return prose(`**Some requests failed**, and do not count for the rates: ${failed.join('; ')}.`);
-}
-
-/** The columns of `labels` are aligned to the left, and those of `numbers` to the right. */
-function table(
-  labels: readonly string[],
-  numbers: readonly string[],
-  rows: readonly (readonly string[])[],
-): string {
-  const rule = [...labels.map(() => '---'), ...numbers.map(() => '---:')];
-  return [[...labels, ...numbers], rule, ...rows]
-    .map((cells) => `| ${cells.join(' | ')} |`.replace(/ {2}/g, ' '))
-    .join('\n');
 }
 
 /** Wraps a paragraph, but not within a number. */

@@ -1,15 +1,31 @@
+import type { Comparison } from '../harness/comparison.ts';
 import type { Result } from '../harness/results.ts';
 import { WORKS } from '../harness/work.ts';
 
-/** The raw figures of one run of `--report`, as docs/benchmarks.json has them. A section that was not reached is empty. */
-export interface Report {
+/** Where figures come from. */
+export interface Origin {
   /** The command that repeats the run. */
   readonly command: string;
+  /** Undefined if it was not recorded. */
+  readonly commit?: string;
   readonly machine: {
     readonly cores: number;
     readonly processor: string;
     readonly memoryGib: number;
   };
+}
+
+/** The results of a run with `--publish`. */
+export interface Published extends Origin {
+  readonly node: string;
+  /** The subject that is another revision. The manual leaves it out. */
+  readonly revision: string | undefined;
+  readonly rows: readonly Comparison[];
+}
+
+/** The content of docs/benchmarks.json: the raw figures of `report`, in which a section that was not reached is empty, and other tables. */
+export interface Report extends Origin {
+  readonly tables?: Readonly<Record<string, Published>> | undefined;
   /** The versions of the programs, by their names. */
   readonly versions: Readonly<Record<string, string>>;
   readonly seconds: number;
@@ -30,9 +46,4 @@ export function resultsOf({ sections }: Report): Result[] {
 export function inOrder(results: readonly Result[]): Result[] {
   const place = ({ action }: Result) => Object.keys(WORKS).indexOf(action);
   return results.toSorted((a, b) => place(a) - place(b) || a.connections - b.connections);
-}
-
-/** A number with so many significant digits at most, and with spaces between its thousands. */
-export function figure(value: number, digits = 3): string {
-  return value.toLocaleString('en-US', { maximumSignificantDigits: digits }).replaceAll(',', ' ');
 }

@@ -1,5 +1,5 @@
 /**
- * `npm run build && npx tsx bench/scaling/wire-costs.ts` measures the costs of the wire for the model in `host.ts`: the processor time of a
+ * `npm run bench -- wire-costs` measures the costs of the wire for the model in `host.ts`: the processor time of a
  * frame, of forwarding a request, and of relaying it. Real nodes' connections exchange reads of items over loopback, all in this process.
  */
 

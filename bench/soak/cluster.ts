@@ -25,6 +25,8 @@ export interface Shape {
   readonly processes?: number;
   /** Options for Node.js, which stand before the program. */
   readonly nodeOptions?: readonly string[];
+  /** Whether only the errors in the logs of the nodes are shown. */
+  readonly isSilent?: boolean;
 }
 
 /** A cluster of processes that can be killed and started again. Other nodes can join it. */
@@ -38,6 +40,7 @@ export class SoakCluster {
   readonly #founders: readonly number[];
   readonly #processesOfHost: number;
   readonly #nodeOptions: readonly string[];
+  readonly #isSilent: boolean;
   /** More arguments for each node that is started from now on. */
   nodeArguments: readonly string[];
   /** The memory of each node that is started from now on, its page cache included, in bytes. A limit needs root. */
@@ -51,13 +54,14 @@ export class SoakCluster {
     tree: string,
     firstPort: number,
     nodeArguments: readonly string[],
-    { size = NODES.length, processes = 1, nodeOptions = [] }: Shape = {},
+    { size = NODES.length, processes = 1, nodeOptions = [], isSilent = false }: Shape = {},
   ) {
     this.#settings = settings;
     this.tree = tree;
     this.#firstPort = firstPort;
     this.nodeArguments = nodeArguments;
     this.#nodeOptions = nodeOptions;
+    this.#isSilent = isSilent;
     this.#processesOfHost = processes;
     this.#founders = Array.from({ length: size }, (_, i) => this.#numberAt(i));
     this.#nodes = this.#founders.map((i) => this.#nodeOf(i));
@@ -110,7 +114,7 @@ export class SoakCluster {
     createInterface(child.stderr).on('line', (line) => {
       if (CAUGHT_UP.test(line)) this.#installed.set(node, this.snapshotsOf(node) + 1);
       const message = /"msg":"(.*)"\}$/.exec(line)?.[1] ?? line;
-      process.stderr.write(`${node.name}: ${message}\n`);
+      if (!this.#isSilent) process.stderr.write(`${node.name}: ${message}\n`);
     });
   }
 

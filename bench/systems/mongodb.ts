@@ -12,7 +12,7 @@ const NODES = [1, 2, 3];
 
 export const REPLICA_SET = 'bench';
 
-export function mongoDataOf(i: number, directory: string, firstPort: number): string {
+function mongoDataOf(i: number, directory: string, firstPort: number): string {
   return join(directory, `${firstPort}-mongodb-n${i}`);
 }
 
@@ -21,7 +21,7 @@ export function mongoDataOf(i: number, directory: string, firstPort: number): st
  * on diagnostic data and on logging slow operations.
  */
 export function launchMongoDb(
-  settings: Settings,
+  settings: Pick<Settings, 'directory'>,
   firstPort: number,
 ): { nodes: ChildProcess[]; ports: number[] } {
   const nodes = NODES.map((i) => {

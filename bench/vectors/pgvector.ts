@@ -3,7 +3,7 @@ import { chmodSync, chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { launch, run, stop, type Tool } from '../harness/processes.ts';
 import { until } from '../systems/system.ts';
-import { DIMENSIONS, type Images, type Searched, TOP_K } from './images.ts';
+import { type DataSet, type Searched, TOP_K } from './data-sets.ts';
 
 export const POSTGRES: Tool = {
   command: 'postgres',
@@ -52,26 +52,26 @@ export class Pgvector {
     return started;
   }
 
-  /** Loads the images with a binary COPY, and builds an HNSW index with the default settings. Resolves with the seconds of both. */
-  async load(images: Images): Promise<{ readonly copy: number; readonly index: number }> {
-    const file = join(this.#directory, 'images.copy');
-    writeFileSync(file, copyFormat(images));
+  /** Loads the vectors with a binary COPY, and builds an HNSW index with the default settings. Resolves with the seconds of both. */
+  async load(vectors: DataSet): Promise<{ readonly copy: number; readonly index: number }> {
+    const file = join(this.#directory, 'vectors.copy');
+    writeFileSync(file, copyFormat(vectors));
     // By default such vectors are stored out of line, which makes a scan several times slower.
-    await this.#script(`DROP TABLE IF EXISTS images;
-      CREATE TABLE images (id int PRIMARY KEY, v vector(${DIMENSIONS}) STORAGE PLAIN);`);
+    await this.#script(`DROP TABLE IF EXISTS vectors;
+      CREATE TABLE vectors (id int PRIMARY KEY, v vector(${vectors.dimensions}) STORAGE PLAIN);`);
     const output = await this.#script(`\\timing on
-      \\copy images FROM '${file}' WITH (FORMAT binary)
-      CREATE INDEX ON images USING hnsw (v vector_l2_ops);`);
-    await this.#script('VACUUM ANALYZE images; CHECKPOINT;');
+      \\copy vectors FROM '${file}' WITH (FORMAT binary)
+      CREATE INDEX ON vectors USING hnsw (v vector_l2_ops);`);
+    await this.#script('VACUUM ANALYZE vectors; CHECKPOINT;');
     const [copy = 0, index = 0] = timesIn(output).map((ms) => ms / 1000);
     return { copy, index };
   }
 
   /** `efSearch` is the effort of HNSW. Without it, the table is scanned. */
-  async search(queries: readonly Uint8Array[], efSearch?: number): Promise<Searched> {
+  async search(queries: readonly Float32Array[], efSearch?: number): Promise<Searched> {
     const selects = queries.map(
       (query) =>
-        `SELECT array(SELECT id FROM images ORDER BY v <-> '[${query.join()}]' LIMIT ${TOP_K});`,
+        `SELECT array(SELECT id FROM vectors ORDER BY v <-> '[${query.join()}]' LIMIT ${TOP_K});`,
     );
     const setting = efSearch
       ? `SET enable_seqscan = off; SET hnsw.ef_search = ${efSearch};`
@@ -102,16 +102,16 @@ function timesIn(output: string): number[] {
 }
 
 /** The binary format of COPY: a header, the fields of each row with their lengths, and -1. */
-function copyFormat(images: Images): Buffer {
+function copyFormat(vectors: DataSet): Buffer {
   const header = Buffer.from('PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0', 'latin1');
-  const rows = Array.from({ length: images.count }, (_, id) => {
-    const row = Buffer.alloc(18 + 4 * DIMENSIONS);
+  const rows = Array.from({ length: vectors.count }, (_, id) => {
+    const row = Buffer.alloc(18 + 4 * vectors.dimensions);
     row.writeInt16BE(2, 0);
     row.writeInt32BE(4, 2);
     row.writeInt32BE(id, 6);
-    row.writeInt32BE(4 + 4 * DIMENSIONS, 10);
-    row.writeInt16BE(DIMENSIONS, 14);
-    for (const [i, pixel] of images.at(id).entries()) row.writeFloatBE(pixel, 18 + 4 * i);
+    row.writeInt32BE(4 + 4 * vectors.dimensions, 10);
+    row.writeInt16BE(vectors.dimensions, 14);
+    for (const [i, value] of vectors.at(id).entries()) row.writeFloatBE(value, 18 + 4 * i);
     return row;
   });
   return Buffer.concat([header, ...rows, Buffer.of(0xff, 0xff)]);

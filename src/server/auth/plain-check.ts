@@ -50,7 +50,7 @@ let lastWriter: PlainCheck | undefined;
  * it does not prove goes to the general check. Spaces in a row are not collapsed here, so that such a request goes there, too, unless
  * the holder of the secret has signed them as they stand.
  *
- * It gains about 5 % on eventually consistent reads with `--auth` (`npx tsx bench/protection.ts --only eventually`, with and without it).
+ * It gains about 5 % on eventually consistent reads with `--auth` (`npm run bench -- protection --only eventually`, with and without it).
  */
 export class PlainCheck {
   readonly #key: SigningKey;

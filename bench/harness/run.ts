@@ -1,0 +1,206 @@
+import { spawnSync } from 'node:child_process';
+import { cpus, tmpdir, totalmem } from 'node:os';
+import { join } from 'node:path';
+import { publish, readReport } from '../report/publish.ts';
+import type { Origin } from '../report/report.ts';
+import { type Comparison, comparisonsOf, type Sample, tableOf } from './comparison.ts';
+import { type Defaults, type Options, parseOptions, usageOf } from './options.ts';
+import { processorSeconds, quiet } from './proc.ts';
+import { giveUp, requireTools, stopAll, type Tool } from './processes.ts';
+import { Profiler } from './profile.ts';
+import { buildRevision, type Revision } from './revision.ts';
+import { inRounds, type Subject, warmUp } from './rounds.ts';
+import { makeDirectory } from './settings.ts';
+import { figure } from './tables.ts';
+
+export const TREE = join(import.meta.dirname, '..', '..');
+
+// The options that the harness acts on. A benchmark accepts those that it lists, and may give them other defaults.
+export const SERVERS = { data: tmpdir(), port: 9200 };
+export const TIMING = { seconds: 2, rounds: 5, 'warm-up': 30 };
+export const BUILDS = { compare: '', profile: false };
+export const PUBLISH = { publish: '' };
+const COMMON = { ...SERVERS, ...TIMING, ...BUILDS, ...PUBLISH };
+
+/** The number of ports that each system gets. */
+const PORTS = 200;
+
+export interface Benchmark<Given> {
+  readonly name: string;
+  readonly options: Given;
+  readonly tools?: readonly Tool[];
+}
+
+/** A built tree, and how to start its nodes. */
+export interface Build extends Revision {
+  readonly firstPort: number;
+  readonly nodeOptions: readonly string[];
+}
+
+/** A load whose processor time is measured. */
+export interface Workload<One> {
+  /** Returns the number of items or requests that it has completed. */
+  load(subject: One, seconds: number): Promise<number>;
+  /** Waits for work that the servers would otherwise do during the turn of another subject. */
+  drain?(subject: One): Promise<void>;
+}
+
+/** One run of a benchmark: its arguments, directory, ports, warm-up, rounds and results. */
+export class Run<Given extends Defaults> {
+  readonly options: Options<Given>;
+  readonly origin: Origin;
+  readonly profiler: Profiler | undefined;
+  readonly #common: typeof COMMON;
+  readonly #rows: Comparison[] = [];
+  #directory: string | undefined;
+  #other: Revision | undefined;
+  #systems = 0;
+
+  /** Reads the command line, and ends the process if it is wrong or asks for help. */
+  constructor({ name, options, tools = [] }: Benchmark<Given>) {
+    const args = process.argv.slice(2);
+    const usage = `npm run bench -- ${name}\n${usageOf(options)}`;
+    if (args.includes('--help')) {
+      console.log(usage);
+      process.exit();
+    }
+    try {
+      this.options = parseOptions(options, args);
+    } catch (error) {
+      giveUp(`${error instanceof Error ? error.message : error}\n${usage}`);
+    }
+    this.#common = { ...COMMON, ...this.options };
+    const { profile, compare, publish: part } = this.#common;
+    if (profile && (compare || part))
+      giveUp('--profile slows the nodes down, so it goes with neither --compare nor --publish');
+    requireTools(tools);
+    this.profiler = profile ? new Profiler(this.directory) : undefined;
+    this.origin = originOf(name, args);
+    const { commit, machine } = this.origin;
+    console.log(
+      `${name} at ${commit}: ${machine.cores} cores (${machine.processor}), Node.js ${process.versions.node}`,
+    );
+  }
+
+  /** It is removed when the process ends. */
+  get directory(): string {
+    this.#directory ??= makeDirectory(this.#common.data);
+    return this.#directory;
+  }
+
+  /** Each call returns the beginning of a range of ports that is still free. */
+  readonly firstPort = (): number => this.#common.port + PORTS * this.#systems++;
+
+  /** The present tree, with new ports. */
+  build(name = 'Flotilla'): Build {
+    const nodeOptions = this.profiler?.nodeOptions ?? [];
+    return { name, tree: TREE, firstPort: this.firstPort(), nodeOptions };
+  }
+
+  /** The present tree, followed by that of `--compare`. */
+  async builds(): Promise<Build[]> {
+    const { compare } = this.#common;
+    if (compare) this.#other ??= await buildRevision(TREE, compare, this.directory);
+    return [this.build(), ...(this.#other ? [{ ...this.build(), ...this.#other }] : [])];
+  }
+
+  /** Adds rows to the results. `samples` has the rounds of each subject. */
+  record(
+    title: string,
+    subjects: readonly Pick<Subject, 'name'>[],
+    samples: readonly (readonly Sample[])[],
+  ): void {
+    const rows = comparisonsOf(
+      title,
+      subjects.map(({ name }) => name),
+      samples,
+    );
+    this.#rows.push(...rows);
+    for (const { unit, subjects: all } of rows) {
+      const shown = all.map(
+        ({ name, rounds }) => `${name} ${rounds.map((one) => figure(one)).join(', ')}`,
+      );
+      console.log(`[${process.uptime().toFixed(0)} s] ${title}, ${unit}: ${shown.join('; ')}`);
+    }
+  }
+
+  /** Measures the subjects in alternating rounds, without a warm-up. */
+  async compare<One extends Pick<Subject, 'name'>>(
+    title: string,
+    subjects: readonly One[],
+    measure: (subject: One) => Promise<Sample>,
+  ): Promise<void> {
+    this.record(title, subjects, await inRounds(subjects, this.#common.rounds, measure));
+  }
+
+  async warmUp<One extends Subject>(
+    subjects: readonly One[],
+    load: (subject: One, seconds: number) => Promise<unknown>,
+  ): Promise<void> {
+    for (const one of subjects) await warmUp(one, this.#common['warm-up'], () => load(one, 1));
+    await Promise.all(subjects.map(({ pids }) => quiet(pids)));
+  }
+
+  /** Warms the subjects up, and compares the processor time of their servers until these have come to rest. */
+  async time<One extends Subject>(
+    title: string,
+    subjects: readonly One[],
+    workload: Workload<One>,
+  ): Promise<void> {
+    const settle = async (subject: One) => {
+      await workload.drain?.(subject);
+      await quiet(subject.pids);
+    };
+    await this.warmUp(subjects, (subject, seconds) => workload.load(subject, seconds));
+    if (workload.drain) await Promise.all(subjects.map(settle));
+    const rounds = async () => {
+      let total = 0;
+      await this.compare(title, subjects, async (subject) => {
+        const [before, began] = [processorSeconds(subject.pids), performance.now()];
+        const count = await workload.load(subject, this.#common.seconds);
+        const rate = (1000 * count) / (performance.now() - began);
+        await settle(subject);
+        if (subject === subjects[0]) total += count;
+        return { µs: (1e6 * (processorSeconds(subject.pids) - before)) / count, 'a second': rate };
+      });
+      return total;
+    };
+    await (this.profiler?.measure(title, subjects[0]?.pids ?? [], rounds) ?? rounds());
+  }
+
+  /** Prints and publishes the results, and ends the process with its servers. */
+  async finish(hasPassed = true): Promise<never> {
+    const rows = this.#rows;
+    if (rows.length > 0) console.log(`\n${tableOf(rows)}`);
+    if (this.profiler) await stopAll();
+    this.profiler?.print();
+    if (this.#common.publish) {
+      const report = readReport(TREE);
+      const published = {
+        ...this.origin,
+        node: process.versions.node,
+        revision: this.#other?.name,
+        rows,
+      };
+      publish(TREE, { ...report, tables: { ...report.tables, [this.#common.publish]: published } });
+    }
+    process.exit(hasPassed ? 0 : 1);
+  }
+}
+
+function originOf(name: string, args: readonly string[]): Origin {
+  const git = (...more: string[]) =>
+    spawnSync('git', ['-C', TREE, ...more], { encoding: 'utf8' }).stdout?.trim();
+  const changes = git('status', '--porcelain', 'src') ? ' with changes' : '';
+  const command = ['npm run bench --', name, ...args].join(' ');
+  return {
+    // These options name places on one machine, and do not change the figures of the present tree.
+    command: command.replace(/ --(compare|data|filled|port|publish)[ =]\S+/g, ''),
+    commit: `${git('rev-parse', '--short', 'HEAD') || 'an unknown commit'}${changes}`,
+    machine: {
+      cores: cpus().length,
+      processor: cpus()[0]?.model.replace(/\((R|TM)\)| Processor/g, '') ?? '',
+      memoryGib: Math.round(totalmem() / 2 ** 30),
+    },
+  };
+}

@@ -1,0 +1,123 @@
+import { rmSync } from 'node:fs';
+import type { ClusterStatus } from '../../src/cluster/node/index.ts';
+import { sleep } from '../harness/proc.ts';
+import type { Build } from '../harness/run.ts';
+import { Client } from '../load/client.ts';
+import { SoakCluster } from '../soak/cluster.ts';
+import { until } from './system.ts';
+
+const POLL_MS = 250;
+const TIMEOUT_MS = 1_800_000;
+const BACKLOG = /^flotilla_(index_changes_pending|archive_journal_bytes)\S* [1-9]/m;
+
+/** Waits for long work. It asks rarely, since the responses count as the servers' processor time. */
+export async function poll(
+  what: string,
+  isDone: () => Promise<boolean>,
+  intervalMs = POLL_MS,
+): Promise<void> {
+  const end = performance.now() + TIMEOUT_MS;
+  while (!(await isDone())) {
+    if (performance.now() > end) throw new Error(`timed out waiting until ${what}`);
+    await sleep(intervalMs);
+  }
+}
+
+/** The nodes of one build as the subject of a benchmark, with a client. */
+export class Cluster extends SoakCluster {
+  readonly name: string;
+  readonly client = new Client(this.ports);
+
+  constructor(
+    { name, tree, firstPort, nodeOptions }: Build,
+    directory: string,
+    size = 3,
+    flags: readonly string[] = [],
+  ) {
+    super({ directory }, tree, firstPort, flags, { size, nodeOptions, isSilent: true });
+    this.name = name;
+  }
+
+  get pids(): readonly number[] {
+    return this.nodes.map((node) => this.pidOf(node));
+  }
+
+  /** Resolves when every node is up and every group has a leader. */
+  async start(): Promise<this> {
+    for (const node of this.nodes) this.startNode(node);
+    for (const port of this.ports) {
+      await until(`${this.name} serves`, async () => {
+        const { level, nodes, groups } = await this.status('limit=0', port);
+        return (
+          level > 1 &&
+          nodes.every(({ state }) => state === 'up') &&
+          groups.every(({ leader }) => leader !== '')
+        );
+      });
+    }
+    return this;
+  }
+
+  /** The nodes flush their memtables before they exit. */
+  async stop(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => this.terminate(node)));
+  }
+
+  async remove(): Promise<void> {
+    await this.kill(...this.nodes);
+    for (const { directory } of this.nodes) rmSync(directory, { recursive: true });
+  }
+
+  async status(query: string, port = this.ports[0]): Promise<ClusterStatus> {
+    return JSON.parse(await fetchText(port, `/_flotilla/status?${query}`)) as ClusterStatus;
+  }
+
+  command(content: object): Promise<string> {
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(content),
+    };
+    return fetchText(this.ports[0], '/_flotilla/commands', request);
+  }
+
+  /** Sends CreateTable or UpdateTable, and waits until the table and its indexes are active. */
+  async alter(operation: string, TableName: string, content: object): Promise<void> {
+    await this.client.ask(operation, { TableName, ...content });
+    await poll(`${TableName} is active`, async () => {
+      const table = await this.client.send('DescribeTable', JSON.stringify({ TableName }));
+      return !/Status":"(CREAT|UPDAT|DELET)ING"/.test(table);
+    });
+  }
+
+  /** Resolves when no table changes any more. */
+  async rest(): Promise<void> {
+    // This gives each node the newest map.
+    await Promise.all(this.nodes.map(() => this.client.ask('ListTables', { Limit: 1 })));
+    await poll(
+      'the tables rest',
+      async () => (await this.status('limit=0')).totals.changing === 0,
+      20,
+    );
+  }
+
+  /** Resolves when indexes and archives have all changes. */
+  async drain(): Promise<void> {
+    for (const port of this.ports)
+      await poll(
+        'no backlog is left',
+        async () => !BACKLOG.test(await fetchText(port, '/metrics')),
+      );
+  }
+}
+
+async function fetchText(
+  port: number | undefined,
+  path: string,
+  request?: RequestInit,
+): Promise<string> {
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, request);
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${path}: ${response.status} ${text}`);
+  return text;
+}
