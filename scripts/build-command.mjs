@@ -1,7 +1,7 @@
 // All that `npm start` needs: the command line and the console. It does nothing if their sources are those of the last build. The command
 // line is bundled to a file or two a command, since loading three hundred modules takes half of the time in which a node starts.
 import { chmodSync, copyFileSync, mkdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { buildPart } from './dist.mjs';
 import { runScript } from './programs.mjs';
 import { bundleVendor, withVendor } from './vendor.mjs';
@@ -31,14 +31,21 @@ await buildPart({ name: 'command', sources: ['src'], hasChunks: true }, async (s
   };
   const outdir = join(staging, 'cli');
   mkdirSync(outdir);
-  await bundle({
-    entryPoints: PROGRAMS,
-    entryNames: '[name]',
-    outdir,
-    format: 'esm',
-    splitting: true,
-    plugins: [withThreads, withVendor((name) => `../vendor/${name}.mjs`)],
-  });
+  const { inFunctionScope } = await import('./function-scope.mjs');
+  // The shared chunks have all that a node runs. Programs may have a top-level `await`.
+  const finish = (text, path) =>
+    basename(path).startsWith('chunk-') ? inFunctionScope(text) : text;
+  await bundle(
+    {
+      entryPoints: PROGRAMS,
+      entryNames: '[name]',
+      outdir,
+      format: 'esm',
+      splitting: true,
+      plugins: [withThreads, withVendor((name) => `../vendor/${name}.mjs`)],
+    },
+    finish,
+  );
   copyFileSync('src/tools/triggers/handler-process.py', join(outdir, 'handler-process.py'));
   // npx makes the file executable only when it first links to it.
   chmodSync(join(outdir, 'main.js'), 0o755);

@@ -4,9 +4,9 @@ import { build } from 'esbuild';
 
 const LMDB = join(import.meta.dirname, '../src/platform/lmdb');
 
-/** Bundles for Node.js with esbuild, leaving packages out. */
-export async function bundle(options) {
-  for (const { path, text } of await bundled(options)) writeFileSync(path, text);
+/** Bundles for Node.js with esbuild, leaving packages out. `finish` may change the text of each file. */
+export async function bundle(options, finish = (text, _path) => text) {
+  for (const { path, text } of await bundled(options)) writeFileSync(path, finish(text, path));
 }
 
 async function bundled(options) {

@@ -33,3 +33,12 @@ test('a build stays until a new one is complete, and its chunks stay for running
   expect(build('b')).toEqual(['built', 'b', 'chunk-a', 'chunk-b']);
   expect(readdirSync(cwd).sort()).toEqual(['dist', 'source']);
 });
+
+test('no module exports a variable, since the exports of a chunk are not live bindings', () => {
+  const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter((file) =>
+    file.endsWith('.ts'),
+  );
+  const exportsVariable = (file: string) =>
+    /^export (let|var) /m.test(readFileSync(join('src', file), 'utf8'));
+  expect(sources.filter(exportsVariable)).toEqual([]);
+});
