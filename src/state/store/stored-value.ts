@@ -1,5 +1,6 @@
 import {
   allocateBytes,
+  Crc32cBatch,
   crc32c,
   readU32,
   readU64,
@@ -121,14 +122,49 @@ export function openStoredValue(
   start = 0,
   end = bytes.length,
 ): StoredItem {
+  return checked(uncheckedItem(bytes, layouts, start, end), bytes, start, end);
+}
+
+function checked(item: StoredItem, bytes: Uint8Array, start: number, end: number): StoredItem {
   if (end - start < HEADER_BYTES) throw damaged(end - start);
-  const item = uncheckedItem(bytes, layouts, start, end);
   const checksum =
     item instanceof CompactItem
       ? compactChecksum(item, bytes, start)
       : crc32c(bytes, 0, start + 4, end);
   if (readU32(bytes, start) !== checksum) throw damaged(end - start);
   return item;
+}
+
+/** To copy a longer item costs more than a call of its own. */
+const DEFERRED_BYTES_MAX = 4096;
+const deferred = new Crc32cBatch(4 * DEFERRED_BYTES_MAX);
+
+/**
+ * Like {@link openStoredValue}, for one of many items. Its checksum may be left to {@link verifyDeferred}, which the caller must call in
+ * the same turn, before it lets out any result or error.
+ */
+export function openDeferred(
+  bytes: Uint8Array,
+  layouts: Layouts,
+  start = 0,
+  end = bytes.length,
+): StoredItem {
+  const item = uncheckedItem(bytes, layouts, start, end);
+  if (!(item instanceof CompactItem)) return checked(item, bytes, start, end);
+  const body = start + headerBytes(bytes, start);
+  const isShared = bytes[body] === SHARED;
+  const length = end - start + (isShared ? 0 : item.layout.bytes.length);
+  if (length > DEFERRED_BYTES_MAX) return checked(item, bytes, start, end);
+  if (length > deferred.room) verifyDeferred();
+  if (!isShared) deferred.append(item.layout.bytes);
+  deferred.append(bytes, start + 4, body);
+  deferred.append(item.bytes, item.start);
+  deferred.endMessage(isShared ? item.layout.checksum : 0, readU32(bytes, start));
+  return item;
+}
+
+export function verifyDeferred(): void {
+  if (!deferred.verify()) throw new InvariantError('a stored item of a page fails its checksum');
 }
 
 /** Like {@link openStoredValue}, for an item that is passed on as JSON. */

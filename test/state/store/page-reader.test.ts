@@ -85,3 +85,14 @@ test('[E7] a slice is bounded by stored bytes, and by JSON only where that is wr
   expect(READS.map((read) => slicesOf(state, read, long))).toEqual([7, 1, 1, 1]);
   expect(slicesOf(state, { filter: lacks('m') }, long)).toBe(7);
 });
+
+test('[E4] equal damage in two items is found wherever they are in a long slice', async () => {
+  const value = encodeCompactValue(packed('a'.repeat(900)), 1);
+  const damaged = value.with(-1, 0x21);
+  const values = Array.from({ length: 50 }, () => value);
+  for (let at = 1; at < values.length; at++) {
+    const state = await stateOf(values.with(at - 1, damaged).with(at, damaged));
+    expect(() => slicesOf(state, { countOnly: true })).toThrow(/checksum/);
+  }
+  expect(slicesOf(await stateOf(values), {})).toBe(1);
+});

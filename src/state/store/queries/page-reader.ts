@@ -16,7 +16,7 @@ import {
   type StoredItem,
 } from '../../item/index.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
-import { type Layouts, openStoredValue } from '../stored-value.ts';
+import { type Layouts, openDeferred, verifyDeferred } from '../stored-value.ts';
 
 // One slice must stay under 5 ms (E7). Reading takes up to 4 µs a KB, parsing for a filter 10 µs a KB, and the last item of a
 // slice may have 400 KB.
@@ -95,8 +95,8 @@ export class PageReader {
       for (let bytes = 0, record = cursor.lend(); record; record = cursor.lend()) {
         const fetched = this.#operation.index && itemOf(record.detach(), state);
         const item = fetched
-          ? openStoredValue(fetched, layouts)
-          : openStoredValue(record.bytes, layouts, record.start, record.end);
+          ? openDeferred(fetched, layouts)
+          : openDeferred(record.bytes, layouts, record.start, record.end);
         if (collector.add(item) === 'full') return collector.finish(this.#placeOf(record, item));
         bytes += Math.max(fetched?.length ?? record.end - record.start, collector.convertedBytes);
         if (++this.#items < itemsMax && bytes < SLICE_BYTES && collector.steps < stepsMax) continue;
@@ -106,6 +106,7 @@ export class PageReader {
       return cursor.pausedAt ? this.#pass(cursor.pausedAt) : collector.finish(undefined);
     } finally {
       cursor.close();
+      verifyDeferred();
     }
   }
 
