@@ -6,12 +6,16 @@ const keys = () => import('./keys.ts');
 const NAME = ['<name>', 'name of the key, which policies know as aws:username'] as const;
 const POLICY = [
   '--policy <policy>',
-  'admin, read-write, read-only, monitor, or a file with JSON in the language of IAM',
+  'admin, read-write, read-only, monitor, replicate, or a file with JSON in the language of IAM',
 ] as const;
 const RATE = [
   '--rate <n>',
   'requests a second on each node; 0 is no limit',
   wholeNumber(0, 1_000_000_000),
+] as const;
+const SAME_AS = [
+  '--same-as <file>',
+  'take the id and secret that --json has printed in another region',
 ] as const;
 const AS_JSON = ['--json', 'print JSON'] as const;
 
@@ -30,6 +34,7 @@ export function addKeysCommands(program: Command): void {
     .description('create a key, and print its secret this one time')
     .argument(...NAME)
     .requiredOption(...POLICY)
+    .option(...SAME_AS)
     .option(...RATE)
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).createKey));
@@ -51,6 +56,7 @@ export function addKeysCommands(program: Command): void {
         .argParser(pause)
         .default(pause('24h'), '24h'),
     )
+    .option(...SAME_AS)
     .option(...AS_JSON)
     .action(lazily(async () => (await keys()).rotateKey));
   asking(command.command('revoke'))

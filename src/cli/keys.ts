@@ -9,11 +9,12 @@ import {
   openSession,
   SESSION_POLICY_BYTES_MAX,
 } from '../server/auth/index.ts';
+import { jsonIn } from '../tools/client/index.ts';
 import { credentialsOf, readMasterKeys } from './credentials.ts';
 import { answerTo } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { table } from './table.ts';
-import { readJsonText } from './user-files.ts';
+import { readJsonText, readText } from './user-files.ts';
 
 const PATH = '/_flotilla/keys';
 
@@ -22,6 +23,7 @@ interface KeyOptions {
   readonly json?: boolean;
   readonly policy?: string;
   readonly rate?: number;
+  readonly sameAs?: string;
 }
 
 /** `flotilla keys master` */
@@ -47,7 +49,13 @@ export function createKey(
   options: KeyOptions & { readonly policy: string },
 ): Promise<void> {
   return change(
-    { kind: 'create', name, policy: policyOf(options.policy), rate: options.rate },
+    {
+      kind: 'create',
+      name,
+      policy: policyOf(options.policy),
+      rate: options.rate,
+      credentials: sameAs(options),
+    },
     options,
   );
 }
@@ -65,7 +73,10 @@ export function rotateKey(
   name: string,
   options: KeyOptions & { readonly grace: number },
 ): Promise<void> {
-  return change({ kind: 'rotate', name, graceSeconds: options.grace / 1_000 }, options);
+  return change(
+    { kind: 'rotate', name, graceSeconds: options.grace / 1_000, credentials: sameAs(options) },
+    options,
+  );
 }
 
 /** `flotilla keys revoke` */
@@ -129,6 +140,12 @@ function print(credentials: Credentials, asJson = false): void {
     sessionToken ? `export AWS_SESSION_TOKEN=${sessionToken}` : 'unset AWS_SESSION_TOKEN',
   ];
   console.log(asJson ? JSON.stringify(credentials) : lines.join('\n'));
+}
+
+/** The node checks the form. The parser's message would quote the secret. */
+function sameAs({ sameAs: file }: KeyOptions): Credentials | undefined {
+  if (file === undefined) return undefined;
+  return (jsonIn(readText(file)) as Credentials | undefined) ?? fail(`${file} is not JSON`);
 }
 
 function policyOf(nameOrFile: string): string {

@@ -406,10 +406,15 @@ asking(shards.command('reopen'))
   .action(reopenShard);
 
 addBackupCommands(program);
-asking(program.command('regions').description('global tables').command('compare'))
+const regions = program.command('regions').description('global tables');
+asking(regions.command('compare'))
   .description('compare the replicas of a global table; the exit code is 1 if they differ')
   .argument('<table>', 'name of the table')
   .requiredOption('--peers <file>', 'the file that the nodes have as --peers')
+  .option(
+    '--removed <region>',
+    'instead, print the writes of this removed region that are missing here, as JSON lines',
+  )
   .addOption(
     new Option('--patience <time>', 'how long items that differ are read again')
       .argParser(duration)
@@ -417,6 +422,17 @@ asking(program.command('regions').description('global tables').command('compare'
   )
   .option('--json', 'print the result as JSON')
   .action(lazily(async () => (await import('./regions.ts')).compare));
+asking(regions.command('import'))
+  .description(
+    'apply the writes that compare --removed has printed, unless their items have changed since',
+  )
+  .argument('<table>', 'name of the table')
+  .argument('<file>', 'the reviewed lines')
+  .action(lazily(async () => (await import('./regions.ts')).importWrites));
+asking(regions.command('abandon'))
+  .description('finish the deletion of a replica now, and lose the writes that it has not sent')
+  .argument('<table>', 'name of the table')
+  .action(lazily(async () => (await import('./regions.ts')).abandon));
 
 addStreamsCommands(program);
 addTransferCommands(program);

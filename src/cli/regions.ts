@@ -1,15 +1,23 @@
-import { invariant } from '../base/invariant/index.ts';
+import { once } from 'node:events';
+import { createReadStream, statSync } from 'node:fs';
 import {
   type ApiClient,
   clientOn,
-  connect,
-  type Endpoint,
+  jsonIn,
+  type RegionAccess,
+  RegionEndpoints,
   reasonOf,
-  type Send,
 } from '../tools/client/index.ts';
 import { membersOf, objectsOf } from '../tools/formats/index.ts';
-import { compareReplicas } from '../tools/transfer/index.ts';
+import {
+  compareReplicas,
+  importUnsent,
+  type RecoveryClient,
+  type UnsentWrite,
+  unsentWrites,
+} from '../tools/transfer/index.ts';
 import { credentialsOf } from './credentials.ts';
+import { command } from './endpoint.ts';
 import { fail } from './fail.ts';
 import { readPeers } from './peers-file.ts';
 import { readText } from './user-files.ts';
@@ -17,11 +25,15 @@ import { readText } from './user-files.ts';
 const RETRIES = { pauseMsFirst: 50, pauseMsMax: 2_000, waitMsMax: 30_000 };
 const KEYS_SHOWN = 20;
 
-interface CompareOptions {
+interface EndpointOptions {
   readonly endpoint: string;
   readonly masterKey?: string;
   readonly tlsCa?: string;
+}
+
+interface CompareOptions extends EndpointOptions {
   readonly peers: string;
+  readonly removed?: string;
   /** Milliseconds. */
   readonly patience: number;
   readonly json?: boolean;
@@ -29,6 +41,8 @@ interface CompareOptions {
 
 /** `flotilla regions compare` */
 export async function compare(table: string, options: CompareOptions): Promise<void> {
+  if (options.removed !== undefined)
+    return listUnsent(table, options.removed, options).catch(giveUp);
   const regions = await replicasOf(table, options).catch(giveUp);
   const { items, different, keys } = await compareReplicas(table, regions, options.patience).catch(
     giveUp,
@@ -46,49 +60,115 @@ export async function compare(table: string, options: CompareOptions): Promise<v
   if (different > 0) process.exitCode = 1;
 }
 
-/** A client for each region that has a replica, beginning with that of the endpoint. */
-async function replicasOf(
-  TableName: string,
-  { endpoint, masterKey, tlsCa, peers: file }: CompareOptions,
-): Promise<Map<string, ApiClient>> {
-  const peers = readPeers(file);
-  const own = clientOf({
+/** `flotilla regions compare --removed` */
+async function listUnsent(table: string, region: string, options: CompareOptions): Promise<void> {
+  const removed = peerClient(region, options.peers);
+  const survivor = await ownClient(table, options);
+  let count = 0;
+  for await (const write of unsentWrites(table, survivor, removed)) {
+    count++;
+    if (!process.stdout.write(`${JSON.stringify(write)}\n`)) await once(process.stdout, 'drain');
+  }
+  for (const { api } of [survivor, removed]) api.close();
+  console.error(`writes of ${region} that ${survivor.region} lacks: ${count}`);
+}
+
+/** `flotilla regions import` */
+export async function importWrites(
+  table: string,
+  file: string,
+  options: EndpointOptions,
+): Promise<void> {
+  try {
+    if (!statSync(file).isFile())
+      throw new Error(`${file} must be a regular file, since it is read twice`);
+    let count = 0;
+    for await (const _ of writesIn(file, table)) count++;
+    const survivor = await ownClient(table, options);
+    await importUnsent(table, survivor, writesIn(file, table));
+    survivor.api.close();
+    console.log(`writes that are imported, unless their items have changed since: ${count}`);
+  } catch (error) {
+    giveUp(error);
+  }
+}
+
+/** `flotilla regions abandon` */
+export function abandon(table: string, { endpoint }: EndpointOptions): Promise<void> {
+  return command(
     endpoint,
+    { kind: 'abandon-replica', table },
+    `${table} is deleted, with the writes that it had not sent`,
+  );
+}
+
+async function* writesIn(file: string, table: string): AsyncGenerator<UnsentWrite> {
+  let number = 0;
+  for await (const line of linesOf(file)) {
+    number++;
+    if (line.trim() === '') continue;
+    const write = Object(jsonIn(line));
+    const isWrite =
+      write.Key &&
+      Number.isInteger(write.timestamp) &&
+      write.action === (write.Item ? 'put' : 'delete');
+    if (!isWrite || write.table !== table)
+      throw new Error(
+        `${file}, line ${number}: this is not a write to ${table} as regions compare --removed prints it`,
+      );
+    yield write;
+  }
+}
+
+/** node:readline would also end a line at U+2028, which JSON may contain. */
+async function* linesOf(file: string): AsyncGenerator<string> {
+  let rest = '';
+  for await (const chunk of createReadStream(file, 'utf8')) {
+    const lines = (rest + chunk).split('\n');
+    rest = lines.pop() ?? '';
+    yield* lines;
+  }
+  yield rest;
+}
+
+/** A client for each region that has a replica, beginning with that of the endpoint. */
+async function replicasOf(table: string, options: CompareOptions): Promise<Map<string, ApiClient>> {
+  const peers = readPeers(options.peers);
+  const own = await ownClient(table, options);
+  const regions = new Map([[own.region, own.api]]);
+  for (const { RegionName } of own.replicas) {
+    const peer = peers.find(({ region }) => region === RegionName);
+    if (!peer)
+      throw new Error(
+        `${table} has a replica in ${RegionName}, which ${options.peers} does not name`,
+      );
+    regions.set(peer.region, clientOf(peer).api);
+  }
+  if (regions.size === 1) throw new Error(`${table} has no replicas`);
+  return regions;
+}
+
+async function ownClient(TableName: string, { endpoint, masterKey, tlsCa }: EndpointOptions) {
+  const client = clientOf({
+    endpoints: [endpoint],
     credentials: await credentialsOf(masterKey),
     ca: tlsCa === undefined ? undefined : readText(tlsCa),
   });
   const { TableArn, Replicas } = membersOf(
-    (await own.call('DescribeTable', { TableName }))['Table'],
+    (await client.api.call('DescribeTable', { TableName }))['Table'],
   );
-  const regions = new Map([[String(TableArn).split(':')[3] ?? '', own]]);
-  for (const { RegionName } of objectsOf(Replicas)) {
-    const peer = peers.find(({ region }) => region === RegionName);
-    if (!peer)
-      throw new Error(`${TableName} has a replica in ${RegionName}, which ${file} does not name`);
-    const endpoints = peer.endpoints.map((endpoint) => ({ ...peer, region: undefined, endpoint }));
-    regions.set(peer.region, clientOf(...endpoints));
-  }
-  if (regions.size === 1) throw new Error(`${TableName} has no replicas`);
-  return regions;
+  return { ...client, region: String(TableArn).split(':')[3] ?? '', replicas: objectsOf(Replicas) };
 }
 
-/** It stays with one endpoint as long as that answers. */
-function clientOf(...endpoints: readonly Endpoint[]): ApiClient {
-  const transports = endpoints.map(connect);
-  let turn = 0;
-  const send: Send = async (...request) => {
-    const asked = turn;
-    const transport = transports[asked % transports.length];
-    invariant(transport !== undefined, 'a region has an endpoint');
-    return transport.send(...request).catch((error: unknown) => {
-      turn = Math.max(turn, asked + 1);
-      throw error;
-    });
-  };
-  const close = () => {
-    for (const transport of transports) transport.close();
-  };
-  return clientOn({ send, close }, RETRIES);
+function peerClient(region: string, file: string): RecoveryClient {
+  const peer = readPeers(file).find((one) => one.region === region);
+  if (!peer) throw new Error(`${file} does not name ${region}`);
+  return { region, ...clientOf(peer) };
+}
+
+function clientOf(access: RegionAccess): Omit<RecoveryClient, 'region'> {
+  const endpoints = new RegionEndpoints(access);
+  return { endpoints, api: clientOn(endpoints, RETRIES) };
 }
 
 function giveUp(error: unknown): never {

@@ -4,7 +4,7 @@ import type { NodeLog } from './node-log.ts';
 export interface Running {
   /** Stops in good order, and ends the process. */
   stop(): void;
-  /** Undefined without TLS. */
+  /** Undefined without TLS and peers. */
   readonly reloadTls: (() => void) | undefined;
 }
 

@@ -53,6 +53,7 @@ export interface StartOptions extends AuditFlags, TlsFlags, StoreFlags, Partial<
 /** The options of a node that are plain data, and can be sent to another process. */
 export interface NodeSettings extends Omit<ServerOptions, 'notice' | 'warn' | 'refuse' | 'fatal'> {
   readonly directory: string;
+  readonly peersFile?: string | undefined;
 }
 
 const MIB = 1024 * 1024;
@@ -74,6 +75,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     authRegion: options.authRegion,
     place: placeOf(options),
     peers: peersOf(options),
+    peersFile: options.peers,
     peer: options.peer,
     zone: options.zone,
     initialCluster: options.initialCluster ?? [],
@@ -98,6 +100,11 @@ export function settingsOf(options: StartOptions): NodeSettings {
     skippedEntries: options.skipEntry ?? [],
     limits: options.logSegment === undefined ? {} : { logSegmentBytes: options.logSegment * MIB },
   };
+}
+
+/** Settings reach further processes as JSON, so that each process makes this function itself. */
+export function peersReaderOf({ peersFile, place }: NodeSettings): ServerOptions['readPeers'] {
+  return peersFile === undefined ? undefined : () => readPeers(peersFile, place?.region);
 }
 
 function peersOf(options: StartOptions): NodeSettings['peers'] {

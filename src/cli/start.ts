@@ -12,6 +12,7 @@ import { handleSignals } from './signals.ts';
 import {
   announce,
   type NodeSettings,
+  peersReaderOf,
   type StartOptions,
   settingsOf,
   warnOfOpenPorts,
@@ -50,11 +51,19 @@ async function runProcesses(
 async function runNode(settings: NodeSettings, log: NodeLog): Promise<void> {
   const { notice, warn, fatal, watchdog } = log;
   prepareRuntime();
-  const server = await startServer({ ...settings, notice, warn, refuse: fail, fatal, watchdog });
+  const server = await startServer({
+    ...settings,
+    readPeers: peersReaderOf(settings),
+    notice,
+    warn,
+    refuse: fail,
+    fatal,
+    watchdog,
+  });
   tuneRuntime();
   handleSignals(log, {
     stop: () => void server.stop().then(() => process.exit(0), fatal),
-    reloadTls: settings.tls && (() => void server.reloadTls()),
+    reloadTls: (settings.tls ?? settings.peers) && (() => void server.reloadTls()),
   });
   announce(settings, log);
 }

@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
 const STORE = 'test/state/store/regions.test.ts';
+const DISASTERS = 'test/worlds/region-disasters.test.ts';
 const WORLDS = 'test/worlds/global-tables.test.ts';
 
 /** A random world of three regions takes seconds. Mistakes that only few of them show have a test instead. */
@@ -66,15 +67,15 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     worlds: 'regions',
     rule: 'U4',
     file: 'state/controller/regions/replicas.ts',
-    from: '() => ({ copy: { attempt, done: [] } })',
-    to: '() => ({})',
+    from: '{ ...copy, needsNextPass: true } : { attempt, done: [] }',
+    to: 'copy : undefined',
   },
   {
     name: 'regions: delivered goes on during a copy',
     test: { file: WORLDS, name: 'a tombstone outlasts a copy' },
     rule: 'U5',
     file: 'cluster/regions/reports.ts',
-    from: 'peer.copy ? NO_TIMESTAMP : confirmed',
+    from: 'peer.copy ? (peer.copy.delivered ?? NO_TIMESTAMP) : confirmed',
     to: 'confirmed',
   },
   {
@@ -140,5 +141,29 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     file: 'state/store/queries/read-part.ts',
     from: '...tombstoneTables(shard),',
     to: '',
+  },
+  {
+    name: 'regions: a deleted replica does not wait for its feeds',
+    test: { file: DISASTERS, name: 'only a command abandons' },
+    rule: 'U9',
+    file: 'cluster/regions/feed-survey.ts',
+    from: 'this.confirms(feed, this)',
+    to: 'feed > 0',
+  },
+  {
+    name: 'regions: an early expiry is taken',
+    test: { file: DISASTERS, name: 'an early expiry of another' },
+    rule: 'U10',
+    file: 'state/store/commands/apply-changes.ts',
+    from: 'second > dueSeconds(now).last',
+    to: 'dueSeconds(now).last < 0',
+  },
+  {
+    name: 'regions: expiry ignores the clocks of peers',
+    test: { file: DISASTERS, name: 'two hours ahead' },
+    rule: 'U10',
+    file: 'cluster/jobs/regions/expiry-guard.ts',
+    from: 'links.clocks.latestOf(peers) ?? now',
+    to: 'now + peers.length',
   },
 ];

@@ -1,8 +1,10 @@
 import { expect } from 'vitest';
 import { nodeHost } from '../../src/platform/system/index.ts';
+import { checkStatus } from '../../src/server/doctor/index.ts';
 import type { WorldOptions } from '../../src/sim/index.ts';
 import { RegionWorlds } from '../../src/sim/regions/region-worlds.ts';
 import { tableIn, unlikeReplicas, unsettledReplica } from '../../src/sim/regions/replica-check.ts';
+import { statusOf } from './world.ts';
 
 export const TableName = 'orders';
 
@@ -124,4 +126,25 @@ export class Regions {
       60_000,
     );
   }
+}
+
+export const TWO = { east: {}, west: {} };
+export const THREE = { ...TWO, north: {} };
+export const updates = (action: string, RegionName: string, more: object = {}) => ({
+  ReplicaUpdates: [{ [action]: { RegionName, ...more } }],
+});
+
+export async function pair(
+  regions: Parameters<typeof Regions.start>[0] = TWO,
+  table?: object,
+): Promise<Regions> {
+  const started = await Regions.start(regions, table);
+  for (const name of Object.keys(regions).slice(1)) await started.add(name);
+  return started;
+}
+
+/** What the doctor of a region says about the others. */
+export async function diagnosis(regions: Regions, region: string): Promise<readonly string[]> {
+  const status = await statusOf(regions.worlds.world(region), 'n1');
+  return checkStatus(status, ['regions']).map(({ message }) => message);
 }

@@ -11,30 +11,9 @@ import { nodeMetrics } from '../../src/server/http/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import { tableIn, versionsIn } from '../../src/sim/regions/replica-check.ts';
 import { forget } from '../support/nodes.ts';
-import { Regions, TableName } from '../support/regions.ts';
+import { diagnosis, pair, Regions, TableName, THREE, TWO, updates } from '../support/regions.ts';
 import { releasedSoftware } from '../support/released-software.ts';
 import { statusOf } from '../support/world.ts';
-
-const TWO = { east: {}, west: {} };
-const THREE = { ...TWO, north: {} };
-const updates = (action: string, RegionName: string, more: object = {}) => ({
-  ReplicaUpdates: [{ [action]: { RegionName, ...more } }],
-});
-
-async function pair(
-  regions: Parameters<typeof Regions.start>[0] = TWO,
-  table?: object,
-): Promise<Regions> {
-  const started = await Regions.start(regions, table);
-  for (const name of Object.keys(regions).slice(1)) await started.add(name);
-  return started;
-}
-
-/** What the doctor of a region says about the others. */
-async function diagnosis(regions: Regions, region: string): Promise<readonly string[]> {
-  const status = await statusOf(regions.worlds.world(region), 'n1');
-  return checkStatus(status, ['regions']).map(({ message }) => message);
-}
 
 function tombstonesIn(regions: Regions, region: string): number | undefined {
   const { node } = regions.worlds.world(region).machine('n1');
@@ -381,7 +360,7 @@ describe('members', () => {
         const { uuid } = regions.table('east')?.replication?.peers[0] ?? {};
         const isFarewell =
           body.kind === 'report' &&
-          body.members.some((one) => one.uuid === uuid && one.state === 'removed');
+          body.members.some((one) => one.uuid === uuid && one.state !== 'active');
         return isFarewell && farewells.push(message) > 0;
       };
       await regions.ok('west', 'DeleteTable');
@@ -453,11 +432,12 @@ describe('members', () => {
     expect(await regions.values('west')).toEqual({ a: 'a' });
   });
 
-  test('a new replica deletes itself if its only source goes', async () => {
+  test('a new replica deletes itself if its only source removes it', async () => {
     const regions = await Regions.start(TWO);
     await regions.put('east', 'a', 'a');
     await regions.ok('east', 'UpdateTable', updates('Create', 'west'));
     regions.worlds.isolate('west');
+    await regions.ok('east', 'UpdateTable', updates('Delete', 'west'));
     await regions.ok('east', 'DeleteTable');
     expect(regions.table('west')?.status).toBe('CREATING');
     regions.worlds.heal();
@@ -804,6 +784,9 @@ test('[U8] malformed messages, strangers and refused keys change nothing', async
   const values = [
     '{"N":"1.0"}',
     '{"N":"x"}',
+    '{"S":"\\ud800"}',
+    '{"L":{}}',
+    '{"M":[]}',
     '{"SS":[]}',
     '{"SS":["b","a"]}',
     '{"SS":["a","a"]}',
@@ -823,6 +806,8 @@ test('[U8] malformed messages, strangers and refused keys change nothing', async
     ...values.map((value) => change(`{"pk":{"S":"k"},"v":${value}}`)),
     change('', { partition: utf8('') }),
     change('', { sort: utf8('s') }),
+    change('', { partition: Uint8Array.of(0xff) }),
+    change('', { json: good.json.map((byte) => (byte === 0x61 ? 0xff : byte)) }),
     change('', { partition: new Uint8Array(5_000) }),
     change('', { timestamp: 2 ** 53 - 1, date: 2 ** 53 - 1 }),
   ];
@@ -878,4 +863,19 @@ test('[U8] malformed messages, strangers and refused keys change nothing', async
   await regions.agree('east', 'west');
   expect(await send(bytes)).toBe('done');
   expect(await regions.values('west')).toEqual({ waiting: 'a', k: 'a' });
+  // Whatever another region may have stored is taken, even if PutItem would refuse it.
+  const odd = [
+    '{"M":{"\\ud800":{"NULL":true}}}',
+    '{"M":{"":{"N":"1"}}}',
+    `{"M":{"${'n'.repeat(70_000)}":{"NULL":true}}}`,
+    `${'{"L":['.repeat(60)}${']}'.repeat(60)}`,
+  ];
+  for (const [i, value] of odd.entries()) {
+    const json = `{"pk":{"S":"k"},"v":${value}}`;
+    const later = change(json, { timestamp: timestamp + i + 1, date: timestamp + i + 1 });
+    expect(await send(encodeMessage({ ...message, changes: [later] }))).toBe('done');
+    expect(
+      await regions.ok('west', 'GetItem', { Key: { pk: { S: 'k' } }, ConsistentRead: true }),
+    ).toEqual({ Item: JSON.parse(json) });
+  }
 });

@@ -1,9 +1,11 @@
 import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import { REGION } from '../policy/index.ts';
+import { authorize, authorizeTable } from './access/authorize.ts';
 import type { Call } from './call.ts';
 import { parseBody } from './decode/json.ts';
 import { isTableName } from './decode/table-name.ts';
 import { ApiError, ERRORS, type ErrorName, validationError } from './errors.ts';
-import { describedTable, tableNotFound } from './plan/table.ts';
+import { failureError, tableNotFound } from './plan/table.ts';
 import { refuseIfLate } from './table-calls.ts';
 
 /** The way to the region for which a request is signed, if that is a peer of this one. */
@@ -38,22 +40,51 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
   const parameters: Readonly<Record<string, unknown>> = FORWARDED.has(operation)
     ? Object(parseBody(call.body))
     : {};
-  // Changes of the members need further rights, which the peer would not ask of this caller.
-  if (!FORWARDED.has(operation) || parameters['ReplicaUpdates'] !== undefined)
+  const updates = operation === 'UpdateTable' ? parameters['ReplicaUpdates'] : undefined;
+  const action = updates === undefined ? undefined : actionOnOwnReplica(updates, call.place.region);
+  if (!FORWARDED.has(operation) || (updates !== undefined && !action))
     throw validationError(
-      `The request is signed for ${region}, and this endpoint serves ${call.place.region}. Send ${operation} to an endpoint of ${region}`,
+      `The request is signed for ${region}, and this endpoint serves ${call.place.region}. Send ${operation} to an endpoint of ${region}, or sign it for ${call.place.region} or ${REGION}`,
     );
   const body = utf8Text(call.body);
   const name = tableNameIn(parameters);
   const answer = async () => {
-    const table = await describedTable(call, name, factsOf(parameters));
-    if (!table.replication?.peers.some((peer) => peer.region === region)) throw tableNotFound(name);
+    const found = await call.database.describeTable(name);
+    if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
+    const table = 'spec' in found ? found : undefined;
+    const guarded = table?.spec ?? { name, tags: [] };
+    authorizeTable(call, guarded, factsOf(parameters));
+    if (action) authorize(call, action, guarded);
+    // `aws_dynamodb_table_replica` asks the source before this region has a replica, and after it has gone.
+    const needsReplica = operation !== 'DescribeTable' && !action;
+    if (needsReplica && !table?.replication?.peers.some((peer) => peer.region === region))
+      throw tableNotFound(name);
     await refuseIfLate(call);
     const response = await send(body);
     if (response?.status === 200) return utf8(response.text);
     throw errorIn(response?.text, region);
   };
   return answer();
+}
+
+const REPLICA_ACTIONS = new Map<
+  string,
+  'CreateTableReplica' | 'DeleteTableReplica' | 'UpdateTable'
+>([
+  ['Create', 'CreateTableReplica'],
+  ['Delete', 'DeleteTableReplica'],
+  ['Update', 'UpdateTable'],
+]);
+
+/** The right that the caller needs here. Undefined unless there is one update, and it concerns the replica of this region. */
+function actionOnOwnReplica(updates: unknown, own: string) {
+  const all = Array.isArray(updates)
+    ? updates.flatMap((update) => Object.entries(Object(update)))
+    : [];
+  const [[kind, update] = ['']] = all;
+  return all.length === 1 && Object(update).RegionName === own
+    ? REPLICA_ACTIONS.get(kind)
+    : undefined;
 }
 
 /** The peer must not be able to find another table in the request than the one that was authorized. */

@@ -14,8 +14,8 @@
  * http/, and JSON depth, expression length, operators and nesting here.
  */
 
-export { mayReplicate } from './access/regions.ts';
-export type { Trail } from './access/trail.ts';
+export { replicationGate } from './access/regions.ts';
+export { Trail } from './access/trail.ts';
 export { defaultArn, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';
 export { ON_DEMAND_WARM } from './encode/table-description.ts';
@@ -27,6 +27,7 @@ export { isChanging, OPERATIONS } from './operations.ts';
 export { summaryOf } from './partiql/summary.ts';
 export { BatchReads } from './plan/batch-reads.ts';
 export { PAGE_ITEMS_MIN } from './plan/page-limits.ts';
+export { attemptNumber } from './plan/retry-token.ts';
 export { type EarlierItem, ReadProbe, type ReadReport } from './read-probe.ts';
 export { decodeIterator, END_POSITION } from './streams/names.ts';
 export { throttled } from './throttled-database.ts';

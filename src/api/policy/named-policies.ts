@@ -12,6 +12,26 @@ const READS = [
   'SearchVectors',
 ];
 
+/** What another region forwards for tools such as Terraform, and what `flotilla regions compare` reads. */
+const FOR_PEERS = [
+  'CreateTableReplica',
+  'DeleteTableReplica',
+  'DescribeContinuousBackups',
+  'DescribeContributorInsights',
+  'DescribeTable',
+  'DescribeTimeToLive',
+  'GetItem',
+  'GetResourcePolicy',
+  'ListTagsOfResource',
+  'Scan',
+  'TagResource',
+  'UntagResource',
+  'UpdateContinuousBackups',
+  'UpdateContributorInsights',
+  'UpdateTable',
+  'UpdateTimeToLive',
+];
+
 function allowing(...actions: readonly string[]): string {
   return JSON.stringify({
     Version: '2012-10-17',
@@ -25,6 +45,7 @@ export const NAMED_POLICIES: ReadonlyMap<string, string> = new Map([
   ['read-write', allowing('dynamodb:*')],
   ['read-only', allowing(...READS.map((name) => `dynamodb:${name}`))],
   ['monitor', allowing('flotilla:GetMetrics', 'flotilla:GetStatus')],
+  ['replicate', allowing('flotilla:Replicate', ...FOR_PEERS.map((name) => `dynamodb:${name}`))],
 ]);
 
 /** `read-only` without the right to search vectors, as released builds wrote it. */

@@ -105,6 +105,17 @@ export const FEATURES = {
     'stream records, index updates and transactions keep items in the compact form',
   ],
   'shared-names': [6, 'items share their names even if their attributes or their order differ'],
+  'replica-drain': [6, 'a deleted replica keeps its data until the other regions have its writes'],
+  'unsent-writes': [6, '`regions compare --removed` and `regions import`'],
+  'early-expiry': [
+    6,
+    "a region ignores another's expiry of an item that is not due by its own clock",
+  ],
+  'backfill-passes': [6, 'a copy to another region ends although its journal keeps overflowing'],
+  'region-messages': [
+    6,
+    'regions share encryption and warm throughput, and the last replica drops its overrides',
+  ],
 } as const satisfies Record<string, readonly [FeatureLevel, string]>;
 
 export type Feature = keyof typeof FEATURES;

@@ -7,10 +7,16 @@ export interface RegionReport {
   readonly table?: string | undefined;
   /** Why the last message has failed. Undefined: it has not. */
   readonly trouble?: string | undefined;
+  /** Whether that lasts until an operator acts, as with a refused key. */
+  readonly needsOperator?: boolean | undefined;
   /** By how much the region's clock was ahead of this one at least, or behind if it is negative, in milliseconds. */
   readonly skewMs?: number | undefined;
   /** A table that is no longer replicated with the region, although no client has deleted its replica. */
   readonly lost?: string | undefined;
+  /** All such tables. */
+  readonly lostTables?: readonly string[] | undefined;
+  /** The deleted replicas in this region that wait for their writes to be confirmed. */
+  readonly draining?: readonly string[] | undefined;
   /** A table whose replica is still being created, here or there. */
   readonly creating?: string | undefined;
   /** For how long the region has not confirmed that this one has all its changes, in milliseconds. */
@@ -39,12 +45,22 @@ export function worstByRegion(reports: readonly RegionReport[]): RegionReport[] 
       region: report.region,
       lagMs,
       table,
-      trouble: known.trouble ?? report.trouble,
+      trouble: report.needsOperator ? report.trouble : (known.trouble ?? report.trouble),
+      needsOperator: known.needsOperator || report.needsOperator,
       skewMs,
       lost: known.lost ?? report.lost,
+      lostTables: united(known.lostTables, report.lostTables),
+      draining: united(known.draining, report.draining),
       creating: known.creating ?? report.creating,
       unheardMs: Math.max(known.unheardMs ?? 0, report.unheardMs ?? 0) || undefined,
     });
   }
   return [...worst.values()].sort((a, b) => (a.region < b.region ? -1 : 1));
+}
+
+function united(
+  a: readonly string[] | undefined,
+  b: readonly string[] | undefined,
+): readonly string[] | undefined {
+  return a && b ? [...new Set([...a, ...b])] : (a ?? b);
 }

@@ -1,10 +1,12 @@
 /** Why a message has no response. It may have been carried out or not. */
 export interface RegionFailure {
-  /** `refused`: the other region does not accept this one's key for the table. */
-  readonly kind: 'unreachable' | 'refused';
+  /** `refused`: the other region does not accept this one's key for the table. `busy`: one of its nodes has throttled or failed the message. */
+  readonly kind: 'unreachable' | 'refused' | 'busy';
   readonly reason: string;
-  /** Something has answered that takes no messages of regions, so that this one had no effect. */
+  /** The peer is misconfigured, as with a wrong endpoint or certificate authority. The message had no effect, and retries do not help. */
   readonly isUnserved?: true;
+  /** The time in the refusal, in milliseconds since the Unix epoch. A clock that is far off invalidates signatures. */
+  readonly time?: number | undefined;
 }
 
 /** The way to the clusters of other regions. Messages may be lost, late or doubled. */
@@ -13,6 +15,8 @@ export interface Regions {
   readonly own: string;
   /** The regions that the operator has named. No other is ever contacted. */
   readonly peers: readonly string[];
-  /** Sends a message to some node of a peer. It never rejects, and always ends. */
+  /** Set if all regions run in one process, and so have one clock. A test may delay their messages. */
+  readonly local?: { readonly delayMs: number };
+  /** Sends a message to some node of a peer, and to the others if that fails. It never rejects, and always ends. */
   send(region: string, message: Uint8Array): Promise<Uint8Array | RegionFailure>;
 }

@@ -4,7 +4,12 @@ import { prepareRuntime, tuneRuntime } from '../../platform/system/index.ts';
 import type { AcceptShared, ProcessReport, SharedPort } from '../../server/http/index.ts';
 import { type Server, StartError, startServer } from '../../server/startup/index.ts';
 import { type NodeLog, openLog } from '../node-log.ts';
-import { announceApi, type NodeSettings, warnOfOpenPorts } from '../start-options.ts';
+import {
+  announceApi,
+  type NodeSettings,
+  peersReaderOf,
+  warnOfOpenPorts,
+} from '../start-options.ts';
 import {
   type FromProcess,
   HEARTBEAT_MS,
@@ -123,7 +128,18 @@ export class Supervised {
     const shared = isDev ? undefined : this.#host(role.processes);
     prepareRuntime();
     const tests = isDev ? this.#tests : undefined;
-    const options = { ...settings, shared, tests, notReady, notice, warn, refuse, fatal, watchdog };
+    const options = {
+      ...settings,
+      readPeers: peersReaderOf(settings),
+      shared,
+      tests,
+      notReady,
+      notice,
+      warn,
+      refuse,
+      fatal,
+      watchdog,
+    };
     const server = await startServer(options).catch((error: unknown) =>
       error instanceof StartError ? refuse(error.message) : fatal(error),
     );

@@ -103,7 +103,7 @@ class Supervisor {
     };
     handleSignals(this.#log, {
       stop: () => this.#stop(this.#children.some(({ state }) => state?.isWatched)),
-      reloadTls: this.#settings.tls && reloadTls,
+      reloadTls: (this.#settings.tls ?? this.#settings.peers) && reloadTls,
     });
     // This also reaches a process that is stopped or busy, and would not notice that its supervisor is gone.
     process.on('exit', () => {

@@ -16,6 +16,7 @@ import type { JobContext } from './job-context.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 import { OutboxShare } from './outbox-share.ts';
 import { pacedQuery } from './paced-query.ts';
+import { ExpiryGuard } from './regions/expiry-guard.ts';
 import { ShardSteps } from './shard-steps.ts';
 
 const MIB = 1024 * 1024;
@@ -57,6 +58,7 @@ export class ItemExpirer {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #steps: ShardSteps;
+  readonly #guard: ExpiryGuard;
   #watches = new Map<string, Watch>();
   #isLookDue = false;
   /** `TestSettings.expiryAheadMs` at the last look. */
@@ -66,6 +68,7 @@ export class ItemExpirer {
     this.#node = node;
     this.#context = context;
     this.#steps = new ShardSteps(context);
+    this.#guard = new ExpiryGuard(node, context);
   }
 
   run(changed?: readonly Table[]): void {
@@ -82,6 +85,7 @@ export class ItemExpirer {
       status === 'ACTIVE' &&
       [...group.shards(id)].some(({ settings }) => settings.expiry?.id !== spec.timeToLive?.id);
     const isBusy = (group: LedGroup, { id, next, table }: ExpirySchedule) =>
+      this.#guard.limit(table, 0) !== undefined &&
       recordWith(this.#node.map.tables, table)?.spec.timeToLive?.id === id &&
       (next <= last || this.#watches.get(`${group.id} ${id}`)?.isInPass);
     const tables = this.#node.map.tables.filter(({ spec }) => spec.timeToLive);
@@ -151,7 +155,9 @@ export class ItemExpirer {
     if (!isDue && !watch.isInPass) watch.caughtUpAt = at;
     watch.report.delayMs = Math.round(at - watch.caughtUpAt);
     if (now === undefined) return;
-    if (isDue) runner.begin(key, () => this.#pass(group, schedule, watch, now));
+    const limit = isDue ? this.#guard.limit(schedule.table, now) : undefined;
+    if (limit !== undefined && schedule.next <= dueSeconds(limit).last)
+      runner.begin(key, () => this.#pass(group, schedule, watch, limit));
     if (at >= watch.countAt && schedule.changes !== watch.countedChanges)
       runner.begin(`${key} count`, () => this.#count(group, schedule, watch, now));
   }
@@ -169,6 +175,7 @@ export class ItemExpirer {
     try {
       while (from) {
         if (!this.#isOn(group.id, schedule)) return;
+        if (this.#guard.limit(table, now) === undefined) return;
         // The outbox does not shrink while a test holds an index.
         if (!share.admits() && heldIndexesOf(client, table).length === 0) {
           await runner.pause(OUTBOX_PAUSE_MS);

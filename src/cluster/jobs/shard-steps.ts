@@ -4,6 +4,7 @@ import type { Buggify } from '../../base/ports/index.ts';
 import {
   type GroupId,
   globalIndexesOf,
+  isDraining,
   localIndexesOf,
   replicationSettingsOf,
   type ShardEpoch,
@@ -51,6 +52,8 @@ function taggedSettingsOf(table: Table): TaggedSettings {
     stream: streamSettingsOf(table),
     archive: table.archive?.id,
     replication: replicationSettingsOf(table),
+    ...(isDraining(table) && { isDraining: true }),
+    ...(table.replication?.retention && { retainedAfter: table.replication.retention.after }),
   };
 }
 

@@ -6,14 +6,15 @@ import {
   compareVersions,
   decodeResult,
   encodeCommand,
+  isExpiry,
   type ReplicatedChange,
 } from '../../state/store/index.ts';
 import type { ClusterClient } from '../router/index.ts';
 
-/** One command has at most so many changes, and about so many bytes, since it is applied in one turn (E9). */
+/** The limits of one command, which is applied in one turn (E9). */
 const COMMAND_CHANGES = 100;
 const COMMAND_BYTES = 128 * 1024;
-/** So many commands of a message are on their way to one group at a time. */
+/** The maximum number of commands of a message in flight to one group. */
 const COMMANDS_IN_FLIGHT = 4;
 /** Locks and moves usually end sooner. Then the sender is told to try again. Milliseconds. */
 const TIMEOUT_MS = 2_000;
@@ -27,6 +28,7 @@ export async function applyChanges(
   table: TableId,
   feed: number,
   changes: Changes,
+  checksExpiries = false,
 ): Promise<string | undefined> {
   const { clock } = client;
   const until = clock.monotonic() + TIMEOUT_MS;
@@ -35,7 +37,8 @@ export async function applyChanges(
     const failed: ReplicatedChange[] = [];
     let obstacle: string | undefined;
     const propose = async (group: GroupId, part: Changes): Promise<void> => {
-      const command = encodeCommand({ kind: 'apply-changes', feed, changes: part });
+      const now = checksExpiries && part.some(isExpiry) ? client.timeOfDay() : undefined;
+      const command = encodeCommand({ kind: 'apply-changes', feed, changes: part, now });
       const reply = await client.askLeader({ kind: 'propose', group, command });
       const outcome =
         reply?.kind === 'result' ? decodeResult(reply.result).kind : (reply?.kind ?? 'unavailable');

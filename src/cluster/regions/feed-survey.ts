@@ -21,9 +21,12 @@ export class FeedSurvey {
   /** By feed, and then by group, shard and epoch. */
   readonly #segments = new Map<number | undefined, Map<string, FeedSegment>>();
 
+  readonly #quiesced = new Set<string>();
+
   constructor(map: ClusterMap, states: ReadonlyMap<GroupId, FeedState>) {
     this.map = map;
-    for (const [group, { shards, segments }] of states) {
+    for (const [group, { shards, segments, quiesced }] of states) {
+      for (const shard of quiesced) this.#quiesced.add(`${group} ${shard}`);
       for (const shard of shards) this.#shards.set(`${shard.shard} ${shard.epoch}`, shard);
       for (const segment of segments) {
         invariant(
@@ -40,7 +43,7 @@ export class FeedSurvey {
   }
 
   /**
-   * `resolved`: the segments of this survey have all changes of the table that are dated up to it. `preparedAt`: the stamp of its oldest open
+   * `resolved`: the segments of this survey have all changes of the table that are dated up to it. `preparedAt`: the timestamp of its oldest open
    * transaction. Undefined unless each shard is served exactly as the map says, since only then its predecessors had ended before the survey.
    */
   timestampsOf(
@@ -54,6 +57,15 @@ export class FeedSurvey {
       (one) => stateOf(one)?.preparedAt || Number.POSITIVE_INFINITY,
     );
     return shards.length > 0 && resolved !== undefined ? { resolved, preparedAt } : undefined;
+  }
+
+  /** Whether a replica that is being deleted can make no more changes, and its feeds are confirmed to their ends. */
+  isDrained({ id, shards, replication }: Table): boolean {
+    return (
+      this.timestampsOf(id) !== undefined &&
+      shards.every((shard) => this.#quiesced.has(`${shard.group} ${shard.id}`)) &&
+      (replication?.peers ?? []).every(({ feed }) => this.confirms(feed, this))
+    );
   }
 
   /**

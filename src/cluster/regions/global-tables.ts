@@ -1,12 +1,18 @@
+import { supports } from '../../base/levels/index.ts';
+import { type RegionFailure, wait } from '../../base/ports/index.ts';
 import {
   type ControllerCommand,
+  dependentOf,
+  isDraining,
   lookupOf,
   ownMember,
   type ReplicaMember,
   type ReplicaOverride,
   recordWith,
   replicationOf,
+  settingsForReplica,
   type Table,
+  visibleStatus,
 } from '../../state/controller/index.ts';
 import {
   type ClusterClient,
@@ -18,11 +24,21 @@ import {
   type Origin,
 } from '../router/index.ts';
 import { drainFeeds } from './feed-survey.ts';
-import type { RegionLinks } from './region-links.ts';
+import type { Response } from './messages.ts';
+import { needsOperator, type RegionLinks } from './region-links.ts';
 import { replicaSpecOf } from './table-shapes.ts';
 
-/** For how long a replica that is to be deleted waits for the others to confirm its last writes, in milliseconds. */
+/** For how long a request waits for a replica to be complete or gone. */
 const DRAIN_MS = 3_000;
+const POLL_MS = 50;
+/** A request to delete a replica is repeated if it fails quickly, since one endpoint may be a load balancer. */
+const DELETE_ATTEMPTS = 3;
+const DELETE_RETRY_MS = 1_000;
+
+/** `needed`: the replica has data that another region lacks, and stays. */
+export type DeleteReplicaOutcome =
+  | DeleteTableOutcome
+  | { readonly kind: 'needed'; readonly reason: string };
 
 /**
  * - `exists`: the other region has a table of this name.
@@ -69,16 +85,14 @@ export class GlobalTables {
       kind: 'create',
       spec: replicaSpecOf(table.spec),
       members,
-      shared,
+      shared: settingsForReplica(shared, table.spec),
       time: this.#client.timeOfDay(),
     } as const;
     const response = await this.#links.request(region, table, replication, body);
     if (response.kind === 'exists') return { kind: 'exists' };
     if (response.kind !== 'done' || response.uuid === undefined) {
-      const isFinal =
-        response.kind === 'invalid' || response.kind === 'refused' || 'isUnserved' in response;
       return {
-        kind: isFinal ? 'refused' : 'unavailable',
+        kind: needsOperator(response) ? 'refused' : 'unavailable',
         reason: response.reason ?? response.kind,
       };
     }
@@ -88,16 +102,40 @@ export class GlobalTables {
 
   /** Deletes the replica of another region. If that cannot be reached, it is only removed, and keeps its table when it returns. */
   async remove(table: Table, member: ReplicaMember): Promise<ReplicaOutcome> {
-    const response = await this.#links.request(
-      member.region,
-      table,
-      replicationOf(table, this.region),
-      { kind: 'delete', to: member.uuid },
-    );
-    if (response.kind === 'protected') return { kind: 'protected' };
-    if (response.kind === 'busy')
-      return { kind: 'unavailable', reason: response.reason ?? response.kind };
-    return this.change(table, { ...member, state: 'removed' });
+    const { kind, reason = kind } = await this.#askToDelete(table, member);
+    if (kind === 'protected') return { kind };
+    if (kind === 'busy') return { kind: 'unavailable', reason };
+    if (kind === 'draining') {
+      const outcome = await this.change(table, { ...member, state: 'leaving', isDeleting: true });
+      await this.#waitWhile(table, (now) =>
+        now.replication?.peers.find(({ uuid }) => uuid === member.uuid),
+      );
+      return outcome;
+    }
+    return this.#record(table, {
+      members: [{ ...member, state: 'removed' }],
+      dismissed: member.region,
+      isForced: kind !== 'done',
+    });
+  }
+
+  async #askToDelete(
+    table: Table,
+    { region, uuid: to }: ReplicaMember,
+  ): Promise<Response | RegionFailure> {
+    const { clock } = this.#client;
+    const until = clock.monotonic() + DELETE_RETRY_MS;
+    for (let attempt = 1; ; attempt++) {
+      const body = { kind: 'delete', to, time: this.#client.timeOfDay() } as const;
+      const response = await this.#links.request(
+        region,
+        table,
+        replicationOf(table, this.region),
+        body,
+      );
+      const hasFailed = response.kind === 'unreachable' || needsOperator(response);
+      if (!hasFailed || attempt === DELETE_ATTEMPTS || clock.monotonic() >= until) return response;
+    }
   }
 
   /** Records a later state of a member, and what it has instead of the shared settings. */
@@ -112,7 +150,6 @@ export class GlobalTables {
       {
         members: [member],
         override: set && { uuid: member.uuid, set },
-        dismissed: member.state === 'removed' ? member.region : undefined,
       },
       origin,
     );
@@ -127,7 +164,7 @@ export class GlobalTables {
     table: Table,
     change: Pick<
       ControllerCommand & { kind: 'change-members' },
-      'members' | 'override' | 'dismissed'
+      'members' | 'override' | 'dismissed' | 'isForced'
     >,
     origin?: Origin,
   ): Promise<ReplicaOutcome> {
@@ -160,14 +197,48 @@ export class GlobalTables {
     return map !== undefined && !drained.includes(false);
   }
 
-  /** Deletes the replica of this region, after a moment for its last writes. */
-  async deleteOwn(table: Table, origin?: Origin): Promise<DeleteTableOutcome> {
-    if (table.status === 'ACTIVE' && !table.spec.deletionProtection)
-      await drainFeeds(this.#client, table.id, DRAIN_MS);
+  /** Deletes the replica of this region. The outcome has a table that is still draining if its peers do not confirm its writes soon (U9). */
+  async deleteOwn(table: Table, origin?: Origin, waitMs = DRAIN_MS): Promise<DeleteReplicaOutcome> {
+    const mayGo = visibleStatus(table) === 'ACTIVE' && !table.spec.deletionProtection;
+    const reason = mayGo ? await this.#obstacleTo(table) : undefined;
+    if (reason !== undefined) return { kind: 'needed', reason };
     const outcome = await this.#database.deleteTable(table, origin);
     if (outcome.kind !== 'deleting') return outcome;
-    this.#links.sayFarewell(table);
-    await this.#database.settled(outcome.table);
-    return outcome;
+    if (!isDraining(outcome.table)) this.#links.sayFarewell(table);
+    await Promise.race([this.#database.settled(outcome.table), wait(this.#client.clock, waitMs)]);
+    const now = recordWith(this.#client.cluster.map.tables, table.id);
+    if (now?.status !== 'ACTIVE')
+      return { ...outcome, table: { ...outcome.table, status: 'DELETING' } };
+    const isCancelled = now.deletion === outcome.table.deletion && !isDraining(now);
+    return isCancelled
+      ? {
+          kind: 'needed',
+          reason: 'it has just lost its other replicas, and may have the only copy of some writes',
+        }
+      : outcome;
+  }
+
+  async #obstacleTo(table: Table): Promise<string | undefined> {
+    const client = this.#client;
+    const dependent = await this.#waitWhile(table, dependentOf);
+    if (dependent)
+      return `it is the source of the replica that is being created in ${dependent.region}`;
+    const isSafe =
+      supports(client.cluster.map.level, 'replica-drain') ||
+      (await drainFeeds(client, table.id, DRAIN_MS));
+    return isSafe ? undefined : 'other regions have not confirmed all its writes';
+  }
+
+  /** Waits briefly for something to vanish from the table's record, and resolves with it if it stays. */
+  async #waitWhile<Found>(
+    { id }: Table,
+    find: (table: Table) => Found | undefined,
+  ): Promise<Found | undefined> {
+    const { clock, cluster } = this.#client;
+    for (const until = clock.monotonic() + DRAIN_MS; ; await wait(clock, POLL_MS)) {
+      const table = recordWith(cluster.map.tables, id);
+      const found = table && find(table);
+      if (!found || clock.monotonic() >= until) return found;
+    }
   }
 }

@@ -9,8 +9,14 @@
 export { drainFeeds, FeedSurvey, surveyFeeds } from './feed-survey.ts';
 export { type Feed, feedsOf, feedsOfTable } from './feeds.ts';
 export { GlobalTables, type ReplicaOutcome } from './global-tables.ts';
-export { decodeMessage, encodeMessage, type Message, type Response } from './messages.ts';
-export { RegionLinks } from './region-links.ts';
-export { RegionReceiver } from './region-receiver.ts';
+export {
+  decodeMessage,
+  decodeResponse,
+  encodeMessage,
+  type Message,
+  type Response,
+} from './messages.ts';
+export { needsOperator, RegionLinks } from './region-links.ts';
+export { type Gate, type Intent, RegionReceiver } from './region-receiver.ts';
 export { reportFor } from './reports.ts';
-export { type SentChange, sentChange } from './sent-changes.ts';
+export { type SentChange, sentBytes, sentChange } from './sent-changes.ts';

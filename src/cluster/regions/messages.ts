@@ -7,7 +7,9 @@ import {
   utf8,
   utf8Text,
 } from '../../base/bytes/index.ts';
+import type { Timestamp } from '../../base/ports/index.ts';
 import {
+  isNewerSetting,
   MEMBER_STATES,
   NO_TIMESTAMP,
   type ReplicaMember,
@@ -15,6 +17,8 @@ import {
 } from '../../state/controller/index.ts';
 import { readSentChange, type SentChange, writeSentChange } from './sent-changes.ts';
 import {
+  boolean,
+  checkedText,
   integer,
   listOf,
   oneOf,
@@ -38,8 +42,14 @@ import {
  * A message between regions. It has a version of its own, so that regions are upgraded one by one.
  *
  *     version, u8 · length of the head · head, JSON · changes (sent-changes.ts) · crc32c of everything before, u32
+ *
+ * Version 2 needs level 6 in both regions. It adds `status`, the response `draining`, `isDeleting` of members, the time of `delete` and two
+ * shared settings. A sender falls back to version 1 whenever it is refused. Changes are the same in both, and always have version 1.
  */
-const VERSION = 1;
+export type MessageVersion = 1 | 2;
+
+/** The reason with which level 5 refuses version 2. */
+export const ONLY_VERSION_1 = 'this region knows only messages of version 1';
 const CHECKSUM_BYTES = 4;
 
 /** The names of both regions and of the table, and the ids of the global table and of the sending member. */
@@ -61,26 +71,42 @@ export type Body =
   | ({ readonly kind: 'report'; readonly to: string } & Members &
       Pick<ReplicaReport, 'delivered' | 'complete' | 'heard'>)
   /** Asks the member to delete its table. */
-  | { readonly kind: 'delete'; readonly to: string };
+  | { readonly kind: 'delete'; readonly to: string; readonly time?: number | undefined }
+  /** Asks for the member's time and for the age of its time to live. */
+  | { readonly kind: 'status'; readonly to: string };
 
 export interface Message {
+  /** The default is 1. */
+  readonly version?: MessageVersion;
   readonly address: Address;
   readonly body: Body;
   readonly changes: readonly SentChange[];
 }
 
-const RESPONSES = ['done', 'gone', 'removed', 'exists', 'protected', 'busy', 'invalid'] as const;
+const RESPONSES = [
+  'done',
+  'gone',
+  'removed',
+  'exists',
+  'protected',
+  'busy',
+  'invalid',
+  'draining',
+] as const;
 
 /**
  * - `gone`, `removed`: see `standingOf`.
  * - `exists`: a table has the name of the new replica. `protected`: the replica is protected against deletion.
  * - `busy`: the message should be sent again. `invalid`: that would not help.
+ * - `draining`: the replica is being deleted, and leaves when its writes are confirmed.
  */
 export interface Response {
   readonly kind: (typeof RESPONSES)[number];
   readonly reason?: string | undefined;
   /** That of a new replica. */
   readonly uuid?: string | undefined;
+  /** For `status`: the timestamp of the shared setting for time to live. */
+  readonly expiry?: Timestamp | undefined;
   /** The receiver's time, in milliseconds since the Unix epoch. */
   readonly time?: number | undefined;
 }
@@ -101,6 +127,7 @@ const member = record<ReplicaMember>({
   uuid: memberId,
   region,
   state: oneOf(...MEMBER_STATES),
+  isDeleting: optional(boolean),
   restartedAt,
 });
 const MEMBERS = {
@@ -123,12 +150,13 @@ const BODIES: { readonly [Kind in Body['kind']]: Shape<Extract<Body, { kind: Kin
     heard: timestamp,
     ...MEMBERS,
   }),
-  delete: record({ kind: oneOf('delete'), to: memberId }),
+  delete: record({ kind: oneOf('delete'), to: memberId, time: optional(integer(0)) }),
+  status: record({ kind: oneOf('status'), to: memberId }),
 };
 const kindOfBody = oneOf(...(Object.keys(BODIES) as Body['kind'][]));
 
 const head = refine(
-  record<Omit<Message, 'changes'>>({
+  record<Pick<Message, 'address' | 'body'>>({
     address,
     body: (value, place) => BODIES[kindOfBody(Object(value).kind, `${place}.kind`)](value, place),
   }),
@@ -141,33 +169,45 @@ const response = record<Response>({
   kind: oneOf(...RESPONSES),
   reason: optional(text(/^.{0,2000}$/s)),
   uuid: optional(memberId),
+  expiry: optional(timestamp),
   time: optional(integer(0)),
 });
 
-export function encodeMessage({ changes, ...rest }: Message): Uint8Array {
+function inVersion(version: MessageVersion, body: Body): Body {
+  if (version === 2) return body;
+  if (!('members' in body))
+    return { kind: body.kind === 'delete' ? 'delete' : 'changes', to: body.to };
+  const members = body.members.map(({ isDeleting: _, ...member }) => member);
+  return { ...body, members, shared: body.shared.filter((one) => !isNewerSetting(one)) };
+}
+
+export function encodeMessage({ version = 1, address, body, changes }: Message): Uint8Array {
   const bytes = changes.reduce(
     (sum, { partition, sort, json }) => sum + 32 + partition.length + sort.length + json.length,
     512,
   );
-  const writer = new ByteWriter(bytes).u8(VERSION).text(JSON.stringify(rest));
+  const writer = new ByteWriter(bytes)
+    .u8(version)
+    .text(JSON.stringify({ address, body: inVersion(version, body) }));
   for (const change of changes) writeSentChange(writer, change);
   return writer.u32(crc32c(writer.view())).view();
 }
 
 /** The bytes of the changes are views. Throws `MalformedError`. */
 export function decodeMessage(bytes: Uint8Array): Message {
-  if (bytes[0] !== VERSION)
-    throw new MalformedError(`this region knows only messages of version ${VERSION}`);
+  const [version] = bytes;
+  if (version !== 1 && version !== 2)
+    throw new MalformedError('this region knows only messages of versions 1 and 2');
   const end = bytes.length - CHECKSUM_BYTES;
   if (end < 1 || readU32(bytes, end) !== crc32c(bytes.subarray(0, end)))
     throw new MalformedError('the message fails its checksum');
   const reader = new ByteReader(bytes, 1, end);
-  const checked = head(parsedJson(reader.text(), 'the head'), 'head');
+  const checked = head(parsedJson(checkedText(reader.bytes(), 'the head'), 'the head'), 'head');
   const changes: SentChange[] = [];
   while (checked.body.kind === 'changes' && reader.remaining > 0)
     changes.push(readSentChange(reader));
   reader.end();
-  return { ...checked, changes };
+  return { version, address: checked.address, body: inVersion(version, checked.body), changes };
 }
 
 export function encodeResponse(given: Response): Uint8Array {

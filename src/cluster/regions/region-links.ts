@@ -1,12 +1,27 @@
 import { backoffMs } from '../../base/budgets/index.ts';
 import { MalformedError } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
 import { type RegionFailure, type Regions, wait } from '../../base/ports/index.ts';
-import type { ReplicaMember, Table, TableReplication } from '../../state/controller/index.ts';
+import {
+  type ReplicaMember,
+  recordWith,
+  type Table,
+  type TableReplication,
+} from '../../state/controller/index.ts';
 import { type ClusterClient, ControllerClient, newUuid } from '../router/index.ts';
 import { type Feed, feedsOfTable } from './feeds.ts';
-import { type Body, decodeResponse, encodeMessage, type Response } from './messages.ts';
+import {
+  type Body,
+  decodeResponse,
+  encodeMessage,
+  type Message,
+  ONLY_VERSION_1,
+  type Response,
+} from './messages.ts';
+import { PeerClocks } from './peer-clocks.ts';
 import { reportFor } from './reports.ts';
-import type { SentChange } from './sent-changes.ts';
+import { SendWindow } from './send-window.ts';
+import { type SentChange, sentBytes } from './sent-changes.ts';
 
 /** The pauses before a message follows one that has failed, in milliseconds. */
 const BACKOFF_MS = 50;
@@ -24,13 +39,17 @@ export interface Trouble {
 export class RegionLinks {
   /** Undefined if the node has no peers. */
   readonly regions: Regions | undefined;
+  readonly clocks: PeerClocks;
+  /** The number of leaps of those clocks that a restart has been announced for. */
+  announcedLeaps = 0;
   readonly #client: ClusterClient;
   readonly #troubles = new Map<number, Trouble>();
-  readonly #skews = new Map<string, number>();
+  readonly #windows = new Map<string, SendWindow>();
 
   constructor(client: ClusterClient, regions: Regions | undefined) {
     this.#client = client;
     this.regions = regions;
+    this.clocks = new PeerClocks(client.clock);
   }
 
   /** Undefined unless the last message of the feed has failed. */
@@ -38,9 +57,9 @@ export class RegionLinks {
     return this.#troubles.get(feed);
   }
 
-  /** See `RegionReport`. */
-  skewOf(region: string): number | undefined {
-    return this.#skews.get(region);
+  /** Whether this region may have lost changes that it has confirmed, and has not told its peers yet. */
+  get hasMissedTime(): boolean {
+    return this.clocks.leaps > this.announcedLeaps;
   }
 
   /** Resolves when the next message of a feed is due. */
@@ -48,6 +67,37 @@ export class RegionLinks {
     const { clock } = this.#client;
     const ms = (this.#troubles.get(feed)?.retryAt ?? 0) - clock.monotonic();
     if (this.#troubles.has(feed) && ms > 0) await wait(clock, ms);
+  }
+
+  /**
+   * Waits for room in the peer's window, and sends the batch that `read` returns for that size. Resolves with the batch once it is confirmed.
+   * An empty one is not sent.
+   */
+  async sendBatch<Batch extends { readonly changes: readonly SentChange[] }>(
+    feed: Feed,
+    read: (bytes: number) => Promise<Batch | undefined>,
+  ): Promise<Batch | undefined> {
+    const { clock } = this.#client;
+    const { region, uuid: to, feed: id } = feed.peer;
+    const window = this.#windows.get(region) ?? new SendWindow(clock);
+    this.#windows.set(region, window);
+    const room = await window.reserve(this.#troubles.has(id));
+    try {
+      const batch = await read(room.bytes);
+      if (!batch?.changes.length) return batch;
+      room.fill(batch.changes.reduce((sum, change) => sum + sentBytes(change), 0));
+      const sentAt = clock.monotonic() + (this.regions?.local?.delayMs ?? 0);
+      if (!(await this.send(feed, { kind: 'changes', to }, batch.changes))) return undefined;
+      room.confirmed(clock.monotonic() - sentAt);
+      return batch;
+    } finally {
+      room.release();
+    }
+  }
+
+  /** Reads the peer's clock, and the timestamp of its setting for time to live. */
+  askStatus({ table, replication, peer }: Feed): Promise<Response | RegionFailure> {
+    return this.request(peer.region, table, replication, { kind: 'status', to: peer.uuid });
   }
 
   /** Sends a message to the peer of a feed. Resolves with whether it has taken effect. A peer that is gone is removed. */
@@ -61,20 +111,26 @@ export class RegionLinks {
       this.#troubles.delete(peer.feed);
       return true;
     }
+    if (response.kind === 'unreachable') this.#windows.get(peer.region)?.restart();
     const failures = this.#troubles.get(peer.feed)?.failures ?? 0;
     const retryAt =
       this.#client.clock.monotonic() + backoffMs(failures, BACKOFF_MS, BACKOFF_MS_MAX);
     this.#troubles.set(peer.feed, { failure: response, failures: failures + 1, retryAt });
     const removed =
       response.kind === 'gone' ? peer.uuid : response.kind === 'removed' ? table.uuid : undefined;
-    const member = replication.members.find(({ uuid }) => uuid === removed);
-    if (member)
-      await this.changeMembers(
-        table,
-        replication,
-        [{ ...member, state: 'removed' }],
-        member.state !== 'leaving',
-      );
+    // The member may have begun to leave while the message was in flight.
+    const map = removed === undefined ? undefined : await this.#client.refreshMap();
+    const member =
+      map &&
+      recordWith(map.tables, table.id)?.replication?.members.find(({ uuid }) => uuid === removed);
+    if (!member) return false;
+    const isCutShort = member.uuid === table.uuid && member.isDeleting === true;
+    await this.changeMembers(
+      table,
+      replication,
+      [{ ...member, state: 'removed' }],
+      member.state !== 'leaving' || isCutShort,
+    );
     return false;
   }
 
@@ -118,30 +174,48 @@ export class RegionLinks {
   ): Promise<Response | RegionFailure> {
     const { regions } = this;
     if (!regions?.peers.includes(receiver))
-      return { kind: 'unreachable', reason: `${receiver} is not among the peers of this node` };
+      return {
+        kind: 'unreachable',
+        reason: `${receiver} is not among the peers of this node`,
+        isUnserved: true,
+      };
     const { region: sender, restartedAt } = members.find(({ uuid }) => uuid === from) ?? {};
     if (sender !== regions.own)
       return {
         kind: 'unreachable',
         reason: `the table belongs to the region ${sender}, and this node to ${regions.own}`,
+        isUnserved: true,
       };
     const address = { sender, receiver, table: spec.name, id, from, sponsor, restartedAt };
-    const sentAt = this.#client.timeOfDay();
-    const bytes = await regions.send(receiver, encodeMessage({ address, body, changes }));
-    if (!(bytes instanceof Uint8Array)) return bytes;
+    const isNewer =
+      body.kind !== 'changes' && supports(this.#client.cluster.map.level, 'region-messages');
+    const response = await this.#exchange(regions, {
+      version: isNewer ? 2 : 1,
+      address,
+      body,
+      changes,
+    });
+    return isNewer && response.reason === ONLY_VERSION_1
+      ? this.#exchange(regions, { address, body, changes })
+      : response;
+  }
+
+  async #exchange(regions: Regions, message: Message): Promise<Response | RegionFailure> {
+    const { receiver } = message.address;
+    const sentAt = this.#client.clock.monotonic();
+    const received = await regions.send(receiver, encodeMessage(message));
     try {
-      const response = decodeResponse(bytes);
-      const { time } = response;
-      // The other clock was read at some moment between the two readings of this one.
-      if (time !== undefined)
-        this.#skews.set(
-          receiver,
-          Math.max(0, time - this.#client.timeOfDay()) + Math.min(0, time - sentAt),
-        );
+      const response = received instanceof Uint8Array ? decodeResponse(received) : received;
+      if (response.time !== undefined) this.clocks.record(receiver, response.time, sentAt);
       return response;
     } catch (error) {
       if (error instanceof MalformedError) return { kind: 'unreachable', reason: error.message };
       throw error;
     }
   }
+}
+
+/** Whether a message keeps failing in this way until an operator acts. */
+export function needsOperator(failure: Response | RegionFailure): boolean {
+  return failure.kind === 'invalid' || failure.kind === 'refused' || 'isUnserved' in failure;
 }

@@ -3,13 +3,17 @@ import { supports } from '../../base/levels/index.ts';
 import { CLOCK_ERROR_MS } from '../../base/ports/index.ts';
 import {
   type ClusterMap,
+  expiryTimestampOf,
+  isDraining,
   lookupOf,
+  mergedMembers,
+  mergedSettings,
   restartOf,
   standingOf,
   stateOf,
   type Table,
 } from '../../state/controller/index.ts';
-import { type ClusterClient, ControllerClient, newUuid } from '../router/index.ts';
+import { type ClusterClient, ControllerClient, newUuid, type Origin } from '../router/index.ts';
 import { applyChanges } from './change-router.ts';
 import type { GlobalTables } from './global-tables.ts';
 import {
@@ -18,14 +22,28 @@ import {
   decodeMessage,
   encodeResponse,
   type Message,
+  ONLY_VERSION_1,
   type Response,
 } from './messages.ts';
+import { answerRecovery } from './recovery.ts';
 import type { RegionLinks } from './region-links.ts';
 import { receivedChange } from './sent-changes.ts';
 import { tableSpecOf } from './table-shapes.ts';
 
+/** The sender of a deletion must not time out, since it would take this region for unreachable. */
+const DELETE_WAIT_MS = 1_000;
 const DONE: Response = { kind: 'done' };
 const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
+
+/** What a message would do to its table. A report is a change of `settings` only if it has news about them or about the members. */
+export type Intent = 'create' | 'delete' | 'settings' | 'write' | 'read';
+
+/** Decides whether a message is carried out. It gets the table's record if there is one. */
+export type Gate = (
+  name: string,
+  table: Table | undefined,
+  intent: Intent,
+) => boolean | 'protected';
 
 /** Answers the messages of other regions, on any node. */
 export class RegionReceiver {
@@ -35,7 +53,7 @@ export class RegionReceiver {
   readonly #tables: GlobalTables;
   readonly #shards: number | undefined;
 
-  /** A new replica begins with so many shards. By default, the controller chooses their number. */
+  /** `shards` is the number of shards of a new replica. By default, the controller chooses it. */
   constructor(client: ClusterClient, links: RegionLinks, tables: GlobalTables, shards?: number) {
     this.#client = client;
     this.#controller = new ControllerClient(client);
@@ -44,20 +62,16 @@ export class RegionReceiver {
     this.#shards = shards;
   }
 
-  /**
-   * The bytes must stay as they are until the response is there. `isAllowed` is asked with the table's name, and with its record if there is one.
-   * Resolves with undefined if it says no.
-   */
-  async receive(
-    bytes: Uint8Array,
-    isAllowed: (name: string, table: Table | undefined) => boolean,
-  ): Promise<Uint8Array | undefined> {
+  /** The bytes must stay as they are until the response is there. Resolves with undefined if the gate says no. */
+  async receive(bytes: Uint8Array, gate: Gate, origin?: Origin): Promise<Uint8Array | undefined> {
     let response: Response;
     try {
       const message = decodeMessage(bytes);
       const { table: name } = message.address;
-      if (!isAllowed(name, this.#client.routing.table(name))) return undefined;
-      response = await this.#answer(message);
+      const table = this.#client.routing.table(name);
+      const verdict = gate(name, table, intentOf(message, table));
+      if (!verdict) return undefined;
+      response = verdict === true ? await this.#answer(message, origin) : { kind: verdict };
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
       response = { kind: 'invalid', reason: error.message };
@@ -65,19 +79,33 @@ export class RegionReceiver {
     return encodeResponse({ ...response, time: this.#client.timeOfDay() });
   }
 
-  async #answer({ address, body, changes }: Message): Promise<Response> {
+  /** Answers a request of `flotilla regions` about unsent writes. */
+  recover(bytes: Uint8Array, gate: Gate): Promise<Uint8Array | undefined> {
+    return answerRecovery(
+      this.#client,
+      bytes,
+      (name, table, intent) => gate(name, table, intent) === true,
+    );
+  }
+
+  async #answer(
+    { version, address, body, changes }: Message,
+    origin: Origin | undefined,
+  ): Promise<Response> {
     const { regions } = this.#links;
     const { sender, receiver } = address;
     if (regions && receiver !== regions.own)
       return invalid(`the node that has answered is in the region ${regions.own}`);
     if (!regions?.peers.includes(sender))
       return invalid(`${sender} is not among the peers of the node that has answered`);
-    if (!supports(this.#client.cluster.map.level, 'global-tables'))
+    const { level } = this.#client.cluster.map;
+    if (version === 2 && !supports(level, 'region-messages')) return invalid(ONLY_VERSION_1);
+    if (!supports(level, 'global-tables'))
       return {
         kind: body.kind === 'create' ? 'invalid' : 'busy',
         reason: 'its cluster has not reached the level of global tables: see docs/upgrading.md',
       };
-    if (body.kind === 'create') return this.#create(address, body, regions.peers);
+    if (body.kind === 'create') return this.#create(address, body, regions.peers, origin);
     // The sender acts on a refusal for good, so that it must not come from an old map.
     const known = memberIn(this.#client.cluster.map, address, body);
     const map = 'kind' in known ? await this.#client.refreshMap() : undefined;
@@ -87,12 +115,15 @@ export class RegionReceiver {
     if (body.kind === 'report') return this.#hear(table, address, body);
     const feed = table.replication?.peers.find(({ uuid }) => uuid === address.from)?.feed;
     if (feed === undefined) return NOT_YET;
-    if (body.kind === 'delete') return this.#delete(table);
+    if (body.kind === 'delete') return this.#delete(table, body.time, origin);
+    if (body.kind === 'status') return { kind: 'done', expiry: expiryTimestampOf(table) };
     const reason = await applyChanges(
       this.#client,
       table.id,
       feed,
       changes.map((change) => receivedChange(table, change)),
+      // A test may advance the time of one local region alone.
+      supports(level, 'early-expiry') && !regions.local,
     );
     return reason === undefined ? DONE : { kind: 'busy', reason };
   }
@@ -101,6 +132,7 @@ export class RegionReceiver {
     address: Address,
     { spec, members, shared, time }: Body & { kind: 'create' },
     peers: readonly string[],
+    origin: Origin | undefined,
   ): Promise<Response> {
     const now = this.#client.timeOfDay();
     if (Math.abs(now - time) > CLOCK_ERROR_MS)
@@ -110,19 +142,22 @@ export class RegionReceiver {
     );
     if (unknown)
       return invalid(`the table has a replica in ${unknown.region}, which is not among its peers`);
-    const outcome = await this.#controller.command({
-      kind: 'create-replica',
-      spec: tableSpecOf(address.table, spec),
-      uuid: newUuid(this.#client.random),
-      region: address.receiver,
-      id: address.id,
-      sponsor: address.from,
-      members,
-      shared,
-      shards: this.#shards,
-      createdAt: now,
-      time: now,
-    });
+    const outcome = await this.#controller.command(
+      {
+        kind: 'create-replica',
+        spec: tableSpecOf(address.table, spec),
+        uuid: newUuid(this.#client.random),
+        region: address.receiver,
+        id: address.id,
+        sponsor: address.from,
+        members,
+        shared,
+        shards: this.#shards,
+        createdAt: now,
+        time: now,
+      },
+      origin,
+    );
     if (outcome?.kind === 'created') return { kind: 'done', uuid: outcome.table.uuid };
     return outcome?.kind === 'exists' ? { kind: 'exists' } : NO_CONTROLLER;
   }
@@ -144,17 +179,44 @@ export class RegionReceiver {
     return outcome?.kind === 'done' ? DONE : NO_CONTROLLER;
   }
 
-  async #delete(table: Table): Promise<Response> {
-    const outcome = await this.#tables.deleteOwn(table);
-    if (outcome.kind === 'deleting' || outcome.kind === 'no-table') return DONE;
-    return outcome.kind === 'protected'
-      ? { kind: 'protected' }
-      : { kind: 'busy', reason: 'the table is being changed' };
+  /** Only version 2 has a time. A sender of version 1 would remove a replica that is draining, and is told to ask again. */
+  async #delete(
+    table: Table,
+    time: number | undefined,
+    origin: Origin | undefined,
+  ): Promise<Response> {
+    const draining: Response = {
+      kind: time === undefined ? 'busy' : 'draining',
+      reason: 'it is being deleted, and is sending its last writes',
+    };
+    if (isDraining(table)) return draining;
+    const delayMs = this.#links.regions?.local?.delayMs ?? 0;
+    if (time !== undefined && this.#client.timeOfDay() - time > 2 * CLOCK_ERROR_MS + delayMs)
+      return {
+        kind: 'busy',
+        reason: 'the request is late, or the clocks of the two regions differ',
+      };
+    const outcome = await this.#tables.deleteOwn(table, origin, DELETE_WAIT_MS);
+    if (outcome.kind === 'deleting') return isDraining(outcome.table) ? draining : DONE;
+    if (outcome.kind === 'no-table') return DONE;
+    if (outcome.kind === 'protected') return { kind: 'protected' };
+    return {
+      kind: 'busy',
+      reason: outcome.kind === 'needed' ? outcome.reason : 'the table is being changed',
+    };
   }
 }
 
 const NOT_YET: Response = { kind: 'busy', reason: 'it has not heard of this replica yet' };
 const RESTARTED: Response = { kind: 'busy', reason: 'it knows a later start of this region' };
+
+function intentOf({ body, changes }: Message, table: Table | undefined): Intent {
+  if (body.kind === 'create' || body.kind === 'delete') return body.kind;
+  if (body.kind !== 'report') return changes.length > 0 ? 'write' : 'read';
+  const { members = [], shared = [] } = table?.replication ?? {};
+  const merged = [mergedMembers(members, body.members), mergedSettings(shared, body.shared)];
+  return JSON.stringify(merged) === JSON.stringify([members, shared]) ? 'read' : 'settings';
+}
 
 function invalid(reason: string): Response {
   return { kind: 'invalid', reason };

@@ -3,14 +3,14 @@ import type { Feed } from './feeds.ts';
 import type { Body } from './messages.ts';
 
 /**
- * The report for the peer of a feed. `confirmed` is a stamp up to which the feed was confirmed before this map was read. It counts only
+ * The report for the peer of a feed. `confirmed` is a timestamp up to which the feed was confirmed before this map was read. It counts only
  * without a copy, since a position also moves over records that were lost (U4).
  */
 export function reportFor(
   { replication: { members, shared, complete }, peer }: Feed,
   confirmed = NO_TIMESTAMP,
 ): Body {
-  const delivered = peer.copy ? NO_TIMESTAMP : confirmed;
+  const delivered = peer.copy ? (peer.copy.delivered ?? NO_TIMESTAMP) : confirmed;
   return {
     kind: 'report',
     to: peer.uuid,

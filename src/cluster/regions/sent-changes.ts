@@ -3,7 +3,6 @@ import {
   type ByteWriter,
   equalBytes,
   MalformedError,
-  utf8Text,
 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { Timestamp } from '../../base/ports/index.ts';
@@ -13,19 +12,19 @@ import {
   decodeStoredItem,
   encodeKeyValue,
   encodeStoredItem,
-  equalValues,
   type Item,
   indexProblem,
   MAX_ITEM_BYTES,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
   makeItemKey,
-  parseAttributeMap,
+  parseAttributeValue,
   splitStorageKey,
   storageKey,
+  wellFormed,
 } from '../../state/item/index.ts';
 import { itemJson, type ReplicatedChange } from '../../state/store/index.ts';
-import { parsedJson } from './shapes.ts';
+import { checkedText, parsedJson } from './shapes.ts';
 import { TIMESTAMP_MAX } from './table-shapes.ts';
 
 /**
@@ -43,11 +42,18 @@ export interface SentChange {
   readonly json: Uint8Array;
 }
 
+/** Twice as deep as requests may nest values. It bounds the recursion of the parsers. */
+const LEVELS_MAX = 64;
 const NO_JSON = new Uint8Array(0);
 
 export function sentChange({ key, timestamp, date, item }: ReplicatedChange): SentChange {
   const { partition, sort } = splitStorageKey(key);
   return { partition, sort, timestamp, date, json: item ? itemJson(item) : NO_JSON };
+}
+
+/** About its length in a message. */
+export function sentBytes({ partition, sort, json }: SentChange): number {
+  return 16 + partition.length + sort.length + json.length;
 }
 
 export function writeSentChange(
@@ -68,7 +74,7 @@ export function readSentChange(reader: ByteReader): SentChange {
   return { partition, sort, timestamp, date: timestamp + reader.varint(), json: reader.bytes() };
 }
 
-/** The change in this region's table. Throws `MalformedError` unless a client could have made it there, since a bad item would stop a node. */
+/** The change in this region's table. Throws `MalformedError` unless a region could have stored it, since a bad item would stop a node. */
 export function receivedChange(table: Table, sent: SentChange): ReplicatedChange {
   const { partition, sort, timestamp, date, json } = sent;
   const { partitionKey, sortKey } = table.spec;
@@ -80,6 +86,8 @@ export function receivedChange(table: Table, sent: SentChange): ReplicatedChange
     throw new MalformedError('a key does not fit the table');
   if (date > TIMESTAMP_MAX || (json.length > 0 && date !== timestamp))
     throw new MalformedError('a change has an impossible date');
+  if (partitionKey.type === 'S') checkedText(partition, 'a key');
+  if (sortKey?.type === 'S') checkedText(sort, 'a key');
   const key = storageKey(table.id, makeItemKey(partition, sortKey && sort));
   if (json.length === 0) return { key, timestamp, date, item: undefined };
   const attributes = itemIn(json);
@@ -88,6 +96,7 @@ export function receivedChange(table: Table, sent: SentChange): ReplicatedChange
     (sortKey && !hasKey(attributes, sortKey, sort))
   )
     throw new MalformedError('an item does not have its key');
+
   // A global index leaves out what does not fit it, since it may be newer than the item. A local one never is.
   if (indexProblem(localIndexesOf(table), attributes) !== undefined)
     throw new MalformedError('an item does not fit a local index');
@@ -101,19 +110,31 @@ function hasKey(item: Item, { name, type }: KeyAttribute, bytes: Uint8Array): bo
   return value?.type === type && equalBytes(encodeKeyValue(value), bytes);
 }
 
-/** The parser of requests checks the values. Only that of stored items keeps the order of all names, on which ties depend. */
+/**
+ * Checks the stored form, and not the rules for requests. Some requests store what others refuse, such as an empty name in a map, and an item
+ * that is refused here stops its feed for ever.
+ */
 function itemIn(json: Uint8Array): Item {
-  const text = utf8Text(json);
-  const parsed = parseAttributeMap(parsedJson(text, 'an item'));
-  const item = parsed.ok ? storedItemIn(json) : undefined;
-  const isExact =
-    parsed.ok &&
-    item &&
-    attributeMapText(item) === text &&
-    equalValues({ type: 'M', value: item }, { type: 'M', value: parsed.value });
-  if (!isExact)
+  const text = checkedText(json, 'an item');
+  const item = areStorable(parsedJson(text, 'an item'), 1) ? storedItemIn(json) : undefined;
+  if (!item || attributeMapText(item) !== text)
     throw new MalformedError('an item is not valid, or not in the form in which it is stored');
   return item;
+}
+
+/** Whether all values of a parsed list or map are valid and canonical. */
+function areStorable(container: unknown, level: number): boolean {
+  if (typeof container !== 'object' || container === null || level > LEVELS_MAX) return false;
+  return Object.values(container).every((value: unknown) => {
+    const { L, M, S } = Object(value);
+    if (L || M) return areStorable(L ?? M, level + 1);
+    if (typeof S === 'string') return wellFormed(S) === S;
+    const parsed = parseAttributeValue(value);
+    return (
+      parsed.ok &&
+      attributeMapText(new Map([['value', parsed.value]])) === JSON.stringify({ value })
+    );
+  });
 }
 
 function storedItemIn(json: Uint8Array): Item | undefined {

@@ -1,4 +1,4 @@
-import { MalformedError } from '../../base/bytes/index.ts';
+import { equalBytes, MalformedError, utf8, utf8Text } from '../../base/bytes/index.ts';
 
 /** Returns a value of parsed JSON if it has the type. Otherwise it throws `MalformedError`, which names the place and never the value. */
 export type Shape<T> = (value: unknown, place: string) => T;
@@ -76,4 +76,11 @@ export function parsedJson(json: string, place: string): unknown {
   } catch {
     throw new MalformedError(`${place} is not JSON`);
   }
+}
+
+export function checkedText(bytes: Uint8Array, place: string): string {
+  const decoded = utf8Text(bytes);
+  if (decoded.includes('\ufffd') && !equalBytes(utf8(decoded), bytes))
+    throw new MalformedError(`${place} is not valid UTF-8`);
+  return decoded;
 }

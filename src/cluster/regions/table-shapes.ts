@@ -28,7 +28,7 @@ import {
 
 // The settings of a table as other regions send them.
 
-/** The year 2112. A write adds one to the stamp that it replaces, so that timestamps must stay far below the largest safe integer. */
+/** The year 2112. A write adds one to the timestamp that it replaces, so that timestamps must stay far below the largest safe integer. */
 export const TIMESTAMP_MAX = 2 ** 52;
 
 /** The settings that a new replica copies from its sponsor's table. Tags, policy, recovery and deletion protection belong to one region. */
@@ -116,6 +116,11 @@ const vector = record<VectorSettings>({
   filters: listOf(key, 0, 18),
 });
 
+const warm = record<NonNullable<IndexThroughput['warmThroughput']>>({
+  read: optional(units),
+  write: optional(units),
+});
+
 const anyIndex = record<SharedIndex>({
   name: tableName,
   vector: optional(vector),
@@ -126,12 +131,7 @@ const anyIndex = record<SharedIndex>({
     readCapacity: units,
     writeCapacity: units,
     onDemandMaximum: maximum,
-    warmThroughput: optional(
-      record<NonNullable<IndexThroughput['warmThroughput']>>({
-        read: optional(units),
-        write: optional(units),
-      }),
-    ),
+    warmThroughput: optional(warm),
   }),
 });
 
@@ -191,6 +191,8 @@ export const sharedSetting: Shape<SharedSetting> = (given, place) => {
 
 function shapeOfSetting(name: string, place: string): Shape<unknown> {
   if (name === 'billing') return billing;
+  if (name === 'encryption') return nullable(oneOf('AES256', 'KMS'));
+  if (name === 'warm') return nullable(warm);
   if (name === 'class') return tableClass;
   if (name === 'expiry') return nullable(attributeName);
   if (name.startsWith('override/')) return override;

@@ -8,6 +8,7 @@ import {
   hasVectorIndex,
   type IndexThroughput,
   type Insights,
+  isDraining,
   lookupOf,
   type NamedKey,
   type Stream,
@@ -113,7 +114,7 @@ export class Router implements Database {
 
   findTable(name: string, gone?: TableId): Table | Promise<Table | Failure> {
     const table = this.#client.routing.table(name);
-    const isIt = table?.status === 'ACTIVE' && table.id !== gone;
+    const isIt = table?.status === 'ACTIVE' && table.id !== gone && !isDraining(table);
     return isIt ? table : this.#findInFreshMap(name);
   }
 
@@ -569,7 +570,7 @@ export class Router implements Database {
     const map = await this.#client.refreshMap();
     if (!map) return UNAVAILABLE;
     const table = lookupOf(map.tables).named(name);
-    return table?.status === 'ACTIVE' ? table : NO_TABLE;
+    return table?.status === 'ACTIVE' && !isDraining(table) ? table : NO_TABLE;
   }
 
   #uuid(): string {

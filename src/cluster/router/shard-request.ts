@@ -4,6 +4,7 @@ import {
   recordWith,
   type ShardRecord,
   type Table,
+  visibleStatus,
 } from '../../state/controller/index.ts';
 import type { ItemKey } from '../../state/item/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
@@ -97,6 +98,8 @@ export function judgeRefusal(
 
 /** See `RetriedRequest.judgeMap`. */
 export function judgeMap(map: ClusterMap, table: Table): Verdict<Failure> {
-  const status = recordWith(map.tables, table.id)?.status;
-  return status === 'ACTIVE' ? AGAIN : { kind: 'answer', answer: NO_TABLE };
+  const record = recordWith(map.tables, table.id);
+  return record && visibleStatus(record) === 'ACTIVE'
+    ? AGAIN
+    : { kind: 'answer', answer: NO_TABLE };
 }

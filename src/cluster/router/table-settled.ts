@@ -4,6 +4,7 @@ import {
   recordWith,
   type Stream,
   type Table,
+  visibleStatus,
 } from '../../state/controller/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 
@@ -16,7 +17,7 @@ const LOOK_SHARE = 1 / 8;
 /** See `Database.settled`. Every node is sent each new map, so that the controller need not be asked. */
 export async function tableSettled(changed: Table, client: ClusterClient): Promise<void> {
   const { cluster, clock } = client;
-  const isDeleted = changed.status === 'DELETING';
+  const isDeleted = visibleStatus(changed) === 'DELETING';
   const began = clock.monotonic();
   for (let ms = 0; ms < WAIT_MS_MAX && !cluster.isStopped; ms = clock.monotonic() - began) {
     const table = recordWith(cluster.map.tables, changed.id);

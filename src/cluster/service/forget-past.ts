@@ -1,5 +1,6 @@
-import { backupsOf, type ClusterMap, storeIdOf } from '../../state/controller/index.ts';
+import { backupsOf, type ClusterMap, ownMember, storeIdOf } from '../../state/controller/index.ts';
 import { type Backups, TransferFolders } from '../backup/index.ts';
+import { newUuid } from '../router/index.ts';
 
 /**
  * Deletes all tables by the given function, and with them what otherwise outlives a table: its streams, its archive, its backups, and the records of
@@ -12,6 +13,7 @@ export async function forgetPast(
   // A table that is deleted with its archive could be restored for 35 days.
   for (const table of (await backups.map()).tables)
     if (table.archive && table.status === 'ACTIVE') await backups.setPointInTime(table, undefined);
+  await abandonReplicas(backups);
   await deleteTables();
   await backups.settled(hasEnded);
   const map = await backups.map();
@@ -23,6 +25,22 @@ export async function forgetPast(
   for (const id of new Set(made.map((entry) => entry.id))) await (await backups.delete(id)).files;
   if (map.backups?.transfers)
     await new TransferFolders(backups.catalogue.access, storeIdOf(map)).records.deleteAll();
+}
+
+/** A replica that has left its global table is deleted at once, whatever it has not sent. */
+async function abandonReplicas(backups: Backups): Promise<void> {
+  for (const table of (await backups.map()).tables) {
+    const own = ownMember(table);
+    if (!own || !table.replication?.peers.length) continue;
+    await backups.command({
+      kind: 'change-members',
+      request: newUuid(backups.client.random),
+      table: table.id,
+      id: table.replication.id,
+      region: own.region,
+      members: [{ ...own, state: 'removed' }],
+    });
+  }
 }
 
 function hasEnded(map: ClusterMap): boolean {

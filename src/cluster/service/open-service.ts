@@ -84,6 +84,8 @@ export async function openService(
   const controller = new ControllerClient(client);
   const backups = new Backups(client, store, options.resharding?.splitBytes, transfers);
   const links = new RegionLinks(client, regions);
+  const fence = isLocal ? undefined : startFence(node, client, options.notice);
+  node.continuity.fence = fence;
   const catchUp = startJobs(node, client, backups, links, options);
   const indexReads = waitForIndexes ? monitor.indexReads : undefined;
   const router = new Router(client, monitor.hotKeys, indexReads, streamShards);
@@ -91,7 +93,7 @@ export async function openService(
   return {
     catchUp,
     calls: isLocal ? undefined : new CallRegistry(client),
-    fence: isLocal ? undefined : startFence(node, client, options.notice),
+    fence,
     node,
     client,
     backups,

@@ -112,7 +112,11 @@ export class KeyCommands {
     const { name } = request;
     if (request.kind === 'create') {
       const [policy, { rate }] = [storedPolicy(request.policy), request];
-      return this.#putWithNewSecret({ name, policy, rate: rate || undefined, secrets: [] }, keys);
+      return this.#putWithNewSecret(
+        { name, policy, rate: rate || undefined, secrets: [] },
+        keys,
+        request.credentials,
+      );
     }
     const old = keys.find((key) => key.name === name);
     if (!old) return refused(`there is no key ${name}`);
@@ -131,7 +135,7 @@ export class KeyCommands {
             `the key ${name} has ${SECRETS_MAX} valid secrets: wait, or rotate it without grace`,
           );
         }
-        return this.#putWithNewSecret({ ...old, secrets }, keys, old.revision);
+        return this.#putWithNewSecret({ ...old, secrets }, keys, request.credentials, old.revision);
       }
       case 'revoke':
         return this.#send({ kind: 'delete-key', id: old.id });
@@ -141,12 +145,17 @@ export class KeyCommands {
   async #putWithNewSecret(
     key: Omit<KeySettings, 'rotatedAt'>,
     keys: readonly AccessKey[],
+    given: Credentials | undefined,
     replaces?: number,
   ): Promise<KeyAnswer> {
     const master = masterInUse(this.#masters(), keys);
     if (!master) return OTHER_MASTER;
     const { random } = this.#client;
-    const credentials = {
+    const holder = keys.find(({ secrets }) =>
+      secrets.some(({ keyId }) => keyId === given?.accessKeyId),
+    );
+    if (holder) return refused(`the key ${holder.name} has this id already`);
+    const credentials = given ?? {
       accessKeyId: `FLOT${randomBytes(random, 8).toString('hex').toUpperCase()}`,
       secretAccessKey: randomBytes(random, SECRET_BYTES).toString('base64'),
     };

@@ -1,4 +1,5 @@
 import { policyMistake, ROOT } from '../../api/policy/index.ts';
+import type { Credentials } from '../../platform/sigv4/index.ts';
 
 /** A request of an operator about access keys. `rate` is in requests a second on each node, and 0 is no limit. */
 export type KeyRequest =
@@ -6,6 +7,8 @@ export type KeyRequest =
       readonly kind: 'create';
       readonly name: string;
       readonly policy: string;
+      /** Those of a key of another region. By default, new ones are made. */
+      readonly credentials?: Credentials | undefined;
       readonly rate?: number | undefined;
     }
   | {
@@ -15,7 +18,12 @@ export type KeyRequest =
       readonly rate?: number | undefined;
     }
   /** The key gets a new secret. The one before stays valid for `graceSeconds`. */
-  | { readonly kind: 'rotate'; readonly name: string; readonly graceSeconds: number }
+  | {
+      readonly kind: 'rotate';
+      readonly name: string;
+      readonly graceSeconds: number;
+      readonly credentials?: Credentials | undefined;
+    }
   | { readonly kind: 'revoke'; readonly name: string }
   /** All secrets are encrypted with the newest master key. */
   | { readonly kind: 'reseal' };
@@ -36,14 +44,23 @@ const count: Check = (value) =>
     ? undefined
     : `it must be a whole number from 0 to ${NUMBER_MAX}`;
 
+const credentials: Check = (value) => {
+  const { accessKeyId: id, secretAccessKey: secret, ...rest } = Object(value);
+  const areStrings =
+    typeof id === 'string' && typeof secret === 'string' && Object.keys(rest).length === 0;
+  return areStrings && /^FLOT[0-9A-F]{16}$/.test(id) && /^[A-Za-z0-9+/]{40}$/.test(secret)
+    ? undefined
+    : 'they must be as flotilla keys create --json has printed them';
+};
+
 function optional(check: Check): Check {
   return (value) => (value === undefined ? undefined : check(value));
 }
 
 const MEMBERS = new Map<unknown, Readonly<Record<string, Check>>>([
-  ['create', { name, policy, rate: optional(count) }],
+  ['create', { name, policy, rate: optional(count), credentials: optional(credentials) }],
   ['update', { name, policy: optional(policy), rate: optional(count) }],
-  ['rotate', { name, graceSeconds: count }],
+  ['rotate', { name, graceSeconds: count, credentials: optional(credentials) }],
   ['revoke', { name }],
   ['reseal', {}],
 ]);

@@ -23,7 +23,7 @@ function delayOf({ table, delayMs }: ExpiryReport): Finding[] {
   return [
     warning(
       `expired items of ${table} have waited up to ${Math.round(delayMs / 1000)} s for their deletion`,
-      'This passes if many items expired at once. Otherwise look at the limit for background work and at the lag of global indexes.',
+      'This passes if many items expired at once. Otherwise look at the limit for background work and at the lag of global indexes. A global table also waits for its other regions after a restart, and for their clocks.',
     ),
   ];
 }

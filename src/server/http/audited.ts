@@ -1,23 +1,15 @@
 import { type ErrorName, isChanging, operationOf } from '../../api/dynamodb/index.ts';
+import { REPLICATE } from '../../api/policy/index.ts';
 import type { Random } from '../../base/ports/index.ts';
+import { REGIONS_PATH } from '../../tools/client/index.ts';
 import type { AuditLog } from '../audit/index.ts';
+import { AUDIT_BEHIND, type Audit } from './audit-scope.ts';
 import type { HttpCounters } from './metrics/counters.ts';
 import { counter, gauge, type Metric } from './metrics/metric.ts';
-import { errorReply } from './replies.ts';
 import type { HttpReply, HttpRequest, RequestHandler } from './request.ts';
 import { requestIds } from './request-ids.ts';
 import { ROUTES } from './routes.ts';
 import { targetOf } from './target.ts';
-
-/** `control` has refusals, administration and changes of tables. `writes` adds changes of items, and `all` adds reads. */
-export type AuditScope = 'control' | 'writes' | 'all';
-
-export interface Audit {
-  readonly log: AuditLog;
-  readonly scope: AuditScope;
-  /** Whether operations that need a record are refused while the log is behind. */
-  readonly isStrict: boolean;
-}
 
 const REFUSALS: ReadonlySet<string | undefined> = new Set<ErrorName>([
   'AccessDeniedException',
@@ -31,11 +23,6 @@ const REFUSALS: ReadonlySet<string | undefined> = new Set<ErrorName>([
 /** Any other text in its place may be a secret that was put there by mistake. */
 const KEY_ID = /Credential=((?:FLOT|ROOT)[0-9A-F]{16})[/%]/;
 
-const BEHIND = errorReply(
-  'ThrottlingException',
-  'The audit log of this node cannot be written. Nothing was done: try again.',
-);
-
 /** Records requests when they are answered (SEC-O1). No message of an error is recorded, since it may quote an item (SEC-T3). */
 export function audited(
   handler: RequestHandler,
@@ -46,14 +33,15 @@ export function audited(
   const nextId = requestIds(random);
   return (request, responder) => {
     const administration = administrationOf(request);
+    const isOfRegion = request.path === REGIONS_PATH;
     const { name, mayChange, admission } = operationOf(
-      administration || request.method !== 'POST' ? undefined : targetOf(request),
+      administration || isOfRegion || request.method !== 'POST' ? undefined : targetOf(request),
     );
     const isInScope =
       scope === 'all' ? name !== '' : mayChange && (scope === 'writes' || admission === 'control');
     if (isStrict && isInScope && log.isBehind) {
-      counters.answered({ ...BEHIND, operation: name }, 0);
-      responder.respond(BEHIND);
+      counters.answered({ ...AUDIT_BEHIND, operation: name }, 0);
+      responder.respond(AUDIT_BEHIND);
       return;
     }
     handler(request, {
@@ -63,6 +51,7 @@ export function audited(
         if (
           !isRefused &&
           !administration &&
+          !(isOfRegion && reply.trail) &&
           !(isInScope && (scope === 'all' || !onlyReads(reply)))
         ) {
           responder.respond(reply);
@@ -70,7 +59,10 @@ export function audited(
         }
         const requestId = nextId();
         const hadNoEffect = reply.status >= 400 && reply.status < 500;
-        log.record(recordOf(request, reply, administration ?? name, requestId), hadNoEffect);
+        log.record(
+          recordOf(request, reply, isOfRegion ? REPLICATE : (administration ?? name), requestId),
+          hadNoEffect,
+        );
         responder.respond({ requestId, ...reply });
       },
     });

@@ -22,7 +22,8 @@
  */
 
 export { BACKLOG, drainAcceptQueue } from './accept-queue.ts';
-export { type Audit, type AuditScope, auditMetrics } from './audited.ts';
+export type { Audit, AuditScope } from './audit-scope.ts';
+export { auditMetrics } from './audited.ts';
 export { apiForAdministrators } from './console/api.ts';
 export type {
   DevCommand,
@@ -37,7 +38,7 @@ export type { Authentication } from './guard.ts';
 export type { CommandAnswer } from './handlers/commands.ts';
 export { ownMetrics } from './handlers/metrics.ts';
 export type { OperatorCommand } from './handlers/operator-command.ts';
-export { MESSAGE_TYPE, REGIONS_PATH } from './handlers/regions.ts';
+export { MESSAGE_TYPE } from './handlers/regions.ts';
 export { Health } from './health.ts';
 export { type CertificateInfo, certificateMetrics } from './metrics/certificate-metrics.ts';
 export { HttpCounters } from './metrics/counters.ts';

@@ -1,5 +1,5 @@
 import type { AdminAction, BackupAction } from '../../api/policy/index.ts';
-import { NODES_PATH } from '../../tools/client/index.ts';
+import { NODES_PATH, REGIONS_PATH } from '../../tools/client/index.ts';
 import { callApiForConsole } from './console/api.ts';
 import type { DevControls } from './console/dev-controls.ts';
 import { consoleFile, toConsole } from './console/files.ts';
@@ -17,7 +17,7 @@ import { compareIndex, listIndexes } from './handlers/indexes.ts';
 import { changeKeys, listKeys } from './handlers/keys.ts';
 import { metrics } from './handlers/metrics.ts';
 import { listNodes, localNodes } from './handlers/nodes.ts';
-import { REGIONS_PATH, receiveMessage } from './handlers/regions.ts';
+import { receiveMessage } from './handlers/regions.ts';
 import { status } from './handlers/status.ts';
 import { testCommand } from './handlers/test.ts';
 import type { AdminService, ConsoleService, Handler, Service } from './service.ts';

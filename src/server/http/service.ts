@@ -9,6 +9,7 @@ import type { ControllerOutcome } from '../../state/controller/index.ts';
 import type { Send } from '../../tools/client/index.ts';
 import type { KeyCommands } from '../auth/index.ts';
 import type { Intercepted, Outcome, Serve, TestReport } from '../testing/index.ts';
+import type { Audit } from './audit-scope.ts';
 import type { DevControls } from './console/dev-controls.ts';
 import type { Authentication } from './guard.ts';
 import type { OperatorCommand } from './handlers/operator-command.ts';
@@ -33,6 +34,7 @@ export interface Service {
   readonly rootStatus?: 200 | 400 | undefined;
   /** Undefined if the node has no peers in other regions. */
   readonly regions?: PeerRegions | undefined;
+  readonly audit?: Audit | undefined;
   readonly tests?: TestLink | undefined;
   /** Undefined if the listener does not serve the API. */
   readonly discovery?: Discovery | undefined;
@@ -49,7 +51,7 @@ export interface Discovery {
 
 /** The other regions, as the API's listener needs them. */
 export interface PeerRegions {
-  readonly receiver: Pick<RegionReceiver, 'receive'>;
+  readonly receiver: Pick<RegionReceiver, 'receive' | 'recover'>;
   /** Sends requests of the API to each region, with the key that the operator has named for it. */
   readonly forwarders: ReadonlyMap<string, Send>;
   /** All requests are forwarded, and need no right here. Only the regions of a local cluster do that. */

@@ -33,7 +33,7 @@ const LOCAL_ROUND_MS = 2_000;
 /** `flotilla dev --memory` has more options than the library. */
 export interface LocalOptions
   extends Omit<ClusterOptions, 'directory' | 'notice'>,
-    Pick<ServerOptions, 'peers' | 'wrapRegions'>,
+    Pick<ServerOptions, 'peers' | 'wrapRegions' | 'wrapApi'>,
     Pick<TestedNodes, 'replication'> {
   readonly directory?: string | undefined;
   readonly notice?: ((message: string) => void) | undefined;
@@ -77,6 +77,7 @@ export class LocalCluster {
       notReady,
       peers,
       wrapRegions,
+      wrapApi,
       replication,
       notice: given,
     }: LocalOptions,
@@ -113,6 +114,7 @@ export class LocalCluster {
       notice,
       peers,
       wrapRegions,
+      wrapApi,
       backupStore:
         directory === undefined ? storeInMemory() : { location: localStoreIn(directory) },
       buckets:

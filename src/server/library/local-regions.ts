@@ -5,6 +5,7 @@ import { createReplicas, type DeclaredTable } from '../../tools/tables/index.ts'
 import { all, LocalCluster, type LocalOptions } from './local-cluster.ts';
 import { type LocalNode, layOut } from './local-layout.ts';
 import { LocalReplication } from './local-replication.ts';
+import { WriteOrder } from './write-order.ts';
 
 const REGIONS_MAX = 9;
 /** `caughtUp` waits for so many milliseconds, in addition to the delays of the messages. */
@@ -66,6 +67,7 @@ export class LocalRegions {
   ) {
     const { regions, directory, notice } = options;
     const replication = new LocalReplication([...layouts.keys()], options.replicationDelay);
+    const order = new WriteOrder();
     const everyone = Array.from(layouts, ([region, nodes]) => ({
       region,
       endpoints: nodes.map(({ endpoint }) => endpoint),
@@ -76,6 +78,7 @@ export class LocalRegions {
         notice: notice && ((message: string) => notice(`${region}: ${message}`)),
         peers: everyone.filter((peer) => peer.region !== region),
         wrapRegions: replication.wrap.bind(replication),
+        wrapApi: order.wrap.bind(order, region),
         replication: { ...this.#handleOfReplication(), reset: () => replication.reset() },
       };
       return [

@@ -67,7 +67,7 @@ export class LocalReplication {
         await this.#wait(leftMs);
       }
     };
-    return { own, peers, send };
+    return { own, peers, send, local: this };
   }
 
   #wait(ms: number): Promise<void> {

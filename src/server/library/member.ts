@@ -24,6 +24,7 @@ export type SharedOptions = Pick<
   | 'place'
   | 'peers'
   | 'wrapRegions'
+  | 'wrapApi'
   | 'notice'
   | 'notReady'
   | 'backupStore'

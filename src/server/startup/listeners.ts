@@ -1,3 +1,4 @@
+import type { Api } from '../../api/admission/index.ts';
 import {
   type ApiContext,
   ApiError,
@@ -91,6 +92,7 @@ export async function startListeners(
     place: options.place,
   };
   const site = { node: options.name, endpoint: `${tls ? 'https' : 'http'}://${options.http}` };
+  const serve: Api = (request) => handle(request, context);
   const api = await startHttpServer({
     ...common,
     address: options.http,
@@ -102,7 +104,7 @@ export async function startListeners(
     tests: options.tests,
     discovery: { node, isPublic: !authentication?.isRequired || options.publicLocalnodes === true },
     regions: forwarders && { receiver, forwarders, sharesPort: options.tests !== undefined },
-    handle: (request) => handle(request, context),
+    handle: options.wrapApi?.(serve, options.name, () => node.clusterClock.now()) ?? serve,
     ...(options.admin === undefined && { administration, site }),
   });
   if (options.httpAlso !== undefined) await listenAlso(api, options.httpAlso, options.notice);

@@ -1,3 +1,4 @@
+import type { Api } from '../../api/admission/index.ts';
 import type { Place } from '../../api/policy/index.ts';
 import type { BackupStore, Clock, Disk, Network, Regions } from '../../base/ports/index.ts';
 import type { ServiceOptions } from '../../cluster/service/index.ts';
@@ -6,7 +7,7 @@ import type { SharedWatchdog } from '../../platform/watchdog/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
 import type { Audit, ProcessReport, SharedPort, TestLink } from '../http/index.ts';
 import type { MemoryStorage } from './memory-storage.ts';
-import type { PeerRegion } from './peer-regions.ts';
+import type { PeerOptions, PeerRegion } from './peer-regions.ts';
 import type { TlsOptions } from './tls.ts';
 
 export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBroken'> {
@@ -43,6 +44,7 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly rootStatus?: 200 | 400 | undefined;
   /** The clusters of other regions, in which tables may have replicas. The region of `place` is the name of this one. */
   readonly peers?: readonly PeerRegion[] | undefined;
+  readonly readPeers?: PeerOptions['readPeers'];
   /** Refuse requests above the throughput of their table, as DynamoDB does. */
   readonly enforceThroughput?: boolean | undefined;
   /**
@@ -77,6 +79,8 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly wrapClock?: (clock: Clock) => Clock;
   readonly wrapNetwork?: (network: Network) => Network;
   readonly wrapEngine?: (engine: Engine) => Engine;
+  /** `now` is the time with which this node dates writes. */
+  readonly wrapApi?: ((api: Api, node: string, now: () => number) => Api) | undefined;
   readonly wrapRegions?: ((regions: Regions) => Regions) | undefined;
 }
 

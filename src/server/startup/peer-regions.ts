@@ -1,133 +1,136 @@
-import type { Agent } from 'node:http';
-import { REGION } from '../../api/policy/index.ts';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import type { RegionFailure, Regions } from '../../base/ports/index.ts';
-import { agentFor, exchange, type Response } from '../../platform/exchange/index.ts';
-import { type Credentials, signedHeaders } from '../../platform/sigv4/index.ts';
-import { RealDate } from '../../platform/timers/index.ts';
-import { apiHeaders, jsonIn, reasonOf, type Send } from '../../tools/client/index.ts';
-import { MESSAGE_TYPE, REGIONS_PATH } from '../http/index.ts';
+import type { Response } from '../../platform/exchange/index.ts';
+import { clearInterval, RealDate, setInterval } from '../../platform/timers/index.ts';
+import {
+  isTlsFailure,
+  jsonIn,
+  REGIONS_PATH,
+  type RegionAccess,
+  RegionEndpoints,
+  reasonOf,
+  type Send,
+} from '../../tools/client/index.ts';
+import { MESSAGE_TYPE } from '../http/index.ts';
 
 /** The cluster of another region, as the operator has named it. */
-export interface PeerRegion {
+export interface PeerRegion extends RegionAccess {
   readonly region: string;
-  /** The URLs of its API: some of its nodes, or a load balancer. */
-  readonly endpoints: readonly string[];
-  /** An access key of that cluster. Undefined if it runs without authentication. */
-  readonly credentials?: Credentials | undefined;
-  /** The certificate authority to trust, in PEM. By default, those of the system are trusted. */
-  readonly ca?: string | undefined;
 }
 
-/** A node gives up a request after 8 s. */
-const TIMEOUT_MS = 12_000;
-/** The regions of a local cluster forward all requests, whose responses may be large. */
-const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
-/** An endpoint that has not answered is passed over for so many milliseconds, while there are others. */
-const AVOID_MS = 10_000;
+export interface PeerOptions {
+  /** Reads the file of the peers and its certificates again. Throws an error of one line if they are not usable. */
+  readonly readPeers?: (() => readonly PeerRegion[]) | undefined;
+  readonly notice: (message: string) => void;
+  readonly warn: (message: string) => void;
+}
+
+const WATCH_MS = 2_000;
+/** Every build with global tables takes compressed bodies. Below this size, compression saves too little. */
+const COMPRESSED_BYTES_MIN = 4_096;
 const REFUSALS =
   /#(AccessDenied|InvalidSignature|UnrecognizedClient|MissingAuthenticationToken|IncompleteSignature|ExpiredToken)Exception$/;
 
-interface Endpoint {
-  readonly origin: string;
-  readonly agent: Agent;
-  failedAt: number;
-}
-
-/** Reaches the other regions through their public ports, with signed requests. It contacts nothing but the endpoints that it is given. */
+/** Reaches the other regions through their public ports. */
 export class PeerConnections implements Regions {
   readonly own: string;
-  readonly peers: readonly string[];
-  readonly forwarders: ReadonlyMap<string, Send>;
-  readonly #peers: ReadonlyMap<
+  peers: readonly string[] = [];
+  readonly forwarders = new Map<string, Send>();
+  readonly #options: PeerOptions;
+  readonly #open = new Map<
     string,
-    PeerRegion & { readonly open: readonly Endpoint[]; turn: number }
-  >;
+    { readonly settings: string; readonly endpoints: RegionEndpoints }
+  >();
+  readonly #timer: NodeJS.Timeout | undefined;
+  #mistake: string | undefined;
 
-  constructor(own: string, peers: readonly PeerRegion[]) {
+  constructor(own: string, peers: readonly PeerRegion[], options: PeerOptions) {
     this.own = own;
-    this.peers = peers.map(({ region }) => region);
-    this.#peers = new Map(
-      peers.map((peer) => [peer.region, { ...peer, open: endpointsOf(peer), turn: 0 }]),
-    );
-    this.forwarders = new Map(
-      this.peers.map((region) => [region, (...request) => this.#forward(region, request)]),
-    );
+    this.#options = options;
+    this.#connect(peers);
+    this.#timer = options.readPeers && setInterval(() => this.reload(), WATCH_MS).unref();
   }
 
   async send(region: string, message: Uint8Array): Promise<Uint8Array | RegionFailure> {
     try {
-      const headers = { 'content-type': MESSAGE_TYPE };
-      const { status, body } = await this.#post(region, REGIONS_PATH, headers, message);
-      if (status === 200) return body;
-      const { __type: type, message: lower, Message: upper } = Object(jsonIn(body.toString()));
-      const text = String(lower ?? upper ?? 'it is no node').slice(0, 200);
-      if (status === 404)
-        return {
-          kind: 'unreachable',
-          reason: 'its endpoint is no node with --peers and a build that has global tables',
-          isUnserved: true,
-        };
-      const kind = REFUSALS.test(String(type)) ? 'refused' : 'unreachable';
-      return { kind, reason: `the response has the status ${status}: ${text}` };
+      const isLarge = message.length >= COMPRESSED_BYTES_MIN;
+      const body = isLarge
+        ? await promisify(gzip)(message, { level: 1, chunkSize: message.length })
+        : message;
+      const headers = {
+        'content-type': MESSAGE_TYPE,
+        ...(isLarge && { 'content-encoding': 'gzip' }),
+      };
+      const endpoints = this.#open.get(region)?.endpoints;
+      if (!endpoints) throw new RangeError(`${region} is not among the peers`);
+      const response = await endpoints.post({
+        path: REGIONS_PATH,
+        headers,
+        body,
+        isIdempotent: true,
+      });
+      return response.status === 200 ? response.body : failureIn(response);
     } catch (error) {
-      return { kind: 'unreachable', reason: reasonOf(error) };
+      return {
+        kind: 'unreachable',
+        reason: reasonOf(error),
+        ...(isTlsFailure(error) && { isUnserved: true }),
+      };
+    }
+  }
+
+  /** Files that are not usable cause one warning, and change nothing. */
+  reload(): void {
+    const { readPeers, notice, warn } = this.#options;
+    try {
+      const changed = readPeers ? this.#connect(readPeers()) : [];
+      this.#mistake = undefined;
+      if (changed.length > 0) notice(`peers were reloaded: ${changed.join(', ')}`);
+    } catch (error) {
+      const mistake = reasonOf(error);
+      if (mistake !== this.#mistake) warn(`peers were not reloaded: ${mistake}`);
+      this.#mistake = mistake;
     }
   }
 
   close(): void {
-    for (const { open } of this.#peers.values()) for (const { agent } of open) agent.destroy();
+    clearInterval(this.#timer);
+    for (const { endpoints } of this.#open.values()) endpoints.close();
   }
 
-  async #forward(region: string, [target, text, id]: Parameters<Send>): ReturnType<Send> {
-    const { status, body } = await this.#post(region, '/', apiHeaders(target, id), text);
-    return { status, text: body.toString() };
-  }
-
-  /** Every cluster takes signatures for the region `local` as its own. */
-  async #post(
-    region: string,
-    path: string,
-    given: Readonly<Record<string, string>>,
-    body: Uint8Array | string,
-  ): Promise<Response> {
-    const endpoint = this.#next(region);
-    if (!endpoint) throw new RangeError(`${region} is not among the peers`);
-    const { origin, agent } = endpoint;
-    const credentials = this.#peers.get(region)?.credentials;
-    const unsigned = { method: 'POST', url: new URL(path, origin), headers: given, body };
-    const headers = credentials
-      ? signedHeaders(unsigned, credentials, RealDate.now(), REGION)
-      : given;
-    try {
-      return await exchange({
-        ...unsigned,
-        headers,
-        agent,
-        timeoutMs: TIMEOUT_MS,
-        bytesMax: () => RESPONSE_BYTES_MAX,
-      });
-    } catch (error) {
-      endpoint.failedAt = RealDate.now();
-      throw new Error(`no node answers at ${origin}: ${reasonOf(error)}`);
-    }
-  }
-
-  /** The endpoints take turns, so that all nodes of the peer share the work. */
-  #next(region: string): Endpoint | undefined {
-    const peer = this.#peers.get(region);
-    if (!peer) return undefined;
-    const well = peer.open.filter(
-      ({ failedAt }) => Math.abs(RealDate.now() - failedAt) >= AVOID_MS,
+  /** Returns the regions whose entries have changed. */
+  #connect(peers: readonly PeerRegion[]): readonly string[] {
+    const wanted = new Map(peers.map((peer) => [peer.region, peer]));
+    const changed = [...new Set([...this.peers, ...wanted.keys()])].filter(
+      (region) => JSON.stringify(wanted.get(region)) !== this.#open.get(region)?.settings,
     );
-    const candidates = well.length > 0 ? well : peer.open;
-    return candidates[peer.turn++ % candidates.length];
+    for (const region of changed) {
+      this.#open.get(region)?.endpoints.retire();
+      this.#open.delete(region);
+      this.forwarders.delete(region);
+      const peer = wanted.get(region);
+      if (!peer) continue;
+      const endpoints = new RegionEndpoints(peer);
+      this.#open.set(region, { settings: JSON.stringify(peer), endpoints });
+      this.forwarders.set(region, endpoints.send);
+    }
+    this.peers = [...wanted.keys()];
+    return changed;
   }
 }
 
-function endpointsOf({ endpoints, ca }: PeerRegion): Endpoint[] {
-  return endpoints.map((origin) => ({
-    origin,
-    agent: agentFor(new URL(origin), { ca }),
-    failedAt: 0,
-  }));
+function failureIn({ status, headers, body }: Response): RegionFailure {
+  if (status === 404)
+    return {
+      kind: 'unreachable',
+      reason: 'its endpoint is no node with --peers and a build that has global tables',
+      isUnserved: true,
+    };
+  const { __type: type, message, Message } = Object(jsonIn(body.toString()));
+  const reason = `the response has the status ${status}: ${String(message ?? Message ?? 'it is no node').slice(0, 200)}`;
+  if (!REFUSALS.test(String(type))) return { kind: type ? 'busy' : 'unreachable', reason };
+  // The header has whole seconds, and so is used only where the clock may be the cause.
+  const time = String(type).includes('InvalidSignature') ? RealDate.parse(headers.date ?? '') : 0;
+  return { kind: 'refused', reason, time: time || undefined };
 }

@@ -56,7 +56,7 @@ export interface Server {
   stop(isWatched?: boolean): Promise<void>;
   state(): ServerState;
   metrics(): readonly Metric[];
-  /** Reads the files of TLS at once. Those that are not usable cause a warning and change nothing. */
+  /** Reads the files of TLS and of the peers at once. Those that are not usable cause a warning and change nothing. */
   reloadTls(): Promise<void>;
 }
 
@@ -91,7 +91,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
     if (audit) opened.push(audit.close);
     if (tls) opened.push(tls.watch());
     const peers = options.peers?.length
-      ? new PeerConnections(options.place?.region ?? REGION, options.peers)
+      ? new PeerConnections(options.place?.region ?? REGION, options.peers, options)
       : undefined;
     opened.push(() => peers?.close());
     const regions = peers && (options.wrapRegions?.(peers) ?? peers);
@@ -151,7 +151,10 @@ export async function startServer(options: ServerOptions): Promise<Server> {
         isWatched: health.isWatched,
       }),
       metrics: () => ownMetrics({ administration, counters }),
-      reloadTls: async () => tls?.reload(),
+      reloadTls: async () => {
+        peers?.reload();
+        await tls?.reload();
+      },
     };
   } catch (error) {
     await stop().catch(() => {});

@@ -26,6 +26,12 @@ export class RegionWorlds {
   mishapOnceIn = 0;
   /** Chooses further messages that are lost. */
   loses: ((message: Uint8Array) => boolean) | undefined;
+  /** Answers a message in place of its receiver, as that has done in a past which a snapshot has undone. */
+  answers: ((message: Uint8Array) => Uint8Array | undefined) | undefined;
+  /** The capacity of the line from each region to each other one. A message uses it even if its sender has given up. */
+  bytesPerSecond = Number.POSITIVE_INFINITY;
+  /** The size of all messages so far. */
+  sentBytes = 0;
   /** The regions that do not accept the keys of the others. */
   readonly refusing = new Set<string>();
   /** The errors that were thrown instead of a response. */
@@ -33,6 +39,8 @@ export class RegionWorlds {
   readonly #random: SimRandom;
   /** As `from>to`. */
   readonly #cuts = new Set<string>();
+  /** When each line has sent its queue. */
+  readonly #freeAt = new Map<string, number>();
   readonly #doubled: (() => void)[] = [];
 
   constructor(
@@ -148,7 +156,8 @@ export class RegionWorlds {
     return new Promise((resolve) => {
       // A broken connection is often noticed at once.
       const timeoutMs = this.#isCut(from, to) && !this.#random.once(4) ? 100 : MESSAGE_TIMEOUT_MS;
-      const timer = sender.clock.after(timeoutMs, () =>
+      const queueMs = this.#isCut(from, to) ? 0 : this.#enqueue(`${from}>${to}`, message.length);
+      const timer = sender.clock.after(Math.min(timeoutMs + queueMs, TIMEOUT_MS), () =>
         resolve({ kind: 'unreachable', reason: 'timed out' }),
       );
       const respond = (response: Uint8Array | undefined) =>
@@ -159,7 +168,9 @@ export class RegionWorlds {
           }),
         );
       if (this.loses?.(message)) return;
-      this.#travel(from, to, () => this.#deliver(to, message, respond));
+      const answer = this.answers?.(message);
+      if (answer) return respond(answer);
+      this.#travel(from, to, () => this.#deliver(to, message, respond), queueMs);
       if (!this.#hasMishap()) return;
       const again = () => this.#deliver(to, message, () => {});
       if (this.#random.once(2)) this.#doubled.push(again);
@@ -167,9 +178,19 @@ export class RegionWorlds {
     });
   }
 
-  #travel(from: string, to: string, arrive: () => void): void {
+  /** Returns the time until the last byte is on the line. */
+  #enqueue(line: string, bytes: number): number {
+    const { now } = this.time;
+    const freeAt =
+      Math.max(now, this.#freeAt.get(line) ?? 0) + (1000 * bytes) / this.bytesPerSecond;
+    this.#freeAt.set(line, freeAt);
+    this.sentBytes += bytes;
+    return freeAt - now;
+  }
+
+  #travel(from: string, to: string, arrive: () => void, queueMs = 0): void {
     const isLost = this.#isCut(from, to) || (this.#hasMishap() && this.#random.once(8));
-    if (!isLost) this.time.after(this.#random.between(...this.latencyMs), arrive);
+    if (!isLost) this.time.after(queueMs + this.#random.between(...this.latencyMs), arrive);
   }
 
   #deliver(

@@ -41,12 +41,12 @@ export function versionsIn(world: World, name: string): ReplicatedChange[] | und
   return all;
 }
 
-/** What one region still has to do for a global table, in words. At rest it has no feed with records, no copy and no tombstone. */
+/** What one region still has to do for a global table, in words. At rest it has no feed with records, no copy and only retained tombstones. */
 export function unsettledReplica(world: World, name: string): string[] {
   const table = tableIn(world, name);
   const versions = versionsIn(world, name);
   if (table?.status !== 'ACTIVE' || !versions || !world.isReady) return ['the table is not served'];
-  const { members = [], peers = [] } = table.replication ?? {};
+  const { members = [], peers = [], retention } = table.replication ?? {};
   const machines = world.machines.flatMap(({ node }) =>
     [...(node?.replicas.allData() ?? [])].map(({ machine }) => machine),
   );
@@ -61,12 +61,14 @@ export function unsettledReplica(world: World, name: string): string[] {
       ? ['a feed has records']
       : []),
     ...(machines.some(({ ledger }) => ledger.lockCount > 0) ? ['items are locked'] : []),
-    ...(versions.some(({ item }) => !item) ? ['tombstones are left'] : []),
+    ...(versions.some(({ item, date }) => !item && date <= (retention?.after ?? date))
+      ? ['tombstones are left']
+      : []),
     ...unsettledIndexes(world),
   ];
 }
 
-/** The keys for which the regions hold different items or stamps, in words (U1). */
+/** The keys for which the regions hold different items or timestamps, in words (U1). */
 export function unlikeReplicas(worlds: ReadonlyMap<string, World>, name: string): string[] {
   const textOf = ({ timestamp, item }: ReplicatedChange) =>
     `${item ? utf8Text(itemJson(item)) : 'a tombstone'} of ${timestamp}`;
@@ -74,7 +76,10 @@ export function unlikeReplicas(worlds: ReadonlyMap<string, World>, name: string)
   const regions = Array.from(worlds, ([region, world]) => ({
     region,
     texts: new Map(
-      (versionsIn(world, name) ?? []).map((one) => [toHex(one.key.subarray(4)), textOf(one)]),
+      // Regions begin to retain tombstones at different thresholds.
+      (versionsIn(world, name) ?? [])
+        .filter(({ item }) => item || !tableIn(world, name)?.replication?.retention)
+        .map((one) => [toHex(one.key.subarray(4)), textOf(one)]),
     ),
   }));
   const keys = new Set(regions.flatMap(({ texts }) => [...texts.keys()]));

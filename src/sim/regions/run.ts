@@ -17,6 +17,7 @@ import { LIFE_SECONDS_MAX, RegionClients, TABLE } from './region-clients.ts';
 import { RegionWorlds } from './region-worlds.ts';
 import { tableIn, unlikeReplicas, unsettledReplica, versionsIn } from './replica-check.ts';
 import { WriteLedger } from './write-ledger.ts';
+import { expiredEarly } from './wrong-clock.ts';
 
 const REGIONS = ['east', 'west', 'north'] as const;
 const FAULTY_MS = 20_000;
@@ -45,7 +46,7 @@ export interface RegionRunReport {
 }
 
 /**
- * Runs three regions with one global table. Clients write to the same keys everywhere, while replicas are added, regions are cut off, set
+ * Runs three regions with one global table. Clients write to the same keys everywhere, while replicas are added and deleted, lines are thin, regions are cut off, set
  * back and lost, and each has the faults of an ordinary world. Clocks are up to 5 s off, and half of the worlds have journals that no outage fits
  * into. At rest all regions must hold the newest version of each key, and no tombstone.
  */
@@ -62,6 +63,8 @@ class RegionRun {
   readonly #clients: RegionClients;
   readonly #buggify: SimBuggify;
   readonly #hasSmallJournals: boolean;
+  /** How often operators have done each thing. */
+  readonly #deeds = new Map<string, number>();
   readonly #events: string[] = [];
   /** The change of members that is in progress. */
   #change: Promise<void> | undefined;
@@ -116,7 +119,7 @@ class RegionRun {
     const notices = [...worlds.values()].flatMap(({ allMachines }) =>
       allMachines.flatMap((machine) => machine.notices),
     );
-    const occurred = new Map(this.#progress.counts);
+    const occurred = new Map([...this.#progress.counts, ...this.#deeds]);
     for (const [kind, count] of this.#local.flatMap(({ counts }) => [...counts]))
       occurred.set(`fault: ${kind}`, (occurred.get(`fault: ${kind}`) ?? 0) + count);
     return {
@@ -146,6 +149,8 @@ class RegionRun {
     this.#buggify.isOn = true;
     this.#local = REGIONS.map((name) => new LocalFaults(regions.world(name), this.#seed, name));
     regions.mishapOnceIn = this.#random.pick([0, 5, 30]);
+    regions.bytesPerSecond = this.#random.pick([Number.POSITIVE_INFINITY, 30_000, 6_000]);
+    this.#count(`lines had ${regions.bytesPerSecond} bytes a second`);
     for (
       const end = time.now + FAULTY_MS;
       time.now < end;
@@ -153,13 +158,17 @@ class RegionRun {
     )
       this.#disturb();
     await time.settle(this.#heal(), REST_MS_MAX);
-    return [...(await this.#progress.overdue()), ...(await this.#comeToRest())];
+    const faults = [...(await this.#progress.overdue()), ...(await this.#comeToRest())];
+    return faults.length > 0
+      ? faults
+      : expiredEarly(regions, [...this.#clients.regions], this.#random);
   }
 
   /** Ends all faults. A change of members that is in progress may still cut its region off. */
   async #heal(): Promise<void> {
     this.#note('all is healed');
     this.#regions.mishapOnceIn = 0;
+    this.#regions.bytesPerSecond = Number.POSITIVE_INFINITY;
     this.#buggify.isOn = false;
     for (const local of this.#local) local.heal();
     await this.#until(() => {
@@ -206,7 +215,7 @@ class RegionRun {
     const [region, other] = [random.pick(REGIONS), random.pick(REGIONS)];
     const members = [...this.#clients.regions];
     const absent = REGIONS.find((name) => !members.includes(name));
-    if (absent && !this.#change) this.#begin(this.#add(random.pick(members), absent));
+    if (absent && !this.#change) this.#begin(this.#addBeside(random.pick(members), absent));
     const kind = random.pick([
       'cut',
       'cut',
@@ -218,12 +227,18 @@ class RegionRun {
       'reshard',
       'lose',
       'set back',
+      'delete',
+      'delete',
     ] as const);
     if (kind === 'cut') regions.cut(region, other);
     else if (kind === 'isolate') regions.isolate(region);
     else if (kind === 'heal') regions.heal();
     else if (kind === 'reshard') this.#reshard(regions.world(region));
     else if (absent || this.#change) return;
+    else if (kind === 'delete')
+      this.#begin(
+        this.#deleteWithBacklog([...new Set(random.once(3) ? [region, other] : [region])]),
+      );
     else if (kind === 'set back') this.#begin(this.#setBack(region));
     else if (region !== other) this.#begin(this.#lose(region, other));
     else return;
@@ -232,9 +247,9 @@ class RegionRun {
 
   #reshard(world: World): void {
     const random = this.#random;
-    const { node, process } = random.pick(world.machines);
+
     const shards = tableIn(world, TABLE)?.shards ?? [];
-    if (!node || !process || shards.length === 0) return;
+    if (shards.length === 0) return;
     const at = random.below(shards.length);
     const [shard, next] = [shards[at]?.id ?? 0, shards[at + 1]?.id ?? 0];
     const command = random.pick<ControllerCommand>([
@@ -242,7 +257,13 @@ class RegionRun {
       { kind: 'split-shard', shard },
       { kind: 'merge-shards', shard, next },
     ]);
-    const controller = new ControllerClient(new ClusterClient(node, process.clock, random));
+    this.#command(world, command);
+  }
+
+  #command(world: World, command: ControllerCommand): void {
+    const { node, process } = this.#random.pick(world.machines);
+    if (!node || !process) return;
+    const controller = new ControllerClient(new ClusterClient(node, process.clock, this.#random));
     process.schedule('io', 0, () => void controller.command(command));
   }
 
@@ -265,6 +286,56 @@ class RegionRun {
     this.#note(`${region} is active`);
   }
 
+  /** Sometimes the operator deletes the source as soon as it knows of the new replica. */
+  async #addBeside(via: string, region: string): Promise<void> {
+    let isAdded = false;
+    const added = this.#add(via, region).then(() => {
+      isAdded = true;
+    });
+    const isCopying = () =>
+      this.#tableIn(via)?.replication?.members.some(
+        ({ uuid, state }) => state === 'creating' && uuid === this.#tableIn(region)?.uuid,
+      ) ?? false;
+    if (this.#random.once(3)) await this.#until(() => isAdded || isCopying());
+    if (isCopying()) {
+      this.#count('a source was deleted during a first copy');
+      await this.#delete(via);
+    }
+    await added;
+  }
+
+  /** Clients go on writing. The ledger forgives the loss of a write only if the operator abandons its replica (U9). */
+  async #deleteWithBacklog(names: readonly string[]): Promise<void> {
+    for (const name of names) this.#regions.cut(name, this.#random.pick(REGIONS));
+    await this.#pause(this.#random.between(0, 2_000));
+    this.#count(names.length > 1 ? 'two replicas were deleted at once' : 'a replica was deleted');
+    const deleted = Promise.all(names.map((name) => this.#delete(name)));
+    const [abandoned] = names.length === 1 && this.#random.once(4) ? names : [];
+    if (abandoned) {
+      await this.#pause(1_000);
+      this.#count('a backlog was abandoned');
+      this.#command(this.#regions.world(abandoned), {
+        kind: 'abandon-replica',
+        request: `${this.#regions.time.now}`,
+        table: TABLE,
+      });
+    }
+    await deleted;
+    if (abandoned) this.#ledger.lose(abandoned);
+  }
+
+  async #delete(region: string): Promise<void> {
+    const world = this.#regions.world(region);
+    await this.#repeat(region, 'DeleteTable', {}, () => world.isReady && !this.#tableIn(region));
+    this.#clients.regions.delete(region);
+    this.#note(`${region} is deleted`);
+  }
+
+  #count(what: string): void {
+    this.#deeds.set(what, (this.#deeds.get(what) ?? 0) + 1);
+    this.#note(what);
+  }
+
   /** The region reaches only one of the others for a while. It is removed while it is away, and its table is deleted when it has found out. */
   async #lose(region: string, via: string): Promise<void> {
     await this.#until(() => this.#tableIn(region) !== undefined);
@@ -285,12 +356,7 @@ class RegionRun {
     );
     this.#losses += 1;
     this.#note(`${via} has removed ${region}`);
-    await this.#repeat(
-      region,
-      'DeleteTable',
-      {},
-      () => this.#regions.world(region).map !== undefined && !this.#tableIn(region),
-    );
+    await this.#delete(region);
   }
 
   /** A region of one node returns to a copy of its disk, which is so recent that no report shows it. */

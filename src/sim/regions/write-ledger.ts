@@ -18,7 +18,7 @@ export interface RegionWrite {
 /** Clocks are read in whole milliseconds, through the network. */
 const CLOCK_SLACK_MS = 100;
 
-/** All writes of a world, which are compared with what the regions hold in the end (U1, U2). It knows nothing of stamps. */
+/** All writes of a world, which are compared with what the regions hold in the end (U1, U2). It knows nothing of timestamps. */
 export class WriteLedger {
   readonly #byKey = new Map<string, RegionWrite[]>();
   readonly #offsets: ReadonlyMap<string, number>;

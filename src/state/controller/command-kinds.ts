@@ -26,6 +26,7 @@ import {
   undrainNode,
 } from './placement/nodes.ts';
 import { addGroup, place } from './placement/steps.ts';
+import { abandonReplica, deleteOrDrain, replicaDrained } from './regions/deletion.ts';
 import {
   advanceReplicas,
   beginCopy,
@@ -33,12 +34,12 @@ import {
   createReplica,
   hearReplica,
   rangeCopied,
+  releaseTombstones,
 } from './regions/replicas.ts';
 import { followSettings } from './regions/shared-settings.ts';
 import {
   alterTable,
   createTable,
-  deleteTable,
   reopenShard,
   setInsights,
   setTablePolicy,
@@ -65,7 +66,7 @@ interface CommandKind<Of extends Kind> {
 const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   form: { decide: form },
   'create-table': { decide: createTable },
-  'delete-table': { decide: deleteTable },
+  'delete-table': { decide: deleteOrDrain },
   'alter-table': { decide: alterTable, feature: 'table-changes' },
   'set-table-policy': { decide: setTablePolicy, feature: 'table-policies' },
   'set-stream-policy': { decide: setStreamPolicy, feature: 'stream-policies' },
@@ -102,6 +103,9 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'advance-replicas': { decide: advanceReplicas, feature: 'global-tables' },
   'begin-copy': { decide: beginCopy, feature: 'global-tables' },
   'range-copied': { decide: rangeCopied, feature: 'global-tables' },
+  'replica-drained': { decide: replicaDrained, feature: 'replica-drain' },
+  'abandon-replica': { decide: abandonReplica, feature: 'replica-drain' },
+  'release-tombstones': { decide: releaseTombstones, feature: 'unsent-writes' },
   'follow-settings': { decide: followSettings, feature: 'global-tables' },
   'shard-serving': {
     decide: (state, command) => withRestores(state, shardServing(state, command)),

@@ -451,6 +451,7 @@ export const OPERATOR_KINDS = [
   'remove-node',
   'limit-background',
   'prefer-zone',
+  'abandon-replica',
 ] as const satisfies readonly ControllerCommand['kind'][];
 
 export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;

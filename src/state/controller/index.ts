@@ -132,7 +132,19 @@ export {
 } from './rebuild/rebuild-state.ts';
 export { RecentMaps } from './recent-maps.ts';
 export { firstNotBelow, recordChanges, recordWith } from './records.ts';
-export { isJoining, isStranded, ownMember, restartOf, stateOf } from './regions/members.ts';
+export {
+  dependentOf,
+  isDraining,
+  isJoining,
+  isStranded,
+  isUnconfirmed,
+  mergedMembers,
+  ownMember,
+  restartOf,
+  stateOf,
+  viewOf,
+  visibleStatus,
+} from './regions/members.ts';
 export { replicationOf, replicationSettingsOf, standingOf } from './regions/replicas.ts';
 export {
   type IndexOverride,
@@ -148,8 +160,12 @@ export {
   type TableReplication,
 } from './regions/replication-types.ts';
 export {
+  expiryTimestampOf,
+  isNewerSetting,
+  mergedSettings,
   nextSettingsStep,
   type SharedIndex,
+  settingsForReplica,
   sharedIndexesOf,
   sharedValue,
 } from './regions/shared-settings.ts';

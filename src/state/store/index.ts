@@ -17,6 +17,7 @@
  */
 
 export type { Mark } from './backups/mark.ts';
+export { RECOVERED } from './commands/apply-changes.ts';
 export type { CutShardsCommand, CutTable } from './commands/cut-shards.ts';
 export {
   applicable,
@@ -112,7 +113,8 @@ export {
 export { splitExcessOf } from './queries/split-excess.ts';
 export { splitPointOf } from './queries/split-point-finder.ts';
 export { type FeedRecord, readFeedRecords } from './regions/feeds.ts';
-export { compareVersions, itemJson, type ReplicatedChange } from './regions/versions.ts';
+export { collectableUpTo } from './regions/tombstones.ts';
+export { compareVersions, isExpiry, itemJson, type ReplicatedChange } from './regions/versions.ts';
 export {
   type ClientAttempt,
   memberAttempt,

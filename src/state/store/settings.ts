@@ -42,6 +42,10 @@ export interface TaggedSettings {
   readonly archive?: number | undefined;
   /** From level 5 on. */
   readonly replication?: ReplicationSettings | undefined;
+  /** From level 6 on: the replica is being deleted, and takes no writes of clients (U9). */
+  readonly isDraining?: true | undefined;
+  /** From level 6 on: later tombstones are written and kept even without peers, for the comparison with a removed region. */
+  readonly retainedAfter?: Timestamp | undefined;
 }
 
 /** The settings that a shard knows of its table, so that it can apply writes without asking the controller (K2). */
@@ -104,6 +108,12 @@ const FIELDS: {
       gcThreshold: reader.varint() - 1,
     }),
   },
+  isDraining: { tag: 12, write() {}, read: () => true },
+  retainedAfter: {
+    tag: 13,
+    write: (writer, timestamp) => writer.varint(timestamp + 1),
+    read: (reader) => reader.varint() - 1,
+  },
 };
 
 /** Each field is given its own values only, which the type of a list cannot say. */
@@ -118,6 +128,8 @@ export function hasTaggedSettings(settings: TaggedSettings): boolean {
 
 /** The newest feature that a group needs for these settings, beyond indexes. */
 export function featureOf(settings: ShardSettings): Feature | undefined {
+  if (settings.isDraining) return 'replica-drain';
+  if (settings.retainedAfter !== undefined) return 'unsent-writes';
   if (settings.replication) return 'global-tables';
   if (settings.globalIndexes.some(({ vector }) => vector)) return 'vector-indexes';
   return hasTaggedSettings(settings) ? 'tagged-settings' : undefined;

@@ -15,4 +15,10 @@ export { type ListedNode, NODES_PATH, type NodeList, REQUEST_ID_PREFIX } from '.
 export { BACKGROUND_TIMERS, NodePool, type Timers } from './node-pool.ts';
 export { PENALTY, type PoolMember } from './pool-member.ts';
 export * from './portable.ts';
+export {
+  isTlsFailure,
+  REGIONS_PATH,
+  type RegionAccess,
+  RegionEndpoints,
+} from './region-endpoints.ts';
 export { pause, reasonOf, within } from './waiting.ts';

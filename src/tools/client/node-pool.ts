@@ -34,6 +34,8 @@ export interface PoolOptions {
   /** A member is slow if its probe takes this much longer than three times that of the fastest one. */
   readonly slackMs: number;
   readonly timers: Timers;
+  /** Only the seeds are contacted, whichever cluster they belong to. */
+  readonly seedsOnly?: boolean;
 }
 
 /**
@@ -180,7 +182,7 @@ export class NodePool {
       }
     }
     const usable = [...this.#members.values()].filter((member) =>
-      member.list ? member.list.cluster === cluster : member.isSeed,
+      member.list && !this.#options.seedsOnly ? member.list.cluster === cluster : member.isSeed,
     );
     const byNode = new Map(usable.map((member) => [member.list?.node, member]));
     for (const member of usable.filter(hasOwnAddress)) byNode.set(member.list?.node, member);
@@ -191,6 +193,7 @@ export class NodePool {
 
   #adopt(list: NodeList, protocol: string): void {
     this.#list = list;
+    if (this.#options.seedsOnly) return;
     const listed = new Set(list.nodes.flatMap(({ address }) => hrefOf(protocol, address) ?? []));
     for (const [href, { isSeed }] of this.#members)
       if (!isSeed && !listed.has(href)) this.#members.delete(href);

@@ -1,5 +1,6 @@
 import { BACKGROUND_TIMERS, NodePool, type PoolOptions, type Timers } from './node-pool.ts';
 import type { PoolMember } from './pool-member.ts';
+import { watchedAttempt, works } from './watched-attempt.ts';
 
 /** Tools care for throughput and not for latency, so they leave a node only when it is clearly gone. */
 const SLACK_MS = 3_000;
@@ -26,24 +27,13 @@ export class Standby {
   ): Promise<Response> {
     if (isProxy(this.#given)) return attempt(this.#given.url);
     this.#pool.refresh();
-    const member = this.#choose();
-    const abandon = new AbortController();
-    const watch = () => {
-      if (!works(member) && works(this.#choose())) return abandon.abort();
-      this.#pool.suspect(member);
-      cancel = this.#timers.after(WATCH_MS, watch);
+    const watch = {
+      pool: this.#pool,
+      timers: this.#timers,
+      intervalMs: WATCH_MS,
+      hasAlternative: () => works(this.#choose()),
     };
-    let cancel = this.#timers.after(WATCH_MS, watch);
-    try {
-      const response = await attempt(member.url, abandon.signal);
-      if (response.status >= 500) this.#pool.suspect(member);
-      return response;
-    } catch (error) {
-      member.fail('down', this.#timers.now());
-      throw error;
-    } finally {
-      cancel();
-    }
+    return watchedAttempt(this.#choose(), watch, attempt);
   }
 
   #choose(): PoolMember {
@@ -53,10 +43,6 @@ export class Standby {
       this.#current = this.#pool.choose((member) => !works(member)) ?? given;
     return this.#current;
   }
-}
-
-function works({ state, isReady }: PoolMember): boolean {
-  return state === 'up' && isReady;
 }
 
 /** Another port than the node's own belongs to a proxy or a tunnel, which the user does not want to be bypassed. */

@@ -16,3 +16,9 @@ export { Migration } from './migrate/migration.ts';
 export type { TableStatus } from './migrate/table-migration.ts';
 export { patientClient } from './patient-client.ts';
 export { type Comparison, compareReplicas } from './replica-comparison.ts';
+export {
+  importUnsent,
+  type RecoveryClient,
+  type UnsentWrite,
+  unsentWrites,
+} from './unsent-writes.ts';

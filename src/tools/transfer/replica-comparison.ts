@@ -9,7 +9,7 @@ import {
 import { type ApiClient, forEach, pause } from '../client/index.ts';
 import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 
-/** So many keys are kept to be read again. Further ones count as different at once. */
+/** The maximum number of keys that are kept to be read again. Further ones count as different at once. */
 const SUSPECTS_MAX = 100_000;
 const READS_IN_FLIGHT = 16;
 const PAUSE_MS = 250;
@@ -102,11 +102,16 @@ async function* scanned(
     ConsistentRead: true,
   })) {
     for (const item of Items) {
-      const [partition = new Uint8Array(0), sort] = names.map((name) => keyBytes(item[name]));
       const key = Object.fromEntries(names.map((name) => [name, item[name]]));
-      yield { place: storageKey(0, makeItemKey(partition, sort)), key, text: JSON.stringify(item) };
+      yield { place: placeOf(item, names), key, text: JSON.stringify(item) };
     }
   }
+}
+
+/** The place of a key in the order in which Flotilla scans. `names` are those of the table's key. */
+export function placeOf(item: Members, names: readonly string[]): Uint8Array {
+  const [partition = new Uint8Array(0), sort] = names.map((name) => keyBytes(item[name]));
+  return storageKey(0, makeItemKey(partition, sort));
 }
 
 function keyBytes(value: unknown): Uint8Array {

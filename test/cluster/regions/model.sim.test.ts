@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { History } from './model/history.ts';
-import { RULES, type Rule } from './model/rules.ts';
+import { LEVEL_6_RULES, RULES, type Rule } from './model/rules.ts';
 
 const SEEDS = Number(process.env['REGION_MODEL_SEEDS'] ?? 100);
 
@@ -27,7 +27,7 @@ test('with all rules, the regions agree on the newest version of each key', {
 }, () => {
   const failed = [];
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const violations = new History(seed).run();
+    const violations = new History(seed, undefined, seed % 2 === 0 ? 6 : 5).run();
     if (violations.length > 0) failed.push({ seed, violations });
   }
   expect(failed).toEqual([]);
@@ -35,8 +35,9 @@ test('with all rules, the regions agree on the newest version of each key', {
 
 test.each(RULES)('some history goes wrong unless %s', (rule) => {
   const first = FIRST_SEEDS[rule] ?? 1;
+  const level = LEVEL_6_RULES.some((one) => one === rule) ? 6 : 5;
   let seed = first;
-  while (seed < first + SEARCHED_MAX && new History(seed, rule).run().length === 0) seed++;
-  expect(new History(seed, rule).run()).not.toEqual([]);
-  expect(new History(seed).run()).toEqual([]);
+  while (seed < first + SEARCHED_MAX && new History(seed, rule, level).run().length === 0) seed++;
+  expect(new History(seed, rule, level).run()).not.toEqual([]);
+  expect(new History(seed, undefined, level).run()).toEqual([]);
 });

@@ -57,7 +57,7 @@ test('[S8] writes may be hedged from level 6 on, unless they are forwarded to an
   expect(await get(path, old)).toMatchObject({ hedgeWrites: false });
   const unused = () => Promise.reject(new Error('unused'));
   const regions = {
-    receiver: { receive: unused },
+    receiver: { receive: unused, recover: unused },
     forwarders: new Map([['far', unused]]),
     sharesPort: false,
   };

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
 import type { Administration, DevControls, HeaderName } from '../../../src/server/http/index.ts';
-import { MESSAGE_TYPE, REGIONS_PATH } from '../../../src/server/http/index.ts';
+import { MESSAGE_TYPE } from '../../../src/server/http/index.ts';
 import { Origins } from '../../../src/server/http/origins.ts';
 import { ADMIN_PREFIX, ANY_PATH, ROUTES, type Route } from '../../../src/server/http/routes.ts';
+import { REGIONS_PATH } from '../../../src/tools/client/index.ts';
 import { discoveryOf, dispatched, type PlainRequest } from './helpers.ts';
 
 const PROGRESS = { backups: [], restores: [], failures: [], transfers: [], transferFailures: [] };
@@ -26,7 +27,10 @@ const dev: DevControls = {
   run: () => Promise.resolve(undefined),
 };
 const regions = {
-  receiver: { receive: () => Promise.resolve(utf8('{}')) },
+  receiver: {
+    receive: () => Promise.resolve(utf8('{}')),
+    recover: () => Promise.resolve(utf8('{}')),
+  },
   forwarders: new Map(),
   sharesPort: false,
 };

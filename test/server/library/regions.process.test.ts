@@ -200,3 +200,21 @@ test('wrong options are refused', async () => {
   expect(() => cluster.replication.pause('mars')).toThrow('there is no region mars');
   expect(() => cluster.replication.setDelay(-1)).toThrow(RangeError);
 });
+
+test('the later of two awaited writes always wins, and a reset abandons a backlog', async () => {
+  await cluster.reset();
+  cluster.replication.pause();
+  for (let i = 0; i < 100; i++) {
+    // A tie would go to the greater value.
+    await put(i % 2 ? america : europe, `${i}`, 'z');
+    await put(i % 2 ? europe : america, `${i}`, 'later');
+  }
+  cluster.replication.resume();
+  await cluster.replication.caughtUp();
+  expect(Object.values(await authors(america))).not.toContain('z');
+  cluster.replication.pause();
+  await put(america, 'unsent', 'us');
+  await america.deleteTable({ TableName });
+  await cluster.reset();
+  expect(await authors(europe)).toEqual({ seed: 'us' });
+});

@@ -235,3 +235,23 @@ test.each([true, false])(
     expect(purged.keys).toBe(0);
   },
 );
+
+test('[U9] a draining shard refuses the writes of a router with an old map, and still takes those of peers', async () => {
+  const group = await Group.serving();
+  const replication = { feeds: [FEED], closed: 0, gcThreshold: -1 };
+  const settings = {
+    map: 9,
+    localIndexes: [],
+    globalIndexes: [],
+    replication,
+    isDraining: true,
+  } as const;
+  const command = { kind: 'configure-shard', shard: 1, epoch: 1, settings } as const;
+  expect(isApplicable(encodeCommand(command), 5)).toBe(false);
+  group.replica.apply(0, { kind: 'raise-level', level: 6 });
+  group.replica.apply(0, command);
+  group.replica = await group.replica.restart();
+  expect(group.apply(write(1, 1, 'own'))).toBe('wrong-shard');
+  expect(group.receive('other', 5, 'a')).toBe('done');
+  expect(group.versions).toEqual({ other: 'a 5' });
+});

@@ -1,19 +1,36 @@
-import type { Table } from '../../../state/controller/index.ts';
+import type { Gate, Intent } from '../../../cluster/regions/index.ts';
 import { type Caller, REPLICATE, rightsOf, type Source } from '../../policy/index.ts';
 import { defaultArn } from '../arn.ts';
+import type { Trail } from './trail.ts';
 
-/** Whether the caller may speak for another region about the table of this name, which need not exist yet. */
-export function mayReplicate(
+/** The actions under which the audit log has what another region does. */
+const ACTIONS: Readonly<Record<Intent, string>> = {
+  create: 'CreateTable',
+  delete: 'DeleteTable',
+  settings: 'UpdateTable',
+  write: 'BatchWriteItem',
+  read: 'DescribeTable',
+};
+
+/** Decides whether the caller may speak for another region about a table, which need not exist yet. */
+export function replicationGate(
   caller: Caller | undefined,
   source: Source | undefined,
-  name: string,
-  table: Table | undefined,
-): boolean {
-  if (caller === undefined) return true;
-  const rights = rightsOf(caller, REPLICATE, defaultArn(name), table?.spec.policy);
-  return (
-    (typeof rights === 'string'
-      ? rights
-      : rights({ source, resourceTags: table?.spec.tags ?? [] })) === 'allowed'
-  );
+  trail: Trail,
+): Gate {
+  return (name, table, intent) => {
+    trail.note(defaultArn(name), ACTIONS[intent]);
+    if (caller === undefined) return true;
+    const verdictOn = (action: string) => {
+      const rights = rightsOf(caller, action, defaultArn(name), table?.spec.policy);
+      return typeof rights === 'string'
+        ? rights
+        : rights({ source, resourceTags: table?.spec.tags ?? [] });
+    };
+    if (verdictOn(REPLICATE) !== 'allowed') return false;
+    // The right to replicate includes the deletion, but an explicit Deny holds for a peer as for any client.
+    return intent === 'delete' && verdictOn('dynamodb:DeleteTable').startsWith('denied')
+      ? 'protected'
+      : true;
+  };
 }

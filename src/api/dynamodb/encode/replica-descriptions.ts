@@ -1,9 +1,4 @@
-import {
-  type ReadOverride,
-  sharedValue,
-  stateOf,
-  type Table,
-} from '../../../state/controller/index.ts';
+import { type ReadOverride, sharedValue, type Table } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
 
@@ -29,6 +24,7 @@ export function describeReplicas(
   const replicas = peers
     .toSorted((a, b) => (a.region < b.region ? -1 : 1))
     .map(({ uuid, region, refuses }) => {
+      const member = replication.members.find((one) => one.uuid === uuid);
       const override = sharedValue(shared, `override/${uuid}`);
       const { tableClass, kmsKey, indexes: ofIndexes = [] } = override ?? {};
       return {
@@ -36,7 +32,7 @@ export function describeReplicas(
         ReplicaArn: tableArn({ ...place, region }, spec.name),
         ReplicaStatus: refuses
           ? 'REPLICATION_NOT_AUTHORIZED'
-          : STATUSES[stateOf(replication, uuid) ?? 'removed'],
+          : STATUSES[member && !member.isDeleting ? member.state : 'removed'],
         KMSMasterKeyId: kmsKey,
         ...describeReads(override),
         ReplicaTableClassSummary: tableClass && { TableClass: tableClass },

@@ -1,11 +1,12 @@
 import type { TableStatistics } from '../../../cluster/router/index.ts';
-import type {
-  GlobalIndexSpec,
-  IndexProjection,
-  IndexThroughput,
-  KeyAttribute,
-  Table,
-  TableId,
+import {
+  type GlobalIndexSpec,
+  type IndexProjection,
+  type IndexThroughput,
+  type KeyAttribute,
+  type Table,
+  type TableId,
+  visibleStatus,
 } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';
@@ -183,7 +184,7 @@ function describeRest(place: Place, table: Table, statistics: TableStatistics | 
   const { spec, latestStream } = table;
   return {
     TableName: spec.name,
-    TableStatus: table.status,
+    TableStatus: visibleStatus(table),
     ProvisionedThroughput: describeThroughput(spec),
     TableSizeBytes: statistics?.bytes ?? 0,
     ItemCount: statistics?.items ?? 0,

@@ -18,8 +18,10 @@ export const deleteTable = operation('DeleteTable', input, async (parameters, ca
     call.database.deleteTable(table, call));
   switch (outcome.kind) {
     case 'deleting':
-      await call.database.settled(outcome.table);
+      if (!replicas) await call.database.settled(outcome.table);
       return jsonBytes({ TableDescription: describeDeletedTable(call.place, outcome.table) });
+    case 'needed':
+      throw validationError(`Replica cannot be deleted because ${outcome.reason}.`);
     case 'busy':
       if (changesIndexes(outcome.table.spec)) {
         throw new ApiError(

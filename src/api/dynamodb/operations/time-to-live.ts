@@ -1,3 +1,4 @@
+import { visibleStatus } from '../../../state/controller/index.ts';
 import { required, structure } from '../decode/collections.ts';
 import { boolean, string } from '../decode/shape.ts';
 import { managedTableName } from '../decode/table-name.ts';
@@ -37,7 +38,7 @@ export const updateTimeToLive = operation(
     const { AttributeName: attribute, Enabled } = parameters.TimeToLiveSpecification;
     const { database } = call;
     const table = await describedTable(call, parameters.TableName);
-    if (table.status !== 'ACTIVE') throw tableInUse(table);
+    if (visibleStatus(table) !== 'ACTIVE') throw tableInUse(table);
     const present = table.spec.timeToLive?.attribute;
     if (present !== undefined && present !== attribute) {
       throw validationError(

@@ -1,5 +1,5 @@
 import type { AlterTableOutcome } from '../../../cluster/router/index.ts';
-import type { Table, TableSettings } from '../../../state/controller/index.ts';
+import { type Table, type TableSettings, visibleStatus } from '../../../state/controller/index.ts';
 import type { Call } from '../call.ts';
 import { list, optional, required, structure } from '../decode/collections.ts';
 import { boolean, type Decoded, oneOf, string } from '../decode/shape.ts';
@@ -63,7 +63,9 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   requireChange(parameters);
   checkUnits(parameters);
   const table = await describedTable(call, name);
-  if (table.status !== 'ACTIVE') throw tableInUse(table);
+  // A replica that is being deleted may wait for a region that is lost.
+  const status = parameters.ReplicaUpdates?.[0]?.Delete ? table.status : visibleStatus(table);
+  if (status !== 'ACTIVE') throw tableInUse(table);
   const replicated = await replicaChange(call, table, parameters);
   if (replicated) return responseOf(call, replicated, 'UPDATING');
   const { GlobalSecondaryIndexUpdates: updates = [], AttributeDefinitions: defined } = parameters;

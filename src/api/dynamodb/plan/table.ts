@@ -1,5 +1,5 @@
 import type { Failure, OldNodes } from '../../../cluster/router/index.ts';
-import type { Table } from '../../../state/controller/index.ts';
+import { type Table, visibleStatus } from '../../../state/controller/index.ts';
 import type { Facts } from '../../policy/index.ts';
 import { authorizeMissing, authorizeTable } from '../access/authorize.ts';
 import type { Call } from '../call.ts';
@@ -161,11 +161,13 @@ export function failureError(failure: Failure): ApiError {
 }
 
 /** The error for a change of a table that is being changed otherwise. */
-export function tableInUse({ spec, status }: Table): ApiError {
-  const change = { CREATING: 'created', ACTIVE: 'updated', DELETING: 'deleted' }[status];
+export function tableInUse(table: Table): ApiError {
+  const change = { CREATING: 'created', ACTIVE: 'updated', DELETING: 'deleted' }[
+    visibleStatus(table)
+  ];
   return new ApiError(
     'ResourceInUseException',
-    `Attempt to change a resource which is still in use: Table is being ${change}: ${spec.name}`,
+    `Attempt to change a resource which is still in use: Table is being ${change}: ${table.spec.name}`,
   );
 }
 

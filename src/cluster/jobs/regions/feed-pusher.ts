@@ -1,7 +1,13 @@
 import { invariant } from '../../../base/invariant/index.ts';
 import { type RegionReport, worstByRegion } from '../../../base/monitor/index.ts';
 import { toMs } from '../../../base/ports/index.ts';
-import { type GroupId, isJoining, lookupOf, stateOf } from '../../../state/controller/index.ts';
+import {
+  type GroupId,
+  isDraining,
+  isJoining,
+  lookupOf,
+  stateOf,
+} from '../../../state/controller/index.ts';
 import {
   type AcknowledgedPosition,
   encodeCommand,
@@ -11,15 +17,21 @@ import {
   recordsAfter,
   type Segment,
 } from '../../../state/store/index.ts';
-import { type Feed, feedsOf, type SentChange, sentChange } from '../../regions/index.ts';
+import {
+  type Feed,
+  feedsOf,
+  needsOperator,
+  type SentChange,
+  sentBytes,
+  sentChange,
+} from '../../regions/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { shardsServedHere } from '../served-shard.ts';
 
-/** One message has at most so many changes. It ends with the page that exceeds the size. */
+/** The maximum number of changes in a message. The window of the peer bounds its size. */
 const BATCH_CHANGES = 4_000;
-const BATCH_BYTES = 1024 * 1024;
-/** A message follows the one before after so many milliseconds at least, so that near regions get batches, too. */
+/** The minimum time between two messages, so that near regions get batches, too. */
 const BATCH_MS = 10;
 /** While changes keep coming, the group learns this often what is confirmed. After the last one, it does so sooner. Milliseconds. */
 const CHECKPOINT_MS = 1_000;
@@ -98,29 +110,39 @@ export class FeedPusher {
     if (isAway && !(await links.send(feed, body))) return;
     const gaps = segments.filter((one) => one.trimmed > this.#progressIn(one).position);
     if (gaps.length > 0) return this.#resync(feed, gaps);
-    const changes: SentChange[] = [];
-    const reached = new Map<Readonly<Segment>, FeedRecord>();
-    let bytes = 0;
-    for (const { segment } of waiting) {
-      if (changes.length >= BATCH_CHANGES || bytes >= BATCH_BYTES) break;
-      const progress = this.#progressIn(segment);
-      const page = await group.inSlices(
-        recordsAfter(segment, progress.position, BATCH_CHANGES - changes.length),
-      );
-      const records = page ? readFeedRecords(page.records) : [];
-      progress.nextAt = records[0]?.time ?? progress.nextAt;
-      for (const record of records) changes.push(sentChange(record.change));
-      const last = records.at(-1);
-      if (last) reached.set(segment, last);
-      bytes += page?.records.length ?? 0;
-    }
-    if (changes.length === 0 || !(await links.send(feed, body, changes))) return;
-    for (const [segment, { position, time }] of reached) {
+    const oldestFirst = waiting.map(({ segment }) => segment);
+    const batch = await links.sendBatch(feed, (bytes) => this.#read(group, oldestFirst, bytes));
+    if (!batch) return;
+    for (const [segment, { position, time }] of batch.reached) {
       const nextAt = position < segment.last ? time : undefined;
       Object.assign(this.#progressIn(segment), { position, nextAt, hasSent: true });
     }
     // A feed has to keep up with the writes, like an index.
-    await runner.spend('index', bytes);
+    await runner.spend('index', batch.bytes);
+  }
+
+  async #read(group: LedGroup, segments: readonly Readonly<Segment>[], bytesMax: number) {
+    const changes: SentChange[] = [];
+    const reached = new Map<Readonly<Segment>, FeedRecord>();
+    let bytes = 0;
+    for (const segment of segments) {
+      if (changes.length >= BATCH_CHANGES || bytes >= bytesMax) break;
+      const progress = this.#progressIn(segment);
+      const fitting =
+        ((bytesMax - bytes) * (segment.last - segment.trimmed)) / (segment.bytes || 1);
+      const limit = Math.min(BATCH_CHANGES - changes.length, Math.ceil(2 * fitting));
+      const page = await group.inSlices(recordsAfter(segment, progress.position, limit));
+      const records = page ? readFeedRecords(page.records) : [];
+      progress.nextAt = records[0]?.time ?? progress.nextAt;
+      for (const record of records) {
+        if (bytes >= bytesMax) break;
+        const change = sentChange(record.change);
+        changes.push(change);
+        reached.set(segment, record);
+        bytes += sentBytes(change);
+      }
+    }
+    return { changes, reached, bytes };
   }
 
   /** Records were trimmed before they were sent. The copy is in the map before the position moves, so that no leader can overlook them. */
@@ -144,6 +166,13 @@ export class FeedPusher {
   async #checkpoint(group: LedGroup, segments: readonly Readonly<Segment>[]): Promise<void> {
     const acknowledged = segments.flatMap((segment): AcknowledgedPosition | [] => {
       const { position } = this.#progressIn(segment);
+      // A snapshot replaces the segments of a deposed leader.
+      const isReplaced =
+        position > segment.last && ![...group.journal.segments()].includes(segment);
+      invariant(
+        isReplaced || position <= segment.last,
+        '[U4] a peer has confirmed records beyond the end of a segment',
+      );
       return position > segment.acknowledged ? { segment, position } : [];
     });
     if (acknowledged.length > 0)
@@ -154,10 +183,7 @@ export class FeedPusher {
     const progress = this.#progress.get(segment) ?? { position: 0, nextAt: undefined };
     if (segment.acknowledged > progress.position)
       Object.assign(progress, { position: segment.acknowledged, nextAt: undefined });
-    invariant(
-      progress.position <= segment.last,
-      '[U4] a peer has confirmed records beyond the end of a segment',
-    );
+
     this.#progress.set(segment, progress);
     return progress;
   }
@@ -196,7 +222,9 @@ export class FeedPusher {
         lagMs,
         table: lagMs > 0 ? table.spec.name : undefined,
         trouble: failure && (failure.reason ?? failure.kind),
-        skewMs: leadsController ? links.skewOf(region) : undefined,
+        needsOperator: (failure && needsOperator(failure)) || undefined,
+        draining: isDraining(table) ? [table.spec.name] : undefined,
+        skewMs: leadsController ? links.clocks.skewOf(region, clusterClock.now()) : undefined,
         creating: isCreating ? table.spec.name : undefined,
         unheardMs: leadsController && !isCreating ? ageOf(heardAt) : undefined,
       };
@@ -215,7 +243,14 @@ export class FeedPusher {
     } of leadsController ? tables : []) {
       const trouble = `${name} is no longer replicated with it`;
       for (const { region, time } of (status !== 'DELETING' && replication?.lost) || [])
-        reports.push({ region, lagMs: ageOf(time), table: name, trouble, lost: name });
+        reports.push({
+          region,
+          lagMs: ageOf(time),
+          table: name,
+          trouble,
+          lost: name,
+          lostTables: [name],
+        });
     }
     for (const { journal } of this.#node.led()) {
       for (const segment of journal.segments()) {

@@ -1,12 +1,12 @@
 import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
-import { type ShardId, stateOf } from '../../../state/controller/index.ts';
+import { NO_TIMESTAMP, type ShardId, stateOf } from '../../../state/controller/index.ts';
 import { type VersionSlice, versionsAfter } from '../../../state/store/index.ts';
-import { type Feed, feedsOf, type SentChange, sentChange } from '../../regions/index.ts';
+import { type Feed, feedsOf, type SentChange, sentBytes, sentChange } from '../../regions/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner, type RangeWork } from '../range-scan.ts';
 
-/** A step reads so many slices of a shard, or about so many bytes, for one message, since each message waits for a distant region. */
+/** The limits of what a step reads for one message. */
 const STEP_SLICES = 8;
 const STEP_BYTES = 512 * 1024;
 const SCANS_MAX = 4;
@@ -40,7 +40,8 @@ export class RegionBackfill {
       // A new replica has no clients yet, while those of an older one read outdated items until the copy is done.
       priority: stateOf(replication, uuid) === 'creating' ? 'deferrable' : 'bulk',
       done: () => copyOf()?.done,
-      open: ({ id }) => {
+      open: ({ id, settings }) => {
+        const closed = settings.replication?.closed;
         const attempt = copyOf()?.attempt ?? 0;
         return {
           step: async (group, first) => {
@@ -48,7 +49,15 @@ export class RegionBackfill {
             return copyOf()?.attempt === attempt ? this.#step(group, id, feed, first) : undefined;
           },
           checkpoint: ({ hashStart, hashEnd }) =>
-            controller.command({ kind: 'range-copied', table, feed, attempt, hashStart, hashEnd }),
+            controller.command({
+              kind: 'range-copied',
+              table,
+              feed,
+              attempt,
+              closed,
+              hashStart,
+              hashEnd,
+            }),
         };
       },
     };
@@ -63,22 +72,38 @@ export class RegionBackfill {
     const feed = feedsOf(this.#node.map).get(feedId);
     // A deposed leader may lack the very changes that the copy is to replace.
     if (!feed || !(await group.isCurrent())) return undefined;
-    const feeds = feed.replication.peers.map((peer) => peer.feed);
-    const changes: SentChange[] = [];
-    let next: Uint8Array | undefined = first;
-    let bytes = 0;
-    for (let slices = 0; next && slices < STEP_SLICES && bytes < STEP_BYTES; slices++) {
-      const slice: VersionSlice | undefined = await group.inSlices(
-        versionsAfter(shard, feeds, feed.peer.complete, next),
-      );
-      if (!slice) return undefined;
-      changes.push(...slice.changes.map(sentChange));
-      bytes += slice.bytes + ITEM_COST_BYTES * slice.changes.length;
-      next = slice.next;
-    }
-    const isSent =
-      changes.length === 0 ||
-      (await this.#context.links.send(feed, { kind: 'changes', to: feed.peer.uuid }, changes));
-    return isSent ? { next, bytes } : undefined;
+    return this.#context.links.sendBatch(feed, (bytes) =>
+      readBatch(group, shard, feed, first, bytes),
+    );
   }
+}
+
+async function readBatch(
+  group: LedGroup,
+  shard: ShardId,
+  { replication, peer }: Feed,
+  first: Uint8Array,
+  sentMax: number,
+) {
+  const feeds = replication.peers.map(({ feed }) => feed);
+  const after = Math.max(peer.complete, peer.copy?.delivered ?? NO_TIMESTAMP);
+  const changes: SentChange[] = [];
+  let next: Uint8Array | undefined = first;
+  let [bytes, sent] = [0, 0];
+  for (let slices = 0; next && slices < STEP_SLICES && bytes < STEP_BYTES; slices++) {
+    const slice: VersionSlice | undefined = await group.inSlices(
+      versionsAfter(shard, feeds, after, next),
+    );
+    if (!slice) return undefined;
+    bytes += slice.bytes;
+    for (const version of slice.changes) {
+      if (sent >= sentMax) return { changes, next: version.key, bytes };
+      const change = sentChange(version);
+      changes.push(change);
+      sent += sentBytes(change);
+      bytes += ITEM_COST_BYTES;
+    }
+    next = slice.next;
+  }
+  return { changes, next, bytes };
 }

@@ -1,33 +1,30 @@
-import { fromMs } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, fromMs, wait } from '../../../base/ports/index.ts';
 import {
-  isStranded,
+  isUnconfirmed,
   lookupOf,
   NO_TIMESTAMP,
   nextSettingsStep,
-  ownMember,
   type ReplicaProgress,
   recordWith,
-  stateOf,
   type Table,
   type TableId,
 } from '../../../state/controller/index.ts';
 import {
-  drainFeeds,
   type FeedSurvey,
   feedsOf,
   feedsOfTable,
   reportFor,
   surveyFeeds,
 } from '../../regions/index.ts';
-import { newUuid } from '../../router/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
+import { RegionDeparture } from './region-departure.ts';
 
 /** After a change of a table, its next round comes at once. The pauses then double from this one on. Milliseconds. */
 const FIRST_PAUSE_MS = 50;
 const POLL_MS = 1_000;
-/** A replica that leaves looks this long at a time for the confirmation of its changes, in milliseconds. */
-const DRAIN_MS = 60_000;
+/** A round reads the clocks of peers whose last reading is older than this, and waits as long for them. */
+const CLOCK_CHECK_MS = 1_000;
 
 interface Schedule {
   /** See {@link situationOf}. */
@@ -38,19 +35,20 @@ interface Schedule {
 
 /** The progress of a feed. It is kept only in memory, and the next leader computes it again. */
 interface Delivery {
-  /** The peer has all changes up to this stamp, or will have them when its copy is done. */
+  /** The peer has all changes up to this timestamp, or will have them when its copy is done. */
   confirmed: number;
   /** The same holds for `resolved` once the records of this survey are confirmed. */
   awaited: { readonly survey: FeedSurvey; readonly resolved: number } | undefined;
 }
 
 /**
- * On the controller's leader: the rounds of the global tables. Each asks the groups, raises the seal, `complete` and the floor in the map, and
+ * On the controller's leader: the rounds of the global tables. Each asks the groups, raises the closed timestamp, `complete` and the GC threshold in the map, and
  * sends every peer a report (U3, U5). Items do not wait for rounds: these only spread members and settings, and let tombstones go.
  */
 export class RegionProgress {
   readonly #node: LocalNode;
   readonly #context: JobContext;
+  readonly #departure: RegionDeparture;
   readonly #schedules = new Map<TableId, Schedule>();
   readonly #deliveries = new Map<number, Delivery>();
   /** The newest report of each feed that has not been sent. */
@@ -62,6 +60,7 @@ export class RegionProgress {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#context = context;
+    this.#departure = new RegionDeparture(node, context);
   }
 
   run(changed?: readonly Table[]): void {
@@ -77,18 +76,12 @@ export class RegionProgress {
   }
 
   #review(table: Table): void {
-    const { runner, controller, client, clock } = this.#context;
-    const { id, uuid, replication, status } = table;
+    const { runner, clock } = this.#context;
+    const { id, replication, status } = table;
     if (status === 'DELETING') this.#logged.delete(id);
     if (!replication || status === 'DELETING') return;
     this.#logPeers(table);
-    const timed = { table: id, time: client.timeOfDay() };
-    if (isStranded(table))
-      runner.begin(`${id} end`, () =>
-        controller.command({ kind: 'delete-table', deletion: newUuid(client.random), ...timed }),
-      );
-    if (stateOf(replication, uuid) === 'leaving')
-      runner.begin(`${id} end`, () => this.#leave(table));
+    this.#departure.review(table);
     if (nextSettingsStep(table)) runner.begin(`${id} settings`, () => this.#follow(id));
     const situation = situationOf(table);
     if (replication.peers.length === 0 || this.#schedules.get(id)?.situation === situation) return;
@@ -121,16 +114,6 @@ export class RegionProgress {
     }
   }
 
-  /** A replica that is disassociated stays a member until the others have its changes. */
-  async #leave(table: Table): Promise<void> {
-    const { client, links } = this.#context;
-    const { replication } = table;
-    const own = ownMember(table);
-    if (!replication || !own || !(await drainFeeds(client, table.id, DRAIN_MS))) return;
-    const outcome = await links.changeMembers(table, replication, [{ ...own, state: 'removed' }]);
-    if (outcome?.kind === 'done') links.sayFarewell(table);
-  }
-
   async #rounds(): Promise<void> {
     const { clock, thresholds, runner } = this.#context;
     while (this.#node.leadsController && this.#schedules.size > 0) {
@@ -140,8 +123,7 @@ export class RegionProgress {
         schedule.dueAt = now + schedule.pauseMs;
         schedule.pauseMs = Math.min(2 * schedule.pauseMs, thresholds.replicaRoundMs);
       }
-      // A round before the announcement of a restart would raise `complete` over lost changes.
-      if (due.length > 0 && this.#node.continuity.isKnown) await this.#round(due.map(([id]) => id));
+      if (due.length > 0 && this.#isContinuous) await this.#round(due.map(([id]) => id));
       const nextAt = [...this.#schedules.values()].reduce(
         (first, { dueAt }) => Math.min(first, dueAt),
         now + POLL_MS,
@@ -154,9 +136,29 @@ export class RegionProgress {
     }
   }
 
+  /** A round before the announcement of a restart would raise `complete` over lost changes. */
+  get #isContinuous(): boolean {
+    return this.#node.continuity.isKnown && !this.#context.links.hasMissedTime;
+  }
+
+  /** After a snapshot with memory, only the clocks of the peers may show that time has passed. */
+  async #readClocks(): Promise<void> {
+    const { links, clock } = this.#context;
+    if (links.regions?.local) return;
+    const byRegion = new Map(
+      Array.from(feedsOf(this.#node.map).values(), (feed) => [feed.peer.region, feed]),
+    );
+    const asked = [...byRegion].flatMap(([region, feed]) =>
+      links.clocks.ageOf(region) > CLOCK_CHECK_MS ? links.askStatus(feed) : [],
+    );
+    if (asked.length > 0) await Promise.race([Promise.all(asked), wait(clock, CLOCK_CHECK_MS)]);
+  }
+
   async #round(ids: readonly TableId[]): Promise<void> {
     const { client, controller, links, runner } = this.#context;
     const survey = await surveyFeeds(client);
+    await this.#readClocks();
+    if (!this.#isContinuous) return;
     const tables = ids.flatMap((id) => {
       const table = recordWith((survey ?? this.#node).map.tables, id);
       if (table && feedsOfTable(table).length > 0) return this.#progressOf(table, survey);
@@ -191,10 +193,10 @@ export class RegionProgress {
     const peers = table.replication?.peers ?? [];
     if (survey)
       for (const { feed } of peers) this.#trackDelivery(feed, survey, timestamps?.resolved);
-    // The seal stays below open transactions, so that they commit with the stamp of their own time however late that is.
+    // The closed timestamp stays below open transactions, so that they commit with the timestamp of their own time however late that is.
     const seal =
       timestamps && clusterClock.isCertain
-        ? Math.min(fromMs(clusterClock.now()), timestamps.preparedAt - 1)
+        ? Math.min(fromMs(this.#plausibleTime(table)), timestamps.preparedAt - 1)
         : 0;
     const refusing = peers.filter(
       ({ feed }) => this.#context.links.troubleOf(feed)?.failure.kind === 'refused',
@@ -205,6 +207,14 @@ export class RegionProgress {
       seal,
       refusing: refusing.map(({ region }) => region),
     };
+  }
+
+  /** The closed timestamp never falls, so that it must not follow a clock that is far ahead of all peers. */
+  #plausibleTime(table: Table): number {
+    const now = this.#node.clusterClock.now();
+    const ofPeers = this.#context.links.clocks.latestOf(table.replication?.peers ?? []);
+    if (ofPeers === undefined) return isUnconfirmed(table) ? 0 : now;
+    return Math.min(now, ofPeers + CLOCK_ERROR_MS);
   }
 
   /** Under steady writes, the records of a survey are confirmed only by a later one. */

@@ -7,6 +7,8 @@ import type { LocalNode } from '../local-node.ts';
  * A region that starts as a whole cannot know whether its disks are recent copies, which lack changes that it has confirmed or sent. The
  * controller's leader therefore raises `restartedAt` of its members, and the peers copy what they may have lost (U4). No round runs until
  * then. After a restart of single nodes, the others say that the region has gone on.
+ *
+ * A snapshot with memory resumes without a start. It shows as a freeze of all nodes, or as a leap of the peers' clocks if those here stood still.
  */
 export class RestartAnnouncer {
   readonly #node: LocalNode;
@@ -19,10 +21,16 @@ export class RestartAnnouncer {
 
   run(): void {
     const { ledMap, map, continuity } = this.#node;
+    const { links, runner } = this.#context;
+    if (links.hasMissedTime)
+      runner.begin('leap', async () => {
+        const { leaps } = links.clocks;
+        if (await this.#announce()) links.announcedLeaps = leaps;
+      });
     if (continuity.isKnown) return;
     if (feedsOf(ledMap ?? map).size === 0) continuity.isKnown = ledMap !== undefined;
     else
-      this.#context.runner.begin('restart', async () => {
+      runner.begin('restart', async () => {
         await continuity.ask(map.nodes.map(({ name }) => name));
         if (continuity.isKnown || !this.#node.leadsController) return;
         if (await this.#announce()) continuity.isKnown = true;

@@ -2,6 +2,7 @@ import { ITEM_COST_BYTES } from '../../../base/budgets/index.ts';
 import { lookupOf } from '../../../state/controller/index.ts';
 import { hashBound, hashFromHex } from '../../../state/item/index.ts';
 import {
+  collectableUpTo,
   encodeCommand,
   type Shard,
   type TombstoneSlice,
@@ -10,7 +11,7 @@ import {
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 
-/** While the floor stands still, a shard's tombstones are counted again after a round, and after so many milliseconds for each of them. */
+/** While the GC threshold stands still, a shard's tombstones are counted again after a round, and after so many milliseconds for each of them. */
 const RECOUNT_MS_EACH = 1;
 
 interface Sweep {
@@ -23,7 +24,7 @@ interface Sweep {
   readonly recountAt: number;
 }
 
-/** Deletes the tombstones at or below the floor of each shard that this node leads, once for each floor (U5), and counts the others. */
+/** Deletes the tombstones at or below the GC threshold of each shard that this node leads, once for each GC threshold (U5), and counts the others. */
 export class TombstoneSweeper {
   readonly #node: LocalNode;
   readonly #context: JobContext;
@@ -92,7 +93,8 @@ export class TombstoneSweeper {
 }
 
 /** Changes whenever more tombstones of the shard may be deleted. */
-function boundOf({ settings: { replication, map } }: Readonly<Shard>): string | undefined {
-  if (!replication) return undefined;
-  return replication.feeds.length === 0 ? `all as of ${map}` : `up to ${replication.gcThreshold}`;
+function boundOf({ settings }: Readonly<Shard>): string | undefined {
+  if (!settings.replication) return undefined;
+  const upTo = collectableUpTo(settings);
+  return Number.isFinite(upTo) ? `up to ${upTo}` : `all as of ${settings.map}`;
 }

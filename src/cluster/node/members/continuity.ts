@@ -16,12 +16,24 @@ const CONTINUITY: PeerService<undefined, boolean> = {
  * from process to process, since all disks may be older copies after such a start.
  */
 export class Continuity {
-  isKnown = false;
+  /** A process that was frozen may have been restored from a snapshot, and has to ask again. */
+  fence: { register(): () => boolean } | undefined;
+  #isKnown = false;
+  #isFenced: (() => boolean) | undefined;
   readonly #rpc: Rpc;
 
   constructor(rpc: Rpc) {
     this.#rpc = rpc;
     rpc.serve(CONTINUITY, () => this.isKnown);
+  }
+
+  get isKnown(): boolean {
+    return this.#isKnown && !this.#isFenced?.();
+  }
+
+  set isKnown(isKnown: boolean) {
+    this.#isKnown = isKnown;
+    this.#isFenced = this.fence?.register();
   }
 
   /** Learns it from any of these nodes that knows it. */

@@ -16,8 +16,11 @@ export async function changeKeys(request: HttpRequest, service: AdminService): P
   if (refusal) return refusal;
   const read = readKeyRequest(new TextDecoder().decode(request.body));
   if (typeof read === 'string') return malformed(read);
-  // A policy can name keys of items.
-  return { ...replyOf(await keysOf(service).run(read)), command: { ...read, policy: undefined } };
+  // A policy can name keys of items, and credentials have a secret.
+  return {
+    ...replyOf(await keysOf(service).run(read)),
+    command: { ...read, policy: undefined, credentials: undefined },
+  };
 }
 
 function keysOf({ administration }: AdminService): KeyCommands {

@@ -22,7 +22,7 @@ export function listNodes(request: HttpRequest, service: Service): HttpReply {
   if (!discovery) return NOT_HERE;
   const { map, record } = discovery.node;
   if (map.number === 0) return NO_CLUSTER;
-  // Requests that are forwarded to another region lose their attempt numbers.
+  // Requests that are forwarded may reach a region of a lower level.
   const isForwarded = regions !== undefined && peerOf(request, regions) !== undefined;
   return jsonReply(200, {
     cluster: map.clusterId,

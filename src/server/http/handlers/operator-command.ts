@@ -74,6 +74,10 @@ export function readOperatorCommand(body: Uint8Array): OperatorCommand | string 
       return value['zone'] === null || typeof value['zone'] === 'string'
         ? { kind: 'prefer-zone', zone: value['zone'] }
         : 'prefer-zone needs zone: its name, or null';
+    case 'abandon-replica':
+      return typeof value['table'] === 'string'
+        ? { kind: 'abandon-replica', table: value['table'] }
+        : 'abandon-replica needs table: its name';
     case 'forget-nodes':
       return isListOf(value['nodes'], isNodeName)
         ? {

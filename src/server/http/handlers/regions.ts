@@ -1,11 +1,17 @@
-import { type ApiRequest, mayReplicate } from '../../../api/dynamodb/index.ts';
+import {
+  type ApiRequest,
+  attemptNumber,
+  replicationGate,
+  Trail,
+} from '../../../api/dynamodb/index.ts';
 import { REPLICATE } from '../../../api/policy/index.ts';
 import { utf8, utf8Text } from '../../../base/bytes/index.ts';
+import type { Gate, Intent } from '../../../cluster/regions/index.ts';
+import { AUDIT_BEHIND, type AuditScope, includesScope } from '../audit-scope.ts';
 import { errorReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { PeerRegions, Service } from '../service.ts';
 
-export const REGIONS_PATH = '/_flotilla/regions';
 /** A page of another site cannot send this type without asking the browser for permission (W1). */
 export const MESSAGE_TYPE = 'application/vnd.flotilla.regions';
 
@@ -16,25 +22,51 @@ const NO_PEERS = errorReply(
 );
 const SIGNED_REGION = /Credential=[^/]*\/\d{8}\/([^/]+)\//;
 
-/** Takes a message of another region. */
+/** The narrowest scope of the audit log that has each kind of message. */
+const SCOPES: Readonly<Record<Intent, AuditScope>> = {
+  create: 'control',
+  delete: 'control',
+  settings: 'control',
+  write: 'writes',
+  read: 'all',
+};
+
+/** Takes a message of another region, or a request of `flotilla regions` in JSON. Rates, policies and the audit log apply as for clients. */
 export async function receiveMessage(
   request: HttpRequest,
-  { regions }: Service,
+  { regions, audit, handle }: Service,
 ): Promise<HttpReply> {
   if (!regions) return NO_PEERS;
-  if (request.header('content-type') !== MESSAGE_TYPE)
+  const type = request.header('content-type');
+  if (type !== MESSAGE_TYPE && type !== 'application/json')
     return errorReply('UnknownOperationException', `Content-Type must be ${MESSAGE_TYPE}`, 415);
   const { caller, source } = request;
   request.keepBody();
-  const body = await regions.receiver.receive(request.body, (name, table) =>
-    mayReplicate(caller, source, name, table),
-  );
-  if (body) return { status: 200, contentType: 'application/json', body };
-  return errorReply(
-    'AccessDeniedException',
-    `The key ${caller?.name} is not authorized to perform: ${REPLICATE}`,
-    403,
-  );
+  if (caller?.rate !== undefined) {
+    // The API keeps the rates of the keys, and a request without an operation only counts against them.
+    const counted = await handle({ target: undefined, body: new Uint8Array(0), caller });
+    if (counted.error === 'ThrottlingException') return counted;
+  }
+  const trail = new Trail();
+  const byPolicy = replicationGate(caller, source, trail);
+  const seen = { isRecorded: false, isBehind: false };
+  const gate: Gate = (name, table, intent) => {
+    seen.isRecorded = audit !== undefined && includesScope(audit, SCOPES[intent]);
+    seen.isBehind = seen.isRecorded && audit?.isStrict === true && audit.log.isBehind;
+    return !seen.isBehind && byPolicy(name, table, intent);
+  };
+  const body = await (type === MESSAGE_TYPE
+    ? regions.receiver.receive(request.body, gate, { isFenced: source.isFenced })
+    : regions.receiver.recover(request.body, gate));
+  if (seen.isBehind) return AUDIT_BEHIND;
+  if (!body) {
+    const text = `The key ${caller?.name} is not authorized to perform: ${REPLICATE}`;
+    return { ...errorReply('AccessDeniedException', text, 403), trail };
+  }
+  const reply = { status: 200, contentType: 'application/json', body };
+  return seen.isRecorded
+    ? { ...reply, trail, command: { outcome: JSON.parse(utf8Text(body)).kind } }
+    : reply;
 }
 
 /** The peer for whose region a request is signed, in its header or its query. */
@@ -53,10 +85,10 @@ export async function callPeer(
   regions: PeerRegions,
   handle: Service['handle'],
 ): Promise<HttpReply> {
-  const { target = '', invocationId } = asked;
+  const { target = '', invocationId, attempt } = asked;
   const send = async (body: string) =>
     regions.forwarders
-      .get(region)?.(target, body, invocationId)
+      .get(region)?.(target, body, invocationId, attemptNumber(attempt))
       .catch(() => undefined);
   if (!regions.sharesPort) return handle({ ...asked, forwarding: { region, send } });
   const response = await send(utf8Text(asked.body));

@@ -20,6 +20,32 @@ export function isStranded(table: Table): boolean {
   return isJoining(table) && !table.replication?.members.some(isSource);
 }
 
+/** Whether the replica is being deleted, and waits for its peers to confirm its writes. Its record stays ACTIVE, so that its jobs go on (U9). */
+export function isDraining(table: Table): boolean {
+  return (
+    table.replication !== undefined &&
+    table.status === 'ACTIVE' &&
+    ownMember(table)?.isDeleting === true
+  );
+}
+
+/** The status that clients see. */
+export function visibleStatus(table: Table): Table['status'] {
+  return isDraining(table) ? 'DELETING' : table.status;
+}
+
+/** A new replica that has no other source than this one. */
+export function dependentOf(table: Table): ReplicaMember | undefined {
+  const others = table.replication?.members.filter(({ uuid }) => uuid !== table.uuid) ?? [];
+  if (isJoining(table) || others.some(({ state }) => state === 'active')) return undefined;
+  return others.find(({ state }) => state === 'creating');
+}
+
+/** Whether no peer has reported its progress since the members last changed, as after a start of this region. */
+export function isUnconfirmed({ replication }: Table): boolean {
+  return replication?.peers.every(({ delivered }) => delivered === NO_TIMESTAMP) ?? false;
+}
+
 export function stateOf(
   { members }: Pick<TableReplication, 'members'>,
   uuid: string | undefined,
@@ -55,7 +81,12 @@ export function mergedMembers(
     const isLater = MEMBER_STATES.indexOf(member.state) > MEMBER_STATES.indexOf(known.state);
     const { state } = isLater ? member : known;
     const restartedAt = Math.max(known.restartedAt ?? 0, member.restartedAt ?? 0);
-    merged.set(member.uuid, { ...known, state, ...(restartedAt > 0 && { restartedAt }) });
+    merged.set(member.uuid, {
+      ...known,
+      state,
+      ...(restartedAt > 0 && { restartedAt }),
+      ...(member.isDeleting && { isDeleting: true }),
+    });
   }
   return [...merged.values()].sort((a, b) => (a.uuid < b.uuid ? -1 : 1));
 }
@@ -129,6 +160,9 @@ export function withoutLosses(
 export function alone(uuid: string, replication: TableReplication, map: number): TableReplication {
   const members = replication.members
     .filter((member) => member.uuid === uuid)
-    .map((own): ReplicaMember => (own.state === 'creating' ? own : { ...own, state: 'active' }));
+    .map(
+      ({ isDeleting: _, ...own }): ReplicaMember =>
+        own.state === 'creating' ? own : { ...own, state: 'active' },
+    );
   return { ...replication, id: `${uuid}/${map}`, members, sponsor: undefined, peers: [] };
 }

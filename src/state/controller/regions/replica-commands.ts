@@ -1,3 +1,4 @@
+import type { Timestamp } from '../../../base/ports/index.ts';
 import type { HashRange } from '../backups/backup-types.ts';
 import type { TableSpec } from '../types.ts';
 import type {
@@ -29,6 +30,8 @@ export type ReplicaCommand =
       readonly members: readonly ReplicaMember[];
       /** Set if no client has requested these removals. */
       readonly isLoss?: boolean | undefined;
+      /** Set if the removed member could not be reached. It has no effect below level 6. */
+      readonly isForced?: boolean | undefined;
       /** A client has deleted the replica of this region, so that it is not missed. */
       readonly dismissed?: string | undefined;
       readonly override?: { readonly uuid: string; readonly set: ReplicaOverride } | undefined;
@@ -40,13 +43,21 @@ export type ReplicaCommand =
       readonly report: ReplicaReport;
     }
   | { readonly kind: 'advance-replicas'; readonly tables: readonly ReplicaProgress[] }
-  /** A feed has lost records. A copy that is in progress begins anew. */
+  /** A feed has lost records. A copy that is in progress gets another pass, or begins anew below level 6. */
   | { readonly kind: 'begin-copy'; readonly table: number; readonly feed: number }
   | ({
       readonly kind: 'range-copied';
       readonly table: number;
       readonly feed: number;
       readonly attempt: number;
+      /** The closed timestamp of the shard before the range was read. It has no effect below level 6. */
+      readonly closed?: Timestamp | undefined;
     } & HashRange)
+  /** Ends the deletion of a replica whose peers had confirmed all its writes under this view of the members. */
+  | { readonly kind: 'replica-drained'; readonly table: number; readonly view: string }
+  /** Ends it at an operator's request, which loses the unconfirmed writes. */
+  | { readonly kind: 'abandon-replica'; readonly request?: string; readonly table: string }
+  /** Ends the retention of tombstones if its time is over. */
+  | { readonly kind: 'release-tombstones'; readonly table: number }
   /** Takes one step towards the shared settings. */
   | { readonly kind: 'follow-settings'; readonly table: number };

@@ -1,4 +1,5 @@
 import { invariant } from '../../../base/invariant/index.ts';
+import { supports } from '../../../base/levels/index.ts';
 import { toMs } from '../../../base/ports/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command } from '../command.ts';
@@ -7,6 +8,7 @@ import { createTable } from '../tables/catalogue.ts';
 import { changed, FIRST_HASH, missingIn, united } from '../tables/indexes.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
 import type { Table } from '../types.ts';
+import { afterDepartures, type Departure } from './departures.ts';
 import {
   alone,
   type Counters,
@@ -22,6 +24,7 @@ import {
 import { mergedOverride } from './overrides.ts';
 import {
   NO_TIMESTAMP,
+  type ReplicaCopy,
   type ReplicaMember,
   type ReplicaPeer,
   type ReplicaProgress,
@@ -61,7 +64,7 @@ export function replicationSettingsOf({ replication }: Table) {
  * - `gone`: it is no replica of that global table, so that the sender removes it.
  * - `removed`: the sender is no member any more.
  * - `stranger`: the sender is not known yet. Only its sponsor takes its word, since it may have changes of a removed region that are below
- *   this one's floor.
+ *   this one's GC threshold.
  */
 export function standingOf(
   table: Table,
@@ -121,8 +124,8 @@ export function createReplica(state: ControllerState, command: Command<'create-r
 }
 
 export function changeMembers(state: ControllerState, command: Command<'change-members'>): Change {
-  const { table: id, region, members, override, time } = command;
-  return updated(state, id, (table, counters) => {
+  const { region, members, override, time } = command;
+  return updated(state, command, (table, counters) => {
     const replication = replicationOf(table, region);
     if (replication.id !== command.id) return undefined;
     const merged = withMembers(table.uuid, replication, members, counters);
@@ -147,7 +150,7 @@ export function hearReplica(
   state: ControllerState,
   { table: id, region, report, time }: Command<'hear-replica'>,
 ): Change {
-  return updated(state, id, (table, counters) => {
+  return updated(state, { table: id, time }, (table, counters) => {
     const standing = standingOf(table, report);
     const known = replicationOf(table, region);
     // The farewell of a replica may arrive after it was found to be gone.
@@ -222,7 +225,7 @@ function advanced(
 ): Table {
   const completes = known.peers.map(({ complete }) => complete);
   const delivered = Math.min(...known.peers.map((peer) => peer.delivered));
-  // With a slow clock, the writes of a new replica would otherwise be below the floor of the others.
+  // With a slow clock, the writes of a new replica would otherwise be below the GC threshold of the others.
   const least = Math.max(...completes);
   const sealed = Math.max(known.sealed, seal, least);
   const complete = Math.max(known.complete, Math.min(sealed, delivered));
@@ -247,33 +250,58 @@ function advanced(
 }
 
 export function beginCopy(state: ControllerState, { table, feed }: Command<'begin-copy'>): Change {
+  const hasPasses = supports(state.map.level, 'backfill-passes');
   return updated(
     state,
-    table,
+    { table },
     ({ replication }, { map: attempt }) =>
       replication &&
       withPeer(
         replication,
         (peer) => peer.feed === feed,
-        () => ({ copy: { attempt, done: [] } }),
+        ({ copy }) => ({
+          copy: copy && hasPasses ? { ...copy, needsNextPass: true } : { attempt, done: [] },
+        }),
       ),
   );
 }
 
 export function rangeCopied(state: ControllerState, command: Command<'range-copied'>): Change {
-  const { table, feed, attempt, hashStart, hashEnd } = command;
+  const { table, feed, attempt } = command;
   const isIt = (peer: ReplicaPeer) => peer.feed === feed && peer.copy?.attempt === attempt;
   return updated(
     state,
-    table,
+    { table },
     ({ replication }) =>
       replication &&
-      withPeer(replication, isIt, ({ copy }) => {
-        const done = united([...(copy?.done ?? []), { hashStart, hashEnd }]);
-        return {
-          copy: missingIn({ hashStart: FIRST_HASH, hashEnd: '' }, done) && { attempt, done },
-        };
-      }),
+      withPeer(replication, isIt, ({ copy }) => ({
+        copy: copy && withRange(copy, command, state.map),
+      })),
+  );
+}
+
+/** Each complete pass delivers everything up to its closed timestamp, so that a peer advances even if the journal overflows during every pass. */
+function withRange(
+  copy: ReplicaCopy,
+  { hashStart, hashEnd, closed: own = NO_TIMESTAMP }: Command<'range-copied'>,
+  { level, number }: ControllerState['map'],
+): ReplicaCopy | undefined {
+  const done = united([...copy.done, { hashStart, hashEnd }]);
+  const closed = copy.done.length === 0 ? own : Math.min(own, copy.closed ?? NO_TIMESTAMP);
+  if (missingIn({ hashStart: FIRST_HASH, hashEnd: '' }, done))
+    return { ...copy, done, ...(supports(level, 'backfill-passes') && { closed }) };
+  const delivered = Math.max(closed, copy.delivered ?? NO_TIMESTAMP);
+  return copy.needsNextPass && { attempt: number + 1, done: [], delivered };
+}
+
+export function releaseTombstones(
+  state: ControllerState,
+  { table, time = 0 }: Command<'release-tombstones'>,
+): Change {
+  return updated(state, { table }, ({ replication }) =>
+    replication?.retention && replication.retention.until <= time
+      ? { ...replication, retention: undefined }
+      : undefined,
   );
 }
 
@@ -294,7 +322,9 @@ export function withoutLostReplicas(state: ControllerState): {
     );
     const { uuid, replication } = table;
     const left = alone(uuid, replication, map.number);
-    return { ...table, replication: withLosses(replication, left, toMs(replication.sealed)) };
+    const departure = { level: map.level, map: map.number, time: toMs(replication.sealed) };
+    const next = withLosses(replication, left, departure.time);
+    return { ...table, replication: afterDepartures(table, next, departure) };
   });
   return { state: findings.length > 0 ? { ...state, map: { ...map, tables } } : state, findings };
 }
@@ -313,13 +343,15 @@ function withPeer(
 /** Replaces the record of a table's replicas, unless `change` returns none. A table gets a stream with its first replica, as in DynamoDB. */
 function updated(
   { map, nextShard }: ControllerState,
-  id: number,
+  { table: id, time, isForced }: Pick<Departure, 'time' | 'isForced'> & { readonly table: number },
   change: (table: Table, counters: Counters) => TableReplication | undefined,
 ): Change {
   const table = recordWith(map.tables, id);
   if (!table || table.status === 'DELETING') return { outcome: { kind: 'no-table' } };
   const counters = { map: map.number + 1, nextShard };
-  const replication = change(table, counters);
+  const next = change(table, counters);
+  const replication =
+    next && afterDepartures(table, next, { level: map.level, map: counters.map, time, isForced });
   if (!replication || JSON.stringify(replication) === JSON.stringify(table.replication))
     return DONE;
   const needsStream = replication.peers.length > 0 && !table.spec.stream;

@@ -1,7 +1,7 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
 import type { HashRange } from '../backups/backup-types.ts';
 
-/** Stands for a stamp that is not known yet. It is below 0, the stamp of items that are older than their table's first replica. */
+/** Stands for a timestamp that is not known yet. It is below 0, the timestamp of items that are older than their table's first replica. */
 export const NO_TIMESTAMP = -1;
 
 /** The states of a member, in the only order in which they follow each other. Of two opinions, the later state therefore holds. */
@@ -15,15 +15,17 @@ export interface ReplicaMember {
   readonly state: (typeof MEMBER_STATES)[number];
   /** About when its region last started as a whole, perhaps on older disks, in milliseconds since the Unix epoch. It rises with each such start. */
   readonly restartedAt?: number | undefined;
+  /** From level 6 on: it leaves because its table is being deleted. */
+  readonly isDeleting?: boolean | undefined;
 }
 
-/** What this region keeps about another member that is not removed. Stamps are in microseconds since the Unix epoch. */
+/** What this region keeps about another member that is not removed. Timestamps are in microseconds since the Unix epoch. */
 export interface ReplicaPeer extends Pick<ReplicaMember, 'uuid' | 'region'> {
   /** Names the segments of the journals that have the changes for the peer. It is counted together with the ids of shards. */
   readonly feed: number;
-  /** This region has all changes of the peer up to this stamp, as reported for the present members. */
+  /** This region has all changes of the peer up to this timestamp, as reported for the present members. */
   readonly delivered: Timestamp;
-  /** The peer has all changes of all members up to this stamp. */
+  /** The peer has all changes of all members up to this timestamp. */
   readonly complete: Timestamp;
   readonly copy?: ReplicaCopy | undefined;
   /** The peer has refused this region's key. */
@@ -36,6 +38,22 @@ export interface ReplicaCopy {
   readonly attempt: number;
   /** In order. They do not touch each other. */
   readonly done: readonly HashRange[];
+  /** From level 6 on: the lowest closed timestamp that those ranges had when they were read. */
+  readonly closed?: Timestamp | undefined;
+  /** From level 6 on: the feed has lost more records during this pass, so that another one must follow. */
+  readonly needsNextPass?: true | undefined;
+  /** From level 6 on: earlier passes have sent everything up to this timestamp. */
+  readonly delivered?: Timestamp | undefined;
+}
+
+/** After a removal that may have left writes behind, both sides keep their tombstones, so that those writes can be told from outdated ones. */
+export interface TombstoneRetention {
+  /** The former peers that have not been added again. */
+  readonly regions: readonly string[];
+  /** The GC threshold at the first of those removals. */
+  readonly after: Timestamp;
+  /** In milliseconds since the Unix epoch. */
+  readonly until: number;
 }
 
 /** A region that has ceased to be a peer without a known request of a client in either region. */
@@ -45,7 +63,7 @@ export interface LostPeer {
   readonly time: number;
 }
 
-/** A setting that all replicas have in common. The higher stamp wins, and then the greater value. */
+/** A setting that all replicas have in common. The higher timestamp wins, and then the greater value. */
 export interface SharedSetting {
   readonly name: string;
   readonly stamp: Timestamp;
@@ -64,10 +82,12 @@ export interface TableReplication {
   readonly peers: readonly ReplicaPeer[];
   /** Each stays until the region is a peer again, or a client deletes its replica. Undefined if there are none. */
   readonly lost?: readonly LostPeer[] | undefined;
+  /** From level 6 on. */
+  readonly retention?: TombstoneRetention | undefined;
   /** See `ReplicationSettings` in store/. These three never fall. */
   readonly sealed: Timestamp;
   readonly floor: Timestamp;
-  /** This region has all changes of all members up to this stamp. */
+  /** This region has all changes of all members up to this timestamp. */
   readonly complete: Timestamp;
   /** In the order of their names. */
   readonly shared: readonly SharedSetting[];
@@ -78,7 +98,7 @@ export interface ReplicaReport
   extends Pick<TableReplication, 'id' | 'members' | 'sponsor' | 'complete' | 'shared'> {
   /** The uuid of the sender. */
   readonly from: string;
-  /** The receiver has all changes of the sender up to this stamp. */
+  /** The receiver has all changes of the sender up to this timestamp. */
   readonly delivered: Timestamp;
   /** The highest `complete` that the receiver has reported. */
   readonly heard: Timestamp;
@@ -89,7 +109,7 @@ export interface ReplicaProgress {
   readonly table: number;
   /** The lowest `sealed` among its shards, if all are known. */
   readonly resolved: Timestamp;
-  /** The stamp up to which they may be sealed next. */
+  /** The timestamp up to which they may be closed next. */
   readonly seal: Timestamp;
   /** The regions that refuse this region's key. */
   readonly refusing: readonly string[];

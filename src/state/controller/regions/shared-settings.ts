@@ -1,4 +1,5 @@
-import { fromMs } from '../../../base/ports/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { fromMs, type Timestamp } from '../../../base/ports/index.ts';
 import { type Change, type ControllerState, DONE } from '../change.ts';
 import type { Command, ControllerCommand } from '../command.ts';
 import { changesIndexes } from '../placement/rest.ts';
@@ -6,10 +7,11 @@ import { recordWith } from '../records.ts';
 import { alterTable } from '../tables/catalogue.ts';
 import { createIndex, deleteIndex } from '../tables/indexes.ts';
 import type { GlobalIndexSpec, Table, TableSpec } from '../types.ts';
+import { visibleStatus } from './members.ts';
 import { indexOverride, overridden, withoutOverride } from './overrides.ts';
 import type { ReplicaOverride, SharedSetting } from './replication-types.ts';
 
-// The settings that the replicas of a global table have in common. A client changes them in any region, where the change gets a stamp. The
+// The settings that the replicas of a global table have in common. A client changes them in any region, where the change gets a timestamp. The
 // rounds spread it, and each region then follows the newest value (U7).
 
 export type SharedBilling = Pick<
@@ -23,6 +25,10 @@ export interface SharedValues {
   readonly billing: SharedBilling;
   readonly class: TableSpec['tableClass'];
   readonly expiry: string | null;
+  /** From level 6 on. The key belongs to one region. */
+  readonly encryption: NonNullable<TableSpec['encryption']>['type'] | null;
+  /** From level 6 on. */
+  readonly warm: NonNullable<TableSpec['warmThroughput']> | null;
   readonly [index: `index/${string}`]: SharedIndex | null;
   /** By the uuid of the member. */
   readonly [override: `override/${string}`]: ReplicaOverride;
@@ -38,6 +44,11 @@ export function sharedValue<Name extends keyof SharedValues>(
 ): SharedValues[Name] | undefined {
   const setting = shared.find((one) => one.name === name);
   return setting && (JSON.parse(setting.value) as SharedValues[Name]);
+}
+
+/** When time to live was last switched on or off, as far as this region knows. */
+export function expiryTimestampOf({ replication }: Table): Timestamp {
+  return replication?.shared.find(({ name }) => name === 'expiry')?.stamp ?? 0;
 }
 
 export function sharedIndexesOf({ globalIndexes = [] }: TableSpec): readonly SharedIndex[] {
@@ -63,6 +74,28 @@ function valuesOf(spec: TableSpec): ReadonlyMap<string, string> {
     ['expiry', textOf(spec.timeToLive?.attribute ?? null)],
     ...sharedIndexesOf(spec).map((index) => [INDEX + index.name, textOf(index)] as const),
   ]);
+}
+
+/** The same for the settings that are shared from level 6 on. */
+function newerValuesOf({ encryption, warmThroughput }: TableSpec): ReadonlyMap<string, string> {
+  return new Map([
+    ['encryption', textOf(encryption?.type ?? null)],
+    ['warm', textOf(warmThroughput ?? null)],
+  ]);
+}
+
+/** Whether regions below level 6 would refuse the setting. */
+export function isNewerSetting({ name }: SharedSetting): boolean {
+  return name === 'encryption' || name === 'warm';
+}
+
+/** Adds the newer settings that the table has had since before they were shared. */
+export function settingsForReplica(shared: Shared, spec: TableSpec): Shared {
+  const own = Array.from(newerValuesOf(spec), ([name, value]) => ({ name, stamp: 0, value }));
+  return mergedSettings(
+    shared,
+    own.filter(({ value }) => value !== 'null'),
+  );
 }
 
 /** JSON with the members of each object in the order of their names, so that equal values have equal texts. */
@@ -101,7 +134,7 @@ export function withSetting(shared: Shared, name: string, value: unknown, time =
   return mergedSettings(shared, [{ name, stamp, value: textOf(value) }]);
 }
 
-/** Completes the change that a client's command makes to a global table by the stamps of its settings. */
+/** Completes the change that a client's command makes to a global table by the timestamps of its settings. */
 export function withSharedSettings(
   { map }: ControllerState,
   change: Change,
@@ -113,8 +146,15 @@ export function withSharedSettings(
     const before = recordWith(map.tables, id);
     if (!before || !next?.replication) return { id, next };
     let { shared } = next.replication;
-    const old = valuesOf(commonSpecOf(before, shared));
-    const values = valuesOf(commonSpecOf(next, shared));
+    const isNewer = supports(map.level, 'region-messages');
+    if (isNewer && next.replication.peers.length === 0)
+      shared = withoutOwnOverride(before, shared, time);
+    const commonValuesOf = (table: Table) =>
+      new Map([
+        ...valuesOf(commonSpecOf(table, shared)),
+        ...(isNewer ? newerValuesOf(table.spec) : []),
+      ]);
+    const [old, values] = [commonValuesOf(before), commonValuesOf(next)];
     for (const name of new Set([...old.keys(), ...values.keys()])) {
       const value = values.get(name);
       if (value !== old.get(name))
@@ -123,6 +163,20 @@ export function withSharedSettings(
     return { id, next: { ...next, replication: { ...next.replication, shared } } };
   });
   return { ...change, tables };
+}
+
+/** The last replica is an ordinary table, whose override could neither be seen nor changed. Its present values become the shared ones. */
+function withoutOwnOverride(
+  { uuid, spec }: Table,
+  shared: Shared,
+  time: number | undefined,
+): Shared {
+  const name = `override/${uuid}` as const;
+  if (Object.keys(sharedValue(shared, name) ?? {}).length === 0) return shared;
+  return [...valuesOf(spec)].reduce(
+    (all, [setting, value]) => withSetting(all, setting, JSON.parse(value), time),
+    withSetting(shared, name, {}, time),
+  );
 }
 
 /** The table as it would be without the limits for reads that this replica has for itself. */
@@ -142,7 +196,7 @@ type Step = Command<'alter-table' | 'create-index' | 'delete-index'>;
 
 /** The next command that brings a table nearer to its shared settings. Undefined: there is none, or it has to wait. */
 export function nextSettingsStep(table: Table): Step | undefined {
-  if (!table.replication || table.status !== 'ACTIVE') return undefined;
+  if (!table.replication || visibleStatus(table) !== 'ACTIVE') return undefined;
   return (
     settingsStep(table, table.replication.shared) ?? indexStep(table, table.replication.shared)
   );
@@ -167,6 +221,14 @@ function settingsStep({ id, uuid, spec }: Table, shared: Shared): Step | undefin
   if (textOf(billing) !== textOf(billingOf(spec))) return { ...alter, set: billing };
   const tableClass = override?.tableClass ?? sharedValue(shared, 'class') ?? spec.tableClass;
   if (tableClass !== spec.tableClass) return { ...alter, set: { tableClass } };
+  const type = sharedValue(shared, 'encryption');
+  if (type !== undefined && type !== (spec.encryption?.type ?? null))
+    return type
+      ? { ...alter, set: { encryption: { type, key: override?.kmsKey } } }
+      : { ...alter, clear: ['encryption'] };
+  const warmThroughput = sharedValue(shared, 'warm');
+  if (warmThroughput && textOf(warmThroughput) !== textOf(spec.warmThroughput))
+    return { ...alter, set: { warmThroughput } };
   const attribute = sharedValue(shared, 'expiry');
   if (attribute === undefined || attribute === (spec.timeToLive?.attribute ?? null))
     return undefined;

@@ -6,7 +6,7 @@ import type { Command, ControllerOutcome } from '../command.ts';
 import { initialShards } from '../placement/placement.ts';
 import { awaitsCopy, changesIndexes } from '../placement/rest.ts';
 import { recordWith } from '../records.ts';
-import { isJoining } from '../regions/members.ts';
+import { isJoining, visibleStatus } from '../regions/members.ts';
 import {
   type ClusterMap,
   type GroupId,
@@ -105,7 +105,7 @@ export function alterTable(
 ): Change {
   const table = recordWith(map.tables, id);
   if (!table) return { outcome: { kind: 'no-table' } };
-  if (table.status !== 'ACTIVE') return refused('The table is being created or deleted');
+  if (visibleStatus(table) !== 'ACTIVE') return refused('The table is being created or deleted');
   const { timeToLive: old } = table.spec;
   if (old && set.timeToLive && old.attribute !== set.timeToLive.attribute)
     return refused('Time to live is on for another attribute');

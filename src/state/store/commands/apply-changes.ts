@@ -1,12 +1,22 @@
 import { compareBytes, readU32 } from '../../../base/bytes/index.ts';
-import { levelFor } from '../../../base/levels/index.ts';
+import { levelFor, supports } from '../../../base/levels/index.ts';
+import { CLOCK_ERROR_MS, type Timestamp, toMs } from '../../../base/ports/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
-import { readList, storagePlace } from '../../item/index.ts';
+import { storagePlace } from '../../item/index.ts';
+import { dueSeconds, secondOf } from '../expiry/entries.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
 import { isKeyOfItem, tombstoneOf } from '../regions/tombstones.ts';
-import { compareVersions, type ReplicatedChange, versionOfItem } from '../regions/versions.ts';
-import type { Layouts } from '../stored-value.ts';
+import {
+  compareVersions,
+  isExpiry,
+  type ReplicatedChange,
+  readChanges,
+  versionOfItem,
+  writeChanges,
+} from '../regions/versions.ts';
+import type { ShardSettings } from '../settings.ts';
+import { type Layouts, stampIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { READ_BYTES_MAX } from './prepare.ts';
 
@@ -20,7 +30,12 @@ export interface ApplyChangesCommand {
   readonly feed: number;
   /** Of one table, in the order of their storage keys. */
   readonly changes: readonly ReplicatedChange[];
+  /** From level 6 on: this region's time in milliseconds. An expiry of an item that is not due by then is ignored (U10). */
+  readonly now?: number | undefined;
 }
+
+/** From level 6 on, this `feed` marks the unsent writes of a removed region. Those that are newer become writes of this region. */
+export const RECOVERED = 0;
 
 export const applyChanges: CommandKind<ApplyChangesCommand> = {
   kind: 'apply-changes',
@@ -28,52 +43,44 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
   level: levelFor('global-tables'),
   usesReserve: ({ changes }) => changes.every(({ item }) => !item),
 
-  write(writer, { feed, changes }) {
-    writer.varint(feed).varint(changes.length);
-    for (const { key, timestamp, date, item } of changes) {
-      writer
-        .bytes(key)
-        .varint(timestamp)
-        .varint(date - timestamp)
-        .boolean(item !== undefined);
-      if (item) writer.varint(item.size).bytes(item.json);
-    }
+  write(writer, { feed, changes, now }) {
+    writeChanges(writer.varint(feed), changes);
+    if (now !== undefined) writer.varint(now);
   },
 
   read: (reader) => ({
     kind: 'apply-changes',
     feed: reader.varint(),
-    changes: readList(reader, () => {
-      const [key, timestamp] = [reader.bytes(), reader.varint()];
-      const date = timestamp + reader.varint();
-      const item = reader.boolean() ? { size: reader.varint(), json: reader.bytes() } : undefined;
-      return { key, timestamp, date, item };
-    }),
+    changes: readChanges(reader),
+    now: reader.remaining > 0 ? reader.varint() : undefined,
   }),
 
   items: ({ changes }) => changes.map(({ key }) => key),
 
   // An item that came twice would be counted twice.
-  isApplicable: ({ changes }) =>
+  isApplicable: ({ feed, changes, now }, level) =>
+    (now === undefined || supports(level, 'early-expiry')) &&
+    (feed !== RECOVERED || supports(level, 'unsent-writes')) &&
     changes.every(({ key, item }, i) => {
       const before = changes[i - 1]?.key;
       if (!isStorable(key) || !isKeyOfItem(key) || item?.json.length === 0) return false;
       return !before || (compareBytes(before, key) < 0 && readU32(before, 0) === readU32(key, 0));
     }),
 
-  apply({ feed, changes }, group, state) {
+  apply({ feed, changes, now }, group, state) {
     const { shards, ledger } = group;
     const newer = [];
     let bytes = 0;
     for (const received of changes) {
       const place = storagePlace(received.key);
       const shard = shards.at(place);
-      const settings = shard?.settings.replication;
-      if (shard?.state !== 'serving' || !settings?.feeds.includes(feed)) return refused(group);
+      const threshold = shard && thresholdFor(feed, shard.settings);
+      if (shard?.state !== 'serving' || threshold === undefined) return refused(group);
       if (bytes > READ_BYTES_MAX) return refused(group, 'too-heavy');
       const change = new ItemChange(received.key, place, shard, state);
       bytes += change.storedBytes;
-      if (isNewer(received, change.stored, settings.gcThreshold, state, group.layouts))
+      if (isEarlyExpiry(received, change.stored, shard.settings, now, group.layouts)) continue;
+      if (isNewer(received, change.stored, threshold, state, group.layouts))
         newer.push({ received, change, shard });
     }
     // The commit of a transaction would overwrite the change with an effect that was computed before.
@@ -81,7 +88,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
     const writes: Write[] = [];
     for (const { received, change, shard } of free) {
       change.effect = received.item ? { kind: 'put', item: received.item } : { kind: 'delete' };
-      change.received = received;
+      if (feed !== RECOVERED) change.received = received;
       change.install(group, writes);
       shards.touch(shard.id);
     }
@@ -91,7 +98,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
   },
 };
 
-/** A change at or below the floor has been here before. If its key holds nothing, the tombstone that beat it has been collected (U5). */
+/** A change at or below the GC threshold has been here before. If its key holds nothing, the tombstone that beat it has been collected (U5). */
 function isNewer(
   received: ReplicatedChange,
   value: Uint8Array | undefined,
@@ -101,4 +108,27 @@ function isNewer(
 ): boolean {
   const held = value ? versionOfItem(value, layouts) : tombstoneOf(received.key, state);
   return held ? compareVersions(received, held) > 0 : received.timestamp > gcThreshold;
+}
+
+/** The date up to which tombstones may be missing. Undefined: the shard takes no changes from this source. */
+function thresholdFor(
+  feed: number,
+  { replication, isDraining, retainedAfter }: ShardSettings,
+): Timestamp | undefined {
+  if (feed === RECOVERED) return isDraining ? undefined : retainedAfter;
+  return replication?.feeds.includes(feed) ? replication.gcThreshold : undefined;
+}
+
+/** The item stays in this region's expiry index, which deletes it when it is due. Without an entry there, the expiry's date decides. */
+function isEarlyExpiry(
+  received: ReplicatedChange,
+  value: Uint8Array | undefined,
+  { expiry }: ShardSettings,
+  now: number | undefined,
+  layouts: Layouts,
+): boolean {
+  if (now === undefined || !value || !isExpiry(received) || stampIn(value) !== received.timestamp)
+    return false;
+  const second = expiry && secondOf(value, expiry, layouts);
+  return second ? second > dueSeconds(now).last : toMs(received.date) > now + CLOCK_ERROR_MS;
 }

@@ -3,7 +3,7 @@ import type { Write } from '../../../storage/engine/index.ts';
 import { readList, storagePlace } from '../../item/index.ts';
 import { isStorable } from '../keys.ts';
 import {
-  isCollectable,
+  collectableUpTo,
   isKeyOfItem,
   setTombstone,
   tombstoneKey,
@@ -12,7 +12,7 @@ import {
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
-/** Deletes tombstones that the leader has found at or below the shard's floor. Each is checked again, since it may have been raised (U5). */
+/** Deletes tombstones that the leader has found at or below the shard's GC threshold. Each is checked again, since it may have been raised (U5). */
 export interface ForgetTombstonesCommand extends ShardEpoch {
   readonly kind: 'forget-tombstones';
   /** The storage keys of their items. */
@@ -48,7 +48,7 @@ export const forgetTombstones: CommandKind<ForgetTombstonesCommand> = {
     const writes: Write[] = [];
     for (const key of keys) {
       const tombstone = group.shards.covers(shard, storagePlace(key)) && tombstoneOf(key, state);
-      if (tombstone && isCollectable(tombstone, settings))
+      if (tombstone && tombstone.date <= collectableUpTo(shard.settings))
         setTombstone(shard, key, undefined, group.changes, writes);
     }
     return done(group, writes);

@@ -102,7 +102,7 @@ export const writeBatch: CommandKind<WriteBatchCommand> = {
     const places = command.members.map(({ key }) => storagePlace(key));
     const first = places[0] as StoragePlace;
     const shard = shards.serving(command.shard, command.epoch, first);
-    if (!shard) return refused(group);
+    if (!shard || shard.settings.isDraining) return refused(group);
 
     const writes: Write[] = [];
     const outcomes = applyMembers(command, places, shard, group, state, writes);

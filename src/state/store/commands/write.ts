@@ -86,7 +86,7 @@ export const write: CommandKind<WriteCommand> = {
       return { writes: NOTHING, result };
     }
     // The session does not remember this: the router sends the same sequence to the group that has the shard now.
-    if (!shard) return refused(group);
+    if (!shard || shard.settings.isDraining) return refused(group);
     if (isRetried) return refused(group, 'superseded');
     if (group.ledger.holder(command.key)) return refused(group, 'locked');
 

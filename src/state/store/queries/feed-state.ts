@@ -12,7 +12,7 @@ import {
 import type { Query, QueryKind } from './query.ts';
 import { lowestPrepared } from './resolved.ts';
 
-/** Asks how far the shards of global tables in a group are sealed, and how far their feeds are confirmed. */
+/** Asks how far the shards of global tables in a group are closed, and how far their feeds are confirmed. */
 export interface FeedStateRequest {
   readonly kind: 'feed-state';
   readonly group: number;
@@ -23,11 +23,13 @@ export interface FeedState {
   /** Those that the group serves. */
   readonly shards: readonly ClosedShard[];
   readonly segments: readonly FeedSegment[];
+  /** The served shards that take no more writes and have no prepared ones. There are none below level 6. */
+  readonly quiesced: readonly number[];
 }
 
 export interface ClosedShard extends ShardEpoch {
   readonly closed: Timestamp;
-  /** The stamp of the oldest transaction that is prepared in the shard. 0: there is none. */
+  /** The timestamp of the oldest transaction that is prepared in the shard. 0: there is none. */
   readonly preparedAt: Timestamp;
 }
 
@@ -35,10 +37,13 @@ export type FeedSegment = SegmentId & Readonly<Pick<Segment, 'acknowledged' | 'l
 
 const stateOfFeeds: Query<FeedState> = ({ shards, ledger, journal }) => {
   const prepared = lowestPrepared({ shards, ledger }, (voted) => voted || undefined);
+  const locked = lowestPrepared({ shards, ledger }, () => 0);
+  const quiesced: number[] = [];
   const served: ClosedShard[] = [];
   for (const shard of shards.all()) {
     const { id, epoch, state, settings } = shard;
     if (!settings.replication || state !== 'serving') continue;
+    if (settings.isDraining && !locked.has(shard)) quiesced.push(id);
     served.push({
       shard: id,
       epoch,
@@ -55,7 +60,7 @@ const stateOfFeeds: Query<FeedState> = ({ shards, ledger, journal }) => {
       acknowledged,
       last,
     }));
-  return { kind: 'feed-state', shards: served, segments };
+  return { kind: 'feed-state', shards: served, segments, quiesced };
 };
 
 export const feedState: QueryKind<FeedStateRequest, FeedState> = {
@@ -71,7 +76,7 @@ export const feedState: QueryKind<FeedStateRequest, FeedState> = {
   reply: {
     kind: 'feed-state',
     code: 50,
-    write(writer, { shards, segments }) {
+    write(writer, { shards, segments, quiesced }) {
       writer.varint(shards.length);
       for (const shard of shards) {
         writeShardEpoch(writer, shard);
@@ -82,6 +87,8 @@ export const feedState: QueryKind<FeedStateRequest, FeedState> = {
         writeSegmentId(writer, segment);
         writer.varint(segment.acknowledged).varint(segment.last);
       }
+      if (quiesced.length > 0) writer.varint(quiesced.length);
+      for (const shard of quiesced) writer.varint(shard);
     },
     read: (reader) => ({
       kind: 'feed-state',
@@ -95,6 +102,7 @@ export const feedState: QueryKind<FeedStateRequest, FeedState> = {
         acknowledged: reader.varint(),
         last: reader.varint(),
       })),
+      quiesced: reader.remaining > 0 ? readList(reader, () => reader.varint()) : [],
     }),
   },
 };

@@ -9,6 +9,7 @@ import { readPage } from './read-page.ts';
 import { readPart } from './read-part.ts';
 import { readRecordPage } from './read-records.ts';
 import { readItemsTogether } from './read-versions.ts';
+import { regionVersions } from './region-versions.ts';
 import { searchVectors } from './search-vectors.ts';
 import { statistics } from './statistics.ts';
 
@@ -26,6 +27,7 @@ const KINDS = [
   awaitDelivery,
   archiveState,
   feedState,
+  regionVersions,
 ];
 
 type Listed = (typeof KINDS)[number];

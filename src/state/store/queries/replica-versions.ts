@@ -3,7 +3,7 @@ import { invariant } from '../../../base/invariant/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
-import { isCollectable, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
+import { collectableUpTo, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
 import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
 import type { Shard, Shards } from '../shards.ts';
 import { weightOf } from '../stored-value.ts';
@@ -31,7 +31,7 @@ export function versionsAfter(
   timestamp: number,
   first: Uint8Array,
 ): Query<VersionSlice | undefined> {
-  const ahead = aheadOf(id, first, (table) => [table, tombstoneTable(table)]);
+  const ahead = versionsAhead(id, first);
   return withAhead(ahead, ({ shards, layouts, sliceItems = SLICE_KEYS }, state) => {
     const shard = shards.get(id);
     if (shard?.state !== 'serving' || shard.settings.replication?.feeds.join() !== feeds.join())
@@ -68,6 +68,10 @@ export function versionsAfter(
   });
 }
 
+export function versionsAhead(id: number, first: Uint8Array): Ahead {
+  return aheadOf(id, first, (table) => [table, tombstoneTable(table)]);
+}
+
 export interface TombstoneSlice extends VersionSlice {
   /** The number of those that were passed over, since they are still needed. */
   readonly kept: number;
@@ -82,7 +86,7 @@ export function tombstonesFrom(id: number, first: Uint8Array): Query<TombstoneSl
     if (shard?.state !== 'serving' || !settings) return undefined;
     const range = rangeOf(shards, shard, tombstoneTable(shard.table), first);
     const slice = sliceOf(range, shard.table, tombstoneIn, sliceItems, state);
-    const changes = slice.changes.filter((one) => isCollectable(one, settings));
+    const changes = slice.changes.filter((one) => one.date <= collectableUpTo(shard.settings));
     return { ...slice, changes, kept: slice.changes.length - changes.length };
   });
 }

@@ -45,7 +45,8 @@ export function timestampChange(
   const tombstone = before ? undefined : tombstoneOf(key, state);
   const replaced = before ? stampIn(before) : (tombstone?.timestamp ?? 0);
   const version = received ?? localVersion(change, replaced, settings, group);
-  const next = item || settings.feeds.length === 0 ? undefined : version;
+  const isNeeded = settings.feeds.length > 0 || shard.settings.retainedAfter !== undefined;
+  const next = item || !isNeeded ? undefined : version;
   if (next || tombstone) setTombstone(shard, key, next, group.changes, writes);
   if (!received) appendToFeeds(shard, { ...version, key }, group, writes);
   return version.timestamp;

@@ -1,9 +1,10 @@
 import { readU32 } from '../../../base/bytes/index.ts';
+import type { Timestamp } from '../../../base/ports/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
 import type { ChangeLog, ChangeReaders } from '../change-log.ts';
 import { itemKey } from '../keys.ts';
-import type { ReplicationSettings, ShardSettings } from '../settings.ts';
+import type { ShardSettings } from '../settings.ts';
 import {
   decodeStoredValue,
   encodeJsonValue,
@@ -63,12 +64,14 @@ export function tombstoneOf(key: Uint8Array, state: Reader): Version | undefined
   return value && tombstoneIn(value);
 }
 
-/** Without peers, no older change can arrive. */
-export function isCollectable(
-  { date }: Version,
-  { feeds, gcThreshold }: ReplicationSettings,
-): boolean {
-  return date <= gcThreshold || feeds.length === 0;
+/** Tombstones up to this date may be deleted. Without peers, no older change can arrive. */
+export function collectableUpTo({
+  replication,
+  retainedAfter = Number.POSITIVE_INFINITY,
+}: ShardSettings): Timestamp {
+  return replication?.feeds.length
+    ? Math.min(replication.gcThreshold, retainedAfter)
+    : retainedAfter;
 }
 
 /** Writes or deletes the tombstone for an item's storage key. */

@@ -1,9 +1,9 @@
-import { compareBytes } from '../../../base/bytes/index.ts';
+import { type ByteReader, type ByteWriter, compareBytes } from '../../../base/bytes/index.ts';
 import type { Timestamp } from '../../../base/ports/index.ts';
-import type { StoredItem } from '../../item/index.ts';
+import { readList, type StoredItem } from '../../item/index.ts';
 import { decodeStoredValue, type Layouts, stampIn } from '../stored-value.ts';
 
-/** What a key of a global table holds: an item, or the tombstone of one. Stamps are in microseconds since the Unix epoch. */
+/** What a key of a global table holds: an item, or the tombstone of one. Timestamps are in microseconds since the Unix epoch. */
 export interface Version {
   readonly timestamp: Timestamp;
   /**
@@ -36,4 +36,30 @@ export function versionOfItem(value: Uint8Array, layouts: Layouts): Version {
   const item = decodeStoredValue(value, layouts);
   const timestamp = stampIn(value);
   return { timestamp, date: timestamp, item };
+}
+
+export function isExpiry({ timestamp, date }: Pick<Version, 'timestamp' | 'date'>): boolean {
+  return date !== timestamp;
+}
+
+export function writeChanges(writer: ByteWriter, changes: readonly ReplicatedChange[]): void {
+  writer.varint(changes.length);
+  for (const { key, timestamp, date, item } of changes) {
+    writer
+      .bytes(key)
+      .varint(timestamp)
+      .varint(date - timestamp)
+      .boolean(item !== undefined);
+    if (item) writer.varint(item.size).bytes(item.json);
+  }
+}
+
+/** The bytes are views. */
+export function readChanges(reader: ByteReader): readonly ReplicatedChange[] {
+  return readList(reader, () => {
+    const [key, timestamp] = [reader.bytes(), reader.varint()];
+    const date = timestamp + reader.varint();
+    const item = reader.boolean() ? { size: reader.varint(), json: reader.bytes() } : undefined;
+    return { key, timestamp, date, item };
+  });
 }

@@ -116,7 +116,7 @@ function repeated({ token, change }: Candidate, fingerprint: Uint8Array, group: 
 }
 
 function obstacle({ shard, key, token }: Candidate, { ledger }: GroupState): Vote | undefined {
-  if (shard.state !== 'serving') return voteOf('no-table');
+  if (shard.state !== 'serving' || shard.settings.isDraining) return voteOf('no-table');
   const lock = ledger.holder(key)?.lock;
   if (!lock) return undefined;
   // An attempt with the same token may still commit, so that the call cannot be cancelled.

@@ -5,6 +5,8 @@ import type { Observer, Shard } from './shard.ts';
 import { type Change, compareVersions, NONE } from './version.ts';
 
 const KEYS = 4;
+/** At level 6, the items of this key are due at this age. Those of the others may expire at any time. */
+const TIMED = { key: 0, life: 100 };
 const STEPS = 1_500;
 const REGIONS_MAX = 6;
 /** So many times everything is done once more after the faults have ended. */
@@ -29,11 +31,13 @@ export class History {
   readonly #regions: Region[];
   readonly #cuts = new Set<string>();
   readonly #skew: number;
+  readonly #level: 5 | 6;
   #messages: Message[] = [];
   #now = 0;
   #isCalm = false;
 
-  constructor(seed: number, without?: Rule) {
+  constructor(seed: number, without?: Rule, level: 5 | 6 = 5) {
+    this.#level = level;
     this.#random = new Prng(seed);
     this.#skew = this.#pick([0, 30, 3_000]);
     this.#observer = {
@@ -75,7 +79,12 @@ export class History {
       [10, client((shard, key, time) => shard.write(key, value(), time))],
       [2, client((shard, key, time) => shard.prepare(key, value(), time))],
       [8, client((shard, key) => shard.commit(key))],
-      [3, client((shard, key, time) => shard.expire(key, time))],
+      [
+        3,
+        client((shard, key, time) =>
+          shard.expire(key, time, this.#level === 6 && key === TIMED.key ? TIMED.life : undefined),
+        ),
+      ],
       [30, (region, shard) => region.configure(shard)],
       [10, (_, shard) => shard.sweep()],
       [30, (region, shard) => this.#push(region, shard)],
@@ -100,7 +109,8 @@ export class History {
           'a gap is recorded as a copy before the position moves',
         );
         // A leader may end between any two of its steps.
-        if (isRecorded || !this.#fails(4)) region.beginCopy(id);
+        if (this.#level === 6) region.addPass(id);
+        else if (isRecorded || !this.#fails(4)) region.beginCopy(id);
         if (isRecorded && this.#fails(4)) continue;
         feed.confirmed = feed.trimmed;
       }
@@ -117,15 +127,17 @@ export class History {
     if (!region.hasFeeds(shard) && holds('a copy waits until the shard has the feeds of the map'))
       return;
     const number = region.shards.indexOf(shard);
+    const closed = shard.settings?.sealed ?? NONE;
     for (const [id, { copy, complete }] of region.peers) {
       if (!copy?.left.has(number)) continue;
       const changes = [...shard.versions]
         .map(([key, version]) => ({ ...version, key }))
         .filter(
           ({ value, date }) =>
-            date > complete && (value !== undefined || holds('a copy has the tombstones')),
+            date > Math.max(complete, copy.delivered ?? NONE) &&
+            (value !== undefined || holds('a copy has the tombstones')),
         );
-      this.#sendChanges(region, id, changes, () => region.copied(id, copy.attempt, number));
+      this.#sendChanges(region, id, changes, () => region.copied(id, copy.attempt, number, closed));
     }
   }
 
@@ -136,7 +148,9 @@ export class History {
     confirmed: () => void,
   ): void {
     this.#send(region.id, to, (peer) => {
-      const taken = changes.map((change) => shardOf(peer, change.key).receive(region.id, change));
+      const taken = changes.map((change) =>
+        shardOf(peer, change.key).receive(region.id, change, this.#timeIn(peer)),
+      );
       if (taken.every(Boolean)) this.#send(to, region.id, confirmed);
     });
   }
@@ -217,6 +231,7 @@ export class History {
       for (const key of [...shard.locks.keys()]) shard.commit(key);
       region.configure(shard);
       shard.sweep();
+      if (this.#level === 6) shard.expire(TIMED.key, this.#timeIn(region), TIMED.life);
       this.#push(region, shard);
       this.#copy(region, shard);
     }

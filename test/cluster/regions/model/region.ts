@@ -22,7 +22,15 @@ interface Peer {
   /** What the peer has reported. */
   delivered: number;
   complete: number;
-  copy: { readonly attempt: number; readonly left: Set<number> } | undefined;
+  copy:
+    | {
+        readonly attempt: number;
+        readonly left: Set<number>;
+        closed?: number;
+        needsNextPass?: boolean;
+        delivered?: number;
+      }
+    | undefined;
 }
 
 /** What a round has found: no later change is dated up to `resolved`, and the earlier ones are before these positions of the feeds. */
@@ -86,13 +94,28 @@ export class Region {
     if (peer) peer.copy = { attempt: ++this.#attempts, left: new Set(this.shards.keys()) };
   }
 
-  copied(id: number, attempt: number, shard: number): void {
+  /** A gap at level 6. */
+  addPass(id: number): void {
+    const copy = this.peers.get(id)?.copy;
+    if (copy) copy.needsNextPass = this.#holds('a gap during a copy adds a pass');
+    else this.beginCopy(id);
+  }
+
+  copied(id: number, attempt: number, shard: number, closed: number): void {
     const peer = this.peers.get(id);
     if (!peer?.copy) return;
     if (peer.copy.attempt !== attempt && this.#holds('a copy counts only for its own attempt'))
       return;
     peer.copy.left.delete(shard);
-    if (peer.copy.left.size === 0) peer.copy = undefined;
+    peer.copy.closed = Math.min(closed, peer.copy.closed ?? closed);
+    if (peer.copy.left.size > 0) return;
+    peer.copy = peer.copy.needsNextPass
+      ? {
+          attempt: ++this.#attempts,
+          left: new Set(this.shards.keys()),
+          delivered: peer.copy.closed,
+        }
+      : undefined;
   }
 
   merge(members: Members): void {
@@ -152,7 +175,7 @@ export class Region {
       const isDelivered =
         (isFed || !holds('delivered waits for the feed')) &&
         (!copy || !holds('delivered stands still during a copy'));
-      const delivered = earlier && isDelivered ? earlier.resolved : NONE;
+      const delivered = earlier && isDelivered ? earlier.resolved : (copy?.delivered ?? NONE);
       reports.set(id, {
         from: this.id,
         sponsor: this.sponsor,

@@ -1,5 +1,12 @@
+/** Only histories of level 6 have items that are due at a time, and copies with several passes. */
+export const LEVEL_6_RULES = [
+  'an early expiry is ignored',
+  'a gap during a copy adds a pass',
+] as const;
+
 /** The rules of the protocol between regions. A history can be run without one of them, to show that it is needed. */
 export const RULES = [
+  ...LEVEL_6_RULES,
   'a tie is decided alike everywhere',
   'a write is stamped above what it replaces',
   'a write is stamped above the seal',
@@ -34,4 +41,5 @@ export type Violation =
   | 'a write is lost'
   | 'an old version returns'
   | 'a commit overwrites what it has not seen'
+  | 'a live item expires'
   | 'no rest';

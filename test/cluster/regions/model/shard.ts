@@ -83,11 +83,13 @@ export class Shard {
     this.write(key, lock.value, lock.time);
   }
 
-  /** Any item may be due in one region and never in the others, as if time to live were switched off in between. */
-  expire(key: number, time: number): void {
+  /** Without `life`, any item may be due in one region and never in the others, as if time to live were switched off in between. */
+  expire(key: number, time: number, life?: number): void {
     const { holds } = this.#observer;
     const old = this.versions.get(key);
     if (old?.value === undefined || this.locks.has(key)) return;
+    const due = life && old.stamp + life;
+    if (due && due > time) return;
     if (!this.settings) {
       this.#writeUnstamped(key, undefined);
       return;
@@ -96,11 +98,11 @@ export class Shard {
     const stamp = holds('expiry keeps the stamp of the item') ? old.stamp : now;
     const date = holds('the tombstone of an expiry has a date of its own') ? now : stamp;
     this.newest.set(key, { ...old, value: undefined });
-    this.#install({ key, stamp, value: undefined, date, expired: old.stamp });
+    this.#install({ key, stamp, value: undefined, date, expired: old.stamp, due });
   }
 
   /** Returns false if the sender has to try again. */
-  receive(from: number, change: Change): boolean {
+  receive(from: number, change: Change, time: number): boolean {
     const { holds, violated } = this.#observer;
     const { key, stamp } = change;
     if (!this.settings?.peers.includes(from)) return false;
@@ -110,6 +112,10 @@ export class Shard {
     if (old?.stamp === stamp && old.value !== undefined && change.value !== undefined)
       if (!holds('a tie is decided alike everywhere')) return true;
     if (compareVersions(change, old) <= 0) return true;
+    if (old?.stamp === stamp && (change.due ?? 0) > time) {
+      if (holds('an early expiry is ignored')) return true;
+      violated('a live item expires');
+    }
     if (this.locks.has(key) && holds('a locked item takes no change')) return false;
     const meant = { ...change, stamp: change.expired ?? stamp };
     if (compareVersions(meant, this.newest.get(key)) > 0) this.newest.set(key, meant);

@@ -6,6 +6,8 @@ export interface Version {
   readonly date: number;
   /** The stamp of the item that has expired. Only the checks read it. */
   readonly expired?: number;
+  /** When the item is due, if it has expired by a clock. */
+  readonly due?: number | undefined;
 }
 
 export interface Change extends Version {

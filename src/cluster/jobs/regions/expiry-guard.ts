@@ -1,0 +1,77 @@
+import type { Timestamp } from '../../../base/ports/index.ts';
+import {
+  expiryTimestampOf,
+  isDraining,
+  isUnconfirmed,
+  ownMember,
+  recordWith,
+  sharedValue,
+  type Table,
+  type TableId,
+} from '../../../state/controller/index.ts';
+import { feedsOfTable } from '../../regions/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { LocalNode } from '../local-node.ts';
+
+/** While items are due, the peers are asked again after the first time. Expiry waits for them after the second. */
+const REFRESH_MS = 5_000;
+const VALID_MS = 30_000;
+
+interface Check {
+  /** By the monotonic clock. */
+  readonly at: number;
+  /** The start of this region for which it holds. */
+  readonly restartedAt: number | undefined;
+  /** The newest setting for time to live that a peer has named. Undefined: none has. */
+  readonly newest: Timestamp | undefined;
+}
+
+/** Keeps a region with a wrong clock or outdated settings from expiring the items of a global table (U10). */
+export class ExpiryGuard {
+  readonly #node: LocalNode;
+  readonly #context: JobContext;
+  readonly #checks = new Map<TableId, Check>();
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#context = context;
+  }
+
+  /** The time up to which items may expire, which is at most `now`. Undefined: expiry is suspended. */
+  limit(id: TableId, now: number): number | undefined {
+    const { links, clock, runner } = this.#context;
+    const table = recordWith(this.#node.map.tables, id);
+    if (!table?.replication?.peers.length) return now;
+    const { peers, shared } = table.replication;
+    if (isDraining(table) || sharedValue(shared, 'expiry') !== table.spec.timeToLive?.attribute)
+      return undefined;
+    if (links.regions?.local) return now;
+    if (!this.#node.continuity.isKnown || links.hasMissedTime) return undefined;
+    const last = this.#checks.get(id);
+    const check = last?.restartedAt === ownMember(table)?.restartedAt ? last : undefined;
+    const ageMs = clock.monotonic() - (check?.at ?? Number.NEGATIVE_INFINITY);
+    if (ageMs > REFRESH_MS) runner.begin(`${id} peers`, () => this.#ask(table));
+    if (!check || ageMs > VALID_MS) return undefined;
+    // A region that has run all along goes on without its peers. One that returns must hear from them first.
+    const isOutdated =
+      check.newest === undefined ? isUnconfirmed(table) : check.newest > expiryTimestampOf(table);
+    return isOutdated ? undefined : Math.min(now, links.clocks.latestOf(peers) ?? now);
+  }
+
+  async #ask(table: Table): Promise<void> {
+    const { links, clock, client } = this.#context;
+    // This node's map may be older than the announcement of a restart.
+    if (!this.#checks.has(table.id) && !(await client.refreshMap())) return;
+    const responses = await Promise.all(feedsOfTable(table).map((feed) => links.askStatus(feed)));
+    const named = responses.flatMap((response) =>
+      'expiry' in response ? (response.expiry ?? []) : [],
+    );
+    for (const id of this.#checks.keys())
+      if (!recordWith(this.#node.map.tables, id)) this.#checks.delete(id);
+    this.#checks.set(table.id, {
+      at: clock.monotonic(),
+      restartedAt: ownMember(table)?.restartedAt,
+      newest: named.length > 0 ? Math.max(...named) : undefined,
+    });
+  }
+}

@@ -1,0 +1,57 @@
+import type { Timers } from './node-pool.ts';
+
+/** A node gives up a request after 8 s. */
+const IDLE_MS = 12_000;
+/** The slowest line that is waited for has 128 kbit/s. A node reads a request for a minute at most. */
+const BYTES_PER_MS_MIN = 16;
+const TRANSFER_MS_MAX = 60_000;
+
+/** Smaller requests have not held up any other. */
+const PROGRESS_BYTES = 4_096;
+
+interface Pending {
+  readonly bytes: number;
+  restart(): void;
+}
+
+/**
+ * The timeouts of requests that share a line. A request has time for all bytes that are ahead of it, and its time begins anew whenever an
+ * earlier request is answered. Later requests do not count, since they could hide a dead connection for ever.
+ */
+export class ProgressTimeouts {
+  readonly #timers: Timers;
+  /** Oldest first. */
+  readonly #pending: Pending[] = [];
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  async run<Result>(
+    bytes: number,
+    request: (timeout: AbortController) => Promise<Result>,
+  ): Promise<Result> {
+    const timeout = new AbortController();
+    const ahead = this.#pending.reduce((sum, one) => sum + one.bytes, bytes);
+    const limitMs = IDLE_MS + Math.min(ahead / BYTES_PER_MS_MIN, TRANSFER_MS_MAX);
+    let cancel = () => {};
+    const restart = () => {
+      cancel();
+      cancel = this.#timers.after(limitMs, () =>
+        timeout.abort(new Error(`timed out after ${Math.round(limitMs / 1000)} s`)),
+      );
+    };
+    const own = { bytes, restart };
+    this.#pending.push(own);
+    restart();
+    try {
+      const result = await request(timeout);
+      if (bytes >= PROGRESS_BYTES)
+        for (const later of this.#pending.slice(this.#pending.indexOf(own) + 1)) later.restart();
+      return result;
+    } finally {
+      cancel();
+      this.#pending.splice(this.#pending.indexOf(own), 1);
+    }
+  }
+}

@@ -1,0 +1,39 @@
+import type { NodePool, Timers } from './node-pool.ts';
+import type { PoolMember } from './pool-member.ts';
+
+export interface Watch {
+  readonly pool: NodePool;
+  readonly timers: Timers;
+  readonly intervalMs: number;
+  /** Whether another member could take the request now. */
+  readonly hasAlternative: () => boolean;
+}
+
+export function works({ state, isReady }: PoolMember): boolean {
+  return state === 'up' && isReady;
+}
+
+/** Makes one attempt, probes its member while it is overdue, and aborts it if the member fails while another one works. */
+export async function watchedAttempt<Response extends { readonly status: number }>(
+  member: PoolMember,
+  { pool, timers, intervalMs, hasAlternative }: Watch,
+  attempt: (url: URL, signal: AbortSignal) => Promise<Response>,
+): Promise<Response> {
+  const abandon = new AbortController();
+  const watch = () => {
+    if (!works(member) && hasAlternative()) return abandon.abort();
+    pool.suspect(member);
+    cancel = timers.after(intervalMs, watch);
+  };
+  let cancel = timers.after(intervalMs, watch);
+  try {
+    const response = await attempt(member.url, abandon.signal);
+    if (response.status >= 500) pool.suspect(member);
+    return response;
+  } catch (error) {
+    member.fail('down', timers.now());
+    throw error;
+  } finally {
+    cancel();
+  }
+}

@@ -1,0 +1,36 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { PeerConnections } from '../../../src/server/startup/peer-regions.ts';
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test('[U6] every message passes a dead and a frozen endpoint, compressed, and the frozen one is avoided', async () => {
+  const sizes: number[] = [];
+  let held = 0;
+  const endpoints = [
+    await serve(({ method }) => {
+      held += Number(method === 'POST');
+    }),
+    await serve(({ socket }) => socket.destroy()),
+    await serve((request, response) => {
+      if (request.method === 'POST') sizes.push(Number(request.headers['content-length']));
+      request.resume().on('end', () => response.end('{}'));
+    }),
+  ];
+  const peers = new PeerConnections('us', [{ region: 'eu', endpoints }], {
+    notice() {},
+    warn() {},
+  });
+  onTestFinished(() => peers.close());
+  for (let i = 0; i < 20; i++)
+    expect(await peers.send('eu', new Uint8Array(100_000))).toBeInstanceOf(Uint8Array);
+  expect(held).toBe(1);
+  expect(Math.max(...sizes)).toBeLessThan(1_000);
+});
