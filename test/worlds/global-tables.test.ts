@@ -865,10 +865,10 @@ test('[U8] malformed messages, strangers and refused keys change nothing', async
   expect(await regions.values('west')).toEqual({ waiting: 'a', k: 'a' });
   // Whatever another region may have stored is taken, even if PutItem would refuse it.
   const odd = [
-    '{"M":{"\\ud800":{"NULL":true}}}',
+    '{"M":{"\\ud800\\n":{"NULL":true}}}',
     '{"M":{"":{"N":"1"}}}',
     `{"M":{"${'n'.repeat(70_000)}":{"NULL":true}}}`,
-    `${'{"L":['.repeat(60)}${']}'.repeat(60)}`,
+    `${'{"L":['.repeat(32)}${']}'.repeat(32)}`,
   ];
   for (const [i, value] of odd.entries()) {
     const json = `{"pk":{"S":"k"},"v":${value}}`;

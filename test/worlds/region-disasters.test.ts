@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { utf8 } from '../../src/base/bytes/index.ts';
+import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { decodeMessage } from '../../src/cluster/regions/index.ts';
 import { checkStatus } from '../../src/server/doctor/index.ts';
 import { nodeMetrics } from '../../src/server/http/index.ts';
@@ -279,4 +279,26 @@ test('[U7] encryption and warm throughput are shared, and the last replica drops
   await regions.ok('west', 'UpdateTable', units(500));
   await regions.pass(2_000);
   expect(await regions.describe('west')).toMatchObject(units(500));
+});
+
+test('every node lists the versions of a table in pages, and imports nothing without retained tombstones', async () => {
+  const regions = await pair({ east: { nodes: 3 }, west: {} });
+  const east = regions.worlds.world('east');
+  regions.worlds.isolate('west');
+  for (let i = 0; i < 12; i++) await regions.put('east', `${i}`, 'a', pad(100_000));
+  await regions.delete('east', 'absent');
+  for (const { receiver } of east.machines) {
+    const recover = async (request: object) => {
+      const asked = receiver?.recover(
+        utf8(JSON.stringify({ table: TableName, ...request })),
+        () => true,
+      );
+      return JSON.parse(utf8Text((await east.settle(Promise.resolve(asked))) ?? utf8('{}')));
+    };
+    const first = await recover({ kind: 'versions' });
+    const second = await recover({ kind: 'versions', from: first.next });
+    expect([first.versions.length + second.versions.length, second.next]).toEqual([13, undefined]);
+    const writes = [{ Key: { pk: { S: '1' } }, timestamp: 1 }];
+    expect(await recover({ kind: 'import', writes })).toMatchObject({ kind: 'invalid' });
+  }
 });

@@ -1,4 +1,4 @@
-import { MalformedError, utf8, utf8Text } from '../../base/bytes/index.ts';
+import { MalformedError, readU32, utf8, utf8Text } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import type { Timestamp } from '../../base/ports/index.ts';
 import { lookupOf, NO_TIMESTAMP, type Table } from '../../state/controller/index.ts';
@@ -10,7 +10,6 @@ import {
   encodeKeyValue,
   hashBound,
   parseAttributeMap,
-  storagePlace,
 } from '../../state/item/index.ts';
 import { isExpiry, RECOVERED, type ReplicatedChange } from '../../state/store/index.ts';
 import type { ClusterClient } from '../router/index.ts';
@@ -110,7 +109,11 @@ async function readPage(
   let next: Uint8Array | undefined = firstKeyOf(table, from);
   for (let bytes = 0; next && bytes < PAGE_BYTES; ) {
     const first: Uint8Array = next;
-    const route = client.routing.route(table.id, storagePlace(first).hash);
+    // The bound of a shard has only the table and the hash of a storage key.
+    const route = client.routing.route(table.id, {
+      high: readU32(first, 4),
+      low: readU32(first, 8),
+    });
     const slice =
       route &&
       (await client.askLeader({
@@ -134,8 +137,7 @@ function firstKeyOf({ id }: Table, from: string | undefined): Uint8Array {
   const start = hashBound(id, { high: 0, low: 0 });
   if (from === undefined) return start;
   const key = decodeBase64(from);
-  if (key.ok && key.bytes.length >= start.length && storagePlace(key.bytes).table === id)
-    return key.bytes;
+  if (key.ok && key.bytes.length >= start.length && readU32(key.bytes, 0) === id) return key.bytes;
   throw new MalformedError('request.from does not belong to the table');
 }
 

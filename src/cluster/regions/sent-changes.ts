@@ -17,6 +17,7 @@ import {
   MAX_ITEM_BYTES,
   MAX_PARTITION_KEY_BYTES,
   MAX_SORT_KEY_BYTES,
+  MAX_VALUE_LEVELS,
   makeItemKey,
   parseAttributeValue,
   splitStorageKey,
@@ -42,8 +43,6 @@ export interface SentChange {
   readonly json: Uint8Array;
 }
 
-/** Twice as deep as requests may nest values. It bounds the recursion of the parsers. */
-const LEVELS_MAX = 64;
 const NO_JSON = new Uint8Array(0);
 
 export function sentChange({ key, timestamp, date, item }: ReplicatedChange): SentChange {
@@ -124,8 +123,9 @@ function itemIn(json: Uint8Array): Item {
 
 /** Whether all values of a parsed list or map are valid and canonical. */
 function areStorable(container: unknown, level: number): boolean {
-  if (typeof container !== 'object' || container === null || level > LEVELS_MAX) return false;
+  if (typeof container !== 'object' || container === null) return false;
   return Object.values(container).every((value: unknown) => {
+    if (level > MAX_VALUE_LEVELS) return false;
     const { L, M, S } = Object(value);
     if (L || M) return areStorable(L ?? M, level + 1);
     if (typeof S === 'string') return wellFormed(S) === S;
