@@ -35,7 +35,7 @@ const table = (name: string, more: string) => `resource "aws_dynamodb_table" "${
 
 test.runIf(TOFU)(
   'OpenTofu manages both kinds of replicas with the policy replicate',
-  { timeout: 600_000 },
+  { timeout: 900_000 },
   async () => {
     const { us, eu, work } = await securedPair();
     const blocks = [

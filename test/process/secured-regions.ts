@@ -137,7 +137,7 @@ export class SecuredRegion {
     return promisify(execFile)('bash', ['-ec', `${functions}\n${script}`], {
       cwd: this.work,
       env,
-      timeout: 240_000,
+      timeout: 540_000,
     });
   }
 

@@ -23,6 +23,7 @@ const POLICIES = new Map([
   ['read-only', 'The key can read all tables and streams, and change nothing.'],
   ['read-write', 'The key can create, change and delete all tables and their items.'],
   ['monitor', 'The key can see the status and the metrics of the cluster, and no items.'],
+  ['replicate', 'The key lets another region replicate and configure all global tables.'],
   ['admin', 'The key can do everything, including changes to the cluster and to all keys.'],
   ['custom', 'The key can do what the following policy allows, in the JSON of AWS IAM.'],
 ]);
