@@ -29,6 +29,7 @@ const run = new Run({
     dimensions: 0,
     'memory-limit': '1GiB',
     filled: '',
+    'fill-level': 0,
     neighbour: false,
     vs: someOf(['pgvector'], []),
     ...TIMING,
@@ -39,6 +40,7 @@ const run = new Run({
   },
 });
 const { rows, keys, dimensions, filled, neighbour, seconds, vs } = run.options;
+const level = run.options['fill-level'];
 const flags = ['--memory-limit', run.options['memory-limit']];
 if (vs.length > 0) requireTools([POSTGRES]);
 const pgvector = vs.length > 0 && (await Pgvector.start(run.directory, run.firstPort()));
@@ -46,8 +48,8 @@ const builds = await run.builds();
 
 for (const name of rows) {
   const data = DATA_SETS[name](keys || undefined, dimensions || undefined);
-  // Loading takes minutes. The older build does it once, and each build gets a copy of its directory.
-  const loader = builds.at(-1) as Build;
+  // Loading takes minutes. It is done once, in formats that both builds can open, and each build gets a copy of its directory.
+  const loader = builds.at(level ? 0 : -1) as Build;
   const source = join(filled || run.directory, `${name}-${data.count}x${data.dimensions}`);
   if (!existsSync(source)) await fill(loader, data, source);
   const nodes = builds.map((build) => new Cluster(build, run.directory, 1, flags));
@@ -64,7 +66,8 @@ function directoryOf({ nodes }: Cluster): string {
 }
 
 async function fill(build: Build, data: DataSet, target: string): Promise<void> {
-  const node = await new Cluster(build, run.directory, 1, flags).start();
+  const limit = level ? ['--max-level', String(level)] : [];
+  const node = await new Cluster(build, run.directory, 1, [...flags, ...limit]).start();
   await createVectorTable(node, data);
   const began = performance.now();
   await each(Math.ceil(data.count / BATCH), 4, (batch) => {

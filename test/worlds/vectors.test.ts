@@ -3,11 +3,12 @@ import { handle } from '../../src/api/dynamodb/index.ts';
 import { fromHex, utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { ClusterClient } from '../../src/cluster/router/index.ts';
 import { IndexCheck } from '../../src/cluster/service/index.ts';
+import { checkStatus } from '../../src/server/doctor/check-status.ts';
 import { checkIndex } from '../../src/server/doctor/index-checks.ts';
 import { unsettledIndexes } from '../../src/sim/check/global-indexes.ts';
 import { SimRandom, type World } from '../../src/sim/index.ts';
 import { numbers, vectorIndex, vectorTable } from '../support/vectors.ts';
-import { formedWorld, makeWorld, nodeOf, routerOf } from '../support/world.ts';
+import { formedWorld, makeWorld, nodeOf, routerOf, statusOf } from '../support/world.ts';
 
 interface Body {
   readonly SearchResults: readonly { Item: { id: { S: string } }; Score: number }[];
@@ -200,6 +201,24 @@ test.each([
     expect(scores(await search(world, 'slow', 'all', { TopK: 1 }))).toEqual([['0', 0]]);
   },
 );
+
+test('the doctor warns before the vector cache is too small', async () => {
+  const bytesMax = 10_000;
+  const world = await formedWorld(1, {
+    nodes: 1,
+    limits: { vectorCache: { bytesMax, keptMs: 10_000 } },
+  });
+  await call(world, 'CreateTable', vectorTable('grows', [vectorIndex('all')]));
+  const troubles = async () =>
+    checkStatus(await statusOf(world, 'n1'), ['nodes']).filter(({ advice }) => advice);
+  for (let i = 0; i < 300 && (await troubles()).length === 0; i++) {
+    await put(world, 'grows', { [i]: v(1, i) });
+    await search(world, 'grows', 'all');
+  }
+  expect(await troubles()).toMatchObject([
+    { state: 'warning', message: expect.stringMatching(/fill 8\d % of the vector cache of n1/) },
+  ]);
+});
 
 test('[V5] a vector index needs level 5 on every node', async () => {
   const world = makeWorld(1, { nodes: 1 });

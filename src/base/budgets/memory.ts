@@ -42,7 +42,7 @@ const AT_DEFAULT = {
   /** The responses in all groups that routers have not released. */
   responses: 64 * MIB,
   /** The codes of vector indexes that were searched. What does not fit is read from the engine. */
-  vectorCache: 128 * MIB,
+  vectorCache: 144 * MIB,
 };
 
 export type Budgets = { readonly [Name in keyof typeof AT_DEFAULT]: number };

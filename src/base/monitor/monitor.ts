@@ -41,6 +41,12 @@ export interface JobReport {
   lastError: { readonly time: number; readonly message: string } | null;
 }
 
+export interface VectorCacheReport {
+  /** The memory of the vectors that were searched in the last hour. */
+  readonly activeBytes: number;
+  readonly maxBytes: number;
+}
+
 /** The measurements that a node reports to the others. */
 export interface Vitals extends HostVitals, BackupVitals {
   /** The time of the report, in milliseconds since 1970. */
@@ -54,6 +60,8 @@ export interface Vitals extends HostVitals, BackupVitals {
   readonly expiry?: readonly Readonly<ExpiryReport>[];
   /** The regions in which tables have replicas. Undefined if there are none. */
   readonly regions?: readonly RegionReport[];
+  /** Undefined while the cache is empty. */
+  readonly vectorCache?: VectorCacheReport;
 }
 
 /** The reads of global indexes that waited for writes of this node, and those that were served without all of them (D3). */
@@ -76,6 +84,7 @@ export class Monitor {
   regions: () => readonly RegionReport[] = () => [];
   /** Set by the job that deletes the tombstones of global tables. */
   tombstones: () => number = () => 0;
+  vectorCache: () => VectorCacheReport | undefined = () => undefined;
   readonly history: History;
   readonly hotKeys: HotKeys;
   readonly slowRequests: SlowRequests;
@@ -102,6 +111,7 @@ export class Monitor {
   vitals(): Vitals {
     const { meanMs, pendingMs } = this.logWrites;
     const regions = this.regions();
+    const vectorCache = this.vectorCache();
     return {
       ...this.host(),
       time: this.#clock.wall(),
@@ -110,6 +120,7 @@ export class Monitor {
       expiry: this.expiry.notable(),
       ...this.backups.report(),
       ...(regions.length > 0 && { regions }),
+      ...(vectorCache && { vectorCache }),
       hotKeys: this.hotKeys.rates(),
       jobs: this.jobs
         .filter(({ running, done, failures }) => running + done + failures > 0)

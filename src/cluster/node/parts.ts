@@ -108,6 +108,7 @@ export class Parts {
     const budgets = budgetsOf(options.memoryLimit);
     const { vectorCache = { bytesMax: budgets.vectorCache } } = options.limits ?? {};
     this.vectors = new VectorCache({ ...vectorCache, clock, work: states.work });
+    options.monitor.vectorCache = () => this.vectors.report();
     this.replicas = this.#newReplicas(opened, priorities);
     const { replicas, rpc } = this;
     const shared = {

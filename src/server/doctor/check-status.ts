@@ -10,6 +10,7 @@ import {
   checkClocks,
   checkDisks,
   checkFiles,
+  checkVectorCaches,
 } from './machine-checks.ts';
 import { findingOfPartition } from './partition-checks.ts';
 import { checkRegions } from './region-checks.ts';
@@ -17,7 +18,7 @@ import { checkRegions } from './region-checks.ts';
 export type CheckFinding = Finding & { readonly check: CheckName };
 
 const OF_STATUS = {
-  nodes: checkNodes,
+  nodes: (status: ClusterStatus) => [...checkNodes(status), ...checkVectorCaches(status)],
   groups: checkGroups,
   shards: (status: ClusterStatus) => [
     ...checkShards(status),

@@ -127,6 +127,20 @@ export function checkFiles(status: ClusterStatus): readonly Finding[] {
   });
 }
 
+/** A full cache makes searches slow but not wrong, so that it is never a problem. */
+export function checkVectorCaches({ nodes }: ClusterStatus): readonly Finding[] {
+  return nodes.flatMap(({ name, vitals }) => {
+    if (!vitals?.vectorCache) return [];
+    const used = vitals.vectorCache.activeBytes / vitals.vectorCache.maxBytes;
+    return judged(
+      used,
+      [USED_SHARE[0], Number.POSITIVE_INFINITY],
+      `recently searched vectors fill ${Math.round(100 * used)} % of the vector cache of ${name}`,
+      'Raise --memory-limit, or add nodes. Vectors that do not fit are searched far more slowly (docs/vectors.md).',
+    );
+  });
+}
+
 export function checkCertificates(status: ClusterStatus, now = Date.now()): readonly Finding[] {
   return withVitals(status, (nodes) => {
     const all = nodes.flatMap(({ name: node, certificates = [] }) =>

@@ -82,7 +82,7 @@ export class VectorClient implements Client {
     this.#world = world;
     this.#requests = requests;
     const length = random.pick([2, 3, 16, 21, 67]);
-    // Vectors with a large mean have sketches.
+    // With a large mean, the bounds depend on the centres of the blocks.
     const mean = random.pick([0, 2, 2]);
     this.#dimensions = length;
     this.#centers = Array.from({ length: CENTERS }, () =>

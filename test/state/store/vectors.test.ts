@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { compareBytes } from '../../../src/base/bytes/index.ts';
 import { SimRandom } from '../../../src/sim/index.ts';
 import {
@@ -20,14 +20,15 @@ import { itemKey } from '../../../src/state/store/keys.ts';
 import { encodeCompactValue, NO_LAYOUTS } from '../../../src/state/store/stored-value.ts';
 import { ShardCodes } from '../../../src/state/store/vectors/cache.ts';
 import {
-  CodeRows,
-  Probe,
-  sketchLengthOf,
-  sketchOf,
-} from '../../../src/state/store/vectors/codes.ts';
+  type Allocation,
+  CodeMemory,
+  codesOf,
+  footprintOf,
+} from '../../../src/state/store/vectors/code-memory.ts';
+import { CodeRows, centreOf, QuantizedQuery } from '../../../src/state/store/vectors/codes.ts';
 import {
   type Kernel,
-  referenceKernel,
+  ReferenceKernel,
   simdKernel,
 } from '../../../src/state/store/vectors/kernel.ts';
 import { Search, type SearchOperation } from '../../../src/state/store/vectors/search.ts';
@@ -48,49 +49,74 @@ test.each([
 ])('the SIMD kernel equals the reference at %i dimensions and %i rows', (dimensions, rows) => {
   const random = new SimRandom(rows, 'kernel');
   // The first row has the largest sum that there can be.
-  const { codes: query } = new Probe(new Float64Array(dimensions).fill(-1), 'COSINE');
+  const { codes: query } = new QuantizedQuery(new Float64Array(dimensions).fill(-1), 'COSINE');
   const codes = Int8Array.from({ length: rows * dimensions }, () => random.below(256));
   codes.fill(-128, 0, dimensions);
   const all = Array.from({ length: rows }, (_, row) => row);
   const dots = (kernel: Kernel | undefined, probe: Int16Array, chosen: readonly number[]) => {
-    const results = kernel?.(probe, codes, chosen);
-    return chosen.map((row) => results?.[row]);
+    kernel?.codes.set(codes, 48);
+    const results = kernel?.dots(probe, 48, chosen);
+    const products = chosen.map((row) => results?.[row]);
+    results?.fill(0);
+    return products;
   };
-  expect(dots(simdKernel(), query, [0])).toEqual([-128 * (query[0] as number) * dimensions]);
-  const mixed = new Probe(vectorOf(random, dimensions), 'COSINE').codes;
-  for (const chosen of [all, all.filter(() => random.once(4))])
-    expect(dots(simdKernel(), mixed, chosen)).toEqual(dots(referenceKernel(), mixed, chosen));
+  expect(dots(simdKernel(2 ** 18), query, [0])).toEqual([-128 * (query[0] as number) * dimensions]);
+  const mixed = new QuantizedQuery(vectorOf(random, dimensions), 'COSINE').codes;
+  for (const chosen of [all, all.filter((row) => row === 0 || random.once(4))])
+    expect(dots(simdKernel(2 ** 18), mixed, chosen)).toEqual(
+      dots(new ReferenceKernel(2 ** 18), mixed, chosen),
+    );
 });
 
-test.each(DISTANCE_FUNCTIONS)('[I9] codes and sketches bound every cost by %s', (distance) => {
+test.each(DISTANCE_FUNCTIONS)('[I9] codes bound every cost by %s, with any centre', (distance) => {
   const random = new SimRandom(1, distance);
-  const kernel = referenceKernel();
-  const encloses = (probe: Probe, rows: CodeRows, cost: number) => {
-    const [dot = 0] = kernel(probe.codes, rows.codes, [0]);
-    const above = Math.fround(cost + Math.max(2 ** -149, Math.abs(cost) * 2 ** -23));
-    const isKept = probe.sift([0], Int32Array.of(dot), rows, above).length === 1;
-    return isKept && probe.bound(-1, dot, rows, 0) <= cost && cost <= probe.bound(1, dot, rows, 0);
-  };
+  const kernel = new ReferenceKernel(2 * 4096);
   for (let i = 0; i < 1500; i++) {
-    const dimensions = random.once(100) ? 4096 : random.pick([1, 2, 3, 17, 64, 67]);
+    const dimensions = random.once(200) ? 4096 : random.pick([1, 2, 3, 17, 64, 67]);
     const draw = () => {
       const drawn = vectorOf(random, dimensions, random.pick([0, 1e-42, 1e-9, 1, 1, 1, 3e38]));
-      // A sketch leaves nothing of a vector that is constant in each eight dimensions.
-      return random.once(3) ? drawn.map((_, at) => drawn[at >> 3] as number) : drawn;
+      if (random.once(4)) drawn[0] = 1000;
+      return random.once(5) ? drawn.map(Math.sign) : drawn;
     };
-    const [query, other] = [draw(), draw()];
-    const vector = random.pick([other, other, query, query.map((x) => -x)]);
-    const probe = new Probe(query, distance);
-    const cost = probe.costOf(vector);
-    const rows = new CodeRows(dimensions, 1);
-    const squares = rows.set(0, vector);
-    expect(Number.isFinite(cost) && encloses(probe, rows, cost), `codes ${i}`).toBe(true);
-    const sketch = new Float64Array(sketchLengthOf(dimensions));
-    if (sketch.length === 0) continue;
-    const sketches = new CodeRows(sketch.length, 1);
-    sketches.set(0, sketchOf(vector, sketch), squares);
-    expect(encloses(probe.sketched(), sketches, cost), `sketch ${i}`).toBe(true);
+    const [asked, other] = [draw(), draw()];
+    const near = asked.map((x) => Math.fround(x * random.between(0.99, 1)));
+    const vector = random.pick([other, other, asked, near, asked.map((x) => -x)]);
+    const neighbours = random.pick([[], [vector], [asked], [draw()], [vector, asked, draw()]]);
+    const rows = new CodeRows(centreOf(neighbours, dimensions), 1);
+    rows.set(0, vector);
+    kernel.codes.set(rows.codes);
+    const query = new QuantizedQuery(asked, distance);
+    const cost = query.costOf(vector);
+    const dots = kernel.dots(query.codes, 0, [0, 1]);
+    const above = Math.fround(cost + Math.max(2 ** -149, Math.abs(cost) * 2 ** -23));
+    const isKept = query.prune([0, 1], dots, rows, above).length === 1;
+    const isEnclosed =
+      query.bound(-1, dots, rows, 0) <= cost && cost <= query.bound(1, dots, rows, 0);
+    expect(Number.isFinite(cost) && isKept && isEnclosed, `case ${i}`).toBe(true);
   }
+});
+
+test('codes survive compactions, and their memory grows and shrinks with them', () => {
+  const arena = 4096;
+  const [random, memory] = [new SimRandom(1, 'memory'), new CodeMemory(0, arena)];
+  const stored: (readonly [Allocation, string])[] = [];
+  const freeAny = () => {
+    for (const [allocation, text] of stored.splice(random.below(stored.length), 1)) {
+      expect(codesOf(allocation).join()).toBe(text);
+      memory.free(allocation);
+    }
+  };
+  for (const count of [600, 40, 300, 5]) {
+    for (let i = 0; i < 1500; i++) {
+      while (stored.length >= count) freeAny();
+      const codes = Int8Array.from({ length: 1 + random.below(256) }, () => random.below(256));
+      stored.push([memory.store(codes), codes.join()]);
+    }
+    const charged = stored.reduce((sum, [{ length }]) => sum + footprintOf(length), 0);
+    expect(memory.bytes).toBeLessThanOrEqual(charged + 2 * arena);
+  }
+  while (stored.length > 0) freeAny();
+  expect(memory.bytes).toBe(arena);
 });
 
 test('a float is shown with the fewest digits that stand for it', () => {
@@ -103,8 +129,32 @@ test('a float is shown with the fewest digits that stand for it', () => {
 const DIMENSIONS = 64;
 const COUNT = 1050;
 
+type Draw = (random: SimRandom) => Float64Array;
+
+const uniform: Draw = (random) => vectorOf(random, DIMENSIONS);
+
+/** Embeddings that share a mean, in which this dimension is large. */
+function aroundMean(large: number): Draw {
+  const mean = vectorOf(new SimRandom(large, 'mean'), DIMENSIONS, 2).fill(-40, large, large + 1);
+  return (random) => uniform(random).map((x, i) => Math.fround(x + (mean[i] as number)));
+}
+
+const DISTRIBUTIONS: readonly Draw[] = [
+  uniform,
+  aroundMean(3),
+  (random) => aroundMean(random.below(3))(random),
+  (random) => vectorOf(random, DIMENSIONS, random.pick([0, 1e-30, 1, 1e30])),
+  (random) => uniform(random).map((x) => Math.fround(1000 + x / 1e4)),
+  (random) => uniform(random).map((x) => (x > 0.95 ? 1 : 0)),
+];
+
 /** The entries of one shard, with a cache and a clock. */
-async function shardWith(bytesMax: number, distance: DistanceFunction = 'EUCLIDEAN') {
+async function shardWith(
+  bytesMax: number,
+  distance: DistanceFunction = 'EUCLIDEAN',
+  draw = uniform,
+  count = COUNT,
+) {
   const state = await openReplicaStates(new MemoryEngine()).open(1);
   const clock = { now: 0, monotonic: () => clock.now };
   const cache = new VectorCache({ bytesMax, clock, work: { keys: 0 } });
@@ -121,13 +171,8 @@ async function shardWith(bytesMax: number, distance: DistanceFunction = 'EUCLIDE
     if (vector) vectors.set(id, vector);
     else vectors.delete(id);
   };
-  // Neighbouring dimensions are alike, so that the blocks have sketches.
-  const smooth = () => {
-    const drawn = vectorOf(random, DIMENSIONS);
-    return drawn.map((x, at) => Math.fround((drawn[at >> 3] as number) + x / 4));
-  };
-  for (let id = 0; id < COUNT; id++) set(id, smooth());
-  const query = smooth();
+  for (let id = 0; id < count; id++) set(id, draw(random));
+  const query = draw(random);
   /** `between` is called after each slice. */
   const search = (more: Partial<SearchOperation> = {}, between = () => {}) => {
     const operation: SearchOperation = {
@@ -150,12 +195,12 @@ async function shardWith(bytesMax: number, distance: DistanceFunction = 'EUCLIDE
       return { ...outcome, reads, ids: ids.map((id) => Number(id?.type === 'N' && id.value)) };
     }
   };
-  const probe = new Probe(query, distance);
+  const probe = new QuantizedQuery(query, distance);
   const best = () =>
     Array.from(vectors, ([id, vector]) => [id, probe.costOf(vector)] as const)
       .sort((a, b) => a[1] - b[1])
       .map(([id]) => id);
-  return { clock, cache, query, set, search, best };
+  return { clock, cache, codes, random, vectors, query, set, search, best };
 }
 
 const LOT = { name: 'lot', type: 'N' } as const;
@@ -168,6 +213,76 @@ describe('[I9] a search of a shard', () => {
     expect(warm.hits).toEqual(cold.hits);
     expect(cold.reads).toBeGreaterThanOrEqual(COUNT);
     expect(warm.reads).toBeLessThan(30);
+  });
+
+  test.each(DISTANCE_FUNCTIONS)(
+    'by %s reads few embeddings that share a mean',
+    async (distance) => {
+      const { search, best } = await shardWith(2e6, distance, aroundMean(3));
+      search();
+      const { ids, reads } = search();
+      expect(ids).toEqual(best().slice(0, 10));
+      expect(reads).toBeLessThan(30);
+    },
+  );
+
+  test('reads few entries after all were gradually replaced by those of another model', async () => {
+    const { search, set, random } = await shardWith(2e6, 'COSINE', aroundMean(3), 200);
+    const draw = aroundMean(9);
+    for (let i = 0; i < 300; i++) {
+      if (i % 20 === 0) search();
+      set(i % 200, draw(random));
+    }
+    search();
+    expect(search({ vector: packVector(Array.from(draw(random), N)) }).reads).toBeLessThan(30);
+  });
+
+  test.each(
+    DISTANCE_FUNCTIONS.flatMap(
+      (distance) =>
+        [
+          [distance, 'with'],
+          [distance, 'without'],
+        ] as const,
+    ),
+  )('by %s equals brute force while the data drifts, %s WebAssembly', async (distance, runtime) => {
+    if (runtime === 'without') vi.stubGlobal('WebAssembly', undefined);
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const { search, set, random, vectors, codes, cache } = await shardWith(
+      2e6,
+      distance,
+      uniform,
+      0,
+    );
+    for (const draw of DISTRIBUTIONS) {
+      for (let step = 0; step < 8; step++) {
+        for (let i = 0; i < 20; i++)
+          set(random.below(120), random.once(8) ? undefined : draw(random));
+        const asked = random.pick([draw, draw, random.pick(DISTRIBUTIONS)])(random);
+        const query = new QuantizedQuery(asked, distance);
+        const all = Array.from(vectors, ([id, vector]) => ({
+          id,
+          cost: query.costOf(vector),
+          key: storageKey(1, keyOf(String(id))),
+        }));
+        all.sort((a, b) => a.cost - b.cost || compareBytes(a.key, b.key));
+        const { ids } = search({ vector: packVector(Array.from(asked, N)) });
+        expect(ids).toEqual(all.slice(0, 10).map(({ id }) => id));
+      }
+    }
+    const arena = codes.from(new Uint8Array())?.codes.arena;
+    expect(arena?.kernel instanceof ReferenceKernel).toBe(runtime === 'without');
+    codes.clear();
+    expect([cache.bytes, arena?.usedBytes]).toEqual([0, 0]);
+  });
+
+  test('counts for the working set of the cache for an hour', async () => {
+    const { search, cache, clock } = await shardWith(2e6, 'COSINE', uniform, 100);
+    expect(cache.report()).toBeUndefined();
+    search();
+    expect(cache.report()).toEqual({ activeBytes: cache.bytes, maxBytes: 2e6 });
+    clock.now += 3_600_000;
+    expect(cache.report()?.activeBytes).toBe(0);
   });
 
   test('reads the names of its projection once, not for each attribute of each hit', async () => {

@@ -1,37 +1,41 @@
 import { ByteReader, ByteWriter, compareBytes, nameOf } from '../../../base/bytes/index.ts';
 import type { Range } from '../../../storage/engine/index.ts';
 import { type Item, readValue, writeValue } from '../../item/index.ts';
-import { CodeRows, sketchLengthOf, sketchOf, strideOf } from './codes.ts';
+import { footprintOf } from './code-memory.ts';
+import { CodeRows, type CodeStats, centreOf, strideOf } from './codes.ts';
 import type { VectorEntry } from './entry-reader.ts';
-import { KERNEL_BYTES_MAX, KERNEL_ROWS_MAX } from './kernel.ts';
 
 /** The heap size of the objects of a block, of one combination of filter values, and of each value, in bytes. */
 const BLOCK_OVERHEAD = 2048;
 const COMBINATION_OVERHEAD = 256;
 const VALUE_OVERHEAD = 128;
 
-/** Sketches are kept if they have this part of the squared norms. Those of images or signals have more, and those of embeddings an eighth. */
-const SKETCH_SHARE_MIN = 0.5;
+const BLOCK_ROWS = 256;
+const BLOCK_CODES = 64 * 1024;
 
 /** The number of entries that a new block gets. Changes may bring it to twice as many. */
 export function blockRowsOf(dimensions: number): number {
-  return Math.floor(Math.min(KERNEL_ROWS_MAX, KERNEL_BYTES_MAX / strideOf(dimensions)) / 2);
+  return Math.floor(Math.min(BLOCK_ROWS, BLOCK_CODES / strideOf(dimensions)));
 }
 
-/** The codes of all entries that a range of the engine's keys had at one moment, in the order of their keys. It never changes. */
-export interface Block extends Range {
-  readonly rows: number;
-  readonly vectors: CodeRows;
-  /** Undefined if they would say little about the vectors. */
-  readonly sketches: CodeRows | undefined;
+/** All entries that a range of the engine's keys had at one moment, in the order of their keys. It never changes. */
+export interface Block extends Range, CodeStats {
+  /** How many more vectors may be encoded with this centre. It is then computed again, so that it follows data that drifts. */
+  readonly changesLeft: number;
   /** The keys follow each other. Row `i` has the bytes from `keyStarts[i]` to `keyStarts[i + 1]`. */
   readonly keys: Uint8Array;
   readonly keyStarts: Uint32Array;
   /** The different combinations of filter values, so that a filter is evaluated once for each, and the position of each row's. */
   readonly combinations: readonly Item[];
   readonly combinationOf: Uint16Array;
-  /** The memory of all this. */
+  /** The memory of all this and of the codes. */
   readonly bytes: number;
+}
+
+/** A block with its codes, while these are outside the cache. */
+export interface EncodedBlock {
+  readonly block: Block;
+  readonly codes: Int8Array;
 }
 
 const ALL_ROWS: (readonly number[])[] = [];
@@ -59,13 +63,15 @@ export function rowFrom(block: Block, key: Uint8Array): number {
   return low;
 }
 
-/** Makes a block of at most `rowsMax` rows, which are added in the order of their keys. */
+/** The vectors of the block that is being made, which wait for their centre. */
+const pending = new Float64Array(2 * BLOCK_CODES);
+
+/** Makes a block of rows that are added in the order of their keys. It must be finished before another one is begun. */
 export class BlockBuilder {
-  #rows = 0;
   readonly #dimensions: number;
-  readonly #vectors: CodeRows;
-  readonly #sketch: Float64Array;
-  #sketches: CodeRows | undefined;
+  readonly #previous: EncodedBlock | undefined;
+  /** Each row is a new vector, or the number of a row of the previous version. */
+  readonly #rows: (Float64Array | number)[] = [];
   readonly #keys = new ByteWriter();
   readonly #keyStarts = [0];
   readonly #combinations: Item[] = [];
@@ -74,50 +80,70 @@ export class BlockBuilder {
   readonly #positions = new Map<string, number>();
   #combinationBytes = 0;
 
-  constructor(dimensions: number, rowsMax: number) {
-    const length = sketchLengthOf(dimensions);
+  /** A new version of a block keeps the centre of the `previous` one. */
+  constructor(dimensions: number, previous?: EncodedBlock) {
     this.#dimensions = dimensions;
-    this.#vectors = new CodeRows(dimensions, rowsMax);
-    this.#sketch = new Float64Array(length);
-    this.#sketches = length > 0 ? new CodeRows(length, rowsMax) : undefined;
+    this.#previous = previous;
   }
 
   add(key: Uint8Array, { vector, filters }: VectorEntry): void {
-    const squares = this.#vectors.set(this.#rows, vector);
-    this.#sketches?.set(this.#rows, sketchOf(vector, this.#sketch), squares);
-    this.#endRow(key, filters);
+    const start = this.#rows.length * vector.length;
+    pending.set(vector, start);
+    this.#addRow(pending.subarray(start, start + vector.length), key, filters);
   }
 
-  copy(block: Block, row: number): void {
-    this.#vectors.copy(this.#rows, block.vectors, row, row + 1);
-    this.#sketches =
-      block.sketches && this.#sketches?.copy(this.#rows, block.sketches, row, row + 1);
-    this.#endRow(keyAt(block, row), block.combinations[block.combinationOf[row] as number] as Item);
+  /** Takes a row of the previous version. */
+  keep(row: number): void {
+    const { block } = this.#previous as EncodedBlock;
+    this.#addRow(
+      row,
+      keyAt(block, row),
+      block.combinations[block.combinationOf[row] as number] as Item,
+    );
   }
 
-  finish({ from, to }: Range): Block {
-    const rows = this.#rows;
-    const vectors = new CodeRows(this.#dimensions, rows).copy(0, this.#vectors, 0, rows);
-    const sketches =
-      this.#sketches && this.#sketches.shareKept(rows) >= SKETCH_SHARE_MIN
-        ? new CodeRows(this.#sketch.length, rows).copy(0, this.#sketches, 0, rows)
-        : undefined;
-    const arrays = {
+  finish({ from, to }: Range): EncodedBlock {
+    const added = this.#rows.filter((row) => typeof row !== 'number');
+    const { rows, codes, rowStats, centreNorm } = this.#encode(added);
+    const keys = this.#keys.view().slice();
+    const keyStarts = Uint32Array.from(this.#keyStarts);
+    const combinationOf = Uint16Array.from(this.#combinationOf);
+    const bytes = [from, to, keys, keyStarts, combinationOf, rowStats].reduce(
+      (sum, { byteLength }) => sum + byteLength,
+      BLOCK_OVERHEAD + footprintOf(codes.length) + this.#combinationBytes,
+    );
+    // With a spread, Node.js 20 would give each block its own hidden class, which slows every scan.
+    const block = {
       from: from.slice(),
       to: to.slice(),
-      keys: this.#keys.view().slice(),
-      keyStarts: Uint32Array.from(this.#keyStarts),
-      combinationOf: Uint16Array.from(this.#combinationOf),
+      rows,
+      rowStats,
+      centreNorm,
+      changesLeft: this.#previous ? this.#previous.block.changesLeft - added.length : rows,
+      keys,
+      keyStarts,
+      combinations: this.#combinations,
+      combinationOf,
+      bytes,
     };
-    const bytes = Object.values(arrays).reduce(
-      (sum, { byteLength }) => sum + byteLength,
-      BLOCK_OVERHEAD + vectors.bytes + (sketches?.bytes ?? 0) + this.#combinationBytes,
-    );
-    return { ...arrays, rows, vectors, sketches, combinations: this.#combinations, bytes };
+    return { block, codes };
   }
 
-  #endRow(key: Uint8Array, filters: Item): void {
-    this.#rows++;
+  #encode(added: readonly Float64Array[]): CodeRows {
+    const [previous, dimensions] = [this.#previous, this.#dimensions];
+    const centre =
+      previous?.codes.subarray(-strideOf(dimensions)).subarray(0, dimensions) ??
+      centreOf(added, dimensions);
+    const encoded = new CodeRows(centre, this.#rows.length);
+    for (const [row, source] of this.#rows.entries()) {
+      if (typeof source !== 'number') encoded.set(row, source);
+      else if (previous) encoded.copy(row, previous.codes, previous.block, source);
+    }
+    return encoded;
+  }
+
+  #addRow(source: Float64Array | number, key: Uint8Array, filters: Item): void {
+    this.#rows.push(source);
     this.#keyStarts.push(this.#keys.raw(key).length);
     this.#combinationOf.push(this.#positionOf(filters));
   }

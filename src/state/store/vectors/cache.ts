@@ -1,13 +1,16 @@
 import { compareBytes, nameOf } from '../../../base/bytes/index.ts';
 import type { Clock } from '../../../base/ports/index.ts';
 import type { Range, Work } from '../../../storage/engine/index.ts';
-import type { Block } from './block.ts';
+import type { Block, EncodedBlock } from './block.ts';
+import { type Allocation, CodeMemory } from './code-memory.ts';
 
 /**
  * A block that was used within this time stays, in milliseconds. That is longer than a search may take. Searches of an index that is
  * larger than the cache would otherwise replace each block just before they need it again.
  */
 const KEPT_MS = 10_000;
+/** Blocks that were searched within this time count as the working set. */
+const ACTIVE_MS = 3_600_000;
 /** A block with more changed entries is dropped. */
 const CHANGES_MAX = 32;
 const CHANGE_OVERHEAD_BYTES = 256;
@@ -23,6 +26,7 @@ export interface VectorCacheOptions {
 /** A block in the cache. */
 export interface Held {
   readonly block: Block;
+  readonly codes: Allocation;
   readonly owner: ShardCodes;
   /** The keys in the block's range whose entries have changed since it was made, by their names. */
   changed: Map<string, Uint8Array> | undefined;
@@ -35,6 +39,7 @@ export class VectorCache {
   readonly clock: VectorCacheOptions['clock'];
   readonly work: VectorCacheOptions['work'];
   readonly bytesMax: number;
+  readonly memory: CodeMemory;
   readonly #keptMs: number;
   /** The least recently used comes first. */
   readonly #held = new Set<Held>();
@@ -42,6 +47,7 @@ export class VectorCache {
 
   constructor({ bytesMax, clock, work, keptMs = KEPT_MS }: VectorCacheOptions) {
     this.bytesMax = bytesMax;
+    this.memory = new CodeMemory(bytesMax);
     this.clock = clock;
     this.work = work;
     this.#keptMs = keptMs;
@@ -49,6 +55,18 @@ export class VectorCache {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Undefined while the cache is empty. */
+  report(): { readonly activeBytes: number; readonly maxBytes: number } | undefined {
+    if (this.#bytes === 0) return undefined;
+    const since = this.clock.monotonic() - ACTIVE_MS;
+    let activeBytes = this.#bytes;
+    for (const held of this.#held) {
+      if (held.usedAt > since) break;
+      activeBytes -= held.bytes;
+    }
+    return { activeBytes, maxBytes: this.bytesMax };
   }
 
   /** Drops idle blocks until so many more bytes fit. Returns whether they do. */
@@ -76,7 +94,9 @@ export class VectorCache {
   }
 
   release(held: Held): void {
-    if (this.#held.delete(held)) this.#bytes -= held.bytes;
+    if (!this.#held.delete(held)) return;
+    this.#bytes -= held.bytes;
+    this.memory.free(held.codes);
   }
 }
 
@@ -101,11 +121,19 @@ export class ShardCodes {
   }
 
   /** Keeps the block. Returns false if there is no room. No other block may have keys of its range. */
-  add(block: Block): boolean {
+  add({ block, codes }: EncodedBlock): boolean {
     if (block.rows === 0) return true;
     const cache = this.#cache;
-    const held: Held = { block, owner: this, changed: undefined, bytes: 0, usedAt: 0 };
-    if (!cache.makeRoom(block.bytes) || !cache.grow(held, block.bytes)) return false;
+    if (!cache.makeRoom(block.bytes)) return false;
+    const held: Held = {
+      block,
+      codes: cache.memory.store(codes),
+      owner: this,
+      changed: undefined,
+      bytes: 0,
+      usedAt: 0,
+    };
+    cache.grow(held, block.bytes);
     cache.use(held, cache.clock.monotonic());
     this.#held.splice(this.#positionOf(block.from), 0, held);
     return true;

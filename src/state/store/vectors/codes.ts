@@ -1,26 +1,29 @@
 import type { DistanceFunction } from '../../item/index.ts';
 import { STEP_DIMENSIONS } from './wasm-kernel.ts';
 
-// A vector x is kept as 8-bit codes c, and the query q as 16-bit codes d:
+// The embeddings of one model mostly point in one direction, and often have a few large dimensions. Codes of whole vectors would spend their
+// 8 bits on what all have in common. Each block therefore has a **centre** m, which is one more row of 8-bit integers. A vector x is kept as
+// a multiple of it and 8-bit codes c for the residual, and the query q as 16-bit codes d:
 //
-//     x = offset + scale · c + e          q = unit · d + f
-//     q·x = offset · Σq + scale · unit · (d·c) + f·(scale · c) + q·e
+//     x = weight · m + offset + scale · c + e          q = unit · d + f
+//     q·x = offset · Σq + unit · (weight · d·m + scale · d·c) + f·(weight · m + scale · c) + q·e
 //
-// The kernel computes d·c. By the Cauchy–Schwarz inequality, the last two terms are at most |f| |scale · c| + |q| |e| together.
-//
-// The **sketch** of a vector has the sum of each eight neighbouring dimensions, scaled so that it is an orthogonal projection (Keogh et al.,
-// "Dimensionality reduction for fast similarity search in large time series databases"). It is coded likewise. The rests that the
-// projection leaves of q and x add at most the product of their norms to q·x.
+// The kernel computes d·m and d·c, and the Cauchy–Schwarz inequality bounds the last two terms. The weight makes e orthogonal to m, so that
+// only the part of q that is orthogonal to m counts in q·e. This holds for any centre; a good one makes the bounds tight.
 
 /** The positions of the numbers that belong to the codes of one vector. */
-const [OFFSET, SCALE, CODE_NORM, ERROR_NORM, REST_NORM, SQUARED_NORM] = [0, 1, 2, 3, 4, 5];
-const FACTS = 6;
+const OFFSET = 0;
+const SCALE = 1;
+const WEIGHT = 2;
+const CODE_NORM = 3;
+const ERROR_NORM = 4;
+const SQUARED_NORM = 5;
+const ROW_STATS = 6;
 
-const SKETCHED_DIMENSIONS = 8;
-/** Shorter vectors have no sketches. */
-const SKETCH_DIMENSIONS_MIN = 64;
 /** Bounds are widened by this part of the norms. It exceeds what doubles lose in sums of 4,096 terms. */
 const SLACK = 1e-9;
+/** Each of the two norms whose product bounds q·e is widened by this part. */
+const NORM_SLACK = Math.sqrt(SLACK);
 const FLOAT_MAX = (2 - 2 ** -23) * 2 ** 127;
 
 /** The number of codes of a vector. Those after its last dimension are 0. */
@@ -28,143 +31,141 @@ export function strideOf(dimensions: number): number {
   return Math.ceil(dimensions / STEP_DIMENSIONS) * STEP_DIMENSIONS;
 }
 
-/** 0: such vectors have no sketch. */
-export function sketchLengthOf(dimensions: number): number {
-  return dimensions < SKETCH_DIMENSIONS_MIN ? 0 : Math.ceil(dimensions / SKETCHED_DIMENSIONS);
+function dotOf(a: Float64Array, b: Float64Array): number {
+  let sum = 0;
+  for (let i = 0; i < a.length; i++) sum += (a[i] as number) * (b[i] as number);
+  return sum;
 }
 
-export function sketchOf(vector: Float64Array, sketch: Float64Array): Float64Array {
-  for (let group = 0, start = 0; group < sketch.length; group++, start += SKETCHED_DIMENSIONS) {
-    const end = Math.min(start + SKETCHED_DIMENSIONS, vector.length);
-    let sum = 0;
-    for (let i = start; i < end; i++) sum += vector[i] as number;
-    sketch[group] = sum / Math.sqrt(end - start);
+/** The mean direction of the vectors. Their lengths do not count, so that a single huge one cannot take the centre for itself. */
+export function centreOf(vectors: readonly Float64Array[], dimensions: number): Int8Array {
+  const sums = new Float64Array(dimensions);
+  for (const vector of vectors) {
+    const factor = 1 / (Math.sqrt(dotOf(vector, vector)) || 1);
+    for (let i = 0; i < dimensions; i++)
+      sums[i] = (sums[i] as number) + factor * (vector[i] as number);
   }
-  return sketch;
+  let largest = 0;
+  for (let i = 0; i < dimensions; i++) largest = Math.max(largest, Math.abs(sums[i] as number));
+  const centre = new Int8Array(dimensions);
+  for (let i = 0; largest > 0 && i < dimensions; i++)
+    centre[i] = Math.round((127 * (sums[i] as number)) / largest);
+  return centre;
 }
 
-/** The norm of what a sketch leaves of a vector, from the squared norms of both. 0 for the vector itself. */
-function restNorm(wholeSquares: number | undefined, squares: number): number {
-  if (wholeSquares === undefined) return 0;
-  return Math.sqrt(Math.max(0, wholeSquares - squares) + SLACK * wholeSquares);
+/** What bounds need besides the kernel's results. */
+export interface CodeStats {
+  /** The number of vectors, which is also the row of their centre. */
+  readonly rows: number;
+  readonly rowStats: Float64Array;
+  readonly centreNorm: number;
 }
 
-/** The codes of some vectors, or of their sketches, with one row for each. */
-export class CodeRows {
-  readonly stride: number;
+/** Encodes some vectors, with one row for each and a last one for their centre. */
+export class CodeRows implements CodeStats {
+  readonly rows: number;
   readonly codes: Int8Array;
-  readonly facts: Float64Array;
+  readonly rowStats: Float64Array;
+  readonly centreNorm: number;
+  readonly #stride: number;
+  readonly #centre: Float64Array;
 
-  constructor(dimensions: number, rows: number) {
-    this.stride = strideOf(dimensions);
-    this.codes = new Int8Array(rows * this.stride);
-    this.facts = new Float64Array(rows * FACTS);
+  constructor(centre: Int8Array, rows: number) {
+    this.rows = rows;
+    this.#stride = strideOf(centre.length);
+    this.codes = new Int8Array((rows + 1) * this.#stride);
+    this.codes.set(centre, rows * this.#stride);
+    this.rowStats = new Float64Array(rows * ROW_STATS);
+    this.#centre = new Float64Array(centre);
+    this.centreNorm = Math.sqrt(dotOf(this.#centre, this.#centre));
   }
 
-  get bytes(): number {
-    return this.codes.byteLength + this.facts.byteLength;
-  }
-
-  /** Returns the squared norm. A sketch needs that of its vector as `wholeSquares`. */
-  set(row: number, vector: Float64Array, wholeSquares?: number): number {
+  set(row: number, vector: Float64Array): void {
+    const { codes, rowStats, centreNorm } = this;
+    const centre = this.#centre;
+    const centreSquares = centreNorm ** 2 || 1;
+    const projection = dotOf(vector, centre) / centreSquares;
     let low = Number.POSITIVE_INFINITY;
     let high = Number.NEGATIVE_INFINITY;
-    for (let i = 0; i < vector.length; i++) {
-      const value = vector[i] as number;
-      if (value < low) low = value;
-      if (value > high) high = value;
-    }
-    const { codes, facts } = this;
-    const scale = (high - low) / 255;
-    const inverse = scale > 0 ? 1 / scale : 0;
-    const offset = low + 128 * scale;
-    const start = row * this.stride;
-    let codeSquares = 0;
-    let errorSquares = 0;
     let squares = 0;
     for (let i = 0; i < vector.length; i++) {
       const value = vector[i] as number;
-      const code = (((value - low) * inverse + 0.5) | 0) - 128;
-      const error = value - (offset + scale * code);
+      const residual = value - projection * (centre[i] as number);
+      if (residual < low) low = residual;
+      if (residual > high) high = residual;
+      squares += value * value;
+    }
+    const scale = (high - low) / 255;
+    const inverse = scale > 0 ? 1 / scale : 0;
+    const offset = low + 128 * scale;
+    const start = row * this.#stride;
+    let codeSquares = 0;
+    let errorSquares = 0;
+    let errorAlongCentre = 0;
+    for (let i = 0; i < vector.length; i++) {
+      const residual = (vector[i] as number) - projection * (centre[i] as number);
+      const code = (((residual - low) * inverse + 0.5) | 0) - 128;
+      const error = residual - (offset + scale * code);
       codes[start + i] = code;
       codeSquares += code * code;
       errorSquares += error * error;
-      squares += value * value;
+      errorAlongCentre += error * (centre[i] as number);
     }
-    const at = row * FACTS;
-    facts[at + OFFSET] = offset;
-    facts[at + SCALE] = scale;
-    facts[at + CODE_NORM] = scale * Math.sqrt(codeSquares);
-    facts[at + ERROR_NORM] = Math.sqrt(errorSquares) + SLACK * Math.sqrt(squares);
-    facts[at + REST_NORM] = restNorm(wholeSquares, squares);
-    facts[at + SQUARED_NORM] = wholeSquares ?? squares;
-    return squares;
+    const weight = projection + errorAlongCentre / centreSquares;
+    const at = row * ROW_STATS;
+    rowStats[at + OFFSET] = offset;
+    rowStats[at + SCALE] = scale;
+    rowStats[at + WEIGHT] = weight;
+    rowStats[at + CODE_NORM] = Math.abs(weight) * centreNorm + scale * Math.sqrt(codeSquares);
+    rowStats[at + ERROR_NORM] = Math.sqrt(errorSquares) + NORM_SLACK * Math.sqrt(squares);
+    rowStats[at + SQUARED_NORM] = squares;
   }
 
-  /** Copies the rows from `first` to before `end` of others to this row and the following ones. */
-  copy(row: number, { codes, facts }: CodeRows, first: number, end: number): this {
-    this.codes.set(codes.subarray(first * this.stride, end * this.stride), row * this.stride);
-    this.facts.set(facts.subarray(first * FACTS, end * FACTS), row * FACTS);
-    return this;
-  }
-
-  /** The part of the squared norms of their vectors that the first rows keep. */
-  shareKept(rows: number): number {
-    let [rests, wholes] = [0, 0];
-    for (let at = 0; at < rows * FACTS; at += FACTS) {
-      rests += (this.facts[at + REST_NORM] as number) ** 2;
-      wholes += this.facts[at + SQUARED_NORM] as number;
-    }
-    return wholes > 0 ? 1 - rests / wholes : 0;
+  /** Copies the row `from` of other codes, which must have the same centre. */
+  copy(row: number, codes: Int8Array, { rowStats }: CodeStats, from: number): void {
+    const stride = this.#stride;
+    this.codes.set(codes.subarray(from * stride, (from + 1) * stride), row * stride);
+    this.rowStats.set(rowStats.subarray(from * ROW_STATS, (from + 1) * ROW_STATS), row * ROW_STATS);
   }
 }
 
 /**
- * The vector of a search, or its sketch. It measures others by their **cost**, which is lower for a better match: the score as a float32,
- * with the opposite sign for DOT_PRODUCT.
+ * The vector of a search. It measures others by their **cost**, which is lower for a better match: the score as a float32, with the
+ * opposite sign for DOT_PRODUCT.
  */
-export class Probe {
+export class QuantizedQuery {
   readonly codes: Int16Array;
   readonly #vector: Float64Array;
   readonly #distance: DistanceFunction;
   readonly #unit: number;
   readonly #sum: number;
-  readonly #norm: number;
   readonly #errorNorm: number;
-  readonly #restNorm: number;
-  /** That of the whole vector. */
   readonly #squares: number;
 
-  constructor(vector: Float64Array, distance: DistanceFunction, wholeSquares?: number) {
+  constructor(vector: Float64Array, distance: DistanceFunction) {
     this.#vector = vector;
     this.#distance = distance;
     this.codes = new Int16Array(strideOf(vector.length));
-    // No sum of products exceeds 32 bits. That leaves 13 bits for 4,096 dimensions.
-    const codeMax = Math.min(0x7fff, Math.floor(0x7fff_ffff / (128 * vector.length)));
-    let [largest, sum, squares, errorSquares] = [0, 0, 0, 0];
-    for (const value of vector) largest = Math.max(largest, Math.abs(value));
-    const unit = largest / codeMax;
+    let [largest, magnitudes, sum, errorSquares] = [0, 0, 0, 0];
+    for (let i = 0; i < vector.length; i++) {
+      const magnitude = Math.abs(vector[i] as number);
+      largest = Math.max(largest, magnitude);
+      magnitudes += magnitude;
+    }
+    // The magnitudes of the codes add up to less than 2 ** 24, so that no sum of products with 8-bit codes exceeds 32 bits.
+    const unit = Math.max(largest / 0x7fff, magnitudes / (2 ** 24 - vector.length));
     for (let i = 0; i < vector.length; i++) {
       const value = vector[i] as number;
       const code = unit > 0 ? Math.round(value / unit) : 0;
       const error = value - unit * code;
       this.codes[i] = code;
       sum += value;
-      squares += value * value;
       errorSquares += error * error;
     }
     this.#unit = unit;
     this.#sum = sum;
-    this.#norm = Math.sqrt(squares);
     this.#errorNorm = Math.sqrt(errorSquares);
-    this.#restNorm = restNorm(wholeSquares, squares);
-    this.#squares = wholeSquares ?? squares;
-  }
-
-  /** The probe for sketches, which has only bounds. */
-  sketched(): Probe {
-    const sketch = new Float64Array(sketchLengthOf(this.#vector.length));
-    return new Probe(sketchOf(this.#vector, sketch), this.#distance, this.#squares);
+    this.#squares = dotOf(vector, vector);
   }
 
   /** The exact cost, which is computed in doubles and rounded once. */
@@ -187,44 +188,56 @@ export class Probe {
     return this.#costFrom(sum, squares, 0);
   }
 
-  /** The lowest (-1) or the highest (1) cost that the vector in this row can have. `dot` is the kernel's result for it. */
-  bound(side: -1 | 1, dot: number, { facts }: CodeRows, row: number): number {
-    const at = row * FACTS;
-    return this.#costFrom(
-      this.#product(-side, dot, facts, at),
-      facts[at + SQUARED_NORM] as number,
-      side,
-    );
+  /** The lowest (-1) or the highest (1) cost that the vector in this row can have. `dots` has the kernel's results for it and the centre. */
+  bound(side: -1 | 1, dots: Int32Array, stats: CodeStats, row: number): number {
+    const product = this.#product(-side, dots, stats, row, this.#orthogonalNorm(dots, stats));
+    return this.#costFrom(product, stats.rowStats[row * ROW_STATS + SQUARED_NORM] as number, side);
   }
 
   /**
    * Those of the rows whose cost may be below `costMax`. This is the lower bound solved for the dot product, which spares most rows its
-   * roots and roundings.
+   * roots and roundings. The last of the rows must be the centre.
    */
-  sift(rows: readonly number[], dots: Int32Array, { facts }: CodeRows, costMax: number): number[] {
+  prune(rows: readonly number[], dots: Int32Array, stats: CodeStats, costMax: number): number[] {
+    const orthogonalNorm = this.#orthogonalNorm(dots, stats);
     const isCosine = this.#distance === 'COSINE';
     const perNorm = (1 - costMax) * Math.sqrt(this.#squares);
     const perSquare = this.#distance === 'EUCLIDEAN' ? (1 - SLACK) / 2 : 0;
     const base = perSquare > 0 ? perSquare * this.#squares - costMax ** 2 / 2 : -costMax;
     const left: number[] = [];
-    for (let i = 0; i < rows.length; i++) {
+    for (let i = 0; i < rows.length - 1; i++) {
       const row = rows[i] as number;
-      const squares = facts[row * FACTS + SQUARED_NORM] as number;
+      const squares = stats.rowStats[row * ROW_STATS + SQUARED_NORM] as number;
       const needed = isCosine ? perNorm * Math.sqrt(squares) : base + perSquare * squares;
       // Without a limit, `needed` may be NaN.
-      if (!(this.#product(1, dots[row] as number, facts, row * FACTS) < needed)) left.push(row);
+      if (!(this.#product(1, dots, stats, row, orthogonalNorm) < needed)) left.push(row);
     }
     return left;
   }
 
-  /** The lowest (-1) or the highest (1) dot product with the vector whose facts begin at `at`. */
-  #product(side: number, dot: number, facts: Float64Array, at: number): number {
-    const estimate =
-      (facts[at + OFFSET] as number) * this.#sum + (facts[at + SCALE] as number) * this.#unit * dot;
+  /** An upper bound for the norm of the part of the query that is orthogonal to the centre. */
+  #orthogonalNorm(dots: Int32Array, { rows, centreNorm }: CodeStats): number {
+    const estimate = Math.abs(this.#unit * (dots[rows] as number)) / (centreNorm || 1);
+    const along = Math.max(0, estimate - this.#errorNorm);
+    return Math.sqrt(Math.max(0, this.#squares - along * along) + SLACK * this.#squares);
+  }
+
+  /** The lowest (-1) or the highest (1) dot product with the vector in this row. */
+  #product(
+    side: number,
+    dots: Int32Array,
+    { rows, rowStats }: CodeStats,
+    row: number,
+    orthogonalNorm: number,
+  ): number {
+    const at = row * ROW_STATS;
+    const coded =
+      (rowStats[at + WEIGHT] as number) * (dots[rows] as number) +
+      (rowStats[at + SCALE] as number) * (dots[row] as number);
+    const estimate = (rowStats[at + OFFSET] as number) * this.#sum + this.#unit * coded;
     const error =
-      this.#errorNorm * (facts[at + CODE_NORM] as number) +
-      this.#norm * (facts[at + ERROR_NORM] as number) +
-      this.#restNorm * (facts[at + REST_NORM] as number);
+      this.#errorNorm * (rowStats[at + CODE_NORM] as number) +
+      orthogonalNorm * (rowStats[at + ERROR_NORM] as number);
     return estimate + side * error;
   }
 

@@ -2,34 +2,45 @@ import { invariant } from '../../../base/invariant/index.ts';
 import { DIMENSIONS_MAX } from '../../item/index.ts';
 import { assembleKernel, PAGE_BYTES, ROWS_AT_ONCE } from './wasm-kernel.ts';
 
-/** The limits of one call of a kernel. */
-export const KERNEL_ROWS_MAX = 512;
-export const KERNEL_BYTES_MAX = 128 * 1024;
+/** The maximum number of rows in one call. */
+export const KERNEL_ROWS_MAX = 1024;
 
-/**
- * Returns the dot product of the query with each of these rows of the codes, which ascend. A row has as many elements as the query, which is a multiple of
- * `STEP_DIMENSIONS`. The sums must fit into 32 bits. The result has the products at the positions of their rows, and is valid until the next call.
- */
-export type Kernel = (query: Int16Array, codes: Int8Array, rows: readonly number[]) => Int32Array;
+/** A memory for codes, and the function that scans them where they are. All kernels have the same results. */
+export interface Kernel {
+  readonly codes: Int8Array;
+  /**
+   * Returns the dot product of the query with each of these rows, of which row 0 begins at `codes[start]`. A row has as many elements as
+   * the query, which is a multiple of `STEP_DIMENSIONS`. The sums must fit into 32 bits. The result has the products at the positions of
+   * their rows, and is valid until the next call of any kernel.
+   */
+  dots(query: Int16Array, start: number, rows: readonly number[]): Int32Array;
+}
 
-export function referenceKernel(): Kernel {
-  const results = new Int32Array(KERNEL_ROWS_MAX);
-  return (query, codes, rows) => {
-    const stride = query.length;
+const results = new Int32Array(KERNEL_ROWS_MAX);
+
+export class ReferenceKernel implements Kernel {
+  readonly codes: Int8Array;
+
+  constructor(bytes: number) {
+    this.codes = new Int8Array(bytes);
+  }
+
+  dots(query: Int16Array, start: number, rows: readonly number[]): Int32Array {
+    const { codes } = this;
     for (const row of rows) {
-      const start = row * stride;
+      const at = start + row * query.length;
       let sum = 0;
-      for (let i = 0; i < stride; i++)
-        sum = (sum + Math.imul(query[i] as number, codes[start + i] as number)) | 0;
+      for (let i = 0; i < query.length; i++)
+        sum = (sum + Math.imul(query[i] as number, codes[at + i] as number)) | 0;
       results[row] = sum;
     }
     return results;
-  };
+  }
 }
 
 interface KernelExports {
   readonly memory: { readonly buffer: ArrayBuffer };
-  dots(codes: number, codesEnd: number, stride: number, results: number): void;
+  readonly dots: (list: number, listEnd: number, stride: number) => void;
 }
 
 /** The part of WebAssembly's interface that is needed here. Node.js lacks it with `--jitless`. */
@@ -41,56 +52,63 @@ declare const WebAssembly:
     }
   | undefined;
 
-// The memory has the query, the results and the codes. The last call of the loop reads and writes up to three rows too many.
-const RESULTS_AT = 2 * DIMENSIONS_MAX;
-const CODES_AT = RESULTS_AT + 4 * KERNEL_ROWS_MAX;
-const PAGES = Math.ceil((CODES_AT + KERNEL_BYTES_MAX + ROWS_AT_ONCE * DIMENSIONS_MAX) / PAGE_BYTES);
+// The memory has the query, the list of rows, and the codes.
+const LIST_AT = 2 * DIMENSIONS_MAX;
+const CODES_AT = LIST_AT + 4 * KERNEL_ROWS_MAX;
 
-/** The memory of WebAssembly never shrinks, so that codes are copied into a small one. Undefined: this runtime cannot run the kernel. */
-export function simdKernel(): Kernel | undefined {
-  const exports = instantiated(assembleKernel(PAGES));
-  if (!exports) return undefined;
-  const { buffer } = exports.memory;
-  const [words, bytes] = [new Int16Array(buffer), new Int8Array(buffer)];
-  const results = new Int32Array(buffer, RESULTS_AT, KERNEL_ROWS_MAX);
-  return (query, codes, rows) => {
-    invariant(
-      codes.length <= Math.min(KERNEL_BYTES_MAX, KERNEL_ROWS_MAX * query.length),
-      'a block has too many codes for the kernel',
-    );
-    words.set(query);
-    const stride = query.length;
-    if (2 * rows.length * stride > codes.length) {
-      bytes.set(codes, CODES_AT);
-      exports.dots(CODES_AT, CODES_AT + codes.length, stride, RESULTS_AT);
-      return results;
+class SimdKernel implements Kernel {
+  readonly codes: Int8Array;
+  readonly #query: Int16Array;
+  readonly #list: Int32Array;
+  readonly #dots: KernelExports['dots'];
+
+  constructor({ memory: { buffer }, dots }: KernelExports, bytes: number) {
+    this.codes = new Int8Array(buffer, CODES_AT, bytes);
+    this.#query = new Int16Array(buffer, 0, DIMENSIONS_MAX);
+    this.#list = new Int32Array(buffer, LIST_AT, KERNEL_ROWS_MAX);
+    this.#dots = dots;
+  }
+
+  dots(query: Int16Array, start: number, rows: readonly number[]): Int32Array {
+    invariant(rows.length > 0 && rows.length <= KERNEL_ROWS_MAX, 'the rows do not fit the kernel');
+    const list = this.#list;
+    const steps = Math.ceil(rows.length / ROWS_AT_ONCE);
+    const last = rows.length - 1;
+    // Each step takes one row from each quarter. The processor prefetches four long runs twice as fast as neighbouring rows.
+    for (let lane = 0, i = 0; lane < ROWS_AT_ONCE; lane++) {
+      for (let step = 0; step < steps; step++, i++)
+        list[ROWS_AT_ONCE * step + lane] =
+          CODES_AT + start + (rows[i < last ? i : last] as number) * query.length;
     }
-    // Few rows are gathered, and their results are spread out again.
-    for (let i = 0; i < rows.length; i++) {
-      const start = (rows[i] as number) * stride;
-      bytes.set(codes.subarray(start, start + stride), CODES_AT + i * stride);
+    this.#query.set(query);
+    this.#dots(LIST_AT, LIST_AT + 4 * ROWS_AT_ONCE * steps, query.length);
+    for (let lane = 0, i = 0; lane < ROWS_AT_ONCE; lane++) {
+      for (let step = 0; step < steps && i <= last; step++, i++)
+        results[rows[i] as number] = list[ROWS_AT_ONCE * step + lane] as number;
     }
-    exports.dots(CODES_AT, CODES_AT + rows.length * stride, stride, RESULTS_AT);
-    for (let i = rows.length - 1; i >= 0; i--) results[rows[i] as number] = results[i] as number;
     return results;
-  };
+  }
 }
 
-function instantiated(module: Uint8Array): KernelExports | undefined {
-  if (typeof WebAssembly === 'undefined' || !WebAssembly.validate(module)) return undefined;
+/** The compiled modules, by the pages of their memories. */
+const modules = new Map<number, object>();
+
+/** Undefined if this runtime cannot run the kernel. */
+export function simdKernel(bytes: number): Kernel | undefined {
+  if (typeof WebAssembly === 'undefined') return undefined;
+  const pages = Math.ceil((CODES_AT + bytes) / PAGE_BYTES);
+  let module = modules.get(pages);
+  if (!module) {
+    const source = assembleKernel(pages);
+    if (!WebAssembly.validate(source)) return undefined;
+    module = new WebAssembly.Module(source);
+    modules.set(pages, module);
+  }
   try {
-    return new WebAssembly.Instance(new WebAssembly.Module(module)).exports;
+    return new SimdKernel(new WebAssembly.Instance(module).exports, bytes);
   } catch (error) {
     // Each memory reserves gigabytes of addresses, which `ulimit -v` may forbid.
     if (error instanceof RangeError) return undefined;
     throw error;
   }
-}
-
-let fastest: Kernel | undefined;
-
-/** All kernels have the same results, and keep nothing between calls. One therefore serves all nodes of a process. */
-export function fastestKernel(): Kernel {
-  fastest ??= simdKernel() ?? referenceKernel();
-  return fastest;
 }

@@ -6,7 +6,7 @@ export const SEARCH_BYTES_MAX = 16 * 1024 * 1024;
 
 /** An entry that a search has found. */
 export interface Hit {
-  /** See `Probe`. */
+  /** See `QuantizedQuery`. */
   readonly cost: number;
   /** The key of the entry, which orders hits of equal cost. */
   readonly key: Uint8Array;

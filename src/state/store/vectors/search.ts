@@ -17,9 +17,9 @@ import { itemKey, storageKeyOf } from '../keys.ts';
 import { type Layouts, weightOf } from '../stored-value.ts';
 import { allRows, type Block, BlockBuilder, blockRowsOf, keyAt, rowFrom } from './block.ts';
 import type { Held, ShardCodes, VectorCache } from './cache.ts';
-import { type CodeRows, Probe, strideOf } from './codes.ts';
+import { codesOf } from './code-memory.ts';
+import { QuantizedQuery, strideOf } from './codes.ts';
 import { EntryReader, type VectorEntry } from './entry-reader.ts';
-import { fastestKernel } from './kernel.ts';
 import { type Hit, Lowest, Ranking } from './ranking.ts';
 
 /** A search among the entries of a vector index in a range of storage keys. */
@@ -60,7 +60,7 @@ export const SEARCH_PART_MS = 1_000;
 const SLICE_UNITS = 500;
 const SLICE_BYTES = 256 * 1024;
 const SLICE_CANDIDATES = 32;
-const CODES_PER_UNIT = 4096;
+const CODES_PER_UNIT = 8192;
 const ROWS_PER_UNIT = 64;
 const STEPS_PER_UNIT = 256;
 /** With more, candidates are scored before the scan goes on, which bounds their memory. */
@@ -83,7 +83,7 @@ interface Candidate {
 export class Search {
   readonly #operation: SearchOperation;
   readonly #cache: VectorCache;
-  readonly #probe: Probe;
+  readonly #query: QuantizedQuery;
   readonly #entries: EntryReader;
   readonly #filter: ConditionEvaluator | undefined;
   readonly #names: ReadonlySet<string> | undefined;
@@ -99,7 +99,6 @@ export class Search {
   #candidates: Candidate[] = [];
   /** Whether the candidates are being scored. The most promising one is then the last. */
   #isScoring = false;
-  #sketchProbe: Probe | undefined;
   #lacksRoom = false;
   #units = 0;
 
@@ -113,7 +112,7 @@ export class Search {
     this.#names = names && new Set(names);
     this.#operation = operation;
     this.#cache = cache;
-    this.#probe = new Probe(
+    this.#query = new QuantizedQuery(
       unpackVector(vector, new Float64Array(index.dimensions)),
       index.distance,
     );
@@ -170,7 +169,7 @@ export class Search {
         break;
       }
       this.#cache.use(held, now);
-      this.#scanBlock(held.block);
+      this.#scanBlock(held);
       rows += held.block.rows;
       if (this.#units >= SLICE_UNITS || rows >= this.#sliceItems) break;
     }
@@ -192,46 +191,34 @@ export class Search {
     return Math.min(this.#ranking.costMax, this.#promised?.last ?? Number.POSITIVE_INFINITY);
   }
 
-  #scanBlock(block: Block): void {
-    const { vectors, sketches } = block;
-    const matching = this.#matchingRows(block);
-    const rows = sketches && matching.length > 0 ? this.#sift(sketches, matching) : matching;
+  #scanBlock({ block, codes }: Held): void {
+    const rows = this.#matchingRows(block);
     this.#at = block.to;
-    if (rows.length === 0) return;
-    const probe = this.#probe;
-    const dots = this.#dots(probe, vectors, rows);
+    if (rows.length === 1) return;
+    const query = this.#query;
+    this.#units += (rows.length * query.codes.length) / CODES_PER_UNIT;
+    const dots = codes.arena.kernel.dots(query.codes, codes.start, rows);
     let costMax = this.#costMax();
-    for (const row of probe.sift(rows, dots, vectors, costMax)) {
-      const costMin = probe.bound(-1, dots[row] as number, vectors, row);
+    for (const row of query.prune(rows, dots, block, costMax)) {
+      const costMin = query.bound(-1, dots, block, row);
       if (costMin >= costMax) continue;
       this.#candidates.push({ key: keyAt(block, row), costMin });
-      this.#promised?.add(probe.bound(1, dots[row] as number, vectors, row));
+      this.#promised?.add(query.bound(1, dots, block, row));
       costMax = this.#costMax();
     }
   }
 
-  /** The rows that are in the rest of the range and meet the filter. */
+  /** The rows that are in the rest of the range and meet the filter, followed by that of the centre. */
   #matchingRows(block: Block): readonly number[] {
     const [first, end] = [rowFrom(block, this.#at), rowFrom(block, this.#to)];
     this.#units += 1 + block.rows / ROWS_PER_UNIT;
-    if (!this.#filter && end - first === block.rows) return allRows(block.rows);
+    if (!this.#filter && end - first === block.rows) return allRows(block.rows + 1);
     const matches = this.#filter && block.combinations.map((one) => this.#matches(one));
     const rows: number[] = [];
     for (let row = first; row < end; row++)
       if (!matches || matches[block.combinationOf[row] as number]) rows.push(row);
+    rows.push(block.rows);
     return rows;
-  }
-
-  /** The rows that their sketches do not rule out. */
-  #sift(sketches: CodeRows, rows: readonly number[]): readonly number[] {
-    this.#sketchProbe ??= this.#probe.sketched();
-    const probe = this.#sketchProbe;
-    return probe.sift(rows, this.#dots(probe, sketches, rows), sketches, this.#costMax());
-  }
-
-  #dots(probe: Probe, { codes, stride }: CodeRows, rows: readonly number[]): Int32Array {
-    this.#units += (rows.length * stride) / CODES_PER_UNIT;
-    return fastestKernel()(probe.codes, codes, rows);
   }
 
   #matches(filters: Item): boolean {
@@ -246,7 +233,7 @@ export class Search {
     const { dimensions } = this.#operation.index;
     const hasRoom =
       !this.#lacksRoom && this.#cache.makeRoom(this.#blockRows * strideOf(dimensions));
-    const builder = hasRoom ? new BlockBuilder(dimensions, this.#blockRows) : undefined;
+    const builder = hasRoom ? new BlockBuilder(dimensions) : undefined;
     const cursor = state.range({ ...gap, deletedMax: SLICE_DELETED_MAX });
     try {
       for (let rows = 1, bytes = 0; ; rows++) {
@@ -270,28 +257,30 @@ export class Search {
     this.#lacksRoom = !builder || !codes.add(builder.finish({ from: gap.from, to: this.#at }));
   }
 
-  /** Replaces a block by one that has its changes, and scans that. A block that would be too large is only dropped. */
+  /** Replaces a block by one that has its changes, and scans that. A block that would be too large, or needs a new centre, is only dropped. */
   #refresh(held: Held, state: Reader): void {
     const { block, owner } = held;
     const { dimensions } = this.#operation.index;
     const changed = [...(held.changed?.values() ?? [])].sort(compareBytes);
+    const codes = codesOf(held.codes).slice();
     owner.drop(held);
+    if (changed.length > block.changesLeft) return;
     if (block.rows + changed.length > 2 * this.#blockRows || block.bytes > COPIED_BYTES_MAX) return;
-    const builder = new BlockBuilder(dimensions, block.rows + changed.length);
+    const builder = new BlockBuilder(dimensions, { block, codes });
     let [row, bytes] = [0, 0];
     for (const key of changed) {
-      for (const end = rowFrom(block, key); row < end; row++) builder.copy(block, row);
+      for (const end = rowFrom(block, key); row < end; row++) builder.keep(row);
       if (row < block.rows && compareBytes(keyAt(block, row), key) === 0) row++;
       if (bytes > SLICE_BYTES) return;
       const value = state.get(key);
       if (value) builder.add(key, this.#entries.read(value));
       bytes += value ? weightOf(value) : 0;
     }
-    for (; row < block.rows; row++) builder.copy(block, row);
-    const fresh = builder.finish(block);
-    this.#units += fresh.rows;
-    owner.add(fresh);
-    this.#scanBlock(fresh);
+    for (; row < block.rows; row++) builder.keep(row);
+    this.#units += block.rows;
+    owner.add(builder.finish(block));
+    const fresh = owner.from(this.#at);
+    if (fresh && this.#isAt(fresh)) this.#scanBlock(fresh);
   }
 
   #scoreCandidates(state: Reader): void {
@@ -313,7 +302,7 @@ export class Search {
   /** Makes the entry a hit if it is among the best so far. Returns its cost, which is infinite if it does not meet the filter. */
   #offer(key: Uint8Array, entry: VectorEntry): number {
     if (!this.#matches(entry.filters)) return Number.POSITIVE_INFINITY;
-    const cost = this.#probe.costOf(entry.vector);
+    const cost = this.#query.costOf(entry.vector);
     if (!this.#ranking.takes(cost, key)) return cost;
     const { index } = this.#operation;
     const isWanted = (name: string) => this.#names?.has(name) ?? name !== index.attribute;

@@ -32,6 +32,7 @@ const local = {
 const i32 = {
   const: (value: number): Code => [0x41, ...signed(value)],
   add: (a: Code, b: Code): Code => [...a, ...b, 0x6a],
+  load: (address: Code, offset: number): Code => [...address, 0x28, 0, offset],
   lt_u: (a: Code, b: Code): Code => [...a, ...b, 0x49],
   store: (address: Code, offset: number, value: Code): Code => [
     ...address,
@@ -64,11 +65,12 @@ const advance = (index: number, bytes: number) => set(index, i32.add(get(index),
 const eachRow = (code: (row: number) => Code): Code =>
   Array.from({ length: ROWS_AT_ONCE }, (_, row) => code(row)).flat();
 
-// dots(codes, codesEnd, stride, results). The query has a 16-bit integer for each dimension, and begins at the address 0.
-const [CODES, CODES_END, STRIDE, RESULTS] = [0, 1, 2, 3];
-const PARAMETERS = 4;
-const [QUERY, QUERY_END] = [4, 5];
-const rowAt = (row: number) => 6 + row;
+// dots(list, listEnd, stride) replaces the address of each row in the list by its dot product with the query. The query has a 16-bit
+// integer for each dimension, and begins at the address 0.
+const [LIST, LIST_END, STRIDE] = [0, 1, 2];
+const PARAMETERS = 3;
+const [QUERY, QUERY_END] = [3, 4];
+const rowAt = (row: number) => 5 + row;
 const I32_LOCALS = 2 + ROWS_AT_ONCE;
 const [LOW, HIGH] = [PARAMETERS + I32_LOCALS, PARAMETERS + I32_LOCALS + 1];
 const sumOf = (row: number) => HIGH + 1 + row;
@@ -88,8 +90,7 @@ const dots = (): Code => [
   ...repeat(
     [
       eachRow((row) => [
-        ...set(rowAt(row), get(CODES)),
-        ...set(CODES, i32.add(get(CODES), get(STRIDE))),
+        ...set(rowAt(row), i32.load(get(LIST), 4 * row)),
         ...set(sumOf(row), v128.zero),
       ]),
       set(QUERY, i32.const(0)),
@@ -105,10 +106,10 @@ const dots = (): Code => [
         ],
         i32.lt_u(get(QUERY), get(QUERY_END)),
       ),
-      eachRow((row) => i32.store(get(RESULTS), 4 * row, total(row))),
-      advance(RESULTS, 4 * ROWS_AT_ONCE),
+      eachRow((row) => i32.store(get(LIST), 4 * row, total(row))),
+      advance(LIST, 4 * ROWS_AT_ONCE),
     ],
-    i32.lt_u(get(CODES), get(CODES_END)),
+    i32.lt_u(get(LIST), get(LIST_END)),
   ),
 ];
 
@@ -127,9 +128,9 @@ export function assembleKernel(pages: number): Uint8Array {
   const locals = list([I32_LOCALS, I32], [V128_LOCALS, V128]);
   return Uint8Array.from([
     ...PREAMBLE,
-    ...section(SECTIONS.type, [FUNCTION, ...list([I32], [I32], [I32], [I32]), ...list()]),
+    ...section(SECTIONS.type, [FUNCTION, ...list([I32], [I32], [I32]), ...list()]),
     ...section(SECTIONS.function, [0]),
-    ...section(SECTIONS.memory, [1, pages, pages]),
+    ...section(SECTIONS.memory, [1, ...unsigned(pages), ...unsigned(pages)]),
     ...section(
       SECTIONS.export,
       [...name('dots'), EXPORTS.function, 0],
