@@ -105,6 +105,8 @@ export class ShardCodes {
   readonly #cache: VectorCache;
   /** In the order of their ranges. */
   readonly #held: Held[] = [];
+  /** The position that `from` has found last. */
+  #last = 0;
 
   constructor(cache: VectorCache) {
     this.#cache = cache;
@@ -112,7 +114,9 @@ export class ShardCodes {
 
   /** The block whose range has this key of the engine, or else the next one. */
   from(key: Uint8Array): Held | undefined {
-    return this.#held[this.#positionOf(key)];
+    // A scan passes the end of the block before, which spares it the search.
+    this.#last = this.#held[this.#last]?.block.to === key ? this.#last + 1 : this.#positionOf(key);
+    return this.#held[this.#last];
   }
 
   /** The number of blocks that have keys of the range, or one more. */

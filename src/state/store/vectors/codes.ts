@@ -190,7 +190,7 @@ export class QuantizedQuery {
 
   /** The lowest (-1) or the highest (1) cost that the vector in this row can have. `dots` has the kernel's results for it and the centre. */
   bound(side: -1 | 1, dots: Int32Array, stats: CodeStats, row: number): number {
-    const product = this.#product(-side, dots, stats, row, this.#orthogonalNorm(dots, stats));
+    const product = this.#product(-side, dots, stats, row);
     return this.#costFrom(product, stats.rowStats[row * ROW_STATS + SQUARED_NORM] as number, side);
   }
 
@@ -204,13 +204,27 @@ export class QuantizedQuery {
     const perNorm = (1 - costMax) * Math.sqrt(this.#squares);
     const perSquare = this.#distance === 'EUCLIDEAN' ? (1 - SLACK) / 2 : 0;
     const base = perSquare > 0 ? perSquare * this.#squares - costMax ** 2 / 2 : -costMax;
+    const { rowStats } = stats;
+    const sum = this.#sum;
+    const unit = this.#unit;
+    const errorNorm = this.#errorNorm;
+    const centreDot = dots[stats.rows] as number;
     const left: number[] = [];
     for (let i = 0; i < rows.length - 1; i++) {
       const row = rows[i] as number;
-      const squares = stats.rowStats[row * ROW_STATS + SQUARED_NORM] as number;
+      const at = row * ROW_STATS;
+      const squares = rowStats[at + SQUARED_NORM] as number;
       const needed = isCosine ? perNorm * Math.sqrt(squares) : base + perSquare * squares;
+      // This is `#product`, with what all rows share taken out of the loop.
+      const highest =
+        (rowStats[at + OFFSET] as number) * sum +
+        unit *
+          ((rowStats[at + WEIGHT] as number) * centreDot +
+            (rowStats[at + SCALE] as number) * (dots[row] as number)) +
+        errorNorm * (rowStats[at + CODE_NORM] as number) +
+        orthogonalNorm * (rowStats[at + ERROR_NORM] as number);
       // Without a limit, `needed` may be NaN.
-      if (!(this.#product(1, dots, stats, row, orthogonalNorm) < needed)) left.push(row);
+      if (!(highest < needed)) left.push(row);
     }
     return left;
   }
@@ -223,13 +237,9 @@ export class QuantizedQuery {
   }
 
   /** The lowest (-1) or the highest (1) dot product with the vector in this row. */
-  #product(
-    side: number,
-    dots: Int32Array,
-    { rows, rowStats }: CodeStats,
-    row: number,
-    orthogonalNorm: number,
-  ): number {
+  #product(side: number, dots: Int32Array, stats: CodeStats, row: number): number {
+    const { rows, rowStats } = stats;
+    const orthogonalNorm = this.#orthogonalNorm(dots, stats);
     const at = row * ROW_STATS;
     const coded =
       (rowStats[at + WEIGHT] as number) * (dots[rows] as number) +

@@ -74,17 +74,20 @@ class SimdKernel implements Kernel {
     const list = this.#list;
     const steps = Math.ceil(rows.length / ROWS_AT_ONCE);
     const last = rows.length - 1;
+    const stride = query.length;
+    const first = CODES_AT + start;
+    const end = ROWS_AT_ONCE * steps;
     // Each step takes one row from each quarter. The processor prefetches four long runs twice as fast as neighbouring rows.
-    for (let lane = 0, i = 0; lane < ROWS_AT_ONCE; lane++) {
-      for (let step = 0; step < steps; step++, i++)
-        list[ROWS_AT_ONCE * step + lane] =
-          CODES_AT + start + (rows[i < last ? i : last] as number) * query.length;
+    for (let i = 0, at = 0; i < end; i++, at += ROWS_AT_ONCE) {
+      if (at >= end) at -= end - 1;
+      list[at] = first + (rows[i < last ? i : last] as number) * stride;
     }
     this.#query.set(query);
-    this.#dots(LIST_AT, LIST_AT + 4 * ROWS_AT_ONCE * steps, query.length);
-    for (let lane = 0, i = 0; lane < ROWS_AT_ONCE; lane++) {
-      for (let step = 0; step < steps && i <= last; step++, i++)
-        results[rows[i] as number] = list[ROWS_AT_ONCE * step + lane] as number;
+    this.#dots(LIST_AT, LIST_AT + Int32Array.BYTES_PER_ELEMENT * end, stride);
+    const products = results;
+    for (let i = 0, at = 0; i <= last; i++, at += ROWS_AT_ONCE) {
+      if (at >= end) at -= end - 1;
+      products[rows[i] as number] = list[at] as number;
     }
     return results;
   }
