@@ -7,8 +7,7 @@ import { type SecuredRegion, securedPair } from './secured-regions.ts';
 /** OpenTofu and terraform-provider-aws come from conda-forge, as for test/clients. */
 const TOFU = spawnSync('which', ['tofu'], { encoding: 'utf8' }).stdout.trim();
 
-const provider = ({ name, endpoint, root }: SecuredRegion, alias = '') => `provider "aws" {
-  ${alias}
+const provider = ({ name, endpoint, root }: SecuredRegion) => `provider "aws" {
   region                  = "${name}"
   access_key              = "${root.accessKeyId}"
   secret_key              = "${root.secretAccessKey}"
@@ -34,20 +33,18 @@ const table = (name: string, more: string) => `resource "aws_dynamodb_table" "${
 }`;
 
 test.runIf(TOFU)(
-  'OpenTofu manages both kinds of replicas with the policy replicate',
+  'OpenTofu manages a replica with the policy replicate',
   { timeout: 900_000 },
   async () => {
     const { us, eu, work } = await securedPair();
     const blocks = [
       'terraform {\n required_providers {\n aws = { source = "registry.terraform.io/hashicorp/aws" }\n }\n}',
       provider(us),
-      provider(eu, 'alias = "eu"'),
+
       table(
         'inline',
         'replica {\n region_name = "eu-west-1"\n point_in_time_recovery = true\n propagate_tags = true\n }',
       ),
-      table('apart', 'lifecycle { ignore_changes = [replica] }'),
-      'resource "aws_dynamodb_table_replica" "apart" {\n provider = aws.eu\n global_table_arn = aws_dynamodb_table.apart.arn\n}',
     ];
     writeFileSync(join(work, 'main.tf'), blocks.join('\n'));
     writeFileSync(join(work, 'regions.crt'), us.files.ca + eu.files.ca);
@@ -66,7 +63,7 @@ test.runIf(TOFU)(
       us.root,
       env,
     );
-    expect(await eu.api().tableNames()).toEqual(['apart', 'inline']);
+    expect(await eu.api().tableNames()).toEqual(['inline']);
     await us.shell('tofu destroy -auto-approve', us.root, env);
     for (const region of [us, eu]) expect(await region.api().tableNames()).toEqual([]);
   },

@@ -177,7 +177,10 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
   await expect(replica('Create')).rejects.toThrow(
     'has refused the replica: its endpoint is no node with --peers',
   );
-  await eu.restartWith(us, await us.newKey('eu', ['flotilla:Replicate']));
+  await eu.restartWith(
+    us,
+    await us.newKey('eu', ['flotilla:Replicate', 'dynamodb:*TableReplica', ...configuring]),
+  );
   await expect(replica('Create', 'secrets')).rejects.toThrow(
     'not authorized to perform: flotilla:Replicate',
   );
@@ -230,6 +233,21 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
   await replica('Delete');
   expect(await describe()).not.toHaveProperty('Replicas');
   await until('the replica is gone', async () => (await eu.api().tableNames()).length === 0);
+
+  // Those for `aws_dynamodb_table_replica` go to the endpoint of the replica, and are signed for the source.
+  const toSource = eu.api(us.name);
+  await toSource.call('UpdateTable', creation);
+  await until(
+    'the replica is active again',
+    async () => (await describe(toSource)).Replicas?.[0]?.ReplicaStatus === 'ACTIVE',
+  );
+  const deletion = (RegionName: string) => ({
+    TableName,
+    ReplicaUpdates: [{ Delete: { RegionName } }],
+  });
+  await expect(toSource.call('UpdateTable', deletion('third'))).rejects.toThrow('is signed for');
+  await toSource.call('UpdateTable', deletion(eu.name));
+  await until('the source has no replica', async () => !(await describe(toSource)).Replicas);
 });
 
 test('mistakes in the file of the peers are named, and its secrets are not', async () => {
