@@ -1,3 +1,4 @@
+import { hash32, utf8 } from '../../base/bytes/index.ts';
 import type { GlobalIndexSpec } from '../../state/controller/index.ts';
 
 /** The table with the items of the clients. Its partition key is `pk`, a string. If it has a sort key, this is `sk`, a number. */
@@ -33,6 +34,13 @@ export type ItemKind = (typeof ITEM_KINDS)[number];
 export type Item = Readonly<
   Record<string, { readonly S: string; readonly N: string; readonly L: { readonly S: string }[] }>
 >;
+
+/** Attributes whose names and order follow from a value, so that a table has layouts that are too rare to be shared. */
+export function optionalAttributes(value: string): Record<string, { readonly BOOL: boolean }> {
+  const bits = hash32(utf8(value), 0);
+  const names = Array.from({ length: bits & 3 }, (_, i) => `flag${(bits >>> (2 + 3 * i)) & 7}`);
+  return Object.fromEntries(names.map((name) => [name, { BOOL: true }]));
+}
 
 /** The key of an item, as requests have it. */
 export interface ItemKey {
