@@ -26,4 +26,12 @@ export const COMPACT_MUTANTS: readonly Mutant[] = [
     to: 'for (const contents of countersOf(shard, storageKey).slice(1)) {',
     worlds: 'upgrading',
   },
+  {
+    name: 'a move carries the numbers of names to another group',
+    rule: 'E4',
+    file: 'state/store/stored-value.ts',
+    from: 'value[headerBytes(value)] !== COMPACT;',
+    to: 'value[headerBytes(value)] === SHARED;',
+    worlds: 'moves',
+  },
 ];

@@ -65,7 +65,7 @@ export function nameOf(key: Uint8Array): string {
 
 /** The inverse of {@link nameOf}. */
 export function bytesOfName(name: string): Uint8Array {
-  const key = new Uint8Array(name.length);
+  const key = allocateBytes(name.length);
   for (let i = 0; i < key.length; i++) key[i] = name.charCodeAt(i);
   return key;
 }

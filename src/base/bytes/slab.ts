@@ -1,5 +1,6 @@
 /** The maximum length of an array that is cut from a slab, in bytes. */
 export const SMALL_BYTES_MAX = 2048;
+const IN_HEAP_BYTES_MAX = 64;
 const SLAB_BYTES = 64 * 1024;
 /** Up to this length, in bytes, a loop is faster than a view and a call. */
 const LOOP_BYTES_MAX = 64;
@@ -17,6 +18,11 @@ export function allocateBytes(length: number): Uint8Array {
   const bytes = room(length);
   used += length;
   return bytes;
+}
+
+/** Like {@link allocateBytes}, but an array that is short enough for V8's own heap is made there. Most keys of indexes are longer. */
+export function allocateKey(length: number): Uint8Array {
+  return length > IN_HEAP_BYTES_MAX ? allocateBytes(length) : new Uint8Array(length);
 }
 
 /** Lets `write` fill a new array and returns it with the length that `write` returns. `lengthMax` must not exceed SMALL_BYTES_MAX. */

@@ -47,9 +47,20 @@ export function globalEntryKey(
   // A vector index without a partition key spreads its entries by the keys of their items.
   if (index.partition.length === 0) return storageKey(index.id, makeItemKey(itemTail(key)));
   const { partition, hash } = indexPartition(globalPartition(encodeKeys(index.partition, item)));
-  const prefixes = encodeKeys(index.sort, item).map((value) => indexSortPrefix(value, true));
-  const sort = prefixes.length === 0 ? itemTail(key) : concatBytes([...prefixes, itemTail(key)]);
-  return storageKey(index.id, { partition, sort, hash });
+  sortWriter.reset();
+  for (const value of encodeKeys(index.sort, item)) writeEscaped(sortWriter, value).u8(ZERO).u8(END);
+  return storageKey(index.id, { partition, sort: sortWriter.raw(itemTail(key)).view(), hash });
+}
+
+const sortWriter = new ByteWriter();
+
+function writeEscaped(writer: ByteWriter, value: Uint8Array): ByteWriter {
+  if (!value.includes(ZERO)) return writer.raw(value);
+  for (const byte of value) {
+    writer.u8(byte);
+    if (byte === ZERO) writer.u8(AFTER_ZERO);
+  }
+  return writer;
 }
 
 /** The partition key of a global index with these encoded values, one for each attribute. */
@@ -103,11 +114,7 @@ function hashOf(bytes: Uint8Array): Uint8Array {
  * whose sort keys begin with these bytes.
  */
 export function indexSortPrefix(sort: Uint8Array, isWhole: boolean): Uint8Array {
-  const writer = new ByteWriter(sort.length + 4);
-  for (const byte of sort) {
-    writer.u8(byte);
-    if (byte === ZERO) writer.u8(AFTER_ZERO);
-  }
+  const writer = writeEscaped(new ByteWriter(sort.length + 4), sort);
   if (isWhole) writer.u8(ZERO).u8(END);
   return writer.take();
 }

@@ -107,7 +107,7 @@ export { decodeWithVector, PathReader, returnedItems } from './path-reader.ts';
 export { project, projector } from './project.ts';
 export { isSameItem } from './same-item.ts';
 export {
-  entryOf,
+  entryOf, haveSameKeys, isIndexed,
   type IndexKey,
   indexProblem,
   indexUnits,

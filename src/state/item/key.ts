@@ -1,4 +1,5 @@
 import {
+  allocateKey,
   type Hash64,
   hash64,
   hexU32,
@@ -168,7 +169,7 @@ function build(tableId: number, key: ItemKey, sort: Uint8Array | undefined): Uin
   const { partition, hash } = key;
   if (partition.length > 0xffff)
     throw new RangeError(`a partition key of ${partition.length} bytes`);
-  const bytes = new Uint8Array(PARTITION_OFFSET + partition.length + (sort?.length ?? 0));
+  const bytes = allocateKey(PARTITION_OFFSET + partition.length + (sort?.length ?? 0));
   writeTableAndHash(bytes, tableId, hash);
   bytes[LENGTH_OFFSET] = partition.length >> 8;
   bytes[LENGTH_OFFSET + 1] = partition.length;

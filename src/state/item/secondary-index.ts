@@ -131,7 +131,7 @@ export function indexUnits(
   });
   const unitsIn = (index: SecondaryIndex): number => {
     const [old, next] = [projectionOf(index, before), projectionOf(index, after)];
-    const stays = old && next && keysOf(index).every(({ name }) => isSame(name));
+    const stays = old && next && haveSameKeys(index, before as Item, after as Item);
     const all = index.projected || index.vector ? undefined : whole;
     if (stays && (all ? all.areEqual : old.size === next.size && [...old.keys()].every(isSame)))
       return 0;
@@ -157,8 +157,9 @@ function sizesIn(item: Item | undefined): (name: string) => number {
 }
 
 function once<Result>(compute: (name: string) => Result): (name: string) => Result {
-  const known = new Map<string, Result>();
+  let known: Map<string, Result> | undefined;
   return (name) => {
+    known ??= new Map();
     const result = known.get(name) ?? compute(name);
     known.set(name, result);
     return result;
@@ -191,6 +192,16 @@ function projectionOf(index: SecondaryIndex, item: Item | undefined): Item | und
     if (value) entry.set(name, value);
   }
   return entry;
+}
+
+/** Whether both items have all keys of the index, with equal values. */
+export function haveSameKeys({ partition, sort }: SecondaryIndex, a: Item, b: Item): boolean {
+  const isSame = ({ name }: IndexKey) => {
+    const one = a.get(name);
+    const other = b.get(name);
+    return one !== undefined && other !== undefined && equalValues(one, other);
+  };
+  return partition.every(isSame) && sort.every(isSame);
 }
 
 export function keysOf({ partition, sort }: SecondaryIndex): readonly IndexKey[] {

@@ -1,9 +1,9 @@
-import { afterKey, equalBytes, nameOf } from '../../base/bytes/index.ts';
+import { afterKey, nameOf } from '../../base/bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../storage/engine/index.ts';
 import {
   copyOfItem,
   encodeStoredItem,
-  entryOf,
+  entryOf, haveSameKeys, isIndexed,
   globalEntryKey,
   type Item,
   jsonLengthOf,
@@ -34,11 +34,9 @@ export function changedIndex(
   before: Item | undefined,
   after: Item | undefined,
 ): ChangedIndex {
-  const parts = splitStorageKey(key);
-  const from = before && globalEntryKey(index, parts, before);
-  const to = from && after && globalEntryKey(index, parts, after);
-  const hasLeft = from && !(to && equalBytes(from, to));
-  return { index: index.id, left: hasLeft ? from : undefined };
+  const stays = before && after && haveSameKeys(index, before, after) && isIndexed(index, after);
+  const left = before && !stays ? globalEntryKey(index, splitStorageKey(key), before) : undefined;
+  return { index: index.id, left };
 }
 
 /** An item as it is stored, with the attributes that the indexes need. */

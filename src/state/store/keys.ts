@@ -1,4 +1,4 @@
-import { ByteReader, writeU32, writeU64 } from '../../base/bytes/index.ts';
+import { allocateKey, ByteReader, writeU32, writeU64 } from '../../base/bytes/index.ts';
 import { type Range, STATE_KEY_BYTES_MAX } from '../../storage/engine/index.ts';
 import { storagePlace } from '../item/index.ts';
 import type { SegmentId } from './journal/segment.ts';
@@ -100,7 +100,7 @@ function blockKey(kind: number, generation: number, block: number): Uint8Array {
 }
 
 export function itemKey(storageKey: Uint8Array): Uint8Array {
-  const key = new Uint8Array(1 + storageKey.length);
+  const key = allocateKey(1 + storageKey.length);
   key[0] = ITEM;
   key.set(storageKey, 1);
   return key;
@@ -180,7 +180,7 @@ export const PENDING_RANGE = kinds(PENDING);
 
 /** The key of a change that global indexes have yet to apply. `version` is that of the item after the change. */
 export function pendingKey(storageKey: Uint8Array, version: number): Uint8Array {
-  const key = new Uint8Array(9 + storageKey.length);
+  const key = allocateKey(9 + storageKey.length);
   key[0] = PENDING;
   key.set(storageKey, 1);
   writeU64(key, 1 + storageKey.length, version);
@@ -200,7 +200,7 @@ function withKind(kind: number, key: Uint8Array): Uint8Array {
 
 /** The key for an entry of a global index that was removed in this period. */
 export function removedKey(period: number, storageKey: Uint8Array): Uint8Array {
-  const key = new Uint8Array(5 + storageKey.length);
+  const key = allocateKey(5 + storageKey.length);
   key[0] = REMOVED;
   writeU32(key, 1, period);
   key.set(storageKey, 5);

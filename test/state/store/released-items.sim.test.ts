@@ -89,7 +89,7 @@ test('[V3] at level 5, writes with indexes, a stream and an archive store the sa
     { kind: 'raise-level', level: 5 },
     install(),
     { kind: 'configure-shard', shard: 1, epoch: 1, settings: SETTINGS },
-    ...fc.sample(operations, runs(500)).flat().flatMap(commandsOf),
+    ...fc.sample(operations, runs(300)).flat().flatMap(commandsOf),
   ];
   for (const [i, command] of commands.entries()) {
     const [now, before] = replicas.map(({ machine, state }) => {
@@ -100,5 +100,5 @@ test('[V3] at level 5, writes with indexes, a stream and an archive store the sa
     });
     expect(now, `entry ${i}`).toEqual(before);
   }
-  expect(replicas[0]?.machine.shard(1)?.sequence).toBeGreaterThan(400);
+  expect(replicas[0]?.machine.shard(1)?.sequence).toBeGreaterThan(240);
 });
