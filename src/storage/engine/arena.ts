@@ -89,16 +89,18 @@ export class Arena {
     return this.chunk(address).subarray(at, at + length);
   }
 
-  /** Compares stored bytes with a key, in the order of `compareBytes`. */
-  compare(address: number, length: number, key: Uint8Array): number {
+  /**
+   * Compares stored bytes with a key, in the order of `compareBytes`. The first `known` bytes must be equal. Unless the result is 0, its
+   * magnitude is one more than the length of their common prefix.
+   */
+  compare(address: number, length: number, key: Uint8Array, known = 0): number {
     const chunk = this.chunk(address);
     const at = address & OFFSET_MASK;
     const shared = length < key.length ? length : key.length;
-    for (let i = 0; i < shared; i++) {
-      const difference = (chunk[at + i] as number) - (key[i] as number);
-      if (difference !== 0) return difference;
-    }
-    return length - key.length;
+    let i = known;
+    while (i < shared && chunk[at + i] === key[i]) i++;
+    const difference = i < shared ? (chunk[at + i] as number) - (key[i] as number) : length - key.length;
+    return difference === 0 ? 0 : difference < 0 ? -1 - i : 1 + i;
   }
 
   chunk(address: number): Uint8Array {

@@ -8,6 +8,9 @@ const ENTRY = 2;
 /** The position before the first entry and after the last one. */
 export const NOWHERE = -1;
 
+/** Compares the key of an entry with a key, like `Arena.compare`. */
+type Compare = (entry: number, key: Uint8Array, known: number) => number;
+
 /**
  * The entries of a memtable in the order of their keys. They are in a list of sorted blocks, which is a B+ tree of two levels. A
  * search compares the first eight bytes of the keys, which are next to each other in memory. It compares whole keys only if these
@@ -16,14 +19,13 @@ export const NOWHERE = -1;
  * A position is valid until the next insert, which changes `version`.
  */
 export class KeyOrder {
-  readonly #compare: (entry: number, key: Uint8Array) => number;
+  readonly #compare: Compare;
   readonly #blocks: { readonly words: Uint32Array; count: number }[] = [];
   /** The two words of each block's first key once more, so that the search for a block touches no block. */
   readonly #firsts: number[] = [];
   #version = 0;
 
-  /** `compare` compares the key of an entry with a key, in the order of `compareBytes`. */
-  constructor(compare: (entry: number, key: Uint8Array) => number) {
+  constructor(compare: Compare) {
     this.#compare = compare;
   }
 
@@ -107,7 +109,7 @@ export class KeyOrder {
       const order =
         (firsts[2 * middle] as number) - high ||
         (firsts[2 * middle + 1] as number) - low ||
-        this.#compare(this.entryAt(middle * BLOCK), key);
+        this.#compare(this.entryAt(middle * BLOCK), key, 0);
       if (order <= 0) from = middle + 1;
       else to = middle;
     }
@@ -118,17 +120,23 @@ export class KeyOrder {
   #search(words: Uint32Array, count: number, key: Uint8Array, high: number, low: number): number {
     let from = 0;
     let to = count;
+    // The keys of a partition have a long common prefix. What the key shares with both bounds, it shares with everything between them.
+    let sharedBelow = 0;
+    let sharedAbove = 0;
     while (from < to) {
       const middle = (from + to) >>> 1;
-      if (this.#order(words, WORDS * middle, key, high, low) < 0) from = middle + 1;
+      const at = WORDS * middle;
+      let order = (words[at] as number) - high || (words[LOW + at] as number) - low;
+      if (order === 0) {
+        order = this.#compare(words[ENTRY + at] as number, key, Math.min(sharedBelow, sharedAbove));
+        if (order === 0) return middle;
+        if (order < 0) sharedBelow = -order - 1;
+        else sharedAbove = order - 1;
+      }
+      if (order < 0) from = middle + 1;
       else to = middle;
     }
     return from;
-  }
-
-  #order(words: Uint32Array, at: number, key: Uint8Array, high: number, low: number): number {
-    const difference = (words[at] as number) - high || (words[LOW + at] as number) - low;
-    return difference || this.#compare(words[ENTRY + at] as number, key);
   }
 
   #split(index: number): void {

@@ -47,7 +47,7 @@ export const NOW = 0xffff_ffff;
 export class Memtable {
   readonly #seed: number;
   readonly #arena: Arena;
-  readonly #order = new KeyOrder((entry, key) => this.compare(entry, key));
+  readonly #order = new KeyOrder((entry, key, known) => this.compare(entry, key, known));
   // All arrays start small and double, since a node has thousands of empty tables.
   #entries = new Uint32Array(8 * ENTRY_WORDS);
   #entryCount = 1;
@@ -243,10 +243,10 @@ export class Memtable {
   }
 
   /** Compares the entry's key with `key`, in the order of `compareBytes`. */
-  compare(entry: number, key: Uint8Array): number {
+  compare(entry: number, key: Uint8Array, known = 0): number {
     const at = entry * ENTRY_WORDS;
     const length = this.#entries[at + KEY_LENGTH] as number;
-    return this.#arena.compare(this.#entries[at + KEY] as number, length, key);
+    return this.#arena.compare(this.#entries[at + KEY] as number, length, key, known);
   }
 
   /** Returns the slot that has the key, or the empty slot where it belongs. Uses linear probing. */
