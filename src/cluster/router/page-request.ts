@@ -41,12 +41,20 @@ export class PageRequest implements RetriedRequest<GroupReply, PagePart | Failur
     const { id, epoch } = route.shard;
     const read = this.#read;
     read.turnTo(route.shard, onlyHash(from, to), attempts);
-    const { group, consistent } = read;
-    const hasBudget = supports(this.#memory.client.routing.map.level, 'work-budget');
-    const budget = hasBudget ? this.#operation.budget : undefined;
-    const query = { shard: id, epoch, operation: { ...this.#operation, from, to, budget } };
+    const { group, consistent, replica } = read;
+    const { client } = this.#memory;
+    const { level } = client.routing.map;
+    const isRemote = replica !== client.cluster.self;
+    const mayPack = (isRemote && supports(level, 'compact-changes')) || undefined;
+    const budget = supports(level, 'work-budget') ? this.#operation.budget : undefined;
+    const query = {
+      shard: id,
+      epoch,
+      operation: { ...this.#operation, from, to, budget },
+      mayPack,
+    };
     const request = { kind: 'page', group, query, consistent } as const;
-    return this.#memory.client.sendTo(read.replica, request, attempts);
+    return client.sendTo(replica, request, attempts);
   }
 
   judge(reply: GroupReply, attempts: RetryState): Verdict<PagePart | Failure> {

@@ -1,7 +1,14 @@
 import type { SimRandom } from '../random.ts';
 import { type Client, isConsistent, type Shared } from './client.ts';
 import type { Histories, Stamp } from './histories.ts';
-import { ITEM_KINDS, optionalAttributes, type Item, type ItemKey, itemName, TABLE } from './items.ts';
+import {
+  ITEM_KINDS,
+  type Item,
+  type ItemKey,
+  itemName,
+  optionalAttributes,
+  TABLE,
+} from './items.ts';
 import {
   assertDone,
   isAnswered,
@@ -138,7 +145,12 @@ export class SingleClient implements Client {
     const isNew = version === 0;
     const request = requestOf('PutItem', {
       TableName: TABLE,
-      Item: { ...optionalAttributes(value), ...this.#keyOf(name), v: { S: value }, n: { N: String(version + 1) } },
+      Item: {
+        ...optionalAttributes(value),
+        ...this.#keyOf(name),
+        v: { S: value },
+        n: { N: String(version + 1) },
+      },
       ConditionExpression: isNew ? 'attribute_not_exists(n)' : 'n = :version',
       ...(!isNew && { ExpressionAttributeValues: { ':version': { N: String(version) } } }),
     });

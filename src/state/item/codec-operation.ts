@@ -24,6 +24,7 @@ import type {
   WriteOperation,
   WriteOutcome,
 } from './operation.ts';
+import { readPackedList } from './packed-list.ts';
 
 /**
  * Encodes operations and outcomes. They are parts of the commands and queries of store/, which have a version in front.
@@ -31,7 +32,7 @@ import type {
  *     write operation   kind, u8 · flags, u8 · condition? · fields of the kind
  *     write outcome     kind, u8 · fields of the kind
  *     page operation    flags, u8 · from · to · limit · maxBytes · filter? · projection? · index? · lastKey? · budget?
- *     page outcome      items · count · scannedCount · bytesRead · lastKey? · fetched? · work?
+ *     page outcome      items · count · scannedCount · bytesRead · lastKey? · fetched? · work? · packed items?
  *
  * The flags show which of the optional parts exist. Decoded data are views of the bytes that were read.
  */
@@ -235,11 +236,12 @@ export function writePageOutcome(writer: ByteWriter, outcome: PageOutcome): void
       .boolean(fetched !== undefined)
       .varint(work.steps)
       .boolean(work.isRefused);
+  if (outcome.packed) writer.raw(outcome.packed);
 }
 
 /** Decodes the outcome of a page operation, to the end of the reader. Its bytes are copies. Throws {@link MalformedError}. */
 export function readPageOutcome(reader: ByteReader): PageOutcome {
-  const items = JsonList.of(readList(reader, () => reader.bytes()));
+  const listed = JsonList.of(readList(reader, () => reader.bytes()));
   const count = reader.varint();
   const scannedCount = reader.varint();
   const bytesRead = reader.varint();
@@ -249,6 +251,7 @@ export function readPageOutcome(reader: ByteReader): PageOutcome {
   const hasWork = reader.remaining > 0;
   if (hasWork && !reader.boolean()) fetched = undefined;
   const work = hasWork ? { steps: reader.varint(), isRefused: reader.boolean() } : undefined;
+  const items = reader.remaining > 0 ? readPackedList(reader) : listed;
   return { items, count, scannedCount, bytesRead, lastKey, fetched, work };
 }
 

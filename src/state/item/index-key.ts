@@ -48,7 +48,8 @@ export function globalEntryKey(
   if (index.partition.length === 0) return storageKey(index.id, makeItemKey(itemTail(key)));
   const { partition, hash } = indexPartition(globalPartition(encodeKeys(index.partition, item)));
   sortWriter.reset();
-  for (const value of encodeKeys(index.sort, item)) writeEscaped(sortWriter, value).u8(ZERO).u8(END);
+  for (const value of encodeKeys(index.sort, item))
+    writeEscaped(sortWriter, value).u8(ZERO).u8(END);
   return storageKey(index.id, { partition, sort: sortWriter.raw(itemTail(key)).view(), hash });
 }
 

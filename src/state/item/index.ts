@@ -107,10 +107,12 @@ export { decodeWithVector, PathReader, returnedItems } from './path-reader.ts';
 export { project, projector } from './project.ts';
 export { isSameItem } from './same-item.ts';
 export {
-  entryOf, haveSameKeys, isIndexed,
+  entryOf,
+  haveSameKeys,
   type IndexKey,
   indexProblem,
   indexUnits,
+  isIndexed,
   keysOf,
   namesReadBy,
   type SecondaryIndex,

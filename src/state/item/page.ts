@@ -10,6 +10,7 @@ import {
   READ_UNIT_BYTES,
   type StoredItem,
 } from './operation.ts';
+import { PackedListWriter } from './packed-list.ts';
 import { PathReader, returnedItems } from './path-reader.ts';
 import { projector } from './project.ts';
 import { sizeOfItem } from './size.ts';
@@ -23,6 +24,7 @@ import { ITEM_STEPS_MAX, PAGE_STEPS_MAX, STEPS } from './work.ts';
 export class PageCollector {
   readonly #operation: PageOperation;
   readonly #items = new JsonListWriter();
+  readonly #packed: PackedListWriter | undefined;
   readonly #filter: ConditionEvaluator | undefined;
   /** Reads what decides whether an item passes, and what it counts. */
   readonly #seen: PathReader | undefined;
@@ -39,7 +41,8 @@ export class PageCollector {
   #bytesRead = 0;
   #fetched: FetchedItems = { bytes: 0, units: 0 };
 
-  constructor(operation: PageOperation) {
+  /** With `mayPack`, the outcome has whole items in `packed`. */
+  constructor(operation: PageOperation, mayPack = false) {
     if (operation.limit < 1) throw new RangeError(`a page of at most ${operation.limit} items`);
     const { filter, projection, index, budget } = operation;
     const stepsMax = budget === undefined ? Number.POSITIVE_INFINITY : ITEM_STEPS_MAX;
@@ -47,6 +50,8 @@ export class PageCollector {
     this.#filter = filter && new ConditionEvaluator(filter, stepsMax);
     const paths = index?.attributes ?? (filter && pathsOf(filter));
     this.#seen = paths && new PathReader(paths);
+    this.#packed =
+      mayPack && !projection && budget !== undefined ? new PackedListWriter() : undefined;
     this.#returned = projection && PathNode.rootOf(projection);
   }
 
@@ -74,6 +79,7 @@ export class PageCollector {
     const { index, budget } = this.#operation;
     return {
       items: this.#items.finish(),
+      packed: this.#packed?.finish(),
       count: this.#count,
       scannedCount: this.#scannedCount,
       bytesRead: this.#bytesRead,
@@ -90,7 +96,9 @@ export class PageCollector {
     if (!this.#passes(seen)) return;
     this.#count += 1;
     if (this.#operation.countOnly) return;
-    if (stored instanceof CompactItem) {
+    if (this.#packed) {
+      this.#convertedBytes = Math.max(this.#convertedBytes, this.#packed.add(stored));
+    } else if (stored instanceof CompactItem) {
       const written = this.#items.addCompact(stored, this.#returned);
       this.#convertedBytes = Math.max(this.#convertedBytes, written);
     } else {

@@ -3,9 +3,11 @@ import { type Range, type Reader, SLICE_DELETED_MAX } from '../../storage/engine
 import {
   copyOfItem,
   encodeStoredItem,
-  entryOf, haveSameKeys, isIndexed,
+  entryOf,
   globalEntryKey,
+  haveSameKeys,
   type Item,
+  isIndexed,
   jsonLengthOf,
   type SecondaryIndex,
   type StoredItem,

@@ -99,7 +99,8 @@ export class Arena {
     const shared = length < key.length ? length : key.length;
     let i = known;
     while (i < shared && chunk[at + i] === key[i]) i++;
-    const difference = i < shared ? (chunk[at + i] as number) - (key[i] as number) : length - key.length;
+    const difference =
+      i < shared ? (chunk[at + i] as number) - (key[i] as number) : length - key.length;
     return difference === 0 ? 0 : difference < 0 ? -1 - i : 1 + i;
   }
 

@@ -38,7 +38,11 @@ const SETTINGS = {
   archive: 4,
 };
 
-const plain = { condition: undefined, returnItemOnConditionFailure: false, returnValues: 'NONE' } as const;
+const plain = {
+  condition: undefined,
+  returnItemOnConditionFailure: false,
+  returnValues: 'NONE',
+} as const;
 const puts = fc.tuple(fc.oneof(item, denseItem), fc.nat(63)).map(([some, bits]) => {
   const L = Array.from({ length: 12 }, (_, i) => ({ N: `${(i - (bits % 3)) / 7}` }));
   const keys = itemOf({ x: { S: `x${bits & 1}` }, y: { S: `y\0${bits & 2}` }, vector: { L } });
@@ -50,7 +54,12 @@ const puts = fc.tuple(fc.oneof(item, denseItem), fc.nat(63)).map(([some, bits]) 
 });
 const operations = fc.oneof(
   { weight: 3, arbitrary: puts },
-  { weight: 3, arbitrary: denseUpdate.map((update): WriteOperation[] => [{ ...plain, kind: 'update', key: new Map(), update }]) },
+  {
+    weight: 3,
+    arbitrary: denseUpdate.map((update): WriteOperation[] => [
+      { ...plain, kind: 'update', key: new Map(), update },
+    ]),
+  },
   fc.constant<WriteOperation[]>([{ ...plain, kind: 'delete' }]),
 );
 
@@ -76,7 +85,10 @@ function commandsOf(operation: WriteOperation, i: number): DataCommand[] {
 }
 
 test('[V3] at level 5, writes with indexes, a stream and an archive store the same bytes as in 0.3.0', async () => {
-  const released = await releasedExports<{ DataMachine: typeof DataMachine }>(5, 'state/store/index.js');
+  const released = await releasedExports<{ DataMachine: typeof DataMachine }>(
+    5,
+    'state/store/index.js',
+  );
   const replicas = await Promise.all(
     [DataMachine, released.DataMachine].map(async (Machine) => {
       const state = await openReplicaStates(new MemoryEngine()).open(1);
@@ -96,7 +108,10 @@ test('[V3] at level 5, writes with indexes, a stream and an archive store the sa
       const { writes, result } = machine.apply(withWallTime(encodeCommand(command), 1 + i), state);
       const all = [...writes, ...machine.cacheWrites(state)];
       state.apply(state.appliedIndex + 1, 1, all);
-      return [toHex(result), ...all.map(({ key, value }) => `${toHex(key)} ${value && toHex(value)}`)];
+      return [
+        toHex(result),
+        ...all.map(({ key, value }) => `${toHex(key)} ${value && toHex(value)}`),
+      ];
     });
     expect(now, `entry ${i}`).toEqual(before);
   }

@@ -52,11 +52,12 @@ export class PageReader {
   constructor(
     operation: PageOperation,
     sliceItems = operation.index ? INDEX_SLICE_ITEMS : SLICE_ITEMS,
+    mayPack = false,
   ) {
     this.#operation = operation;
     this.#sliceItems = sliceItems;
     this.#deletedMax = Math.min(SLICE_DELETED_MAX, DELETED_PER_ITEM * sliceItems);
-    this.#collector = new PageCollector(operation);
+    this.#collector = new PageCollector(operation, mayPack);
     this.#from = itemKey(operation.from);
     this.#to = itemKey(operation.to);
   }

@@ -16,6 +16,8 @@ export interface PageQuery {
   readonly shard: number;
   readonly epoch: number;
   readonly operation: PageOperation;
+  /** The page goes to another node, and the cluster has `compact-changes`. */
+  readonly mayPack?: true | undefined;
 }
 
 export interface PageRequest {
@@ -33,11 +35,11 @@ export interface PageReply {
 export function pageOf(query: PageQuery): Query<PageOutcome | 'more' | 'wrong-shard'> {
   let reader: PageReader | undefined;
   const ahead: Ahead = ({ sliceItems }, state) => {
-    reader ??= new PageReader(query.operation, sliceItems);
+    reader ??= new PageReader(query.operation, sliceItems, query.mayPack);
     return reader.ahead(state);
   };
   return withAhead(ahead, ({ shards, layouts, sliceItems }, state) => {
-    reader ??= new PageReader(query.operation, sliceItems);
+    reader ??= new PageReader(query.operation, sliceItems, query.mayPack);
     const shard = shards.get(query.shard);
     const gone = shard?.epoch !== query.epoch || shard.state !== 'serving';
     return gone ? 'wrong-shard' : reader.step(state, layouts);
@@ -64,6 +66,7 @@ export const readPage: QueryKind<PageRequest, PageReply> = {
   write(writer, { query, consistent }) {
     writer.varint(query.shard).varint(query.epoch).boolean(consistent);
     writePageOperation(writer, query.operation);
+    if (query.mayPack) writer.boolean(true);
   },
 
   read(reader, group) {
@@ -73,8 +76,9 @@ export const readPage: QueryKind<PageRequest, PageReply> = {
     // The operation outlives the frame that it came in.
     const rest = new ByteReader(copyBytes(reader.raw(reader.remaining)));
     const operation = readPageOperation(rest);
+    const mayPack = rest.skip(1) || undefined;
     rest.end();
-    return { kind: 'page', group, query: { shard, epoch, operation }, consistent };
+    return { kind: 'page', group, query: { shard, epoch, operation, mayPack }, consistent };
   },
 
   reply: {
