@@ -106,7 +106,7 @@ process.exit();
 /** Starts new nodes, and resolves when every group is led by the replica that should lead it. */
 async function formed(count: number): Promise<readonly ChildProcess[]> {
   const directory = makeDirectory(options.data);
-  const profile = options['cpu-prof'];
+  const profile = options['cpu-prof'] || undefined;
   const nodeOptions = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
   const started = NODES.map((i) =>
     launchNode(`n${i}`, TREE, nodeOptions, [
