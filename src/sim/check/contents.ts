@@ -9,6 +9,7 @@ import {
 } from '../../state/store/index.ts';
 import { EngineDamagedError } from '../../storage/engine/index.ts';
 import type { World } from '../world.ts';
+import { inspect } from './inspect.ts';
 
 /** The key of the group's configuration. It is written when a replica is flushed, so some replicas may not have it. */
 const CONFIG_KEY = '0f';
@@ -88,7 +89,7 @@ export function miscounted(world: World): string[] {
       for (const shard of machine.shards()) {
         if (shard.state !== 'serving') continue;
         const view = replica.state.view();
-        const found = unlessDamaged(() => machine.query(recount(shard.id), view));
+        const found = unlessDamaged(() => inspect(machine, recount(shard.id), view));
         view.close();
         if (!found || isSameContents(found, shard)) continue;
         wrong.push(
@@ -108,7 +109,7 @@ export function unrewritten(world: World): string[] {
       for (const shard of supports(machine.level, 'compact-items') ? machine.shards() : []) {
         if (shard.state !== 'serving' || shard.jsonFrom) continue;
         const view = replica.state.view();
-        const found = unlessDamaged(() => machine.query(countJsonItems(shard.id), view));
+        const found = unlessDamaged(() => inspect(machine, countJsonItems(shard.id), view));
         view.close();
         if (found) wrong.push(`${name}: shard ${shard.id} still has ${found} items as JSON`);
       }
@@ -125,7 +126,7 @@ export function misindexed(world: World): string[] {
       for (const shard of machine.shards()) {
         if (shard.state !== 'serving') continue;
         const view = replica.state.view();
-        const found = unlessDamaged(() => machine.query(localIndexFaults(shard.id), view)) ?? [];
+        const found = unlessDamaged(() => inspect(machine, localIndexFaults(shard.id), view)) ?? [];
         view.close();
         for (const fault of found) wrong.push(`${name}: group ${replica.group}: ${fault}`);
       }

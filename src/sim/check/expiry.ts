@@ -3,6 +3,7 @@ import { recordWith } from '../../state/controller/index.ts';
 import { dueEntries, dueSeconds, expiryFaults, isRetired } from '../../state/store/index.ts';
 import type { World } from '../world.ts';
 import { unlessDamaged } from './contents.ts';
+import { inspect } from './inspect.ts';
 
 /** A world is not at rest while an item expires within so many milliseconds. */
 const SOON_MS = 60_000;
@@ -26,7 +27,7 @@ export function unsettledExpiry(world: World): string[] {
     }
     for (const { id, table } of replica.isLeader ? machine.expiry.schedules() : []) {
       const request = { id, from: { second: first }, last, entriesMax: 1, bytesMax: 1 };
-      const due = unlessDamaged(() => machine.query(dueEntries(request), replica.state));
+      const due = unlessDamaged(() => inspect(machine, dueEntries(request), replica.state));
       if (isRetired(id, machine.shards(table))) reasons.add('an old expiry index is left');
       else if (due && (due.entries.length > 0 || due.next)) reasons.add('items have not expired');
     }
@@ -38,7 +39,7 @@ export function unsettledExpiry(world: World): string[] {
 export function mislisted(world: World): string[] {
   return [...replicasOf(world)].flatMap(({ name, machine, replica }) => {
     const view = replica.state.view();
-    const faults = unlessDamaged(() => machine.query(expiryFaults, view)) ?? [];
+    const faults = unlessDamaged(() => inspect(machine, expiryFaults, view)) ?? [];
     view.close();
     return faults.slice(0, 3).map((fault) => `${name}: group ${replica.group}: ${fault}`);
   });

@@ -5,6 +5,7 @@ import { entriesFrom, itemsOf } from '../../state/store/index.ts';
 import { EngineDamagedError } from '../../storage/engine/index.ts';
 import { PRESENT } from '../software.ts';
 import type { World } from '../world.ts';
+import { inspect } from './inspect.ts';
 
 const FIRST = new Uint8Array(0);
 const ALL = { items: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
@@ -24,14 +25,14 @@ export function unlikeTheirTables(world: World): string[] {
   for (const table of node?.map.tables ?? []) {
     for (const { id, name } of globalIndexesOf(table)) {
       const wanted = collect(world, table.id, (held, shard, entries) => {
-        const found = held.machine.query(entriesFrom(shard, id, FIRST, ALL), held.replica.state);
+        const found = inspect(held.machine, entriesFrom(shard, id, FIRST, ALL), held.replica.state);
         if (!found) wrong.push(`${table.spec.name}: shard ${shard} does not know ${name}`);
         for (const { key, item } of found?.entries ?? []) {
           entries.set(toHex(key), utf8Text(item?.json ?? FIRST));
         }
       });
       const there = collect(world, id, (held, shard, entries) => {
-        for (const { key, json } of held.machine.query(itemsOf(shard), held.replica.state)) {
+        for (const { key, json } of inspect(held.machine, itemsOf(shard), held.replica.state)) {
           entries.set(toHex(key), utf8Text(json));
         }
       });

@@ -12,6 +12,7 @@ import {
 } from '../../state/controller/index.ts';
 import { itemsOf, type Shard } from '../../state/store/index.ts';
 import type { World } from '../world.ts';
+import { inspect } from './inspect.ts';
 
 type DataReplica = NonNullable<ReturnType<Node['replicas']['data']>>;
 type Ids = Omit<ControllerState, 'map'>;
@@ -168,7 +169,7 @@ function mostApplied(replicas: readonly DataReplica[]): DataReplica {
 function* itemsIn({ machine, replica }: DataReplica, states: readonly Shard['state'][]) {
   for (const { id, table, state } of machine.shards()) {
     if (!states.includes(state)) continue;
-    for (const { key, json } of machine.query(itemsOf(id), replica.state)) {
+    for (const { key, json } of inspect(machine, itemsOf(id), replica.state)) {
       yield [toHex(key), { table, json: utf8Text(json) }] as const;
     }
   }

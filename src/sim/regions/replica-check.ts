@@ -14,6 +14,7 @@ import {
   versionsAfter,
 } from '../../state/store/index.ts';
 import { unsettledIndexes } from '../check/global-indexes.ts';
+import { inspect } from '../check/inspect.ts';
 import type { World } from '../world.ts';
 
 export function tableIn(world: World, name: string): Table | undefined {
@@ -29,10 +30,9 @@ export function versionsIn(world: World, name: string): ReplicatedChange[] | und
   for (const { id, group, hashStart } of table.shards) {
     const held = world.leader(group)?.node?.replicas.data(group);
     for (let next: Uint8Array | undefined = hashBound(table.id, hashFromHex(hashStart)); next; ) {
-      const slice: VersionSlice | undefined = held?.machine.query(
-        versionsAfter(id, feeds, NO_TIMESTAMP, next),
-        held.replica.state,
-      );
+      const slice: VersionSlice | undefined =
+        held &&
+        inspect(held.machine, versionsAfter(id, feeds, NO_TIMESTAMP, next), held.replica.state);
       if (!slice) return undefined;
       all.push(...slice.changes);
       next = slice.next;
