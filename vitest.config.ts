@@ -4,7 +4,8 @@ import { LongestFirst } from './test/sequencer.ts';
 import { filesOf, type Project } from './test/tiers.ts';
 
 /** `npm test` asks for the quick tier. Vitest alone finds every file. */
-const TIER = process.env['TESTS'] === 'quick' ? 'quick' : 'all';
+const { TESTS } = process.env;
+const TIER = TESTS === 'quick' || TESTS === 'all' ? TESTS : 'on-request';
 const REAL = { pool: 'forks', testTimeout: 120_000, hookTimeout: 60_000 } as const;
 
 function project(name: Project, options: ViteUserConfig['test']) {

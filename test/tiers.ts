@@ -2,13 +2,16 @@ import { readdirSync } from 'node:fs';
 
 /** The projects of vitest.config.ts, which say how a file is run. */
 export type Project = 'unit' | 'mit' | 'sim' | 'process' | 'alone';
-/** `npm test` runs the quick tier, which needs nothing but Node.js. `.ci/run` runs all files. */
-export type Tier = 'quick' | 'all';
+/** `npm test` runs the quick tier, which needs nothing but Node.js. `.ci/run` runs all files but those that are only run on request. */
+export type Tier = (typeof ORDER)[number];
+const ORDER = ['quick', 'all', 'on-request'] as const;
 type Row = readonly [pattern: RegExp, project: Project, tier: Tier];
 
 /** The first row that matches decides. A pattern sees the path below test/, without `.test.ts`. */
 export const TIERS: readonly Row[] = [
   [/\.alone$/, 'alone', 'all'],
+  // Like the other sessions of OpenTofu (test/clients), it takes minutes and needs the provider for AWS.
+  [/^process\/region-opentofu$/, 'process', 'on-request'],
 
   [/^process\/everyday$/, 'process', 'quick'],
   [/^process\/readme$/, 'process', 'quick'],
@@ -48,6 +51,6 @@ export function rowOf(file: string): Row {
 export function filesOf(project: Project, tier: Tier): string[] {
   return testFiles().filter((file) => {
     const [, itsProject, itsTier] = rowOf(file);
-    return itsProject === project && (tier === 'all' || itsTier === tier);
+    return itsProject === project && ORDER.indexOf(itsTier) <= ORDER.indexOf(tier);
   });
 }

@@ -4,7 +4,7 @@ import { filesOf, type Project, rowOf, TIERS, testFiles } from '../tiers.ts';
 
 test('every test file has a tier, and is in exactly one project of Vitest', () => {
   const projects = config.test?.projects as { test: { name: Project } }[];
-  const files = projects.flatMap(({ test: { name } }) => filesOf(name, 'all'));
+  const files = projects.flatMap(({ test: { name } }) => filesOf(name, 'on-request'));
   expect(files).toContain('test/house/tiers.test.ts');
   expect(files.sort()).toEqual(testFiles().sort());
 });

@@ -32,39 +32,32 @@ const table = (name: string, more: string) => `resource "aws_dynamodb_table" "${
   ${more}
 }`;
 
-test.runIf(TOFU)(
-  'OpenTofu manages a replica with the policy replicate',
-  { timeout: 900_000 },
-  async () => {
-    const { us, eu, work } = await securedPair();
-    const blocks = [
-      'terraform {\n required_providers {\n aws = { source = "registry.terraform.io/hashicorp/aws" }\n }\n}',
-      provider(us),
+test('OpenTofu manages a replica with the policy replicate', { timeout: 900_000 }, async () => {
+  expect(TOFU, 'tofu is in PATH').not.toBe('');
+  const { us, eu, work } = await securedPair();
+  const blocks = [
+    'terraform {\n required_providers {\n aws = { source = "registry.terraform.io/hashicorp/aws" }\n }\n}',
+    provider(us),
 
-      table(
-        'inline',
-        'replica {\n region_name = "eu-west-1"\n point_in_time_recovery = true\n propagate_tags = true\n }',
-      ),
-    ];
-    writeFileSync(join(work, 'main.tf'), blocks.join('\n'));
-    writeFileSync(join(work, 'regions.crt'), us.files.ca + eu.files.ca);
-    writeFileSync(
-      join(work, 'tofurc'),
-      `provider_installation {\n filesystem_mirror { path = "${join(dirname(TOFU), '../plugins')}" }\n}\n`,
-    );
-    const env = {
-      TF_CLI_CONFIG_FILE: join(work, 'tofurc'),
-      TF_CLI_ARGS: '-no-color',
-      TF_INPUT: '0',
-      CHECKPOINT_DISABLE: '1',
-    };
-    await us.shell(
-      'tofu init; tofu apply -auto-approve; tofu plan -detailed-exitcode',
-      us.root,
-      env,
-    );
-    expect(await eu.api().tableNames()).toEqual(['inline']);
-    await us.shell('tofu destroy -auto-approve', us.root, env);
-    for (const region of [us, eu]) expect(await region.api().tableNames()).toEqual([]);
-  },
-);
+    table(
+      'inline',
+      'replica {\n region_name = "eu-west-1"\n point_in_time_recovery = true\n propagate_tags = true\n }',
+    ),
+  ];
+  writeFileSync(join(work, 'main.tf'), blocks.join('\n'));
+  writeFileSync(join(work, 'regions.crt'), us.files.ca + eu.files.ca);
+  writeFileSync(
+    join(work, 'tofurc'),
+    `provider_installation {\n filesystem_mirror { path = "${join(dirname(TOFU), '../plugins')}" }\n}\n`,
+  );
+  const env = {
+    TF_CLI_CONFIG_FILE: join(work, 'tofurc'),
+    TF_CLI_ARGS: '-no-color',
+    TF_INPUT: '0',
+    CHECKPOINT_DISABLE: '1',
+  };
+  await us.shell('tofu init; tofu apply -auto-approve; tofu plan -detailed-exitcode', us.root, env);
+  expect(await eu.api().tableNames()).toEqual(['inline']);
+  await us.shell('tofu destroy -auto-approve', us.root, env);
+  for (const region of [us, eu]) expect(await region.api().tableNames()).toEqual([]);
+});
