@@ -8,7 +8,7 @@ import {
   RegionEndpoints,
   reasonOf,
 } from '../tools/client/index.ts';
-import { membersOf, objectsOf } from '../tools/formats/index.ts';
+import { membersOf, objectsOf, readLines } from '../tools/formats/index.ts';
 import {
   compareReplicas,
   importUnsent,
@@ -104,7 +104,7 @@ export function abandon(table: string, { endpoint }: EndpointOptions): Promise<v
 
 async function* writesIn(file: string, table: string): AsyncGenerator<UnsentWrite> {
   let number = 0;
-  for await (const line of linesOf(file)) {
+  for await (const line of readLines(createReadStream(file), file)) {
     number++;
     if (line.trim() === '') continue;
     const write = Object(jsonIn(line));
@@ -118,17 +118,6 @@ async function* writesIn(file: string, table: string): AsyncGenerator<UnsentWrit
       );
     yield write;
   }
-}
-
-/** node:readline would also end a line at U+2028, which JSON may contain. */
-async function* linesOf(file: string): AsyncGenerator<string> {
-  let rest = '';
-  for await (const chunk of createReadStream(file, 'utf8')) {
-    const lines = (rest + chunk).split('\n');
-    rest = lines.pop() ?? '';
-    yield* lines;
-  }
-  yield rest;
 }
 
 /** A client for each region that has a replica, beginning with that of the endpoint. */

@@ -101,6 +101,16 @@ describe('deleting a replica', () => {
     await regions.put('west', 'later', 'a');
     expect(await regions.values('west')).toEqual({ west: 'unsent', later: 'a' });
   });
+
+  test('[U9] a table stays when the only replica that is not being deleted is removed', async () => {
+    const regions = await pair(THREE);
+    regions.worlds.isolate('north');
+    for (const region of ['east', 'west']) await regions.put(region, region, 'unsent');
+    for (const region of ['east', 'west']) await regions.ok(region, 'DeleteTable');
+    await regions.ok('east', 'UpdateTable', updates('Delete', 'north'));
+    await regions.pass(8_000);
+    expect(await regions.values('east')).toEqual({ east: 'unsent', west: 'unsent' });
+  });
 });
 
 describe('expiry', () => {
@@ -133,6 +143,17 @@ describe('expiry', () => {
     ]);
     await regions.pass(15_000);
     expect(await regions.values('east')).toEqual({});
+  });
+
+  test('[U10] an early expiry is ignored when it arrives together with its item', async () => {
+    const regions = await withLease(HOUR_MS, await released());
+    regions.worlds.isolate('west');
+    await regions.put('west', 'lease', 'renewed', dueIn(regions, HOUR_MS));
+    await restart(regions, 'west', 2 * HOUR_MS);
+    await regions.pass(8_000);
+    regions.worlds.heal();
+    await regions.pass(10_000);
+    expect(await regions.values('east')).toEqual({ lease: 'renewed' });
   });
 
   test('[U10] a region that returns does not act on a time to live that was switched off', async () => {

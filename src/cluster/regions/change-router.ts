@@ -31,8 +31,12 @@ export async function applyChanges(
   checksExpiries = false,
 ): Promise<string | undefined> {
   const { clock } = client;
-  const until = clock.monotonic() + TIMEOUT_MS;
   let left = newestOf(changes);
+  // Only the item shows whether its expiry is early, so that it must be installed first (U10).
+  const expired = checksExpiries ? expiredItemsIn(changes, left) : [];
+  const reason = expired.length > 0 ? await applyChanges(client, table, feed, expired) : undefined;
+  if (reason !== undefined) return reason;
+  const until = clock.monotonic() + TIMEOUT_MS;
   for (let pauseMs = PAUSE_MS; ; pauseMs *= 2) {
     const failed: ReplicatedChange[] = [];
     let obstacle: string | undefined;
@@ -76,6 +80,17 @@ function newestOf(changes: Changes): Changes {
     if (!known || compareVersions(change, known) > 0) newest.set(name, change);
   }
   return [...newest.values()].sort((a, b) => compareBytes(a.key, b.key));
+}
+
+/** The items whose expiries are among the newest changes. */
+function expiredItemsIn(changes: Changes, newest: Changes): Changes {
+  const expiries = new Map(
+    newest.filter(isExpiry).map(({ key, timestamp }) => [nameOf(key), timestamp]),
+  );
+  if (expiries.size === 0) return [];
+  return changes.filter(
+    ({ key, item, timestamp }) => item && expiries.get(nameOf(key)) === timestamp,
+  );
 }
 
 /** Deletions have commands of their own, which a full disk still takes (L4). */

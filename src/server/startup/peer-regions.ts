@@ -108,7 +108,10 @@ export class PeerConnections implements Regions {
     for (const region of changed) {
       this.#open.get(region)?.endpoints.retire();
       this.#open.delete(region);
-      this.forwarders.delete(region);
+      // Requests that are signed for a former peer must not act on this region's tables, since the file may be half written.
+      this.forwarders.set(region, () =>
+        Promise.reject(new RangeError(`${region} is not among the peers`)),
+      );
       const peer = wanted.get(region);
       if (!peer) continue;
       const endpoints = new RegionEndpoints(peer);

@@ -16,6 +16,7 @@ export { type Compression, decompress, gzip } from './compression.ts';
 export { surveyColumns } from './csv/survey.ts';
 export { detectFormat } from './detect.ts';
 export { type KeyAttribute, keysOfTable, keyText } from './keys.ts';
+export { readLines } from './lines.ts';
 export { type DataFile, dataFilesIn, manifestsOf } from './manifest.ts';
 export { isMembers, type Members, mapMembers, membersOf, objectsOf } from './members.ts';
 export type { ColumnType, ReadOptions } from './options.ts';

@@ -34,3 +34,18 @@ test('[U6] every message passes a dead and a frozen endpoint, compressed, and th
   expect(held).toBe(1);
   expect(Math.max(...sizes)).toBeLessThan(1_000);
 });
+
+test('requests for a region that a reloaded file lacks are refused, not served locally', async () => {
+  const endpoints = [await serve((_, response) => response.end('{}'))];
+  const both = ['ap', 'eu'].map((region) => ({ region, endpoints }));
+  const peers = new PeerConnections('us', both, {
+    readPeers: () => both.slice(0, 1),
+    notice() {},
+    warn() {},
+  });
+  onTestFinished(() => peers.close());
+  peers.reload();
+  await expect(peers.forwarders.get('eu')?.('DeleteTable', '{}')).rejects.toThrow(
+    'eu is not among the peers',
+  );
+});

@@ -35,7 +35,9 @@ export function afterDepartures(
     departure.time,
   );
   // The deletion of a replica is cancelled when it turns out to have the last copy of a table that others were meant to keep.
-  const isLastCopy = next.peers.length === 0 && gone.some((peer) => !isDeleting(next, peer.uuid));
+  const isLastCopy =
+    next.peers.every((peer) => isDeleting(next, peer.uuid)) &&
+    gone.some((peer) => !isDeleting(next, peer.uuid));
   return isDraining(table) && isLastCopy ? alone(uuid, retained, departure.map) : retained;
 }
 
