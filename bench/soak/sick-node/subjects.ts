@@ -47,7 +47,9 @@ export function call<Output>(
 }
 
 export async function statusOf(host: Host): Promise<ClusterStatus> {
-  return (await fetch(`${urlOf(host)}/_flotilla/status?limit=0`)).json() as Promise<ClusterStatus>;
+  const ask = () => fetch(`${urlOf(host)}/_flotilla/status?limit=0`);
+  // The node may just have closed an idle connection.
+  return (await ask().catch(ask)).json() as Promise<ClusterStatus>;
 }
 
 /** Starts a new cluster with one table, and waits until every node leads a data group. */
