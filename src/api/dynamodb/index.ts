@@ -20,6 +20,7 @@ export { defaultArn, tableArn } from './arn.ts';
 export type { ApiContext } from './call.ts';
 export { ON_DEMAND_WARM } from './encode/table-description.ts';
 export { ApiError, codeOf, ERRORS, type ErrorName } from './errors.ts';
+export { keyEqualitiesOf } from './expression/key-equalities.ts';
 export { type ApiRequest, type ApiResponse, errorResponse, handle, operationOf } from './handle.ts';
 export { withKeyRates } from './key-rates.ts';
 export { ITERATOR_EXPIRED, ITERATOR_LIFE_MS } from './operations/get-records.ts';

@@ -28,7 +28,7 @@ import {
   refine,
   type Shape,
   text,
-} from './shapes.ts';
+} from '../../base/schema/index.ts';
 import {
   memberId,
   type ReplicaSpec,

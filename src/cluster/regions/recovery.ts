@@ -24,7 +24,7 @@ import {
   parsedJson,
   record,
   text,
-} from './shapes.ts';
+} from '../../base/schema/index.ts';
 import { TIMESTAMP_MAX, tableName } from './table-shapes.ts';
 
 // The requests with which `flotilla regions` finds and imports the writes that a removed region has not sent. They are JSON, and their

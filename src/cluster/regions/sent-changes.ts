@@ -25,7 +25,7 @@ import {
   wellFormed,
 } from '../../state/item/index.ts';
 import { itemJson, type ReplicatedChange } from '../../state/store/index.ts';
-import { checkedText, parsedJson } from './shapes.ts';
+import { checkedText, parsedJson } from '../../base/schema/index.ts';
 import { TIMESTAMP_MAX } from './table-shapes.ts';
 
 /**

@@ -24,7 +24,7 @@ import {
   refine,
   type Shape,
   text,
-} from './shapes.ts';
+} from '../../base/schema/index.ts';
 
 // The settings of a table as other regions send them.
 

@@ -1,3 +1,5 @@
+import { checked, integer, optional, orMessage, parsedJson, record, type Shape, string, text } from '../../base/schema/index.ts';
+import { MalformedError } from '../../base/bytes/index.ts';
 import { policyMistake, ROOT } from '../../api/policy/index.ts';
 import type { Credentials } from '../../platform/sigv4/index.ts';
 
@@ -28,36 +30,29 @@ export type KeyRequest =
   /** All secrets are encrypted with the newest master key. */
   | { readonly kind: 'reseal' };
 
-type Check = (value: unknown) => string | undefined;
-
-const NUMBER_MAX = 1_000_000_000;
-
-const name: Check = (value) => {
-  if (value === ROOT) return `${ROOT} is the name of the master key`;
-  const isName = typeof value === 'string' && /^[\w+=,.@-]{1,64}$/.test(value);
-  return isName ? undefined : 'it must be 1 to 64 letters, digits or _+=,.@-';
-};
-const policy: Check = (value) =>
-  typeof value === 'string' ? policyMistake(value) : 'it must be a string with JSON';
-const count: Check = (value) =>
-  typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= NUMBER_MAX
-    ? undefined
-    : `it must be a whole number from 0 to ${NUMBER_MAX}`;
-
-const credentials: Check = (value) => {
-  const { accessKeyId: id, secretAccessKey: secret, ...rest } = Object(value);
-  const areStrings =
-    typeof id === 'string' && typeof secret === 'string' && Object.keys(rest).length === 0;
-  return areStrings && /^FLOT[0-9A-F]{16}$/.test(id) && /^[A-Za-z0-9+/]{40}$/.test(secret)
-    ? undefined
-    : 'they must be as flotilla keys create --json has printed them';
+const name: Shape<string> = (value) => {
+  if (value === ROOT) throw new MalformedError(`name: ${ROOT} is the name of the master key`);
+  const message = 'name: it must be 1 to 64 letters, digits or _+=,.@-';
+  return checked(value, text(/^[\w+=,.@-]{1,64}$/), message);
 };
 
-function optional(check: Check): Check {
-  return (value) => (value === undefined ? undefined : check(value));
-}
+const policy: Shape<string> = (value) => {
+  const json = checked(value, string, 'policy: it must be a string with JSON');
+  const mistake = policyMistake(json);
+  if (mistake !== undefined) throw new MalformedError(`policy: ${mistake}`);
+  return json;
+};
 
-const MEMBERS = new Map<unknown, Readonly<Record<string, Check>>>([
+const count: Shape<number> = (value, place) => integer(0, 1_000_000_000)(value, `${place}: it`);
+
+const credentials: Shape<Credentials> = (value) =>
+  checked(
+    value,
+    record<Pick<Credentials, 'accessKeyId' | 'secretAccessKey'>>({ accessKeyId: text(/^FLOT[0-9A-F]{16}$/), secretAccessKey: text(/^[A-Za-z0-9+/]{40}$/) }),
+    'credentials: they must be as flotilla keys create --json has printed them',
+  );
+
+const MEMBERS = new Map<unknown, Readonly<Record<string, Shape<unknown>>>>([
   ['create', { name, policy, rate: optional(count), credentials: optional(credentials) }],
   ['update', { name, policy: optional(policy), rate: optional(count) }],
   ['rotate', { name, graceSeconds: count, credentials: optional(credentials) }],
@@ -67,21 +62,14 @@ const MEMBERS = new Map<unknown, Readonly<Record<string, Check>>>([
 
 /** Returns the mistake, in one line, if the JSON is not such a request. */
 export function readKeyRequest(json: string): KeyRequest | string {
-  let request: Record<string, unknown>;
-  try {
-    request = { ...JSON.parse(json) };
-  } catch {
-    return 'the body is not JSON';
-  }
-  const members = MEMBERS.get(request['kind']);
-  if (!members) return `kind must be one of ${[...MEMBERS.keys()].join(', ')}`;
-  const known = ['kind', ...Object.keys(members)];
-  if (Object.keys(request).some((member) => !known.includes(member))) {
-    return `the members are ${known.join(', ')}`;
-  }
-  for (const [member, check] of Object.entries(members)) {
-    const mistake = check(request[member]);
-    if (mistake !== undefined) return `${member}: ${mistake}`;
-  }
-  return request as KeyRequest;
+  return orMessage(() => {
+    const request: Record<string, unknown> = Object(parsedJson(json, 'the body'));
+    const members = MEMBERS.get(request['kind']);
+    if (!members) throw new MalformedError(`kind must be one of ${[...MEMBERS.keys()].join(', ')}`);
+    const known = ['kind', ...Object.keys(members)];
+    if (Object.keys(request).some((member) => !known.includes(member)))
+      throw new MalformedError(`the members are ${known.join(', ')}`);
+    for (const [member, check] of Object.entries(members)) check(request[member], member);
+    return request as KeyRequest;
+  });
 }

@@ -1,3 +1,4 @@
+import { integer, oneOf, orMessage, type Shape, shape } from '../../base/schema/index.ts';
 import { OPERATIONS } from '../../api/dynamodb/index.ts';
 import type { FaultRule, StreamValue } from '../../public-types.ts';
 import type { FaultKind, RuleMember } from './faults/fault-kind.ts';
@@ -13,48 +14,33 @@ export class ControlError extends Error {
 const STRICT_KIND: Omit<FaultKind, 'begin'> = { members: ['table', 'seed'] };
 const MS_MAX = 2 ** 31 - 1;
 
-type Check = readonly [isValid: (value: unknown) => boolean, wanted: string];
+const NAME = shape('a name', (value) => typeof value === 'string' && value !== '');
 
-const NAME: Check = [(value) => typeof value === 'string' && value !== '', 'a name'];
-const whole = (min: number, max: number): Check => [
-  (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
-  max === Number.MAX_SAFE_INTEGER
-    ? `a whole number from ${min}`
-    : `a whole number from ${min} to ${max}`,
-];
-const oneOf = (names: readonly string[]): Check => [
-  (value) => names.includes(value as string),
-  `one of ${names.join(', ')}`,
-];
-
-const CHECKS: Readonly<Record<RuleMember, Check>> = {
-  operation: [(value) => [value].flat().length > 0, 'the name of an operation, or a list of them'],
+const MEMBERS: Readonly<Record<RuleMember, Shape<unknown>>> = {
+  operation: shape('the name of an operation, or a list of them', (value) => [value].flat().length > 0),
   table: NAME,
   index: NAME,
-  key: [
-    (value) => {
+  key: shape(`an object with strings, numbers or bytes, such as {"id": "a"} or {"id": {"S": "a"}}`, (value) => {
       const values = Object.values(objectOf(value));
       return values.length > 0 && values.every((one) => typedOf(one) !== undefined);
-    },
-    `an object with strings, numbers or bytes, such as {"id": "a"} or {"id": {"S": "a"}}`,
-  ],
-  times: whole(1, Number.MAX_SAFE_INTEGER),
-  probability: [
-    (value) => typeof value === 'number' && value > 0 && value <= 1,
-    'above 0 and at most 1',
-  ],
-  seed: whole(0, Number.MAX_SAFE_INTEGER),
-  when: oneOf(['before', 'after']),
-  limit: oneOf(THROTTLING_LIMITS),
-  ms: whole(1, MS_MAX),
+  }),
+  times: integer(1),
+  probability: shape('above 0 and at most 1', (value) => typeof value === 'number' && value > 0 && value <= 1),
+  seed: integer(0),
+  when: oneOf('before', 'after'),
+  limit: oneOf(...THROTTLING_LIMITS),
+  ms: integer(1, MS_MAX),
 };
+
+function check(name: string, value: unknown, wanted: Shape<unknown>): void {
+  const result = orMessage(() => [wanted(value, name)]);
+  if (typeof result === 'string') throw new ControlError(`${result}, not ${shown(value)}`);
+}
 
 /** The rule with a typed key, and without the members that are undefined. Throws {@link ControlError}. */
 export function checkedRule(given: unknown): FaultRule {
   const { fault, ...rest } = objectOf(given);
-  const names = ['strict', ...Object.keys(FAULT_KINDS)];
-  if (!names.includes(fault as string))
-    throw new ControlError(`fault must be one of ${names.join(', ')}, not ${shown(fault)}`);
+  check('fault', fault, oneOf('strict', ...Object.keys(FAULT_KINDS)));
   const kind = fault === 'strict' ? STRICT_KIND : FAULT_KINDS[fault as SingleFault];
   const members = Object.entries(rest).filter(([, value]) => value !== undefined && value !== null);
   for (const [name, value] of members) {
@@ -62,8 +48,7 @@ export function checkedRule(given: unknown): FaultRule {
       throw new ControlError(
         `a rule for ${fault} has no member ${name}, only ${kind.members.join(', ')}`,
       );
-    const [isValid, wanted] = CHECKS[name as RuleMember];
-    if (!isValid(value)) throw new ControlError(`${name} must be ${wanted}, not ${shown(value)}`);
+    check(name, value, MEMBERS[name as RuleMember]);
   }
   const rule = { fault, ...Object.fromEntries(members) } as FaultRule;
   for (const name of kind.needs ?? [])

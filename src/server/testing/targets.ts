@@ -1,4 +1,4 @@
-import { summaryOf } from '../../api/dynamodb/index.ts';
+import { keyEqualitiesOf, summaryOf } from '../../api/dynamodb/index.ts';
 import type { FaultRule, StreamValue } from '../../public-types.ts';
 import { attributeMapText } from '../../state/item/index.ts';
 import {
@@ -21,8 +21,6 @@ export interface Target {
   /** Set for a statement, whose operation does not tell. */
   readonly isWrite?: boolean;
 }
-
-const EQUALITY = /(#?\w+)\s*=\s*(:\w+)|(:\w+)\s*=\s*(#?\w+)/g;
 
 /** Each rule asks for the targets, and statements are costly to parse. */
 const KNOWN = new WeakMap<Document, readonly Target[]>();
@@ -113,12 +111,7 @@ function targetsOfStatement(member: unknown): Target[] {
 function equalitiesOf(input: Document): Item {
   const names = objectOf(input['ExpressionAttributeNames']);
   const values = objectOf(input['ExpressionAttributeValues']);
-  const terms = [...(textOf(input['KeyConditionExpression']) ?? '').matchAll(EQUALITY)].map(
-    ([, left, right, value = right ?? '', name = left ?? '']) => [
-      textOf(names[name]) ?? name,
-      values[value],
-    ],
-  );
+  const terms = keyEqualitiesOf(textOf(input['KeyConditionExpression']) ?? '', names, values);
   const legacy = Object.entries(objectOf(input['KeyConditions'])).flatMap(([name, condition]) => {
     const { ComparisonOperator, AttributeValueList } = objectOf(condition);
     return ComparisonOperator === 'EQ' ? [[name, listOf(AttributeValueList)[0]]] : [];
