@@ -3,6 +3,7 @@ import { NEWEST_LEVEL } from '../../src/base/levels/index.ts';
 import type {
   AlterTableOutcome,
   BatchWrite,
+  Catalogue,
   ClientAttempt,
   CreateTableOutcome,
   Database,
@@ -75,7 +76,8 @@ const NO_TABLE: Failure = { kind: 'no-table', message: 'no such table' };
  * sorted map. By default, tables are usable at once and are gone as soon as they are deleted. With `slowTables` they stay in between until
  * `settle`.
  */
-export class MemoryDatabase implements Database {
+export class MemoryDatabase implements Database, Catalogue {
+  readonly catalogue: Catalogue = this;
   /** If this returns a failure, it is the result of the read, write or page. */
   fail: (call: 'read' | 'write' | 'page', key: ItemKey | undefined) => Failure | undefined = () =>
     undefined;

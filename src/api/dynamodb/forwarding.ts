@@ -49,7 +49,7 @@ export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uin
   const body = utf8Text(call.body);
   const name = tableNameIn(parameters);
   const answer = async () => {
-    const found = await call.database.describeTable(name);
+    const found = await call.database.catalogue.describeTable(name);
     if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
     const table = 'spec' in found ? found : undefined;
     const guarded = table?.spec ?? { name, tags: [] };

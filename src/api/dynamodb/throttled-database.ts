@@ -38,6 +38,7 @@ export function throttled(database: Database): Database {
   const units = new CapacityLease(database);
   return {
     enforcesThroughput: true,
+    catalogue: database.catalogue,
     streams: database.streams,
     findTable: (name, gone) => database.findTable(name, gone),
     async write(table, key, operation, retry, origin) {
@@ -101,23 +102,6 @@ export function throttled(database: Database): Database {
       return outcome;
     },
     takeUnits: (table, use, rate, wanted) => database.takeUnits(table, use, rate, wanted),
-    createTable: (...given) => database.createTable(...given),
-    deleteTable: (...given) => database.deleteTable(...given),
-    setPolicy: (...given) => database.setPolicy(...given),
-    listKeys: () => database.listKeys(),
-    supports: (feature) => database.supports(feature),
-    oldNodes: (feature) => database.oldNodes(feature),
-    alterTable: (...given) => database.alterTable(...given),
-    createIndex: (...given) => database.createIndex(...given),
-    deleteIndex: (...given) => database.deleteIndex(...given),
-    tagTable: (...given) => database.tagTable(...given),
-    settled: (changed) => database.settled(changed),
-    setStreamPolicy: (...given) => database.setStreamPolicy(...given),
-    setInsights: (...given) => database.setInsights(...given),
-    tablesWithInsights: () => database.tablesWithInsights(),
-    describeTable: (name) => database.describeTable(name),
-    listTables: (after, limit) => database.listTables(after, limit),
-    tableStatistics: (table, localIndex) => database.tableStatistics(table, localIndex),
   };
 }
 

@@ -17,7 +17,7 @@ import {
 import {
   type ClusterClient,
   ControllerClient,
-  type Database,
+  type Catalogue,
   type DeleteTableOutcome,
   newUuid,
   type OldNodes,
@@ -55,12 +55,12 @@ export type ReplicaOutcome =
 export class GlobalTables {
   readonly #client: ClusterClient;
   readonly #links: RegionLinks;
-  readonly #database: Pick<Database, 'deleteTable' | 'settled' | 'oldNodes'>;
+  readonly #catalogue: Pick<Catalogue, 'deleteTable' | 'settled' | 'oldNodes'>;
 
-  constructor(client: ClusterClient, links: RegionLinks, database: Database) {
+  constructor(client: ClusterClient, links: RegionLinks, catalogue: Catalogue) {
     this.#client = client;
     this.#links = links;
-    this.#database = database;
+    this.#catalogue = catalogue;
   }
 
   get region(): string {
@@ -77,7 +77,7 @@ export class GlobalTables {
     region: string,
     override: ReplicaOverride | undefined,
   ): Promise<ReplicaOutcome> {
-    const old = await this.#database.oldNodes('global-tables');
+    const old = await this.#catalogue.oldNodes('global-tables');
     if (old) return old;
     const replication = replicationOf(table, this.region);
     const { members, shared } = replication;
@@ -202,10 +202,10 @@ export class GlobalTables {
     const mayGo = visibleStatus(table) === 'ACTIVE' && !table.spec.deletionProtection;
     const reason = mayGo ? await this.#obstacleTo(table) : undefined;
     if (reason !== undefined) return { kind: 'needed', reason };
-    const outcome = await this.#database.deleteTable(table, origin);
+    const outcome = await this.#catalogue.deleteTable(table, origin);
     if (outcome.kind !== 'deleting') return outcome;
     if (!isDraining(outcome.table)) this.#links.sayFarewell(table);
-    await Promise.race([this.#database.settled(outcome.table), wait(this.#client.clock, waitMs)]);
+    await Promise.race([this.#catalogue.settled(outcome.table), wait(this.#client.clock, waitMs)]);
     const now = recordWith(this.#client.cluster.map.tables, table.id);
     if (now?.status !== 'ACTIVE')
       return { ...outcome, table: { ...outcome.table, status: 'DELETING' } };

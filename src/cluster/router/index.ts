@@ -38,6 +38,7 @@ export type {
   AlterTableOutcome,
   BatchWrite,
   CancellationReason,
+  Catalogue,
   CreateTableOutcome,
   Database,
   DeleteTableOutcome,

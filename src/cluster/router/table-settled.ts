@@ -14,7 +14,7 @@ const LOOK_MS = 2;
 /** The pauses grow with the time that has passed, and add at most this part to it. */
 const LOOK_SHARE = 1 / 8;
 
-/** See `Database.settled`. Every node is sent each new map, so that the controller need not be asked. */
+/** See `Catalogue.settled`. Every node is sent each new map, so that the controller need not be asked. */
 export async function tableSettled(changed: Table, client: ClusterClient): Promise<void> {
   const { cluster, clock } = client;
   const isDeleted = visibleStatus(changed) === 'DELETING';

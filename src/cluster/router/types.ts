@@ -239,72 +239,8 @@ export interface Streams {
   ): Promise<RecordPage | Failure>;
 }
 
-/** The database as the API sees it. It is the same on every node. */
-export interface Database {
-  /** Set if it refuses requests above the throughput of their table. */
-  readonly enforcesThroughput?: true;
-  readonly streams: Streams;
-  /** Resolves after other requests have had their turn. Long work calls it between its steps (E9). */
-  nextTurn(): Promise<void>;
-  /**
-   * Finds an ACTIVE table. Returns it at once if the newest map that this node has seen has it.
-   * Otherwise it asks the controller before it answers that there is none. `gone` is a table of
-   * this name that is deleted or may have changed, so that a map which has it is not trusted.
-   */
-  findTable(name: string, gone?: TableId): Table | Promise<Table | Failure>;
-  /**
-   * Carries out a write exactly once, or resolves with `unavailable`, which means that it may have
-   * taken effect or not (S1).
-   *
-   * With a retry token, the write is carried out once for all calls with this token, on any node,
-   * and each call gets the first outcome. That holds as long as each call follows within
-   * RETRY_WINDOW_MS of the one before. A call with `isFirst` is a new write, even if its token is
-   * known. Once a call with `isRetry` has an outcome, no call with its token is a new write for a day (S8).
-   */
-  write(
-    table: Table,
-    key: ItemKey,
-    operation: WriteOperation,
-    retry?: ClientAttempt,
-    origin?: Origin,
-  ): Promise<WriteOutcome | Failure>;
-  /**
-   * Carries out up to 25 writes of different items, each like {@link write} with the `memberAttempt` of its position. Resolves with their
-   * outcomes in their order.
-   */
-  writeBatch(
-    writes: readonly BatchWrite[],
-    retry?: ClientAttempt,
-    origin?: Origin,
-  ): Promise<(WriteOutcome | Failure)[]>;
-  /**
-   * With `consistent`, the read is linearizable (D1). Otherwise it returns the state of any replica
-   * that has all writes which this node has acknowledged (D2).
-   */
-  read(
-    table: Table,
-    key: ItemKey,
-    consistent: boolean,
-    onBackoff?: OnBackoff,
-  ): Promise<Found | Failure>;
-  /** Reads one page of a range of storage keys, which may span many shards. A read of a global index may wait first (D3). */
-  page(
-    table: Table,
-    operation: PageOperation,
-    consistent: boolean,
-    onBackoff?: OnBackoff,
-  ): Promise<Page | Failure>;
-  /** Finds the best entries of a vector index, whose id `table` has. It waits like a page. The result is exact and complete. */
-  search(table: Table, operation: SearchOperation, onBackoff?: OnBackoff): Promise<Hits | Failure>;
-  /** Carries out all actions at one moment, or none (T2). There are 1 to 100 of them, each for another item. */
-  transact(
-    actions: readonly ItemAction[],
-    identity: TransactionIdentity,
-    origin?: Origin,
-  ): Promise<TransactionOutcome>;
-  /** Reads 1 to 100 different items at one moment (T5). */
-  readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome>;
-
+/** Creates, changes and describes tables. */
+export interface Catalogue {
   createTable(spec: TableSpec, origin?: Origin): Promise<CreateTableOutcome>;
   /** Deletes only this table, even if another one has its name by now. */
   deleteTable(table: Table, origin?: Origin): Promise<DeleteTableOutcome>;
@@ -378,6 +314,75 @@ export interface Database {
     table: Pick<Table, 'id'>,
     localIndex?: number,
   ): Promise<TableStatistics | Failure>;
+}
+
+/** The database as the API sees it: the operations on items, with the catalogue and the streams. It is the same on every node. */
+export interface Database {
+  /** Set if it refuses requests above the throughput of their table. */
+  readonly enforcesThroughput?: true;
+  readonly catalogue: Catalogue;
+  readonly streams: Streams;
+  /** Resolves after other requests have had their turn. Long work calls it between its steps (E9). */
+  nextTurn(): Promise<void>;
+  /**
+   * Finds an ACTIVE table. Returns it at once if the newest map that this node has seen has it.
+   * Otherwise it asks the controller before it answers that there is none. `gone` is a table of
+   * this name that is deleted or may have changed, so that a map which has it is not trusted.
+   */
+  findTable(name: string, gone?: TableId): Table | Promise<Table | Failure>;
+  /**
+   * Carries out a write exactly once, or resolves with `unavailable`, which means that it may have
+   * taken effect or not (S1).
+   *
+   * With a retry token, the write is carried out once for all calls with this token, on any node,
+   * and each call gets the first outcome. That holds as long as each call follows within
+   * RETRY_WINDOW_MS of the one before. A call with `isFirst` is a new write, even if its token is
+   * known. Once a call with `isRetry` has an outcome, no call with its token is a new write for a day (S8).
+   */
+  write(
+    table: Table,
+    key: ItemKey,
+    operation: WriteOperation,
+    retry?: ClientAttempt,
+    origin?: Origin,
+  ): Promise<WriteOutcome | Failure>;
+  /**
+   * Carries out up to 25 writes of different items, each like {@link write} with the `memberAttempt` of its position. Resolves with their
+   * outcomes in their order.
+   */
+  writeBatch(
+    writes: readonly BatchWrite[],
+    retry?: ClientAttempt,
+    origin?: Origin,
+  ): Promise<(WriteOutcome | Failure)[]>;
+  /**
+   * With `consistent`, the read is linearizable (D1). Otherwise it returns the state of any replica
+   * that has all writes which this node has acknowledged (D2).
+   */
+  read(
+    table: Table,
+    key: ItemKey,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Found | Failure>;
+  /** Reads one page of a range of storage keys, which may span many shards. A read of a global index may wait first (D3). */
+  page(
+    table: Table,
+    operation: PageOperation,
+    consistent: boolean,
+    onBackoff?: OnBackoff,
+  ): Promise<Page | Failure>;
+  /** Finds the best entries of a vector index, whose id `table` has. It waits like a page. The result is exact and complete. */
+  search(table: Table, operation: SearchOperation, onBackoff?: OnBackoff): Promise<Hits | Failure>;
+  /** Carries out all actions at one moment, or none (T2). There are 1 to 100 of them, each for another item. */
+  transact(
+    actions: readonly ItemAction[],
+    identity: TransactionIdentity,
+    origin?: Origin,
+  ): Promise<TransactionOutcome>;
+  /** Reads 1 to 100 different items at one moment (T5). */
+  readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome>;
+
   /**
    * Takes capacity units of a table or global index, which gets `rate` of them a second in the whole
    * cluster. Resolves with how many there were, and with all if the cluster does not count them now.

@@ -145,8 +145,13 @@ export function decide(state: ControllerState, command: ControllerCommand): Chan
   return kind.decide(state, command as Command<Kind>);
 }
 
+/** The feature that the cluster's level must have for this kind of command. */
+export function featureOf({ kind }: ControllerCommand): Feature | undefined {
+  return BY_NAME.get(kind)?.feature;
+}
+
 /** Returns the reason why a cluster of this level does not take the command, or undefined if it does. */
-export function levelRefusal(level: FeatureLevel, { kind }: ControllerCommand): string | undefined {
-  const feature = BY_NAME.get(kind)?.feature;
+export function levelRefusal(level: FeatureLevel, command: ControllerCommand): string | undefined {
+  const feature = featureOf(command);
   return feature && !supports(level, feature) ? LEVEL_TOO_LOW : undefined;
 }

@@ -67,7 +67,7 @@ export {
   OPERATOR_KINDS,
   type OperatorRequest,
 } from './command.ts';
-export { levelRefusal } from './command-kinds.ts';
+export { featureOf, levelRefusal } from './command-kinds.ts';
 export { ControllerMachine } from './controller-machine.ts';
 export {
   EMPTY_MAP,

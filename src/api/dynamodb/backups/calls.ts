@@ -93,7 +93,7 @@ export function tableToBackUp(call: Call, name: string): Promise<Table> {
 
 /** Undefined if there is no table of this name. */
 export async function presentTable({ database }: Call, name: string): Promise<Table | undefined> {
-  const found = await database.describeTable(name);
+  const found = await database.catalogue.describeTable(name);
   if ('spec' in found) return found;
   if (found.kind === 'no-table') return undefined;
   throw failureError(found);

@@ -35,7 +35,7 @@ export const updateContributorInsights = operation(
     const id = await idOf(call, TableName, IndexName);
     const mode =
       parameters.ContributorInsightsAction === 'ENABLE' ? ContributorInsightsMode : undefined;
-    const outcome = await call.database.setInsights(id, mode, call);
+    const outcome = await call.database.catalogue.setInsights(id, mode, call);
     if (outcome.kind === 'old-nodes') throw oldNodesError('Contributor insights', outcome);
     if (outcome.kind === 'no-table') throw tableNotFound(TableName);
     if (outcome.kind !== 'done') throw failureError(outcome);
@@ -90,7 +90,7 @@ export const listContributorInsights = operation(
 
 /** Authorizes the operation, and finds the table or the table with the entries of its global index. */
 async function idOf(call: Call, name: string, indexName: string | undefined): Promise<TableId> {
-  const found = await call.database.describeTable(name);
+  const found = await call.database.catalogue.describeTable(name);
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
   const guarded = 'spec' in found ? found.spec : { name, tags: [] };
   authorize(call, call.access.actions[0], guarded, undefined, indexName);
@@ -105,7 +105,7 @@ async function idOf(call: Call, name: string, indexName: string | undefined): Pr
 }
 
 async function tablesWithInsights({ database }: Call): Promise<readonly Table[]> {
-  const tables = await database.tablesWithInsights();
+  const tables = await database.catalogue.tablesWithInsights();
   if ('kind' in tables) throw failureError(tables);
   return tables;
 }

@@ -67,13 +67,13 @@ export const createTable = operation('CreateTable', input, async (parameters, ca
   if (spec.tags.length > 0) authorize(call, 'TagResource', guarded, factsOf);
   if (planned) authorize(call, 'PutResourcePolicy', guarded, factsOf);
 
-  const outcome = await call.database.createTable(
+  const outcome = await call.database.catalogue.createTable(
     planned ? { ...spec, policy: await bindPolicy(call, planned) } : spec,
     call,
   );
   switch (outcome.kind) {
     case 'created':
-      await call.database.settled(outcome.table);
+      await call.database.catalogue.settled(outcome.table);
       return jsonBytes({ TableDescription: describeTable(call.place, outcome.table, undefined) });
     case 'exists':
       throw new ApiError('ResourceInUseException', `Table already exists: ${name}`);

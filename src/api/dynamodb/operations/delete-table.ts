@@ -15,10 +15,10 @@ export const deleteTable = operation('DeleteTable', input, async (parameters, ca
   const table = await describedTable(call, name);
   const replicas = table.replication?.peers.length ? call.globalTables : undefined;
   const outcome = await (replicas?.deleteOwn(table, call) ??
-    call.database.deleteTable(table, call));
+    call.database.catalogue.deleteTable(table, call));
   switch (outcome.kind) {
     case 'deleting':
-      if (!replicas) await call.database.settled(outcome.table);
+      if (!replicas) await call.database.catalogue.settled(outcome.table);
       return jsonBytes({ TableDescription: describeDeletedTable(call.place, outcome.table) });
     case 'needed':
       throw validationError(`Replica cannot be deleted because ${outcome.reason}.`);

@@ -21,7 +21,7 @@ export const describeTable = operation('DescribeTable', input, async (parameters
     counted: Pick<Table, 'id'>,
     localIndex?: number,
   ): Promise<TableStatistics> => {
-    const statistics = await call.database.tableStatistics(counted, localIndex);
+    const statistics = await call.database.catalogue.tableStatistics(counted, localIndex);
     if (statistics.kind === 'no-table') throw tableNotFound(name);
     if (statistics.kind !== 'statistics') throw failureError(statistics);
     return statistics;

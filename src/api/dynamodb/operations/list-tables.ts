@@ -15,7 +15,7 @@ const input = structure('ListTablesInput', {
 export const listTables = operation('ListTables', input, async (parameters, call) => {
   const { ExclusiveStartTableName: after, Limit: limit = NAMES_MAX } = parameters;
   // One name more than is returned tells whether any are left.
-  const names = await call.database.listTables(after, limit + 1);
+  const names = await call.database.catalogue.listTables(after, limit + 1);
   if ('kind' in names) throw failureError(names);
   const page = names.slice(0, limit);
   return jsonBytes({

@@ -48,10 +48,10 @@ export const updateTimeToLive = operation(
     if (Enabled === (present !== undefined))
       throw validationError(`TimeToLive is already ${Enabled ? 'enabled' : 'disabled'}`);
     const outcome =
-      (await database.oldNodes('time-to-live')) ??
+      (await database.catalogue.oldNodes('time-to-live')) ??
       (await (Enabled
-        ? database.alterTable(table, { timeToLive: { attribute, id: 0 } }, [], undefined, call)
-        : database.alterTable(table, {}, ['timeToLive'], undefined, call)));
+        ? database.catalogue.alterTable(table, { timeToLive: { attribute, id: 0 } }, [], undefined, call)
+        : database.catalogue.alterTable(table, {}, ['timeToLive'], undefined, call)));
     if (outcome.kind === 'old-nodes') throw oldNodesError('Expiring items', outcome);
     if (outcome.kind === 'busy') throw tableInUse(outcome.table);
     if (outcome.kind !== 'altered') throw failureError(outcome);

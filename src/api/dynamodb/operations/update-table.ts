@@ -81,7 +81,7 @@ export const updateTable = operation('UpdateTable', input, async (parameters, ca
   );
   const altered = await change(call, table, changes, indexes);
   if (indexes.create || indexes.remove !== undefined || 'stream' in changes)
-    await call.database.settled(altered);
+    await call.database.catalogue.settled(altered);
   const isImmediate =
     updates.length === 0 &&
     !isChange(parameters.VectorIndexUpdates) &&
@@ -106,14 +106,14 @@ async function change(
   const names = Object.keys(changes) as (keyof TableSettings)[];
   if (names.length > 0 || Object.keys(throughput).length > 0) {
     const clear = names.filter((setting) => changes[setting] === undefined);
-    altered = changed(await database.alterTable(table, changes, clear, throughput, call));
+    altered = changed(await database.catalogue.alterTable(table, changes, clear, throughput, call));
   }
   if (create)
     altered = changed(
-      await database.createIndex(table, create, call),
+      await database.catalogue.createIndex(table, create, call),
       create.vector && 'Vector indexes',
     );
-  if (remove !== undefined) altered = changed(await database.deleteIndex(table, remove, call));
+  if (remove !== undefined) altered = changed(await database.catalogue.deleteIndex(table, remove, call));
   return altered;
 }
 

@@ -94,7 +94,7 @@ async function sizeRange(
   );
   if (page.kind !== 'page') return undefined;
   if (!page.lastKey) return [0, 1];
-  const whole = await database.tableStatistics(table);
+  const whole = await database.catalogue.tableStatistics(table);
   if (whole.kind !== 'statistics') return undefined;
   // Each index may have a copy of every item.
   const copies = 1 + (table.spec.localIndexes ?? []).length;

@@ -39,7 +39,7 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
       feature: 'Resource policies of streams',
       isReplaceable: (policy) =>
         mayUseStream(call, guardOf(call, stream), streamLabel(stream), policy),
-      store: (policy, expected) => database.setStreamPolicy(stream, policy, expected, call),
+      store: (policy, expected) => database.catalogue.setStreamPolicy(stream, policy, expected, call),
     };
   }
   const table = await describedTable(call, tableNameOf(arn));
@@ -52,6 +52,6 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
     obstacle: table.status === 'ACTIVE' ? undefined : tableInUse(table),
     isReplaceable: (policy) => isAllowed(call, 'PutResourcePolicy', { ...table.spec, policy }),
     store: (policy, expected) =>
-      database.setPolicy(table, policy?.text, expected, policy?.keys, call),
+      database.catalogue.setPolicy(table, policy?.text, expected, policy?.keys, call),
   };
 }

@@ -32,9 +32,9 @@ export async function bindPolicy(
   { text, needs }: PlannedPolicy,
   old?: TablePolicy,
 ): Promise<TablePolicy> {
-  const unready = needs.replicates && (await database.oldNodes('global-tables'));
+  const unready = needs.replicates && (await database.catalogue.oldNodes('global-tables'));
   if (unready) throw oldNodesError('Policies for other regions', unready);
-  const oldNodes = needs.wider !== undefined && (await database.oldNodes('wider-policies'));
+  const oldNodes = needs.wider !== undefined && (await database.catalogue.oldNodes('wider-policies'));
   if (oldNodes) {
     const level = levelFor('wider-policies');
     throw oldNodesError(`Policies with ${needs.wider} begin at level ${level} and`, oldNodes);
@@ -44,7 +44,7 @@ export async function bindPolicy(
   const mistake = caller && !same && accountMistake(needs, place.account);
   if (mistake) throw invalidPolicy(mistake);
   if (caller === undefined || names.length === 0) return same ?? { text };
-  const existing = await database.listKeys();
+  const existing = await database.catalogue.listKeys();
   if ('kind' in existing) throw failureError(existing);
   const keys = names.flatMap((name) => {
     const key = [...existing, ...(same?.keys ?? [])].find((one) => one.name === name);
@@ -58,7 +58,7 @@ export async function bindPolicy(
     keys.some(({ name, id }) => name === one.name && id !== one.id),
   );
   if (same && !isRebound) return same;
-  return database.supports('bound-policies') ? { text, keys } : { text };
+  return database.catalogue.supports('bound-policies') ? { text, keys } : { text };
 }
 
 export function policyNotFound(detail: string): ApiError {

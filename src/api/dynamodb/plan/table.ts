@@ -127,7 +127,7 @@ function readable(call: Call, found: Table | Failure, name: string, index?: stri
  * AccessDeniedException, or a ResourceNotFoundException that names the table.
  */
 export async function describedTable(call: Call, name: string, facts?: Facts): Promise<Table> {
-  const found = await call.database.describeTable(name);
+  const found = await call.database.catalogue.describeTable(name);
   if ('kind' in found && found.kind !== 'no-table') throw failureError(found);
   authorizeTable(call, 'spec' in found ? found.spec : { name, tags: [] }, facts);
   if ('spec' in found) return found;

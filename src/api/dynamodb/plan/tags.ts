@@ -46,7 +46,7 @@ export async function changeTags(
   }
   const tagKeys = [...set.map(({ key }) => key), ...remove];
   const table = await tableOfArn(call, arn, { requestTags: set, tagKeys });
-  const outcome = await call.database.tagTable(table, set, remove, call);
+  const outcome = await call.database.catalogue.tagTable(table, set, remove, call);
   switch (outcome.kind) {
     case 'done':
       return new Uint8Array(0);

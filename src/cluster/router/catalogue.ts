@@ -1,0 +1,307 @@
+import { InvariantError } from '../../base/invariant/index.ts';
+import { type Feature, levelFor, supports } from '../../base/levels/index.ts';
+import { type ControllerCommand, type ControllerOutcome, featureOf, type GlobalIndexSpec, type GroupId, hasVectorIndex, type IndexThroughput, type Insights, lookupOf, type NamedKey, type Stream, type Table, type TableId, type TablePolicy, type TableSettings, type TableSpec, type Tag } from '../../state/controller/index.ts';
+import type { GroupReply } from '../../state/store/index.ts';
+import type { ClusterClient } from './cluster-client.ts';
+import { ControllerClient } from './controller-client.ts';
+import { oldNodesOf } from './old-nodes.ts';
+import { AGAIN, type RetriedRequest } from './retried-request.ts';
+import { NO_TABLE, UNAVAILABLE } from './shard-request.ts';
+import { tableSettled } from './table-settled.ts';
+import type { AlterTableOutcome, Catalogue, CreateTableOutcome, DeleteTableOutcome, Failure, OldNodes, Origin, SetPolicyOutcome, TableStatistics, TagTableOutcome } from './types.ts';
+import { newUuid } from './uuid.ts';
+
+type Submitted = Extract<ControllerOutcome, { kind: 'done' | 'refused' }> | OldNodes | Failure;
+
+/** Administers tables through the controller. */
+export class ClusterCatalogue implements Catalogue {
+  readonly #client: ClusterClient;
+  readonly #controller: ControllerClient;
+  readonly #streamShards: number | undefined;
+
+  /** For `streamShards`, see `ServiceOptions`. */
+  constructor(client: ClusterClient, streamShards?: number) {
+    this.#client = client;
+    this.#controller = new ControllerClient(client);
+    this.#streamShards = streamShards;
+  }
+
+  async createTable(spec: TableSpec, origin?: Origin): Promise<CreateTableOutcome> {
+    const hasIndexes = spec.localIndexes ?? spec.globalIndexes;
+    const old =
+      (hasVectorIndex(spec) ? await this.oldNodes('vector-indexes') : undefined) ??
+      (spec.policy && (await this.oldNodes('table-policies'))) ??
+      (hasIndexes && (await this.oldNodes('indexes')));
+    if (old) return old;
+    if (spec.stream) await this.#ifLevelRises('streams');
+    const outcome = await this.#controller.command(
+      {
+        kind: 'create-table',
+        spec,
+        uuid: this.#uuid(),
+        createdAt: this.#client.timeOfDay(),
+        ...(spec.stream && this.#streamShards !== undefined && { shards: this.#streamShards }),
+        time: this.#client.timeOfDay(),
+      },
+      origin,
+    );
+    if (!outcome) return UNAVAILABLE;
+    if (outcome.kind === 'created' || outcome.kind === 'exists') return outcome;
+    throw new InvariantError(`create-table was answered with ${outcome.kind}`);
+  }
+
+  async deleteTable(table: Table, origin?: Origin): Promise<DeleteTableOutcome> {
+    const command = {
+      kind: 'delete-table',
+      table: table.id,
+      deletion: this.#uuid(),
+      time: this.#client.timeOfDay(),
+    } as const;
+    const outcome = await this.#controller.command(command, origin);
+    if (!outcome) return UNAVAILABLE;
+    switch (outcome.kind) {
+      case 'deleting':
+      case 'busy':
+      case 'protected':
+        return outcome;
+      case 'no-table':
+        return NO_TABLE;
+      default:
+        throw new InvariantError(`delete-table was answered with ${outcome.kind}`);
+    }
+  }
+
+  async alterTable(
+    { id: table, spec }: Table,
+    settings: Partial<TableSettings>,
+    clear: readonly (keyof TableSettings)[],
+    indexes?: Readonly<Record<string, IndexThroughput>>,
+    origin?: Origin,
+  ): Promise<AlterTableOutcome> {
+    if (settings.stream) await this.#ifLevelRises('streams');
+    const { billingMode } = settings;
+    const isNewlyOnDemand = billingMode === 'PAY_PER_REQUEST' && billingMode !== spec.billingMode;
+    const onDemandSince = this.#client.timeOfDay();
+    const set = isNewlyOnDemand ? { ...settings, onDemandSince } : settings;
+    const request = this.#uuid();
+    return this.#alter(
+      spec.name,
+      { kind: 'alter-table',
+        request,
+        table,
+        set,
+        clear,
+        indexes,
+        time: this.#client.timeOfDay(),
+      },
+      origin,
+    );
+  }
+
+  async createIndex(
+    of: Table,
+    index: GlobalIndexSpec,
+    origin?: Origin,
+  ): Promise<AlterTableOutcome> {
+    const old = index.vector && (await this.oldNodes('vector-indexes'));
+    if (old) return old;
+    return this.#alter(
+      of.spec.name,
+      { kind: 'create-index', ...this.#indexChange(of), index },
+      origin,
+    );
+  }
+
+  deleteIndex(of: Table, name: string, origin?: Origin): Promise<AlterTableOutcome> {
+    return this.#alter(
+      of.spec.name,
+      { kind: 'delete-index', ...this.#indexChange(of), name },
+      origin,
+    );
+  }
+
+  /** In a global table, the time decides between the changes of different regions. */
+  #indexChange({ id: table, replication }: Table) {
+    return { request: this.#uuid(), table, ...(replication && { time: this.#client.timeOfDay() }) };
+  }
+
+  /** Sends a command that changes a table, as soon as the cluster's level has the command's feature. */
+  async #submit(command: ControllerCommand, origin?: Origin): Promise<Submitted> {
+    const feature = featureOf(command);
+    const old = feature && (await this.oldNodes(feature));
+    if (old) return old;
+    const outcome = await this.#controller.command(command, origin);
+    if (!outcome) return UNAVAILABLE;
+    if (outcome.kind === 'no-table') return NO_TABLE;
+    if (outcome.kind === 'done' || outcome.kind === 'refused') return outcome;
+    throw new InvariantError(`${command.kind} was answered with ${outcome.kind}`);
+  }
+
+  async #alter(
+    name: string,
+    command: ControllerCommand,
+    origin?: Origin,
+  ): Promise<AlterTableOutcome> {
+    const outcome = await this.#submit(command, origin);
+    if (outcome.kind !== 'done' && outcome.kind !== 'refused') return outcome;
+    const altered = await this.describeTable(name);
+    if ('message' in altered) return altered;
+    return { kind: outcome.kind === 'done' ? 'altered' : 'busy', table: altered };
+  }
+
+  tagTable(
+    { id: table }: Table,
+    set: readonly Tag[],
+    remove: readonly string[],
+    origin?: Origin,
+  ): Promise<TagTableOutcome> {
+    return this.#submit({ kind: 'tag-table', request: this.#uuid(), table, set, remove }, origin);
+  }
+
+  async setPolicy(
+    { id: table, spec }: Table,
+    text: string | undefined,
+    expected: string | undefined,
+    keys?: readonly NamedKey[],
+    origin?: Origin,
+  ): Promise<SetPolicyOutcome> {
+    const revision = this.#newRevision();
+    const policy = text === undefined ? undefined : { text, revision, keys };
+    const request = this.#uuid();
+    const outcome = await this.#alter(
+      spec.name,
+      { kind: 'set-table-policy',
+        request,
+        table,
+        policy,
+        expected,
+      },
+      origin,
+    );
+    if (outcome.kind === 'altered') return { kind: 'done', revision };
+    return outcome.kind === 'busy' ? { kind: 'refused' } : outcome;
+  }
+
+  async setStreamPolicy(
+    { id: stream }: Stream,
+    given: TablePolicy | undefined,
+    expected: string | undefined,
+    origin?: Origin,
+  ): Promise<SetPolicyOutcome> {
+    const revision = this.#newRevision();
+    const policy = given && { ...given, revision };
+    const request = this.#uuid();
+    const command = { kind: 'set-stream-policy', request, stream, policy, expected } as const;
+    const outcome = await this.#submit(command, origin);
+    if (outcome.kind !== 'done') return outcome;
+    // This node must enforce the new policy as soon as it has responded.
+    return (await this.#client.refreshMap()) ? { kind: 'done', revision } : UNAVAILABLE;
+  }
+
+  /** DynamoDB's revisions are times. The random digits keep those of different nodes apart. */
+  #newRevision(): string {
+    const { clock, random } = this.#client;
+    return `${Math.floor(clock.wall())}${random.uint32()}`;
+  }
+
+  async setInsights(
+    table: TableId,
+    mode: Insights['mode'] | undefined,
+    origin?: Origin,
+  ): Promise<{ readonly kind: 'done' } | OldNodes | Failure> {
+    const insights = mode && { mode, updatedAt: this.#client.timeOfDay() };
+    const command = { kind: 'set-insights', request: this.#uuid(), table, insights } as const;
+    const outcome = await this.#submit(command, origin);
+    return outcome.kind === 'refused' ? { kind: 'done' } : outcome;
+  }
+
+  async tablesWithInsights(): Promise<readonly Table[] | Failure> {
+    const map = await this.#client.refreshMap();
+    return (
+      map?.tables.filter(({ insights, status }) => insights && status !== 'DELETING') ?? UNAVAILABLE
+    );
+  }
+
+  async listKeys(): Promise<readonly NamedKey[] | Failure> {
+    const map = await this.#client.refreshMap();
+    return map ? (map.keys ?? []).map(({ name, id }) => ({ name, id })) : UNAVAILABLE;
+  }
+
+  supports(feature: Feature): boolean {
+    return supports(this.#client.cluster.map.level, feature);
+  }
+
+  settled(changed: Table): Promise<void> {
+    return tableSettled(changed, this.#client);
+  }
+
+  async describeTable(name: string): Promise<Table | Failure> {
+    const map = await this.#client.refreshMap();
+    if (!map) return UNAVAILABLE;
+    return lookupOf(map.tables).named(name) ?? NO_TABLE;
+  }
+
+  async listTables(after: string | undefined, limit: number): Promise<readonly string[] | Failure> {
+    const map = await this.#client.refreshMap();
+    if (!map) return UNAVAILABLE;
+    const isListed = ({ indexOf }: Table) => indexOf === undefined;
+    const tables = lookupOf(map.tables).after(after ?? '', limit, isListed);
+    return tables.map(({ spec }) => spec.name);
+  }
+
+  async tableStatistics(
+    { id }: Pick<Table, 'id'>,
+    localIndex?: number,
+  ): Promise<TableStatistics | Failure> {
+    const index = this.supports('local-index-sizes') ? localIndex : undefined;
+    const routes = this.#client.routing.routes(id);
+    const groups = new Set(routes.map(({ shard }) => shard.group));
+    const counts = await Promise.all(
+      Array.from(groups, (group) => this.#countIn(group, id, index)),
+    );
+    let items = 0;
+    let bytes = 0;
+    for (const count of counts) {
+      if (count.kind !== 'statistics') return count;
+      items += count.items;
+      bytes += count.bytes;
+    }
+    return { kind: 'statistics', items, bytes };
+  }
+
+  /** Any replica may count, also while others are away. */
+  #countIn(
+    group: GroupId,
+    table: TableId,
+    localIndex: number | undefined,
+  ): Promise<TableStatistics | Failure> {
+    const request: RetriedRequest<GroupReply, TableStatistics | Failure> = {
+      send: (attempts) => {
+        const replica = this.#client.nextReplica(group, attempts);
+        return this.#client.sendTo(
+          replica,
+          { kind: 'statistics', group, table, localIndex },
+          attempts,
+        );
+      },
+      judge: (reply) => (reply.kind === 'statistics' ? { kind: 'answer', answer: reply } : AGAIN),
+    };
+    return this.#client.run(request, UNAVAILABLE);
+  }
+
+  oldNodes(feature: Feature): Promise<OldNodes | undefined> {
+    return oldNodesOf(this.#client, feature);
+  }
+
+  /** The same for a setting that lower levels store without effect. It does not wait while a node holds the level back. */
+  async #ifLevelRises(feature: Feature): Promise<void> {
+    const { cluster } = this.#client;
+    const knows = ({ name }: { readonly name: string }) =>
+      (cluster.levelOf(name) ?? 0) >= levelFor(feature);
+    if (cluster.map.nodes.every(knows)) await this.oldNodes(feature);
+  }
+
+  #uuid(): string {
+    return newUuid(this.#client.random);
+  }
+}
