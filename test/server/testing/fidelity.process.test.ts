@@ -168,6 +168,25 @@ test('rules and the request log read statements as the API does', async () => {
   ]);
 });
 
+test('the request log has the equalities of a key condition, and none of an invalid one', async () => {
+  const requests = await cluster.recordRequests();
+  const query = (KeyConditionExpression: string) =>
+    db.query({
+      TableName,
+      KeyConditionExpression,
+      ExpressionAttributeNames: { '#d': 'day' },
+      ExpressionAttributeValues: { ':s': { S: 'vasa' }, ':d': { N: '3.0' } },
+    });
+  await query('(ship) = (:s) AND :d = #d');
+  await query('ship = :s AND #d >= :d');
+  await expect(query('ship = :s AND #d = :d AND')).rejects.toThrow('Syntax error');
+  expect(requests.map(({ keys }) => keys?.[0] ?? {})).toEqual([
+    { ship: { S: 'vasa' }, day: { N: '3.0' } },
+    { ship: { S: 'vasa' } },
+    {},
+  ]);
+});
+
 test('the token of a transaction lasts ten minutes of the moved clock', async () => {
   const Update = {
     TableName,
