@@ -81,7 +81,7 @@ export function settingsOf(options: StartOptions): NodeSettings {
     initialCluster: options.initialCluster ?? [],
     join: options.join ?? [],
     replaceAfterMs: options.replaceAfter,
-    resharding: {
+    thresholds: {
       ...withGroupBytes(options.groupSize * 1024 * 1024),
       journalBytes: options.streamSize * 1024 * 1024,
       archiveMs: options.archiveInterval,

@@ -47,7 +47,9 @@ export interface MachineOptions {
   readonly released?: Software | undefined;
   /** See `NodeOptions`. */
   readonly replaceAfterMs?: number;
-  /** The sizes and loads at which shards are split and merged, if they differ from production. */
+  /** The thresholds of background jobs that differ from those of production. */
+  readonly thresholds?: Partial<Thresholds>;
+  /** The former name of `thresholds`. */
   readonly resharding?: Partial<Thresholds>;
   readonly store?: SimStore | undefined;
   /** Makes the way to other regions for each process. */
@@ -271,6 +273,9 @@ export class Machine {
     };
     const fatal = (error: unknown) => exit('failed', error);
     const notice = (message: string) => this.notices.push(message);
+    const thresholds = { ...this.#options.thresholds, ...this.#options.resharding };
+    // Builds up to level 5 read the option under its former name.
+    const tuning = { thresholds, resharding: thresholds };
     try {
       const running = await openService(
         {
@@ -299,7 +304,7 @@ export class Machine {
           limits,
           waitForIndexes: true,
           directoryMarks: () => this.directoryMarks,
-          resharding: this.#options.resharding,
+          ...tuning,
           onCreated: (created) => {
             this.created = created;
           },

@@ -51,6 +51,8 @@ export interface WorldOptions {
   /** See `MachineOptions`. */
   readonly onBroken?: (error: unknown) => void;
   /** See `MachineOptions`. */
+  readonly thresholds?: Partial<Thresholds>;
+  /** The former name of `thresholds`. */
   readonly resharding?: Partial<Thresholds>;
   /** The backup store of all nodes. By default they have none. */
   readonly store?: SimStore | undefined;
@@ -115,11 +117,12 @@ export class World {
     const zoneOf = (name: string) => this.allMachines.find((one) => one.name === name)?.zone;
     if (zoneLatencyMs)
       network.distanceMs = (from, to) => (zoneOf(from) === zoneOf(to) ? 0 : zoneLatencyMs);
-    const { replaceAfterMs, resharding, onBroken, firstNodes = nodes, buggify = NEVER } = options;
+    const { replaceAfterMs, onBroken, firstNodes = nodes, buggify = NEVER } = options;
     this.buggify = buggify;
     this.store = options.store;
     this.newestLevel = (options.software ?? PRESENT).level;
-    this.thresholds = { ...THRESHOLDS, ...resharding };
+    const thresholds = { ...options.thresholds, ...options.resharding };
+    this.thresholds = { ...THRESHOLDS, ...thresholds };
     this.#clockRates = options.clockRates ?? [];
     this.#newMachine = (own) => {
       const machine = new Machine({
@@ -130,7 +133,7 @@ export class World {
         limits,
         buggify,
         ...(replaceAfterMs !== undefined && { replaceAfterMs }),
-        ...(resharding && { resharding }),
+        thresholds,
         ...(onBroken && { onBroken }),
         software: options.software,
         released: options.released,

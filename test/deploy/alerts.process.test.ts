@@ -84,7 +84,7 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
   });
 
   test('name a region that stays behind, but not one that is away for a moment', async () => {
-    const rounds = { resharding: { replicaRoundMs: 30_000 } };
+    const rounds = { thresholds: { replicaRoundMs: 30_000 } };
     const regions = await Regions.start({ east: rounds, west: rounds });
     await regions.add('west');
     const { node } = regions.worlds.world('east').machine('n1');
@@ -133,7 +133,7 @@ describe.skipIf(!isInstalled('promtool'))('the alert rules', () => {
   test('name a group that deletes the records of streams early', async () => {
     const { world, recording, pass } = await watchedWorld({
       groups: 1,
-      resharding: { journalBytes: 10_000 },
+      thresholds: { journalBytes: 10_000 },
     });
     const api = new StreamApi(world);
     await api.create('followed');

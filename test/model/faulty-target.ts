@@ -58,7 +58,7 @@ export class FaultyTarget implements Target {
 
   static async start(seed: number): Promise<FaultyTarget> {
     const limits = { logSegmentBytes: 64 * 1024, memtableBytes: 32 * 1024 };
-    const world = await formedWorld(seed, { resharding: SMALL_SHARDS, limits });
+    const world = await formedWorld(seed, { thresholds: SMALL_SHARDS, limits });
     await world.until(() => world.machines.every(({ node }) => node?.map.level === NEWEST_LEVEL));
     return new FaultyTarget(world, seed);
   }

@@ -38,7 +38,7 @@ export class SimulatedTarget implements Target {
   }
 
   static async start(seed: number): Promise<SimulatedTarget> {
-    return new SimulatedTarget(await formedWorld(seed, { resharding: SMALL_SHARDS }));
+    return new SimulatedTarget(await formedWorld(seed, { thresholds: SMALL_SHARDS }));
   }
 
   async call(operation: string, body: object): Promise<Answer> {

@@ -81,7 +81,7 @@ describe('records are deleted', () => {
   test('[Y5] early beyond the budget, with a warning, and those of the largest stream first', async () => {
     const { world, api, iterator } = await oneGroup({
       ...LARGE,
-      resharding: { journalBytes: 4 * MIB },
+      thresholds: { journalBytes: 4 * MIB },
     });
     const quiet = await api.create('quiet');
     await api.put('quiet', 'a');

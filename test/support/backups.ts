@@ -47,12 +47,12 @@ export class BackupWorld {
 
   static async start(
     seed: number,
-    { store = new SimStore(seed), resharding, ...options }: Partial<WorldOptions> = {},
+    { store = new SimStore(seed), thresholds, ...options }: Partial<WorldOptions> = {},
   ): Promise<BackupWorld> {
     const world = await formedWorld(seed, {
       ...options,
       store,
-      resharding: { archiveMs: 1_000, backupFileBytes: 2_000, ...resharding },
+      thresholds: { archiveMs: 1_000, backupFileBytes: 2_000, ...thresholds },
     });
     const level = options.beginsOld ? world.machine('n1').oldLevel : world.newestLevel;
     await world.until(() => world.machines.every(({ node }) => node?.map.level === level));

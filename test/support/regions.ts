@@ -27,7 +27,7 @@ export class Regions {
   ): Promise<Regions> {
     const options = Object.entries(regions).map(([name, own]) => [
       name,
-      { nodes: 1, ...own, resharding: { replicaRoundMs: 1_000, ...own.resharding } },
+      { nodes: 1, ...own, thresholds: { replicaRoundMs: 1_000, ...own.thresholds } },
     ]);
     const started = new Regions(
       new RegionWorlds({ seed: 1, host: nodeHost() }, Object.fromEntries(options)),

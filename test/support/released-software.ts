@@ -49,7 +49,7 @@ const LOADERS: Record<ReleasedLevel, (present: Software) => Promise<Parts>> = {
     return {
       handle: parts.handle,
       openApi,
-      async openService({ openEngine, ...ports }, { name, resharding, ...options }) {
+      async openService({ openEngine, ...ports }, { name, thresholds, ...options }) {
         const { clock, random, disk, buggify } = ports;
         const identity = await parts.openIdentity(disk, random, name);
         const engine = await openEngine();
@@ -61,7 +61,7 @@ const LOADERS: Record<ReleasedLevel, (present: Software) => Promise<Parts>> = {
           leaders: new parts.LeaderClient(node, clock, random, buggify),
           clock,
           buggify,
-          resharding,
+          resharding: thresholds,
         });
         return { node, router };
       },

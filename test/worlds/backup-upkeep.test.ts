@@ -82,7 +82,7 @@ describe('archives', () => {
   it('[P6] names the table whose lost changes keep a restore of all tables from the latest time', async () => {
     const { one, world, hooks } = await started(8, {
       nodes: 1,
-      resharding: { journalBytes: 20_000, archiveMs: 5_000 },
+      thresholds: { journalBytes: 20_000, archiveMs: 5_000 },
       limits: { machine: { journalBlockBytes: 1_000 } },
     });
     for (const TableName of ['busy', 'quiet']) {
@@ -107,7 +107,7 @@ describe('archives', () => {
   it('[P4, P5] deletes garbage during a long restore but none of its files, and verify goes on with the newest head', async () => {
     const { one, world, store, hooks, files, head } = await started(2, {
       nodes: 1,
-      resharding: { garbageMs: 2_000 },
+      thresholds: { garbageMs: 2_000 },
     });
     await one.create('orders', 10);
     await one.ok('UpdateContinuousBackups', { TableName: 'orders', ...ON });

@@ -318,7 +318,7 @@ describe('point-in-time recovery', () => {
   it('[P5] restores each time across merged runs and new bases, and a table that was deleted', async () => {
     const one = await BackupWorld.start(11, {
       nodes: 1,
-      resharding: { leapHoldMs: 40_000, rebaseBytes: 6_000, rebaseMs: 0, garbageMs: 4_000 },
+      thresholds: { leapHoldMs: 40_000, rebaseBytes: 6_000, rebaseMs: 0, garbageMs: 4_000 },
     });
     const { world } = one;
     await one.create('orders', 10);
@@ -380,7 +380,7 @@ describe('point-in-time recovery', () => {
   it('[P6] ends its window if the journal overflows while the store is away, and begins another; writes never wait', async () => {
     const one = await BackupWorld.start(12, {
       nodes: 1,
-      resharding: { journalBytes: 20_000 },
+      thresholds: { journalBytes: 20_000 },
       limits: { machine: { journalBlockBytes: 1_000 } },
     });
     await one.create('orders', 10);

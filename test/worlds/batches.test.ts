@@ -44,8 +44,8 @@ describe('a batch', () => {
   test.each([2])(
     '[S1] takes effect once while its router is cut off, shards split and move, and its client repeats it (seed %i)',
     async (seed) => {
-      const resharding = { splitBytes: 4_000, splitPerSecond: 1e12, mergeAfterMs: 1e12 };
-      const world = await formedWorld(seed, { limits: SMALL, resharding });
+      const thresholds = { splitBytes: 4_000, splitPerSecond: 1e12, mergeAfterMs: 1e12 };
+      const world = await formedWorld(seed, { limits: SMALL, thresholds });
       const table = await createTable(world, 't');
       const random = new Prng(seed);
       const rounds = 12;

@@ -46,7 +46,7 @@ const received = (world: World) =>
   world.machines.reduce((sum, { node }) => sum + (node?.replicas.snapshots.receivedBytes ?? 0), 0);
 
 test('[C13] [V4] a cluster with one large group for each node divides its data after the upgrade, while it serves', async () => {
-  const { world, table } = await loadedWorld(300, { nodes: 3, resharding: withGroupBytes(MIB) }, 3);
+  const { world, table } = await loadedWorld(300, { nodes: 3, thresholds: withGroupBytes(MIB) }, 3);
   await world.run(30_000);
   expect(groupBytes(world)).toHaveLength(3);
   for (const machine of world.machines) {

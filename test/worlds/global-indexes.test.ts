@@ -138,8 +138,8 @@ describe('a table with a global index', () => {
   });
 
   test('[I2] [I5] [K4] has every item, old and new, while shards split and move', async () => {
-    const resharding = { splitBytes: 1_000, splitAfterMs: 500, mergeAfterMs: 60_000 };
-    const world = await formedWorld(2, { resharding });
+    const thresholds = { splitBytes: 1_000, splitAfterMs: 500, mergeAfterMs: 60_000 };
+    const world = await formedWorld(2, { thresholds });
     await call(world, 'CreateTable', TABLE);
     await becomesActive(world);
     for (let i = 0; i < 200; i++) await put(world, i, `state ${i % 30}`);

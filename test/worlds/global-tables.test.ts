@@ -124,7 +124,7 @@ describe('items', () => {
   });
 
   test('[U4] [U5] an outage beyond the journal heals, its lag keeps rising, and no deleted item returns', async () => {
-    const small = { resharding: { journalBytes: 2_000, journalBytesMin: 2_000 } };
+    const small = { thresholds: { journalBytes: 2_000, journalBytesMin: 2_000 } };
     const regions = await pair({ east: small, west: small });
     regions.worlds.mishapOnceIn = 1;
     for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) await regions.put('east', key, 'old');
@@ -159,7 +159,7 @@ describe('items', () => {
   });
 
   test('[U5] a tombstone outlasts a copy that takes many rounds', async () => {
-    const small = { resharding: { journalBytes: 2_000, journalBytesMin: 2_000 } };
+    const small = { thresholds: { journalBytes: 2_000, journalBytesMin: 2_000 } };
     const regions = await pair({ east: small, west: {} });
     await regions.put('east', 'deleted', 'old');
     await regions.agree('east', 'west');
@@ -226,7 +226,7 @@ describe('items', () => {
   test('[P5] a restore to a time has the changes that had arrived by then, and is an ordinary table', async () => {
     const regions = await pair({
       east: {},
-      west: { store: new SimStore(1), resharding: { archiveMs: 1_000 } },
+      west: { store: new SimStore(1), thresholds: { archiveMs: 1_000 } },
     });
     await regions.ok('west', 'UpdateContinuousBackups', {
       PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
@@ -389,8 +389,8 @@ describe('members', () => {
 
   test('a region that hears nothing from another says so, although its own messages arrive', async () => {
     const regions = await Regions.start({
-      east: { resharding: { replicaRoundMs: 30_000 } },
-      west: { resharding: { replicaRoundMs: 30_000 } },
+      east: { thresholds: { replicaRoundMs: 30_000 } },
+      west: { thresholds: { replicaRoundMs: 30_000 } },
     });
     const fromWest = (message: Uint8Array) => decodeMessage(message).address.sender === 'west';
     regions.worlds.loses = fromWest;
@@ -481,7 +481,7 @@ describe('members', () => {
   ])(
     '[U4] a region that returns to a recent disk gets back what it has lost, with a clock that is %s',
     async (_, wallErrorMs) => {
-      const slow = { resharding: { replicaRoundMs: 30_000 } };
+      const slow = { thresholds: { replicaRoundMs: 30_000 } };
       const regions = await pair({ east: slow, west: slow, north: slow });
       await regions.put('east', 'deleted', 'a');
       await regions.agree('east', 'west', 'north');

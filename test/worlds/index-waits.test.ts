@@ -161,8 +161,8 @@ describe('a read of a global index', () => {
   });
 
   test('[D3] sees them under a steady stream of writes, while shards split, move and merge', async () => {
-    const resharding = { splitBytes: 400, splitAfterMs: 200, mergeAfterMs: 60_000 };
-    const world = await indexedWorld(5, { resharding, networkLatencyMs: [1, 4] });
+    const thresholds = { splitBytes: 400, splitAfterMs: 200, mergeAfterMs: 60_000 };
+    const world = await indexedWorld(5, { thresholds, networkLatencyMs: [1, 4] });
     let isFilling = true;
     let isOver = false;
     const stream = async (via: string) => {

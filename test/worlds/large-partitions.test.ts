@@ -5,8 +5,8 @@ import { checkStatus, type Scan, type ScanPage, withKey } from '../../src/server
 import { formedWorld, nodeOf, routerOf } from '../support/world.ts';
 
 test('the doctor names the partition keys of a table and an index whose shards cannot split', async () => {
-  const resharding = { splitBytes: 5_000, splitPerSecond: 1e12, mergeAfterMs: 1e12 };
-  const world = await formedWorld(1, { resharding });
+  const thresholds = { splitBytes: 5_000, splitPerSecond: 1e12, mergeAfterMs: 1e12 };
+  const world = await formedWorld(1, { thresholds });
   const api = async (operation: string, body: object) => {
     const request = { target: `DynamoDB_20120810.${operation}`, body: utf8(JSON.stringify(body)) };
     const response = await world.settle(

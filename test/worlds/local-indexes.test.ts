@@ -45,8 +45,8 @@ const letter = (to: string, id: number, sentAt: number) => ({
 
 describe('a table with a local index', () => {
   test('[I1] [K1] answers consistent queries through every node while its shards split and move', async () => {
-    const resharding = { splitBytes: 1_000, splitAfterMs: 500, mergeAfterMs: 60_000 };
-    const world = await formedWorld(1, { resharding });
+    const thresholds = { splitBytes: 1_000, splitAfterMs: 500, mergeAfterMs: 60_000 };
+    const world = await formedWorld(1, { thresholds });
     expect(await call(world, 'n1', 'CreateTable', TABLE)).toContain('by-time');
     const isActive = async () => {
       const found = await call(world, 'n1', 'DescribeTable', { TableName: 'letters' });
@@ -98,7 +98,7 @@ describe('a table with a local index', () => {
 
   test('[I8] shows the size of a sparse index, also if it was filled before level 4', async () => {
     const world = makeWorld(3, {
-      resharding: { splitBytes: 500, splitAfterMs: 500, mergeAfterMs: 60_000 },
+      thresholds: { splitBytes: 500, splitAfterMs: 500, mergeAfterMs: 60_000 },
     });
     world.machine('n3').maxLevel = 3;
     await world.start();

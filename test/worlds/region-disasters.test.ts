@@ -173,7 +173,7 @@ describe('expiry', () => {
 
 describe('delivery', () => {
   test('[U4] twelve backlogs of 1 MB use at least 70 % of a line with 5 Mbit/s', async () => {
-    const slow = { resharding: { replicaRoundMs: 30_000 } };
+    const slow = { thresholds: { replicaRoundMs: 30_000 } };
     const regions = await Regions.start({ east: slow, west: slow });
     const { worlds } = regions;
     const names = Array.from({ length: 12 }, (_, i) => `table${i}`);
@@ -194,7 +194,7 @@ describe('delivery', () => {
 
   test('[U4] a first copy ends although the journal keeps overflowing', async () => {
     const regions = await Regions.start({
-      east: { resharding: { journalBytes: 2_000, journalBytesMin: 2_000 } },
+      east: { thresholds: { journalBytes: 2_000, journalBytesMin: 2_000 } },
       west: {},
     });
     for (let i = 0; i < 60; i++) await regions.put('east', `${i}`, 'a', pad(10_000));

@@ -29,8 +29,8 @@ function bytes(world: World): number[] {
 
 describe('shards by themselves', () => {
   test('[C1] split in the middle of what they have, go to all groups, and are one again when they are empty', async () => {
-    const resharding = { ...NEVER, splitBytes: 6_000, mergeAfterMs: 20_000 };
-    const world = await formedWorld(1, { limits: SMALL, resharding });
+    const thresholds = { ...NEVER, splitBytes: 6_000, mergeAfterMs: 20_000 };
+    const world = await formedWorld(1, { limits: SMALL, thresholds });
     const table = await createTable(world, 't');
     const router = routerOf(world, 'n2');
     const first = shards(world)[0] as ShardRecord;
@@ -59,8 +59,8 @@ describe('shards by themselves', () => {
   });
 
   test('[C1] split where clients have much to do, and no further than helps', async () => {
-    const resharding = { ...NEVER, splitPerSecond: 8, splitAfterMs: 2_000 };
-    const world = await formedWorld(2, { limits: SMALL, resharding });
+    const thresholds = { ...NEVER, splitPerSecond: 8, splitAfterMs: 2_000 };
+    const world = await formedWorld(2, { limits: SMALL, thresholds });
     const table = await createTable(world, 't');
     const workload = new Workload(world, table, { seed: 2, thinkMs: [10, 40], keys: 40 });
     await world.until(() => shards(world).length >= 11, 300_000);
@@ -73,12 +73,11 @@ describe('shards by themselves', () => {
   });
 
   test('[C1] stay where they are when a busy node restarts and leads again', async () => {
-    const resharding = { ...NEVER, splitPerSecond: 60, splitAfterMs: 1e12 };
-    const world = await formedWorld(4, { limits: SMALL, resharding });
+    const thresholds = { ...THRESHOLDS, ...NEVER, splitPerSecond: 60, splitAfterMs: 1e12 };
+    const world = await formedWorld(4, { limits: SMALL, thresholds });
     const router = routerOf(world, 'n1');
     const tables = [];
     for (const name of ['aaa', 'bbb', 'ccc', 'ddd']) tables.push(await createTable(world, name));
-    const thresholds = { ...THRESHOLDS, ...resharding };
     const n1 = world.machine('n1').node as Node;
     for (let round = 0; round < 400; round++) {
       if (round === 200) {
@@ -97,8 +96,8 @@ describe('shards by themselves', () => {
   });
 
   test('[C1] are evened out while many others wait to be merged', async () => {
-    const resharding = { ...NEVER, splitBytes: 6_000, mergeAfterMs: 0 };
-    const world = await formedWorld(5, { limits: SMALL, resharding });
+    const thresholds = { ...NEVER, splitBytes: 6_000, mergeAfterMs: 0 };
+    const world = await formedWorld(5, { limits: SMALL, thresholds });
     const [cold, heavy] = [await createTable(world, 'cold'), await createTable(world, 'heavy')];
     const of = ({ id }: Table) => world.map?.tables.find((table) => table.id === id)?.shards ?? [];
     const command = (given: ControllerCommand) => {
@@ -119,8 +118,8 @@ describe('shards by themselves', () => {
   });
 
   test('a shard that is all of one partition stays one', async () => {
-    const resharding = { ...NEVER, splitBytes: 1_000 };
-    const world = await formedWorld(3, { limits: SMALL, resharding });
+    const thresholds = { ...NEVER, splitBytes: 1_000 };
+    const world = await formedWorld(3, { limits: SMALL, thresholds });
     const table = await createTable(world, 't');
     const router = routerOf(world, 'n1');
     await world.settle(put(router, table, 'one', 'x'.repeat(5_000)));

@@ -75,7 +75,7 @@ describe('reported times', () => {
   });
 
   it('[P13] each can be sent back in whole seconds, also right after recovery was switched on', async () => {
-    const one = await BackupWorld.start(22, { nodes: 1, resharding: { archiveMs: 10_000 } });
+    const one = await BackupWorld.start(22, { nodes: 1, thresholds: { archiveMs: 10_000 } });
     await archived(one, 'orders');
     const window = await one.window('orders');
     const items = await one.scan('orders');

@@ -11,7 +11,7 @@ async function worldWithStream(groups: number) {
   const world = await formedWorld(1, {
     groups,
     limits: { logSegmentBytes: 8 * MIB, memtableBytes: MIB, diskReserveBytes: 128 * KIB },
-    resharding: { journalBytesMin: 64 * KIB },
+    thresholds: { journalBytesMin: 64 * KIB },
   });
   const api = new StreamApi(world);
   await api.create(TableName);

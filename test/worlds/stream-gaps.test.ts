@@ -74,7 +74,7 @@ async function read(api: StreamApi, first: string, Limit?: number): Promise<(num
 
 describe('a stream whose newest shard is trimmed by size', () => {
   const SMALL = {
-    resharding: { journalBytes: 12_000 },
+    thresholds: { journalBytes: 12_000 },
     limits: { machine: { journalBlockBytes: 600 } },
   };
 
@@ -167,7 +167,7 @@ describe('an empty page', () => {
 });
 
 test('[C13] the records of a stream add no groups, since they cannot move', async () => {
-  const { world, api, write } = await versionedItem({ resharding: withGroupBytes(8_000) });
+  const { world, api, write } = await versionedItem({ thresholds: withGroupBytes(8_000) });
   await api.create('other');
   await write(80);
   await world.run(25_000);

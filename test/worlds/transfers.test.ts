@@ -183,7 +183,7 @@ describe('exports', () => {
   it('[P8] waits while the store is full, can be cancelled, and only 50 are in progress', async () => {
     const { one, world, store, begin, ended, archived, status } = await started(3, {
       nodes: 1,
-      resharding: { archiveMs: 20_000 },
+      thresholds: { archiveMs: 20_000 },
     });
     await archived(3);
     await world.run(1_000);
@@ -242,7 +242,7 @@ describe('exports', () => {
   it('fails if recovery is switched off before the archive has reached its time', async () => {
     const { one, world, begin, ended, archived } = await started(4, {
       nodes: 1,
-      resharding: { archiveMs: 20_000 },
+      thresholds: { archiveMs: 20_000 },
     });
     await archived(1);
     await world.run(1_000);
@@ -258,7 +258,7 @@ describe('exports', () => {
 describe('imports', () => {
   it('[P7, P11] counts and names each bad row once although leaders are killed, and the last row of a key wins', async () => {
     const { one, world, store, jobs, begin, ended, put, killLeader, textUnder } = await started(5, {
-      resharding: { backupFileBytes: 500, garbageMs: 10_000 },
+      thresholds: { backupFileBytes: 500, garbageMs: 10_000 },
     });
     await put('in/a', `${lines(300, 'old')}no item\n`);
     await put('in/b/c', `{"Item":{"v":{"S":"no key"}}}\n${lines(200, 'new')}`);

@@ -11,7 +11,7 @@ const JOURNAL_BYTES = 16 * 1024;
 
 /** A stream with one shard and a small budget, which the parts of a trigger read through the API of a world. */
 async function smallStream() {
-  const world = await formedWorld(1, { groups: 1, resharding: { journalBytes: JOURNAL_BYTES } });
+  const world = await formedWorld(1, { groups: 1, thresholds: { journalBytes: JOURNAL_BYTES } });
   const api = new StreamApi(world);
   const arn = await api.create(TableName, 'NEW_IMAGE');
   const send = async (target: string, text: string) => {

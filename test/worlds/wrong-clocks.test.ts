@@ -172,7 +172,7 @@ describe('a single host whose clock was wrong', () => {
   });
 
   it('[Y1, Y5] dates new records rightly, and lets the misdated ones and their shards expire', async () => {
-    const one = await BackupWorld.start(4, { nodes: 1, resharding: { journalMs: 20_000 } });
+    const one = await BackupWorld.start(4, { nodes: 1, thresholds: { journalMs: 20_000 } });
     const { world } = one;
     await restartWith(one, YEAR_MS);
     const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' };

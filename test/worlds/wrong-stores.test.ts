@@ -152,7 +152,7 @@ describe('a store that is wrong', () => {
   it('[P20] is reported if it loses the manifest of any backup, whose files stay until that is deleted', async () => {
     const { one, world, files, named } = await archived(14, {
       nodes: 1,
-      resharding: { garbageMs: 2_000 },
+      thresholds: { garbageMs: 2_000 },
     });
     await one.backUp('orders', 'nightly');
     const id = (await one.backUp('orders', 'nightly')).slice(-23);
@@ -175,7 +175,7 @@ describe('a store that is wrong', () => {
 
   it('[P20] [V1] is reported if it loses the manifest of a backup that 0.2.0 made', async () => {
     const released = await releasedSoftware(4);
-    const options = { nodes: 1, beginsOld: true, released, resharding: { garbageMs: 2_000 } };
+    const options = { nodes: 1, beginsOld: true, released, thresholds: { garbageMs: 2_000 } };
     const { one, world, files, named } = await archived(15, options);
     const id = (await one.backUp('orders')).slice(-23);
     const deleted = (await one.backUp('orders')).slice(-23);
@@ -212,7 +212,7 @@ describe('a store that is wrong', () => {
     const { one, world } = await archived(5, {
       nodes: 1,
       store,
-      resharding: { backupFileBytes: 20_000 },
+      thresholds: { backupFileBytes: 20_000 },
     });
     const left = () =>
       [...(world.machine('n1').node?.replicas.allData() ?? [])]
@@ -281,7 +281,7 @@ describe('copies of the data directories', () => {
   });
 
   it('[P19] never delete the files of their original, even if they run first', async () => {
-    const { one, world, files, archive } = await archived(8, { resharding: { garbageMs: 2_000 } });
+    const { one, world, files, archive } = await archived(8, { thresholds: { garbageMs: 2_000 } });
     await world.settle(
       one.administration.run({ kind: 'schedule', schedule: { everyMs: 10_000, keep: 1 } }),
     );
@@ -322,7 +322,7 @@ describe('a restore of the cluster to a time', () => {
   ])(
     '[P18] brings no later key and all indexes of that time, if they changed %s',
     async (_, isAway, keys, indexes) => {
-      const { one, world } = await archived(10, { nodes: 1, resharding: { archiveMs: 10_000 } });
+      const { one, world } = await archived(10, { nodes: 1, thresholds: { archiveMs: 10_000 } });
       const command = (kind: object) =>
         world.settle(one.backups.command({ request: one.backups.token(), ...kind } as never));
       const putKey = (name: string) =>

@@ -144,7 +144,7 @@ export class DevSupervisor implements DevNodes {
       admin: undefined,
       initialCluster: this.all.map((one) => ({ name: one.name, address: one.peer })),
       backupStore: { location: localStoreIn(data) },
-      resharding: { archiveMs: LOCAL_ARCHIVE_MS },
+      thresholds: { archiveMs: LOCAL_ARCHIVE_MS },
       corsOrigins,
       consoleHosts,
       enforceThroughput,

@@ -1,5 +1,5 @@
 import { toMs } from '../../base/ports/index.ts';
-import type { Thresholds } from '../../state/controller/index.ts';
+import type { BackupThresholds } from '../../state/controller/index.ts';
 import { type ArchiveIndex, DAY_MS, RECOVERY_DAYS_MAX, type Run, type Window } from './format.ts';
 import { undosFrom } from './settings-history.ts';
 
@@ -111,7 +111,7 @@ export function withoutExpired(
 export function needsBase(
   { bases, runs, table }: ArchiveIndex,
   sealed: number,
-  { rebaseBytes, rebaseMs }: Pick<Thresholds, 'rebaseBytes' | 'rebaseMs'>,
+  { rebaseBytes, rebaseMs }: Pick<BackupThresholds, 'rebaseBytes' | 'rebaseMs'>,
 ): boolean {
   const base = bases.at(-1);
   if (!base || base.until !== undefined) return true;

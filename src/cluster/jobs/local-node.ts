@@ -10,7 +10,7 @@ import type {
   NodeRecord,
   ShardId,
   TableId,
-  Thresholds,
+  ShardThresholds,
   Weighing,
 } from '../../state/controller/index.ts';
 import type {
@@ -85,7 +85,7 @@ export interface LocalNode {
     /** Calls back ten times a second while the journal of a group that is led here is near that bound. */
     onTightJournal(listener: () => void): void;
   };
-  weights(thresholds: Thresholds): Promise<Weighing>;
+  weights(thresholds: ShardThresholds): Promise<Weighing>;
   /** The highest level that a node supports; undefined if there is no connection to it. */
   levelOf(node: NodeName): FeatureLevel | undefined;
   /** Resolves with true once the node has recorded the level on its disk. */

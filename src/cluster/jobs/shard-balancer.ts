@@ -8,7 +8,7 @@ import {
   groupsNeeded,
   isAtRest,
   mergingOf,
-  type Thresholds,
+  type ShardThresholds,
   type Weights,
 } from '../../state/controller/index.ts';
 import type { ControllerClient } from '../router/index.ts';
@@ -35,7 +35,7 @@ export class ShardBalancer {
   readonly #node: LocalNode;
   readonly #controller: ControllerClient;
   readonly #clock: Clock;
-  readonly #thresholds: Thresholds;
+  readonly #thresholds: ShardThresholds;
   /** For the ids of two neighbours, since when they could be merged. */
   #coldSince = new Map<string, number>();
   /** For each group that is changing or retiring, since when this is known here. */

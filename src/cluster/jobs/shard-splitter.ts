@@ -5,7 +5,7 @@ import {
   type ShardId,
   splitWaitMs,
   type Table,
-  type Thresholds,
+  type ShardThresholds,
 } from '../../state/controller/index.ts';
 import { splitPointOf } from '../../state/store/index.ts';
 import type { ControllerClient } from '../router/index.ts';
@@ -34,7 +34,7 @@ export class ShardSplitter {
   readonly #node: LocalNode;
   readonly #controller: ControllerClient;
   readonly #clock: Clock;
-  readonly #thresholds: Thresholds;
+  readonly #thresholds: ShardThresholds;
   /** For each shard that should be split, when this is due. */
   #due = new Map<ShardId, Due>();
   readonly #rounds = new ShardRounds();

@@ -100,8 +100,8 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
 };
 
 export interface JobOptions extends FailureOptions {
-  /** The sizes and loads at which shards are split and merged, if they differ from the defaults. */
-  readonly resharding?: Partial<Thresholds> | undefined;
+  /** The thresholds that differ from the defaults. */
+  readonly thresholds?: Partial<Thresholds> | undefined;
   /** Marks of the data directory that a copy of it does not have, with blanks between them. Undefined: copies are not recognized by them. */
   readonly directoryMarks?: (() => string | undefined) | undefined;
 }
@@ -112,7 +112,7 @@ export function startJobs(
   client: ClusterClient,
   backups: Backups,
   links: RegionLinks,
-  { resharding, directoryMarks, ...options }: JobOptions,
+  { thresholds, directoryMarks, ...options }: JobOptions,
 ): CatchUp {
   const context = {
     client,
@@ -121,7 +121,7 @@ export function startJobs(
     links,
     clock: client.clock,
     buggify: client.buggify,
-    thresholds: { ...THRESHOLDS, ...resharding },
+    thresholds: { ...THRESHOLDS, ...thresholds },
     notice: options.notice,
     warn: options.warn ?? options.notice,
   };

@@ -10,7 +10,7 @@ import {
   type GroupId,
   type NodeName,
   type NodeRecord,
-  type Thresholds,
+  type ShardThresholds,
 } from '../../state/controller/index.ts';
 import { type GroupReply, type GroupRequest, RESTORED_RANGES } from '../../state/store/index.ts';
 import { openReplicaStates, type ReplicaStates } from '../../storage/engine/index.ts';
@@ -332,13 +332,13 @@ export class Node {
   }
 
   status(page: StatusPage = {}): Promise<ClusterStatus> {
-    const { clock, resharding } = this.#options;
-    return collectStatus(this.#map, this.#parts.rpc, page, clock, resharding?.splitBytes);
+    const { clock, thresholds } = this.#options;
+    return collectStatus(this.#map, this.#parts.rpc, page, clock, thresholds?.splitBytes);
   }
 
   history = (ms: number) => collectHistory(this, this.#parts.rpc, ms);
 
-  weights = (thresholds: Thresholds) => collectWeights(this.#map, this.#parts.rpc, thresholds);
+  weights = (thresholds: ShardThresholds) => collectWeights(this.#map, this.#parts.rpc, thresholds);
 
   /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
   rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {

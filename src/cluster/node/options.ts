@@ -104,7 +104,7 @@ export interface NodeOptions {
   readonly memoryLimit?: number | undefined;
   readonly limits?: NodeLimits;
   /** See `JobOptions`. The status needs the size from which shards are split. */
-  readonly resharding?: Partial<Thresholds> | undefined;
+  readonly thresholds?: Partial<Thresholds> | undefined;
   /** Whether the node hands over its groups when it stops, which it does by default. That takes seconds if nobody can take them. */
   readonly handsOver?: () => boolean;
   /** Makes rare paths common in a simulation. By default it does nothing. */

@@ -82,7 +82,7 @@ export async function openService(
     tests: testSettings,
   });
   const controller = new ControllerClient(client);
-  const backups = new Backups(client, store, options.resharding?.splitBytes, transfers);
+  const backups = new Backups(client, store, options.thresholds?.splitBytes, transfers);
   const links = new RegionLinks(client, regions);
   const fence = isLocal ? undefined : startFence(node, client, options.notice);
   node.continuity.fence = fence;

@@ -119,7 +119,7 @@ export class LocalCluster {
         directory === undefined ? storeInMemory() : { location: localStoreIn(directory) },
       buckets:
         buckets && new Map(Object.entries(buckets).map(([name, location]) => [name, { location }])),
-      resharding: { archiveMs: LOCAL_ARCHIVE_MS, replicaRoundMs: LOCAL_ROUND_MS },
+      thresholds: { archiveMs: LOCAL_ARCHIVE_MS, replicaRoundMs: LOCAL_ROUND_MS },
       notReady: () => (this.#hasTables ? notReady?.() : TABLES_PENDING),
     };
     this.#members = layout.map((node) => new Member(node, shared));

@@ -29,7 +29,7 @@ export type SharedOptions = Pick<
   | 'notReady'
   | 'backupStore'
   | 'buckets'
-  | 'resharding'
+  | 'thresholds'
   | 'tests'
 >;
 

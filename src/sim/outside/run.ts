@@ -51,7 +51,7 @@ export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideR
     nodes,
     software,
     store,
-    resharding: THRESHOLDS,
+    thresholds: THRESHOLDS,
     isStrict: true,
     onHappening: options.onHappening,
   });

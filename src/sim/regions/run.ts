@@ -78,7 +78,7 @@ class RegionRun {
     this.#buggify = new SimBuggify(new SimRandom(seed, 'buggify'), random.once(2) ? [] : undefined);
     this.#buggify.isOn = false;
     const buggify = this.#buggify.ask;
-    const resharding = {
+    const thresholds = {
       replicaRoundMs: random.pick([600, 2_000]),
       ...(this.#hasSmallJournals && { journalBytes: 1_500, journalBytesMin: 1_500 }),
     };
@@ -90,7 +90,7 @@ class RegionRun {
     const optionsOf = (name: (typeof REGIONS)[number]): Partial<WorldOptions> => ({
       nodes: name === large ? 3 : 1,
       groups: 2,
-      resharding,
+      thresholds,
       buggify,
       replaceAfterMs: REPLACE_AFTER_MS,
       wallErrorMs: offsets.get(name) ?? 0,
@@ -108,7 +108,7 @@ class RegionRun {
       new SimRandom(seed, 'clients of regions'),
     );
     this.#note(
-      `clocks ${[...offsets.values()].join(', ')}; ${large} has three nodes; ${JSON.stringify(resharding)}`,
+      `clocks ${[...offsets.values()].join(', ')}; ${large} has three nodes; ${JSON.stringify(thresholds)}`,
     );
   }
 

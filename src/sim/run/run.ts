@@ -134,7 +134,7 @@ export async function runWorld(options: RunOptions): Promise<Report> {
     buggify: buggify.ask,
     software: options.software,
     released: options.released,
-    resharding: {
+    thresholds: {
       groupBytes,
       splitBytes,
       splitPerSecond,

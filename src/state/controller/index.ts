@@ -106,12 +106,9 @@ export {
   mergingOf,
   type ShardWeight,
   splitWaitMs,
-  THRESHOLDS,
-  type Thresholds,
   tablesToWeigh,
   type Weighing,
   type Weights,
-  withGroupBytes,
 } from './placement/weights.ts';
 export type { ControllerReply, ControllerRequest } from './protocol.ts';
 export {
@@ -222,3 +219,4 @@ export {
   type TableSpec,
   type Tag,
 } from './types.ts';
+export { type BackupThresholds, type ShardThresholds, THRESHOLDS, type Thresholds, withGroupBytes } from './thresholds.ts';

@@ -7,7 +7,7 @@ import {
   type NodeName,
   type Table,
   THRESHOLDS,
-  type Thresholds,
+  type ShardThresholds,
   tablesToWeigh,
   type Weighing,
 } from '../../../state/controller/index.ts';
@@ -108,7 +108,7 @@ function tablesFrom(
 export async function collectWeights(
   map: ClusterMap,
   rpc: Rpc,
-  thresholds: Thresholds,
+  thresholds: ShardThresholds,
 ): Promise<Weighing> {
   const sums = sumsIn(map, await reports(map, rpc, []));
   const groupBytes = Array.from(sums.values(), ({ bytes }) => bytes);

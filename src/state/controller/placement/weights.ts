@@ -3,6 +3,7 @@ import type { Command } from '../command.ts';
 import { findShard } from '../tables/catalogue.ts';
 import { hasStream } from '../tables/streams.ts';
 import { lookupOf } from '../tables/table-lookup.ts';
+import type { ShardThresholds } from '../thresholds.ts';
 import type { ClusterMap, GroupId, ShardId, ShardRecord, Table } from '../types.ts';
 import { stepsToBalance } from './balance.ts';
 import { shardsOfNewTable } from './placement.ts';
@@ -28,54 +29,6 @@ export interface Weighing {
   readonly unmeasured?: ReadonlySet<GroupId>;
 }
 
-/** The limits at which shards are split and merged, and groups are added. */
-export interface Thresholds {
-  /** The bound for the items of a group, which is the unit of repair. */
-  readonly groupBytes: number;
-  readonly splitBytes: number;
-  readonly splitPerSecond: number;
-  /** How long a shard must exceed `splitPerSecond` before it is split. */
-  readonly splitAfterMs: number;
-  /** How long two neighbours must be small and idle before they are merged. */
-  readonly mergeAfterMs: number;
-  /** The bound for the records of streams in a group, and how long they are kept within it. */
-  readonly journalBytes: number;
-  readonly journalMs: number;
-  /** On a full disk, each journal keeps so many bytes for the readers that keep up. */
-  readonly journalBytesMin: number;
-  /** The time between two rounds of the archives. */
-  readonly archiveMs: number;
-  /** The time between two rounds of the global tables, while their members and settings stay the same. */
-  readonly replicaRoundMs: number;
-  /** The size of the records in a data file of the backup store. */
-  readonly backupFileBytes: number;
-  /** An archive takes a new base because of its changes only if these have at least this size, and the old base has this age. */
-  readonly rebaseBytes: number;
-  readonly rebaseMs: number;
-  /** For how long a file of the store must have been unused before it is deleted. */
-  readonly garbageMs: number;
-  /** After the cluster's time has leapt by more than a day, archives drop nothing by its age for so long. */
-  readonly leapHoldMs: number;
-}
-
-export const THRESHOLDS: Thresholds = {
-  groupBytes: 4 * 1024 ** 3,
-  splitBytes: 1024 ** 3,
-  splitPerSecond: 2_000,
-  splitAfterMs: 30_000,
-  mergeAfterMs: 60 * 60_000,
-  journalBytes: 1024 ** 3,
-  journalMs: 24 * 60 * 60_000,
-  journalBytesMin: 2 * 1024 ** 2,
-  archiveMs: 10_000,
-  replicaRoundMs: 30_000,
-  backupFileBytes: 2 * 1024 ** 2,
-  rebaseBytes: 64 * 1024 ** 2,
-  rebaseMs: 60 * 60_000,
-  garbageMs: 60 * 60_000,
-  leapHoldMs: 24 * 60 * 60_000,
-};
-
 /**
  * Two shards are merged only if together they have at most this part of the limits for a split. Otherwise, the result might soon be
  * split again.
@@ -100,16 +53,11 @@ const FULL = 0.8;
 const MOVES_PER_GROUP = 2;
 const MOVES_MAX = 8;
 
-/** The thresholds for groups of another size. A group holds at least four shards when it is full. */
-export function withGroupBytes(groupBytes: number): Partial<Thresholds> {
-  return { groupBytes, splitBytes: Math.min(THRESHOLDS.splitBytes, groupBytes / 4) };
-}
-
 /** The number of groups that keep this much data within their bound (C13). More groups than shards would be of no use. */
 export function groupsNeeded(
   { tables, level }: ClusterMap,
   bytes: number,
-  { groupBytes }: Thresholds,
+  { groupBytes }: ShardThresholds,
 ): number {
   if (!supports(level, 'bounded-groups')) return 0;
   return Math.min(Math.ceil(bytes / (FULL * groupBytes)), lookupOf(tables).shards);
@@ -120,7 +68,7 @@ const NOTHING: ShardWeight = { bytes: 0, perSecond: 0 };
 /** Returns the reason why a shard should be split, or undefined if it should not. */
 export function heavinessOf(
   { bytes, perSecond }: ShardWeight,
-  { splitBytes, splitPerSecond }: Thresholds,
+  { splitBytes, splitPerSecond }: ShardThresholds,
 ): 'large' | 'busy' | undefined {
   if (bytes > splitBytes) return 'large';
   return perSecond > splitPerSecond ? 'busy' : undefined;
@@ -142,7 +90,7 @@ export function canSplit(
 }
 
 /** How long a shard must be busy before it is split. A table that cannot use all nodes yet has several doublings ahead, and waits less. */
-export function splitWaitMs(map: ClusterMap, id: ShardId, { splitAfterMs }: Thresholds): number {
+export function splitWaitMs(map: ClusterMap, id: ShardId, { splitAfterMs }: ShardThresholds): number {
   const shards = findShard(map, id)?.table.shards.length ?? 0;
   return shards < map.nodes.length ? NARROW_WAIT * splitAfterMs : splitAfterMs;
 }
@@ -164,7 +112,7 @@ export function isAtRest({ groups, tables }: ClusterMap): boolean {
 export function tablesToWeigh(
   map: ClusterMap,
   sums: ReadonlyMap<GroupId, ShardWeight>,
-  thresholds: Thresholds,
+  thresholds: ShardThresholds,
 ): readonly Table[] | undefined {
   const { groups, tables, level } = map;
   const lookup = lookupOf(tables);
@@ -188,7 +136,7 @@ export function tablesToWeigh(
 export function eveningMoves(
   { nodes, groups, tables }: ClusterMap,
   weights: Weights,
-  thresholds: Thresholds,
+  thresholds: ShardThresholds,
   unmeasured?: Weighing['unmeasured'],
 ): Command<'move-shard'>[] {
   const joined = groups.filter((group) => group.joined).map(({ id }) => id);
@@ -231,7 +179,7 @@ export function eveningMoves(
 export function coldPairs(
   map: ClusterMap,
   weights: Weights,
-  thresholds: Thresholds,
+  thresholds: ShardThresholds,
 ): (readonly [lower: ShardRecord, upper: ShardRecord])[] {
   const large = lookupOf(map.tables).largerThan(shardsOfNewTable(map));
   return large.flatMap((table) => {
@@ -266,7 +214,7 @@ export function mergingOf(
 }
 
 /** Returns the weight of a shard. 1 is the weight at which it is split. */
-function shareOf({ bytes, perSecond }: ShardWeight, thresholds: Thresholds): number {
+function shareOf({ bytes, perSecond }: ShardWeight, thresholds: ShardThresholds): number {
   return bytes / thresholds.splitBytes + perSecond / thresholds.splitPerSecond;
 }
 
