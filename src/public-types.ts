@@ -26,7 +26,7 @@ export interface ClusterOptions {
    * or with a CloudFormation template or a serverless.yml. A table that the directory already has is left as it is.
    */
   readonly tables?: readonly TableDefinition[] | string | undefined;
-  /** The values of the parameters of that template. Those that are not given have their defaults. */
+  /** The values of the parameters of that template. Parameters that are not given have their defaults. */
   readonly parameters?: Readonly<Record<string, string>> | undefined;
   /**
    * The items that a table gets when it is created, by the name of the table. Each item is either
@@ -135,7 +135,7 @@ export interface Cluster {
   recordRequests(): Promise<RecordedRequest[]>;
   /** Stops all nodes, and resolves when their ports and files are closed. */
   stop(): Promise<void>;
-  /** The same as `stop`, for `await using`. */
+  /** An alias of `stop`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -184,7 +184,7 @@ export interface FaultRule {
   readonly index?: string | undefined;
   /** The key or a part of it, plain or typed: `{ id: 'a' }` or `{ id: { S: 'a' } }`. */
   readonly key?: object | undefined;
-  /** The rule ends after so many hits. By default it always applies. */
+  /** The rule ends after this many hits. By default it always applies. */
   readonly times?: number | undefined;
   readonly probability?: number | undefined;
   readonly seed?: number | undefined;
@@ -235,12 +235,12 @@ export interface ClusterNode {
   stop(): Promise<void>;
   /**
    * Starts the node again, after stopping it if it runs. Resolves when it serves. If it is
-   * isolated, or too many other nodes are away, it resolves when the node listens.
+   * isolated, or too many other nodes are down, it resolves when the node listens.
    */
   restart(): Promise<void>;
   /** Cuts the node off from the other nodes without warning. Clients still reach it. */
   isolate(): Promise<void>;
-  /** Ends the isolation. Resolves when the node serves, or at once if too many other nodes are away. */
+  /** Ends the isolation. Resolves when the node serves, or at once if too many other nodes are down. */
   reconnect(): Promise<void>;
 }
 
@@ -262,7 +262,7 @@ export interface TriggerOptions {
    */
   handler(event: StreamEvent, context: TriggerContext, callback: TriggerCallback): unknown;
   /**
-   * With a name, the trigger keeps its checkpoints in a table and continues from them at its next start. Of several triggers with the same
+   * With a name, the trigger keeps its checkpoints in a table and continues from them at its next start. If several triggers have the same
    * name and table, one delivers and the others stand by. Without a name, the checkpoints are in memory.
    */
   readonly name?: string | undefined;
@@ -280,13 +280,13 @@ export interface TriggerOptions {
   readonly timeoutMs?: number | undefined;
   /** The most calls of the handler at once, from 1 to 10 000. By default there is one for each shard. */
   readonly concurrency?: number | undefined;
-  /** How often failing records are delivered again before they are given up. By default there is no limit, and their shard waits. */
+  /** How often failing records are delivered again before they are discarded. By default there is no limit, and their shard waits. */
   readonly maxRetries?: number | undefined;
-  /** Older records are given up. By default there is no limit. */
+  /** Older records are discarded. By default there is no limit. */
   readonly maxRecordAgeMs?: number | undefined;
   /** Whether a failing batch is halved until the records that fail are alone. */
   readonly bisect?: boolean | undefined;
-  /** Gets the records that are given up. If it throws, it is called again. */
+  /** Gets the records that are discarded. If it throws, it is called again. */
   readonly onFailure?: ((failure: TriggerFailure) => unknown) | undefined;
   /** Gets one line for each failure and each loss of records. By default it goes to `console.warn`. */
   readonly notice?: ((message: string) => void) | undefined;
@@ -300,11 +300,14 @@ export interface TriggerCredentials {
 
 /** A running trigger. It keeps the process alive until it is stopped. */
 export interface Trigger {
-  /** Resolves when all changes that were acknowledged before the call are delivered or given up. With another service than Flotilla, that is an estimate. Rejects at `stop`. */
+  /**
+   * Resolves when all changes that were acknowledged before the call are delivered or discarded. With another service than Flotilla, that
+   * is an estimate. Rejects at `stop`.
+   */
   caughtUp(): Promise<void>;
   /** Waits for the calls of the handler that are in flight, and saves their checkpoints. */
   stop(): Promise<void>;
-  /** The same as `stop`, for `await using`. */
+  /** An alias of `stop`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -367,7 +370,7 @@ export interface TriggerContext {
 
 export type TriggerCallback = (error?: unknown, result?: unknown) => void;
 
-/** Records that were given up, in the form in which Lambda writes them to a bucket. */
+/** Records that were discarded, in the form in which Lambda writes them to a bucket. */
 export interface TriggerFailure {
   readonly version: '1.0';
   readonly timestamp: string;

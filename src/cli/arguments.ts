@@ -148,7 +148,7 @@ export function webSites(text: string): string[] {
   });
 }
 
-/** Parses the address at which other nodes reach this one. They are told exactly this address. */
+/** Parses the address at which other nodes reach this one. This exact address is advertised to them. */
 export function peerAddress(text: string): string {
   const { host } = splitAddress(address(text));
   if (host !== '0.0.0.0' && host !== '::') return text;

@@ -13,7 +13,7 @@ import { styled } from './style.ts';
 import { table } from './table.ts';
 
 const PATH = '/_flotilla/backups';
-/** Waiting goes on for so long while no node answers, in milliseconds. */
+/** How long the command keeps waiting while no node responds. */
 const PATIENCE_MS = 60_000;
 
 interface Asking {

@@ -32,7 +32,7 @@ interface DoctorOptions {
 }
 
 const INDEXES_PATH = '/_flotilla/indexes';
-/** So many items and entries of each index take a few seconds. */
+/** The number of items and entries that are compared for each index, which takes a few seconds. */
 const ITEMS_COMPARED = 2_000;
 const KEYS_NAMED = 10;
 

@@ -7,7 +7,7 @@ import { send } from './send.ts';
 export const DEFAULT_ENDPOINT = 'http://127.0.0.1:8000';
 
 /**
- * Gets the output of `status --json` from a node. If there is no response, the process exits with one line. A node of the first released build
+ * Gets the output of `status --json` from a node. If there is no response, the process exits with one line. A node of the level 1 build
  * lists all tables, whatever the page is, and has no totals.
  */
 export async function fetchStatus(endpoint: string, page: StatusPage = {}): Promise<ClusterStatus> {
@@ -23,7 +23,7 @@ export async function fetchStatus(endpoint: string, page: StatusPage = {}): Prom
   return complete(answer as ClusterStatus);
 }
 
-/** Adds what a node of the first released build does not report, because during an upgrade any node may be asked. */
+/** Adds what a node of the level 1 build does not report, because during an upgrade any node may be asked. */
 function complete(status: ClusterStatus): ClusterStatus {
   const { level = 1, nodes, groups } = status;
   return {

@@ -59,7 +59,7 @@ export async function send(named: URL, document?: object, operation?: string): P
     const location = redirectOf(response);
     if (location === undefined) return { status, text: textOf(response), origin: url.origin };
     url = destination(location, url);
-    // These redirects ask for a GET, whose response could be taken for the success of the change.
+    // These redirects ask for a GET, whose response could be mistaken for the success of the change.
     if (document && !REDIRECTS_WITH_BODY.includes(status)) {
       throw new Error(`a POST cannot follow the redirect ${status} to ${url}`);
     }

@@ -29,7 +29,7 @@ export class ConfigurableCommand extends Command {
   override parseOptions(args: string[]): ParseOptionsResult {
     const parsed = super.parseOptions(args);
     if (parsed.unknown.some((word) => HELP_FLAGS.includes(word))) return parsed;
-    // Other variables with the prefix are no error: Kubernetes sets FLOTILLA_PORT and more for a service of this name.
+    // Other variables with the prefix are ignored: Kubernetes sets FLOTILLA_PORT and more for a service of this name.
     for (const option of this.#settings()) {
       const variable = PREFIX + option.name().toUpperCase().replaceAll('-', '_');
       const text = process.env[variable];

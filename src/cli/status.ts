@@ -20,7 +20,7 @@ export interface StatusOptions {
 const WATCH_MS = 1_000;
 /** A job that still fails has done so within this time, in milliseconds. */
 const RECENT_MS = 5 * 60_000;
-/** So many tables are listed for a person by default. The others are summed up. */
+/** The default number of tables in human-readable output. The others are summed up. */
 const TABLES_SHOWN = 20;
 
 /** `flotilla status`: prints the state of the cluster, with `--watch` every second. */
@@ -52,7 +52,7 @@ function damage({ nodes, groups }: ClusterStatus): string[] {
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 
-/** Names full disks, unfit nodes, replicas that are behind and groups that change. The first released build reports none of them. */
+/** Names full disks, unfit nodes, replicas that are behind and groups that change. The level 1 build reports none of them. */
 function troubles({ nodes, groups }: ClusterStatus): string[] {
   const full = nodes
     .filter(({ diskFull }) => diskFull)
@@ -108,7 +108,7 @@ function background(cluster: ClusterStatus): string[] {
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 
-/** Says how often requests have met transactions. The first released build has none. */
+/** Says how often requests have met transactions. The level 1 build has none. */
 function contention({ nodes }: ClusterStatus): string[] {
   const sum = (what: 'waits' | 'conflicts') =>
     nodes.reduce((all, { transactions }) => all + (transactions?.[what] ?? 0), 0);

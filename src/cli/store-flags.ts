@@ -43,7 +43,7 @@ export function addStoreFlags(command: Command): Command {
     );
 }
 
-/** For a command that reads the store itself. */
+/** Adds the flags of a command that reads the store directly. */
 export function addReaderFlags(command: Command): Command {
   return addStoreFlags(command).option(
     '--master-key <file>',

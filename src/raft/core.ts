@@ -256,7 +256,7 @@ export class Core {
     return this.log.termAt(this.log.commit) === this.term;
   }
 
-  /** On a leader: whether the follower was heard within the last election timeout. */
+  /** On a leader: whether the follower has responded within the last election timeout. */
   isActive(follower: Progress): boolean {
     return follower.silentTicks < this.options.electionTicks;
   }

@@ -123,7 +123,7 @@ function resultWith(core: Core, votes: Votes, from: ReplicaId, granted: boolean)
  * A learner votes, too, although it does not count as a voter in its own configuration. This is on purpose, because its
  * configuration may be old. For example, the group has the voters A and B and the learner C. The leader A makes C a voter and
  * crashes when only A and B have the entry. B now needs the vote of C to be elected. C has not received the entry yet and still
- * takes itself for a learner. If C refused, there would be no leader although two of three voters are alive. The vote is safe,
+ * considers itself a learner. If C refused, there would be no leader although two of three voters are alive. The vote is safe,
  * since B counts only the votes of voters in its own configuration.
  */
 export function handleVoteRequest(core: Core, message: VoteRequest): void {

@@ -187,7 +187,7 @@ export function snapshotInstalled(core: Core, meta: SnapshotMeta): void {
   core.snapshotOffer = undefined;
   if (core.log.installed({ index, term })) {
     core.logReset = { index, term };
-    // Entries that are on their way to the disk are written before the reset, which removes them.
+    // Entries that are already queued for the disk are written before the reset, which removes them.
     core.writes.truncateFrom(1);
   }
   core.onSnapshot(meta);

@@ -37,7 +37,7 @@
  *    limit the log on disk, call `compact(index)` if the durable state includes all entries up to `index`. Keep some entries for
  *    followers that are a little behind, since a follower that needs a compacted entry needs a snapshot.
  * 6. Contexts of `readIndex` must be unique per replica, also over restarts, so they should start at a random number. Otherwise,
- *    a response to a request from before a restart could be taken for a new one. Answers can get lost, so a read needs a deadline.
+ *    a response to a request from before a restart could be mistaken for a new one. Answers can get lost, so a read needs a deadline.
  * 7. An accepted proposal is committed if the entry at its index has the proposal's term when it is applied, and lost if it has
  *    another term. Until then, the outcome is unknown, also after a change of leader.
  * 8. With `quiesceTicks`, hosts must monitor their connections to each other, even if their replicas have nothing to say. If a

@@ -7,8 +7,8 @@ interface Append {
 }
 
 /**
- * The appends on their way to one follower: the last index and the size of each, oldest first. The window is limited in bytes and
- * not in messages, so that the same amount of data is on its way whether entries are small or large (R4, R5).
+ * The appends in flight to one follower: the last index and the size of each, oldest first. The window is limited in bytes and
+ * not in messages, so that the same amount of data is in flight whether entries are small or large (R4, R5).
  */
 export class Inflights {
   readonly #bytesMax: number;

@@ -45,7 +45,7 @@ export interface RaftOptions {
   /** The maximum size of the entries in one append message, in bytes. A single larger entry is sent alone. */
   readonly appendBytesMax: number;
   /**
-   * The maximum size of the entries on their way to one follower, in bytes (R4). Below the bandwidth-delay product, the connection
+   * The maximum size of the entries in flight to one follower, in bytes (R4). Below the bandwidth-delay product, the connection
    * is not used fully.
    */
   readonly inflightBytesMax: number;
@@ -214,7 +214,7 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 
 const SHOWN_MAX = 200;
 
-/** Formats a value for an error message. Of a list, only the first wrong entry is shown, since a whole log would not help. */
+/** Formats a value for an error message. For a list, only the first wrong entry is shown, since a whole log would not help. */
 function shown(value: unknown): string {
   if (Array.isArray(value)) return shown(value.find((entry) => !isEntry(entry)));
   const text = isRecord(value) ? JSON.stringify(value, plain) : String(value);

@@ -34,9 +34,9 @@ export class Progress {
   poke = false;
   /** Whether an append was acknowledged since the last response to a heartbeat. */
   moved = false;
-  /** The highest commit index that the follower was told. */
+  /** The highest commit index that was sent to the follower. */
   commitSent: Index = 0;
-  /** The highest read index that the follower was told. Its reads wait until it knows that this is committed. */
+  /** The highest read index that was sent to the follower. Its reads wait until it knows that this is committed. */
   readIndex: Index = 0;
   /** Ticks since the last message from the follower. */
   silentTicks = 0;

@@ -27,7 +27,7 @@ export interface StoredLog {
 }
 
 /**
- * The part of a log that is in memory, with the indexes that mark how far its entries have been processed. Of entries that are only
+ * The part of a log that is in memory, with the indexes that mark how far its entries have been processed. For entries that are only
  * on the disk, it knows the terms.
  *
  *     stored ≤ compacted ≤ applied ≤ taken ≤ commit ≤ lastIndex      taken: returned by a ready to be applied
@@ -300,7 +300,7 @@ export class RaftLog {
     this.#applied = index;
   }
 
-  /** Forgets all entries up to `index` for good. Throws if one of them is not applied. */
+  /** Forgets all entries up to `index` permanently. Throws if one of them is not applied. */
   compactTo(index: Index): void {
     if (index <= this.#stored.index) return;
     this.#drop(index);

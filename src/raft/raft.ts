@@ -101,7 +101,7 @@ export class Raft {
 
   /**
    * Asks for a read index: the read may be served once this index is applied. The response is a read state with the same `context`.
-   * Returns false if no leader is known. The response can get lost on its way from the leader, so the caller must ask again after a
+   * Returns false if no leader is known. The leader's response can be lost, so the caller must ask again after a
    * while, with another context.
    */
   readIndex(context: number): boolean {
@@ -157,7 +157,7 @@ export class Raft {
     wake(this.#core);
   }
 
-  /** The last resort for a group that has lost most of its voters for good: see rescue.ts. */
+  /** The last resort for a group that has lost most of its voters permanently: see rescue.ts. */
   becomeSoleVoter(): boolean {
     return becomeSoleVoter(this.#core);
   }
@@ -221,7 +221,7 @@ export class Raft {
   }
 
   /**
-   * Removes the entries up to `index` for good, from memory as well. They must be applied, and the host's durable state must
+   * Removes the entries up to `index` permanently, from memory as well. They must be applied, and the host's durable state must
    * include their effects.
    */
   compact(index: Index): void {

@@ -8,7 +8,7 @@ import { noticeCommit } from './replication.ts';
 import type { ReadIndexRequest } from './types.ts';
 
 // ReadIndex (thesis §6.4, R6): a read is linearizable if its replica has first applied everything that was committed when the read
-// was requested, and the leader that told the commit index was still the leader then.
+// was requested, and the leader that supplied the commit index was still the leader then.
 //
 // Often, a leader needs no round of heartbeats to prove this for the read of a follower. A follower that asks in the leader's term
 // had not voted in a later term when it asked, and the leader has not done so either. If the two are a quorum, no later leader was

@@ -6,7 +6,7 @@ import { findMember } from './quorum.ts';
 
 /**
  * Makes this replica the only voter of its group and its leader without the agreement of the others. This is for a group that has
- * lost most of its voters for good. Writes that only the lost replicas had are lost, acknowledged or not, and all entries of this
+ * lost most of its voters permanently. Writes that only the lost replicas had are lost, acknowledged or not, and all entries of this
  * replica are committed. If the lost replicas came back, the group would have two leaders, so the caller must make sure that they
  * do not.
  *

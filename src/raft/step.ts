@@ -47,8 +47,8 @@ export function step(core: Core, message: Message): void {
 
 // Whether a message is accepted from its sender (R7). A member with another incarnation is another replica, whatever its id is. A
 // replica without a configuration accepts messages from everyone, since it must hear the leader that added it. The log of this
-// replica may end before the entry that made the sender a member. If such leaders and candidates were ignored, a group could stand
-// still although a majority is alive (thesis §4.1).
+// replica may end before the entry that made the sender a member. If such leaders and candidates were ignored, a group could stall although
+// a majority is alive (thesis §4.1).
 function isFromMember(core: Core, message: Message): boolean {
   if (core.isMember(message.from, message.incarnation)) return true;
   if (core.config.incoming.length === 0) return !core.canVote;

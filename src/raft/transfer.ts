@@ -14,7 +14,7 @@ export function transferLeader(core: Core, role: LeaderRole, to: ReplicaId): boo
   if (progress === undefined || !canLead(core, progress)) return false;
   wake(core);
   role.transfer = { to, ticks: 0 };
-  // An append on its way to the target may be lost. An empty append finds that out before the next heartbeat does.
+  // An append in flight to the target may be lost. An empty append finds that out before the next heartbeat does.
   progress.poke = progress.match < progress.next - 1;
   role.sendDue = true;
   finishTransfer(core, role, progress);

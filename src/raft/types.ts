@@ -205,8 +205,8 @@ export interface ReadState {
 }
 
 /**
- * Everything that the host must do since the last `ready()`. The host may take the next one while earlier writes are on their way
- * to the disk, but writes must become durable in the order of their numbers.
+ * Everything that the host must do since the last `ready()`. The host may take the next one while earlier writes are still in flight, but
+ * writes must become durable in the order of their numbers.
  */
 export interface Ready {
   /** Increases by one with every `ready()` that has something to make durable. It is 0 if this one has nothing. */

@@ -39,7 +39,7 @@ export class Writes {
     return this.#issued - this.#completed;
   }
 
-  /** The size of the entries on their way to the disk, in bytes, with a fixed overhead for each. */
+  /** The size of the entries that are not durable yet, in bytes, with a fixed overhead for each. */
   get bytes(): number {
     return this.#bytes;
   }

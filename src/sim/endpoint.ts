@@ -10,7 +10,7 @@ const KERNEL_BUFFER_BYTES = 256 * 1024;
 
 export type CloseReason = 'closed' | 'refused' | 'failed';
 
-/** Data on its way to the other end: bytes, or the end of the stream. */
+/** Data in flight to the other end: bytes, or the end of the stream. */
 type Parcel =
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
   | { readonly kind: 'close'; readonly reason: CloseReason };
@@ -98,7 +98,7 @@ export class Endpoint implements Connection {
   #state: 'open' | 'closed' | 'gone' = 'open';
   readonly #outgoing = new Parcels();
   #outgoingBytes = 0;
-  /** Whether a parcel is on its way. The others wait for it. */
+  /** Whether a parcel is in flight. The others wait for it. */
   #sending = false;
   /** Since when parcels have followed each other without a break. */
   #busySince: number | undefined;
@@ -176,7 +176,7 @@ export class Endpoint implements Connection {
     if (wasOpen) this.#sendClose();
   }
 
-  /** The machine has lost power. It sends nothing more, not even the end of the stream. Data on its way still arrives. */
+  /** The machine has lost power. It sends nothing more, not even the end of the stream. Data in flight still arrives. */
   vanish(): void {
     this.#state = 'gone';
     const onTheWire = this.#sending ? this.#outgoing.shift() : undefined;

@@ -94,7 +94,7 @@ export class Machine {
   /** The DynamoDB API of the node behind its admission, as a client reaches it. */
   api: Api | undefined;
   /**
-   * The same node, but set while it still starts: its replicas work long before it serves requests.
+   * Like `node`, but set while it still starts: its replicas work long before it serves requests.
    */
   created: Node | undefined;
   /** The messages to the operator from all processes. */
@@ -112,7 +112,7 @@ export class Machine {
    * break promises that it has forgotten (F28).
    */
   isRolledBack = false;
-  /** Whether the next process runs the released build, or at least knows only the first level. */
+  /** Whether the next process runs the build of the option `released`, or at least knows only the first level. */
   isOld = false;
   /** The highest level that the next process takes part in. The default is the newest one. */
   maxLevel: FeatureLevel | undefined;
@@ -212,12 +212,12 @@ export class Machine {
     return this.#options.released?.level ?? FIRST_LEVEL;
   }
 
-  /** Whether the first released build runs on the machine or will run in the next process. It keeps fewer promises than later ones. */
+  /** Whether the level 1 build runs on the machine or will run in the next process. It keeps fewer promises than later ones. */
   get hasFirstBuild(): boolean {
     return this.#runs.level === FIRST_LEVEL || this.#nextBuild.level === FIRST_LEVEL;
   }
 
-  /** The same for any released build. */
+  /** Like `hasFirstBuild`, for an older build of any level. */
   get hasReleasedBuild(): boolean {
     const { released } = this.#options;
     return this.#runs === released || this.#nextBuild === released;
@@ -424,8 +424,8 @@ export class Machine {
   }
 
   /**
-   * Makes the engine of the present process larger than its memory, which has room for so many records. `onBlocked` is called for each
-   * read of the disk that would stop the event loop.
+   * Makes the engine of the present process larger than its memory, which has room for the given number of records. `onBlocked` is called
+   * for each read of the disk that would stop the event loop.
    */
   limitCache(records: number, readMs: number, onBlocked?: () => void): void {
     // If the machine is down, the engine is that of its next process.

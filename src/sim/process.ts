@@ -175,7 +175,7 @@ export class SimProcess {
   }
 
   /**
-   * Suspends the machine, or stops it by its hypervisor. In contrast to {@link pause}, the monotonic clock stands still as well, so
+   * Suspends the machine, or stops it by its hypervisor. In contrast to {@link pause}, the monotonic clock stops as well, so
    * that no timer becomes due. Afterwards, the wall clock is correct again.
    */
   suspend(): void {

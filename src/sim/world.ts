@@ -42,11 +42,11 @@ export interface WorldOptions {
   readonly zoneLatencyMs?: number;
   /** See `NodeOptions`. */
   readonly replaceAfterMs?: number;
-  /** The build of all machines, by default the present one. With a released build, the world shows how that one behaves. */
+  /** The build of all machines, by default the present one. With an older build, the world shows how that one behaves. */
   readonly software?: Software | undefined;
   /** See `MachineOptions`. */
   readonly released?: Software | undefined;
-  /** Whether the first machines start with the released build. */
+  /** Whether the first machines start with the build of the option `released`. */
   readonly beginsOld?: boolean;
   /** See `MachineOptions`. */
   readonly onBroken?: (error: unknown) => void;
@@ -195,7 +195,7 @@ export class World {
     return twin;
   }
 
-  /** Takes a machine away for good, with its disk. */
+  /** Takes a machine away permanently, with its disk. */
   takeAway(name: string): void {
     const machine = this.machine(name);
     if (machine.isRunning) machine.powerOff();

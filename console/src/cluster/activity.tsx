@@ -18,7 +18,7 @@ import { formatClock, formatMs, formatRate } from './words.ts';
 
 type HotKey = Status['hotKeys'][number];
 
-/** The status names a key by one of so many segments of a Scan. */
+/** The status names a key by one of this many segments of a Scan. */
 const SEGMENTS = 1_000_000;
 const ITEMS_READ = 100;
 const SLOW_SHOWN = 50;

@@ -10,7 +10,7 @@ export type Group = Status['groups'][number];
 export type TableStatus = Status['tables'][number];
 export type Shard = TableStatus['shards'][number];
 
-/** A status has at most so many tables, so that thousands of them cost no more than a few. */
+/** A status has at most this many tables, so that thousands of them cost no more than a few. */
 export const PAGE_TABLES = 50;
 
 export interface Snapshot {

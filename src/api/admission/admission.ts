@@ -9,13 +9,15 @@ import type { AdmissionCounters, Arrival, EventLoop, Handler } from './types.ts'
 const SLICE_MS = 25;
 /**
  * Node.js accepts one connection in each turn, so that a health check could wait for minutes behind
- * a crowd of new clients. Turns that accept one begin no requests, for this long in a row.
+ * a burst of new clients. Turns that accept one begin no requests, for this long in a row.
  */
 const ACCEPTING_MS = 100;
-/** The pause lasts until so many connections are accepted, but not beyond the maximum, since turns are long until earlier work has ended. */
+/**
+ * The pause lasts until this many connections are accepted, but not beyond the maximum, since turns are long until earlier work has ended.
+ */
 const ACCEPTED_MIN = 256;
 const ACCEPTING_MS_MAX = 500;
-/** The pause ends after so many connections if most have only replaced others, since a few clients can go on with that for ever. */
+/** The pause ends after this many connections if most have only replaced others, since a few clients can go on with that for ever. */
 const REPLACING_MAX = 32;
 
 export interface Classifier<Request> {
@@ -37,7 +39,7 @@ export interface AdmissionOptions<Request> {
 }
 
 /**
- * Decides when a request of the API begins, before its signature or its body is looked at (H6).
+ * Decides when a request of the API begins, before its signature or its body is examined (H6).
  *
  * Requests begin for a limited time in each turn of the event loop, and only while there is room
  * among those in flight. The others wait. Therefore requests that have begun, heartbeats and health

@@ -2,12 +2,12 @@ import { operationOf } from '../dynamodb/index.ts';
 
 /** The limits of the requests that share a queue. Times are in milliseconds. */
 export interface RequestClass {
-  /** A request counts once more for each so many bytes of its body, which cause roughly the work of one small request. */
+  /** A request counts once more for each this many bytes of its body, which cause roughly the work of one small request. */
   readonly unitBytes: number;
   readonly weightMax: number;
   /** A request counts for at most this long, so that a leader that hangs does not hold up the requests for other groups (Q1). */
   readonly countedMs: number;
-  /** So many waiting requests are no overload, since they may be a burst on a slow machine. */
+  /** The number of queued requests that does not count as overload yet, since they may be a burst on a slow machine. */
   readonly burst: number;
   /** More are an overload if the first has waited for this long. */
   readonly lateMs: number;

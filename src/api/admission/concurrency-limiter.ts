@@ -1,7 +1,10 @@
 import type { RequestClass } from './classes.ts';
 import type { Arrival, EventLoop, Responder, Response } from './types.ts';
 
-/** So many small requests fill the batches of log and network. More would only make each other late. */
+/**
+ * The maximum number of requests in flight, which is enough to fill the batches of log and network with small requests. More would only
+ * make each other late.
+ */
 export const IN_FLIGHT_MAX = 1024;
 /** Requests that begin within this time stop counting together, which saves a timer for each. */
 export const COHORT_MS = 250;

@@ -38,7 +38,7 @@ interface Waiting<Request> {
   next: Waiting<Request> | undefined;
 }
 
-/** The queue of one class of requests, which tells a burst from an overload. */
+/** The queue of one class of requests, which distinguishes a burst from an overload. */
 export class Lane<Request extends Arrival> {
   readonly #class: RequestClass;
   readonly #handler: Handler<Request>;

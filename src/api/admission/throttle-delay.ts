@@ -1,6 +1,6 @@
 import { type EventLoop, REQUEST_OVERHEAD_BYTES, type Response } from './types.ts';
 
-/** So many refusals leave in each step without waiting: 2000 a second, which take about a twentieth of a core. */
+/** The number of throttling errors that each step sends without delay. That is 2000 a second, which take about a twentieth of a core. */
 export const STEP_REFUSALS = 100;
 const STEP_MS = 50;
 /** A refusal is not held for longer than a request may wait in an overload. */

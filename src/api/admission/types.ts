@@ -14,7 +14,7 @@ export interface Arrival {
   readonly body: Uint8Array;
   /** Keeps the body valid while the request waits (E8). */
   keepBody(): void;
-  /** The same object for all requests of a connection. */
+  /** Identifies the connection: all of its requests share this object. */
   readonly source: object & { readonly isFenced?: (() => boolean) | undefined };
   /** Set when the request begins. See `OnBackoff` of router/. */
   onBackoff?: (() => void) | undefined;
@@ -35,6 +35,6 @@ export type Handler<Request> = (request: Request, responder: Responder) => void;
 export interface AdmissionCounters {
   /** The connections that are open. */
   readonly connections: number;
-  /** The requests that were refused before their operation was looked at. */
+  /** The requests that were refused before their operation was examined. */
   overloadRefusals: number;
 }

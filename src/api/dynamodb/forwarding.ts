@@ -113,7 +113,7 @@ function errorIn(text: string | undefined, region: string): ApiError {
     if (Object.hasOwn(ERRORS, name))
       return new ApiError(name as ErrorName, String(message ?? Message));
   } catch {
-    // It is no response of the API.
+    // It is not a response of the API.
   }
   return new ApiError(
     'InternalServerError',

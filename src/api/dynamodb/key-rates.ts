@@ -11,8 +11,8 @@ const EXCEEDED = new ApiError(
 );
 
 /**
- * Refuses the requests of a key beyond its rate, without looking at their bodies. A key can save up the requests of one second. The
- * count goes by the key's name, so that its sessions and both secrets of a rotation share it.
+ * Refuses the requests of a key beyond its rate, without looking at their bodies. A key may burst up to the requests of one second. Requests
+ * are counted by the key's name, so that its sessions and both secrets of a rotation share it.
  */
 export function withKeyRates(handle: Handle, clock: Pick<Clock, 'monotonic'>): Handle {
   const buckets = new Map<string, TokenBucket>();

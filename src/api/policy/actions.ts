@@ -114,7 +114,7 @@ export const ADMIN_ACTIONS = [
 
 export type AdminAction = (typeof ADMIN_ACTIONS)[number];
 
-/** Those for backups, which belong to the wider grammar. */
+/** The actions for backups, which belong to the wider grammar. */
 export const BACKUP_ACTIONS = [
   'DeleteBackups',
   'ListBackups',

@@ -7,7 +7,7 @@ export const ROOT = 'root';
 export interface Caller {
   /** The name of the key, `aws:username`. It stays the same when the key is rotated. */
   readonly name: string;
-  /** Tells the key from earlier and later keys of its name, and also stays the same. `root` has none. */
+  /** Distinguishes the key from earlier and later keys of its name, and also stays the same. `root` has none. */
   readonly identity?: number;
   readonly keyId: string;
   /** JSON texts. The first is the key's policy. A second one is a session's, which only narrows the first. */

@@ -41,7 +41,7 @@ const DENY_ALL: Statement = {
   conditions: [],
 };
 
-/** What a policy needs of the cluster. A string is the reason why the text is no policy, as a sentence without full stop. */
+/** What a policy needs of the cluster. A string is the reason why the text is not a valid policy, as a sentence without full stop. */
 export function checkPolicy(text: string, kind: PolicyKind): Readonly<Needs> | string {
   const needs = new Needs();
   const parsed = tryToParse(text, kind, '', needs);
@@ -112,7 +112,7 @@ function parse(text: string, kind: PolicyKind, name: string, needs: Needs): Stat
 
 /** A string of JSON, or white space outside of one. */
 const STRING_OR_SPACE = /("[^"\\]*(?:\\.[^"\\]*)*")|[ \t\r\n]+/g;
-/** Longer texts are refused without a look at their content. */
+/** Longer texts are refused without being parsed. */
 const SPACED_BYTES_MAX = 64 * 1024;
 
 function checkSize(text: string, kind: PolicyKind, needs: Needs): void {

@@ -48,7 +48,7 @@ export const NAMED_POLICIES: ReadonlyMap<string, string> = new Map([
   ['replicate', allowing('flotilla:Replicate', ...FOR_PEERS.map((name) => `dynamodb:${name}`))],
 ]);
 
-/** `read-only` without the right to search vectors, as released builds wrote it. */
+/** `read-only` without the right to search vectors, as builds before level 5 wrote it. */
 const EARLIER_READ_ONLY = allowing(
   ...READS.filter((name) => name !== 'SearchVectors').map((name) => `dynamodb:${name}`),
 );

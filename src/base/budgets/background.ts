@@ -16,13 +16,13 @@ type Paced = Exclude<Counted, 'index'>;
 /** The most pressing work that a queue has. */
 type Pressing = Exclude<Priority, 'index'>;
 
-/** Work on an item costs as much as so many bytes, in addition to its size. */
+/** The fixed cost of processing an item, in bytes, which is added to its size. */
 export const ITEM_COST_BYTES = 100;
 
 const MIB = 1024 * 1024;
 /** The rate with which work begins after a pause, in bytes per second. */
 const FIRST_RATE = 16 * MIB;
-/** The same for deferrable work on a node that has clients. */
+/** The initial rate for deferrable work on a node that has clients. */
 const FIRST_DEFERRABLE_RATE = MIB / 2;
 /**
  * A rate that deferrable work has found says nothing about what other work may take, so that work begins at the first rate once it has
@@ -46,23 +46,23 @@ const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
  * rate is, and a catch-up should not have to begin again at its minimum after each one.
  */
 const KEPT: Readonly<Record<Pressing, number>> = { catchUp: 0.8, bulk: 0.5, deferrable: 0.5 };
-/** The rate is adjusted once in so many milliseconds. */
+/** The interval at which the rate is adjusted. */
 const WINDOW_MS = 250;
 const GROWTH = 1.25;
 const GROWTH_WITHOUT_CLIENTS = 2;
 /**
- * The rate of a catch-up grows by at least so much in a window. Senders that delay the same clients then converge to the same rate (Chiu and
+ * The minimum increase of the catch-up rate in one window. Senders that delay the same clients then converge to the same rate (Chiu and
  * Jain, 1989), and the slowest one decides when the catch-up ends.
  */
 const CATCH_UP_STEP = 3 * MIB;
-/** The rate does not grow for so long after clients were delayed, since those with few requests show it only now and then. */
+/** The rate does not grow for this long after clients were delayed, since those with few requests show it only now and then. */
 const HOLD_MS = 1_000;
 const CATCH_UP_HOLD_MS = 500;
 /** After this time without work, what was learned about the rate no longer holds. */
 const FORGET_MS = 5_000;
 /** Unused rate is saved up for this long, so that the time that a piece of work takes counts as part of its pause. */
 const BURST_MS = 50;
-/** Waiting work is looked at this often, since the rate may have changed. */
+/** Waiting work is polled this often, since the rate may have changed. */
 const LOOK_MS = 100;
 
 interface Waiter {

@@ -1,4 +1,4 @@
-/** The pause after so many earlier failures in a row: `firstMs`, doubled for each of them, and at most `maxMs`. */
+/** The backoff after a number of consecutive failures: `firstMs`, doubled for each of them, and at most `maxMs`. */
 export function backoffMs(failures: number, firstMs: number, maxMs: number): number {
   return Math.min(firstMs * 2 ** failures, maxMs);
 }

@@ -9,9 +9,11 @@ export interface Tolerance {
 /** The weight of one window in the usual time. It is lower for a window that is mostly idle and has fewer requests than these. */
 const WEIGHT = 0.25;
 const FULL_WEIGHT_REQUESTS = 16;
-/** Single requests differ by more than any tolerance. On an idle node, delays count when they add up to the usual time of so many. */
+/**
+ * Single requests differ by more than any tolerance. On an idle node, delays count when they add up to the usual time of this many requests.
+ */
 const CHANCE_REQUESTS = 4;
-/** A suspicion lasts so long without any request, in milliseconds. */
+/** How long a suspected delay is remembered while no request arrives. */
 const UNSURE_MS = 2_000;
 /** A request that takes this long waits for something else, such as a lock or a lost leader, and another one is timed. */
 const STUCK_MS = 1_000;

@@ -37,7 +37,7 @@ export class Semaphore {
     }
   }
 
-  /** That of the most urgent task that waits; 0 if there is none. */
+  /** The urgency of the most urgent task that waits; 0 if there is none. */
   get urgency(): number {
     return this.#waiting.reduce((most, { urgency }) => Math.max(most, Number(urgency())), 0);
   }

@@ -1,5 +1,5 @@
 const SLOTS_MIN = 4;
-/** The lowest key is looked for among so many successors of the one before, and then among all keys. */
+/** The lowest key is looked for among this many successors of the one before, and then among all keys. */
 const STEPS_MAX = 64;
 
 /**

@@ -36,7 +36,7 @@ export interface BackupVitals {
   readonly damagedBackups?: readonly DamagedBackup[] | undefined;
 }
 
-/** So many archives are reported to other nodes. */
+/** The maximum number of archives that are reported to other nodes. */
 const REPORTS_MAX = 20;
 
 /** What the jobs for backups have found on this node. */
@@ -48,10 +48,10 @@ export class BackupMonitor {
   gaps = 0;
   /** Empty unless the node leads the controller. */
   damaged: readonly DamagedBackup[] = [];
-  /** On the controller's leader: why the store is not taken for the cluster's. */
+  /** On the controller's leader: why the store is not recognized as this cluster's. */
   unclaimed: string | undefined;
 
-  /** What other nodes are told. Members that say nothing are left out. */
+  /** The report that is sent to other nodes. Members that say nothing are left out. */
   report(): BackupVitals {
     const { store, unclaimed, archives, damaged } = this;
     return {

@@ -14,7 +14,7 @@ export interface ExpiryReport {
 /** What the job for expiry has found in the groups that this node leads. */
 export class ExpiryMonitor {
   reports: readonly ExpiryReport[] = [];
-  /** Since the start. */
+  /** The number of items that have expired since the node started. */
   deletedItems = 0;
 
   /** The tables that are behind or have values that never expire. */

@@ -2,9 +2,9 @@ import type { Hash64 } from '../bytes/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { Recent } from './recent.ts';
 
-/** On average, one of so many uses is looked at. */
+/** On average, one in this many accesses is sampled. */
 const SAMPLE = 64;
-/** A key stays among the counted ones if it has more than one in so many uses. */
+/** A key stays among the counted ones if it has more than one in this many uses. */
 const COUNTED_MAX = 64;
 /** Fewer samples of a key may be chance. */
 const SAMPLES_MIN = 4;

@@ -54,7 +54,7 @@ export interface Vitals extends HostVitals, BackupVitals {
   readonly logWrites: Pick<WriteTimes, 'meanMs' | 'pendingMs'>;
   readonly slowRequests: readonly SlowRequest[];
   readonly hotKeys: readonly KeyRate[];
-  /** Those that have done anything. Older builds report none. */
+  /** The jobs that have done any work. Older builds report none. */
   readonly jobs?: readonly Readonly<JobReport>[];
   /** The tables whose expiry is behind, or that have values which never expire. Older builds report none. */
   readonly expiry?: readonly Readonly<ExpiryReport>[];

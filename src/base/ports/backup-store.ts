@@ -3,7 +3,7 @@ export class StoreError extends Error {
   override readonly name = 'StoreError';
   /** Set if the call will fail again unless an operator or the owner of the files changes something. */
   readonly refusal: StoreFailure | undefined;
-  /** The code with which an S3 service has refused, such as `SignatureDoesNotMatch`. Unlike the message, it may be told to clients. */
+  /** The code with which an S3 service has refused, such as `SignatureDoesNotMatch`. Unlike the message, it may be shown to clients. */
   readonly s3Code: string | undefined;
 
   constructor(message: string, refusal?: StoreFailure, s3Code?: string) {
@@ -40,7 +40,7 @@ export interface BucketObject {
  * those that it lists, as far as it can do so safely. Each call ends within a bounded time, and rejects with nothing but {@link StoreError}.
  */
 export interface Bucket {
-  /** For people. It has no secret. */
+  /** A human-readable description of where the store is. It has no secret. */
   readonly location: string;
   /** The file is durable when this resolves. It is never seen in part. */
   put(key: string, bytes: Uint8Array): Promise<void>;
@@ -48,7 +48,7 @@ export interface Bucket {
   objects(prefix: string): AsyncIterable<BucketObject>;
   /** Only for places that can have empty folders. The empty name is the place itself. */
   hasFolder?(name: string): Promise<boolean>;
-  /** Exactly so many bytes, which must lie within the object. It is refused if the object has changed since it was listed. */
+  /** Reads exactly `length` bytes, which must lie within the object. It is refused if the object has changed since it was listed. */
   read(object: BucketObject, offset: number, length: number): Promise<Uint8Array>;
 }
 
@@ -68,11 +68,11 @@ export interface FileCodec {
 export interface BackupStore extends Bucket {
   readonly codec: FileCodec;
   /**
-   * Resolves with undefined if there is no such file. Of a file that has more than `bytesMax` bytes, the rest may be left out. Only this
+   * Resolves with undefined if there is no such file. A file that has more than `bytesMax` bytes may be returned truncated. Only this
    * call may also reject with {@link MissingKeyError}.
    */
   get(name: string, bytesMax: number): Promise<Uint8Array | undefined>;
-  /** It is no error if there is no such file. */
+  /** Deleting a missing file succeeds. */
   delete(name: string): Promise<void>;
   /**
    * The last segments of the files and folders directly in a folder, in any order. A folder that does not exist is empty. What an
@@ -104,7 +104,7 @@ export function isKeyPrefix(prefix: string): boolean {
   return isObjectKey(`${prefix}x`);
 }
 
-/** Whether keys may be listed by this prefix. Those of S3 may have empty segments, too. */
+/** Whether keys may be listed by this prefix. Keys in S3 may have empty segments, too. */
 export function isListedPrefix(prefix: string): boolean {
   return isKeyPrefix(prefix.replace(/(?<=^|\/)\//g, ''));
 }

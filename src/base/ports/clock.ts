@@ -23,7 +23,7 @@ export interface Clock {
 
 /** Two times of day that differ by no more than this count as the same, in milliseconds. */
 export const CLOCK_SKEW_MS = 5_000;
-/** A stored time that is further ahead of the cluster's time than this comes from a wrong clock, and is not waited for. In milliseconds. */
+/** A stored time that is further ahead of the cluster's time than this comes from a wrong clock, and is not waited for. */
 export const CLOCK_ERROR_MS = 60_000;
 
 /** Resolves after `delayMs`. */

@@ -19,7 +19,7 @@ export interface TestSettings {
   readonly intercepts: boolean;
   /** The oldest first. */
   readonly advances: readonly Advance[];
-  /** Items expire as if it were so much later, in milliseconds. */
+  /** Items expire as if it were this much later, in milliseconds. */
   readonly expiryAheadMs: number;
   /** These indexes get no changes. */
   readonly heldIndexes: readonly IndexChoice[];

@@ -92,7 +92,7 @@ export class DevSupervisor implements DevNodes {
     this.#paused.delete(name);
   }
 
-  /** Tells the nodes that the tables are there. Resolves when they report that they are ready. */
+  /** Notifies the nodes that the tables are there. Resolves when they report that they are ready. */
   async release(): Promise<void> {
     this.#hasTables = true;
     // If a node has just ended, its successor does not wait.

@@ -78,7 +78,7 @@ export class Forwarder {
     await this.#send(node, { method: 'GET', path: '/livez', timeoutMs: PROBE_MS });
   }
 
-  /** A request may take long, as a backup does. It is given up only when its node is gone. */
+  /** A request may take long, as a backup does. It is abandoned only when its node is gone. */
   async #sendWatched(node: Target, request: HttpRequest): Promise<HttpReply> {
     const { method, path, query, body } = request;
     const headers = HEADERS.flatMap((name) => {

@@ -33,7 +33,7 @@ interface Page {
  */
 export class SampleLoad {
   readonly #transports: readonly Required<Transport>[];
-  /** A late write of an earlier load cannot be taken for one of this. */
+  /** A late write of an earlier load cannot be mistaken for one of this. */
   readonly #prefix = randomUUID().slice(0, 8);
   readonly #stop = new AbortController();
   readonly #acknowledged: string[] = [];

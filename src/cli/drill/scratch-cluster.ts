@@ -15,7 +15,7 @@ import { ItemsDigest } from './digest.ts';
 
 const MEMORY_BYTES = 512 * 1024 * 1024;
 const LOOK_MS = 50;
-/** A restore that has made no progress for so long is given up, as when the store is away or the disk is full. Milliseconds. */
+/** A restore is aborted after this long without progress, as when the store is unreachable or the disk is full. Milliseconds. */
 const STALLED_MS_MAX = 10 * 60_000;
 
 interface Page {

@@ -5,7 +5,7 @@ import { BACKLOG, drainAcceptQueue } from '../../server/http/index.ts';
 import type { Child } from './child.ts';
 import { hostTime, type PortName } from './messages.ts';
 
-/** A connection that a process has not confirmed after so many heartbeats is given up. It may have had no file descriptor for it. */
+/** A connection that a process has not confirmed after this many heartbeats is abandoned. It may have had no file descriptor for it. */
 const CONFIRM_TICKS = 10;
 
 export type Taker = Pick<Child, 'rank' | 'send'>;

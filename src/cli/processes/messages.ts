@@ -17,7 +17,7 @@ export function hostTime(): number {
 }
 
 export type Role =
-  /** One of so many processes of a host, whose supervisor listens for all of them. */
+  /** One of the processes of a host, whose supervisor listens for all of them. */
   | { readonly kind: 'host'; readonly processes: number }
   /** A node of `flotilla dev`, which has ports of its own. Until `tables-created`, it gives this reason for not being ready. */
   | { readonly kind: 'dev'; readonly notReady: string | undefined };
@@ -30,7 +30,7 @@ export interface Refusal {
 }
 
 export type ToProcess =
-  /** For the controls of tests. */
+  /** The messages of the test controls. */
   | CallMessage
   /** The first message. */
   | { readonly kind: 'start'; readonly settings: NodeSettings; readonly role: Role }
@@ -42,7 +42,7 @@ export type ToProcess =
       readonly port: PortName;
       readonly id: number;
       readonly hasMore: boolean;
-      /** By {@link hostTime}. */
+      /** When the connection was accepted, according to {@link hostTime}. */
       readonly acceptedAt: number;
     }
   /** Answers `withdraw`: no further connection will come. */

@@ -23,7 +23,7 @@ export interface Plan {
   readonly memoryLimit: number;
 }
 
-/** Throws `StartError` if the settings or the directories do not allow so many processes. */
+/** Throws `StartError` if the settings or the directories do not allow this number of processes. */
 export function planProcesses(
   wanted: number | 'auto',
   settings: NodeSettings,

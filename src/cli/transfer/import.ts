@@ -7,7 +7,7 @@ import { counted, sizeText, timeText } from '../progress.ts';
 import { type ClusterFlags, Session } from './session.ts';
 
 const PROBLEMS_SHOWN = 20;
-/** Without a report, nobody would see more. */
+/** The limit without a report file, since further bad rows would not be shown. */
 const BAD_ROWS_MAX = 1_000;
 
 const REMEDIES = {

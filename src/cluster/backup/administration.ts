@@ -72,7 +72,7 @@ export interface BackupListing {
   }[];
   /** The manifests and heads that cannot be read. */
   readonly damaged: readonly string[];
-  /** Those that need a master key which the node lacks. Nodes of 0.2.0 leave this out. */
+  /** The entries that need a master key which the node lacks. Nodes of 0.2.0 leave this out. */
   readonly locked?: readonly string[];
   readonly progress: BackupProgress;
 }

@@ -5,14 +5,14 @@ import { undosFrom } from './settings-history.ts';
 
 // The rules by which the index of a table's archive changes. All functions are pure.
 
-/** So many runs of about the same size are merged into one. */
+/** The number of runs of similar size that are merged into one. */
 const FAN_IN = 8;
 /** Runs up to this size count as equally small. */
 const SMALL_RUN_BYTES = 64 * 1024;
 /** Larger runs stay as they are, so that no merge takes very long. */
 const MERGED_RUN_BYTES_MAX = 1024 ** 3;
 
-/** The stamps to which the table can be restored, if its index is complete up to `sealed`. */
+/** The timestamps to which the table can be restored, if its index is complete up to `sealed`. */
 export function windowsOf(
   { bases, ambiguous = [] }: ArchiveIndex,
   sealed: number,
@@ -28,7 +28,7 @@ export function windowsOf(
   return ambiguous.reduce((rest, gap) => rest.flatMap((window) => around(window, gap)), windows);
 }
 
-/** What is left of a window without the stamps between the two of a gap. */
+/** What is left of a window without the timestamps between the two of a gap. */
 function around([from, until]: Window, [before, after]: Window): Window[] {
   const parts: Window[] = [
     [from, Math.min(until, before)],
@@ -37,7 +37,7 @@ function around([from, until]: Window, [before, after]: Window): Window[] {
   return parts.filter(([first, last]) => first <= last);
 }
 
-/** The stamps between the two are not offered any more (P17). The changes are all there, so that no new base is needed. */
+/** The timestamps between the two are not offered any more (P17). The changes are all there, so that no new base is needed. */
 export function withAmbiguous(index: ArchiveIndex, [before, after]: Window): ArchiveIndex {
   const { ambiguous: old = [] } = index;
   const joined = old.filter(([first, last]) => first <= after && before <= last);
@@ -49,12 +49,12 @@ export function withAmbiguous(index: ArchiveIndex, [before, after]: Window): Arc
   return { ...index, ambiguous: ambiguous.sort((a, b) => a[0] - b[0]) };
 }
 
-/** Whether some base, or the one that is being copied after the stamp `pending`, needs the changes that are made from now on. */
+/** Whether some base, or the one that is being copied after the timestamp `pending`, needs the changes that are made from now on. */
 export function needsChanges({ bases }: ArchiveIndex, pending: number | undefined): boolean {
   return pending !== undefined || bases.some(({ until }) => until === undefined);
 }
 
-/** Drops a base or a run whose files are damaged, and with it the stamps that need it (P20). */
+/** Drops a base or a run whose files are damaged, and with it the timestamps that need it (P20). */
 export function withoutDamaged(index: ArchiveIndex, owner: string, sealed: number): ArchiveIndex {
   const run = index.runs.find((one) => one.owner === owner);
   if (run) {
@@ -76,7 +76,7 @@ export function withLoss(index: ArchiveIndex, intact: number, upTo: number): Arc
 }
 
 /**
- * Drops the bases and runs that no stamp from `earliest` on needs. `pending` is the `after` of the base that is being copied, or else the
+ * Drops the bases and runs that no timestamp from `earliest` on needs. `pending` is the `after` of the base that is being copied, or else the
  * lowest that the next one can have. Returns the same index if nothing is dropped.
  */
 export function withoutExpired(

@@ -148,7 +148,10 @@ export class Backups {
     return time > (this.client.cluster.clusterClock?.confirmed() ?? this.now()) + CLOCK_SKEW_MS;
   }
 
-  /** The same, or the clocks are in doubt, so that the head may be about to lose some of its times. Its latest state is still exact. */
+  /**
+   * Whether the clock has gone back since the head was written or is uncertain, so that the head may be about to lose some of its times.
+   * Its latest state is still exact.
+   */
   isInDoubt(head: Pick<NamedHead, 'time'>): boolean {
     return this.isAhead(head) || this.client.cluster.clusterClock?.isSteady === false;
   }
@@ -315,7 +318,7 @@ export class Backups {
     return pointer && this.#catalogue?.head(pointer);
   }
 
-  /** Switches point-in-time recovery on for so many days, or off. */
+  /** Switches point-in-time recovery on for the given number of days, or off. */
   async setPointInTime(
     { id, spec }: Table,
     days: number | undefined,
@@ -433,7 +436,9 @@ function entriesOf({ id, name, time, tables }: Manifest): BackupEntry[] {
   }));
 }
 
-/** A client cannot tell whose backup an entry is. Those of other clusters are left out where they could be taken for this one's (P14). */
+/**
+ * A client cannot tell whose backup an entry is. Backups of other clusters are omitted where they could be mistaken for this cluster's (P14).
+ */
 function listedOf(manifests: readonly Manifest[], map: ClusterMap): BackupEntry[] {
   const isOwn = ({ clusterId }: Manifest) => clusterId === storeIdOf(map);
   const own = manifests.filter(isOwn).flatMap(entriesOf);

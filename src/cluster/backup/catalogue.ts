@@ -25,11 +25,11 @@ export interface NamedHead extends Head {
 }
 
 /**
- * A root in the folder of a backup that is written after its manifest, and deleted before it. It tells a manifest that the store has lost from
- * one that was deleted or never written (P20).
+ * A root in the folder of a backup that is written after its manifest, and deleted before it. It distinguishes a manifest that the store
+ * has lost from one that was deleted or never written (P20).
  */
 const COMPLETE = 'complete';
-/** So many manifests are read at a time. */
+/** The maximum number of manifests that are read concurrently. */
 const READS_MAX = 8;
 /** Each damaged head takes half a second, since it is read three times, and a request has 25 s. */
 const DAMAGED_HEADS_MAX = 20;
@@ -53,7 +53,7 @@ export class Catalogue {
     readonly damaged: readonly DamagedError[];
     /** These may belong to a cluster with other master keys. */
     readonly locked: readonly MissingKeyError[];
-    /** Those among the damaged ones that are missing. */
+    /** The subset of the damaged entries that are missing. */
     readonly lost: readonly DamagedError[];
   }> {
     const { listed: ids, lost } = await this.ids();

@@ -217,7 +217,7 @@ export class ClusterRestore {
     const settings = settingsAt(newest, stamp);
     const tables = new Map(tablesAt(head.tables, stamp).map((table) => [table.name, table]));
     const time = toMs(stamp);
-    // A deleted table can be asked for until the end of its last second, but is no part of the cluster then.
+    // A deleted table can be asked for until the end of its last second, but is not part of the cluster then.
     const present = [...tables.values()].filter(({ sealed }) => stamp <= sealed);
     const snapshot = async (name: string) => {
       const table = tables.get(name);

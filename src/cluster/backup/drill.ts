@@ -110,7 +110,7 @@ class Planner {
     const live = head.tables.filter(
       ({ name, deletedAt }) => deletedAt === undefined && this.#isWanted(name),
     );
-    // Without a window the stamp does not matter: all tables are left out.
+    // Without a window the timestamp does not matter: all tables are left out.
     const stamp = latestOffered(head, live, MILLISECOND) ?? 1;
     const contents = await this.#open({ archive, head: file, stamp }, from);
     if (!this.#request.tables) problems.push(...contents.heldBack);

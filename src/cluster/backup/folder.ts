@@ -90,7 +90,7 @@ export class Folder {
     return this.put(owner, utf8(JSON.stringify(document)));
   }
 
-  /** The checksum vouches for the type. */
+  /** The content is not validated, since its checksum proves that it is what was written. */
   async getDocument<Document>(file: FileRef): Promise<Document> {
     const document = parsed<Document>(await this.get(file));
     if (!document) throw this.damaged(file, 'is not JSON');
@@ -123,7 +123,7 @@ export class Folder {
     });
   }
 
-  /** The same for a root that may not exist. */
+  /** Reads a root document that may not exist. */
   findRoot<Document>(name: string): Promise<Document | undefined> {
     return this.#repeated(() => this.#root<Document>(name));
   }
@@ -137,7 +137,7 @@ export class Folder {
     for await (const name of this.#access.store.list(this.path)) if (isStoreName(name)) yield name;
   }
 
-  /** For a folder with few files. */
+  /** Lists all names at once, which suits only a folder with few files. */
   sortedNames(): Promise<string[]> {
     return this.#repeated(async () => {
       const names: string[] = [];

@@ -9,8 +9,8 @@ import type {
   TableSpec,
 } from '../../state/controller/index.ts';
 
-// The documents of the backup store, as docs/internals/backups.md describes them. Times are in milliseconds since the Unix epoch, and stamps
-// in microseconds. Every file is named, with its size and checksum, by another one, up to a root: a manifest or a head.
+// The documents of the backup store, as docs/internals/backups.md describes them. Times are in milliseconds since the Unix epoch, and
+// timestamps in microseconds. Every file is named, with its size and checksum, by another one, up to a root: a manifest or a head.
 
 /** Rises when a reader of an earlier version would misread a file. */
 export const FORMAT_VERSION = 1;
@@ -120,7 +120,7 @@ export interface Manifest {
   readonly clusterId: string;
   /** The instant that the backup shows. */
   readonly time: number;
-  /** From level 5 on. It rises with each backup of the same `clusterId`, whatever the clocks show. */
+  /** Only set from level 5 on. It rises with each backup of the same `clusterId`, whatever the clocks show. */
   readonly sequence?: number | undefined;
   readonly isScheduled: boolean;
   readonly header: FileRef;
@@ -135,18 +135,18 @@ export function folderOf({ clusterId, id }: Pick<Manifest, 'clusterId' | 'id'>):
   return `${backupsFolder(clusterId)}/${id}`;
 }
 
-/** A base of an archive. It was read while the table changed, and is exact only together with the changes after the stamp `after`. */
+/** A base of an archive. It was read while the table changed, and is exact only together with the changes after the timestamp `after`. */
 export interface ArchiveBase extends Base {
   /** The beginning of the names of its files. */
   readonly owner: string;
   readonly after: number;
-  /** The first stamp to which it can be restored, since none of its items has a later change. */
+  /** The first timestamp to which it can be restored, since none of its items has a later change. */
   readonly from: number;
-  /** The last such stamp, if later changes were lost. */
+  /** The last such timestamp, if later changes were lost. */
   readonly until?: number | undefined;
 }
 
-/** Changes in the order of their keys and stamps. A change may be in several runs. */
+/** Changes in the order of their keys and timestamps. A change may be in several runs. */
 export interface Run {
   readonly owner: string;
   readonly files: FileList;
@@ -162,15 +162,15 @@ export interface ArchiveIndex {
   /** Oldest first. */
   readonly bases: readonly ArchiveBase[];
   readonly runs: readonly Run[];
-  /** Changes up to this stamp may be missing. 0: none was ever lost. */
+  /** Changes up to this timestamp may be missing. 0: none was ever lost. */
   readonly lostUpTo: number;
-  /** The stamps between the two of each pair do not say when their changes were made, and are not offered (P17). Oldest first. */
+  /** The timestamps between the two of each pair do not say when their changes were made, and are not offered (P17). Oldest first. */
   readonly ambiguous?: readonly Window[] | undefined;
   /** The changes of the table's `spec`. */
   readonly earlier?: readonly Undo[] | undefined;
 }
 
-/** What an object was before a change. A list of these is in the order of their stamps. */
+/** What an object was before a change. A list of these is in the order of their timestamps. */
 export interface Undo {
   readonly stamp: number;
   /** The members that had other values, and the names of those that did not exist. */
@@ -178,7 +178,7 @@ export interface Undo {
   readonly lacked: readonly string[];
 }
 
-/** A table can be restored to every stamp from the first to the second, both included. */
+/** A table can be restored to every timestamp from the first to the second, both included. */
 export type Window = readonly [from: number, until: number];
 
 export interface ArchivedTable {
@@ -188,7 +188,7 @@ export interface ArchivedTable {
   readonly uuid: string;
   readonly createdAt: number;
   readonly index: FileRef;
-  /** The index has all changes up to this stamp, except those that were lost. */
+  /** The resolved timestamp: the index has all changes up to it, except those that were lost. */
   readonly sealed: number;
   /** Oldest first. */
   readonly windows: readonly Window[];
@@ -217,7 +217,7 @@ export interface Head {
   readonly leaps?: readonly Leap[] | undefined;
   /** The times of the last hour at whose ends another process began to write heads. Its clock may have been set ahead meanwhile. */
   readonly takeovers?: readonly Leap[] | undefined;
-  /** Later times that the clock has shown before it went back. It may be behind now, which is proved if it leaps over one of them. */
+  /** Later times that the clock has shown before it went back. It may be behind now, which is proved if it jumps over one of them. */
   readonly passed?: readonly number[] | undefined;
 }
 

@@ -23,7 +23,7 @@ interface Cursor {
 /** A batch ends with the record at which it has reached one of these. */
 const BATCH_RECORDS = 2_000;
 const BATCH_BYTES = 512 * 1024;
-/** The runs of a restore share so much memory. Up to twelve keep whole files in it, and more read each file several times. */
+/** The memory budget that the runs of a restore share. Up to twelve keep whole files in it, and more read each file several times. */
 const RUNS_BYTES = 32 * 1024 * 1024;
 
 export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
@@ -67,7 +67,7 @@ export async function* merged(
   if (batch.length > 0) yield batch;
 }
 
-/** The base from which a stamp is restored. Undefined: the stamp lies in no window, whatever is sealed. */
+/** The base from which a timestamp is restored. Undefined: the timestamp lies in no window, whatever the resolved timestamp is. */
 export function baseFor({ bases }: ArchiveIndex, stamp: number): ArchiveBase | undefined {
   return bases.findLast(({ from, until = stamp }) => from <= stamp && stamp <= until);
 }
@@ -81,7 +81,7 @@ export async function partsOf(folder: Folder, file: FileRef): Promise<readonly C
 
 /**
  * The items that a table had in a range of hashes, in batches in the order of their keys: the newest version of each key up to the source's
- * stamp (P5). A batch may be empty, so that the caller can pace the work.
+ * timestamp (P5). A batch may be empty, so that the caller can pace the work.
  */
 export async function* itemsFrom(
   access: StoreAccess,

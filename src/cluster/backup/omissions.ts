@@ -14,10 +14,12 @@ export interface Omission {
   readonly command?: string | undefined;
 }
 
-/** Tables whose archives end within so many milliseconds count as equally recent. */
+/** Tables whose archives end within this many milliseconds count as equally recent. */
 const BEHIND_MS_MAX = 60_000;
 
-/** Whoever asks for the latest time wants every table, also one that is younger than the last instant which the others have in common. */
+/**
+ * A restore to the latest time should include every table, even one that was created after the last instant that the others have in common.
+ */
 export function omittedFromArchive(
   head: NamedHead,
   { unarchived }: HeadSettings,

@@ -9,7 +9,7 @@ import { latestOffered, MILLISECOND, SECOND, tablesAt, timeText } from './snapsh
 // Which backup or archive a request of `flotilla restore` means. A store may be shared, and only an id names the data of another cluster
 // beyond doubt (P14).
 
-/** One instant in the store. The stamp of an archive is in microseconds since the Unix epoch. */
+/** One instant in the store. The timestamp of an archive is in microseconds since the Unix epoch. */
 export type ClusterSource =
   | { readonly backup: string }
   | { readonly archive: string; readonly head: string; readonly stamp: number };
@@ -165,7 +165,7 @@ function isAmbiguous({ stamp }: Candidate, end: EndedArchive | undefined): boole
   return end?.ambiguousFrom !== undefined && stamp >= fromMs(end.ambiguousFrom);
 }
 
-/** Tells an archive from the others that a cluster and its copies have written. */
+/** Distinguishes an archive from the others that a cluster and its copies have written. */
 function historyOf({ head }: Candidate, end: EndedArchive | undefined): string {
   const before = head.after?.at(-1);
   const branch = before ? `, which branches off ${before.archive}` : '';

@@ -26,7 +26,7 @@ export interface KeyVersion {
   readonly key: Uint8Array;
   /** 0 in a base. */
   readonly stamp: number;
-  /** By DynamoDB's rules. */
+  /** The size according to DynamoDB's rules. */
   readonly size: number;
   /** Empty if the change has deleted the item. */
   readonly json: Uint8Array;
@@ -38,7 +38,7 @@ const HASH_BYTES = 8;
 const INLINE_FILES_MAX = 1;
 /** A file is compressed in pieces of this size as it fills. All at once, it would take a processor from clients for a tenth of a second. */
 const PIECE_BYTES = 120 * 1024;
-/** So many records of a share are decoded at a time, since a small one takes several times its size as an object. */
+/** The number of records that are decoded at a time. It is low because a small record takes several times its size as an object. */
 const DECODED_RECORDS = 32;
 /** The numbers of a record have no more bytes than this. */
 const NUMBERS_BYTES = 24;
@@ -164,7 +164,7 @@ export class RunWriter {
     this.#upload = this.#folder.put(this.#owner, bytes).then((file) => {
       this.#files.push({ ...file, ...about });
     });
-    // The next call reports a failure. There may be none, if the work is given up.
+    // The next call reports a failure. There may be none, if the work is abandoned.
     this.#upload.catch(() => {});
   }
 }
@@ -203,7 +203,7 @@ export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyV
 
 /**
  * The records in a range of hashes, one file at a time. The lists must follow each other in the order of their keys. With `shareBytes`, it
- * keeps only so much of a file, but at least one record, and reads the file again for the rest.
+ * keeps only that much of a file, but at least one record, and reads the file again for the rest.
  */
 export async function* readRun(
   folder: Folder,

@@ -8,7 +8,7 @@ import type { ClusterSettings, HeadSettings, Undo } from './format.ts';
 
 // An archive has the newest settings of its tables and its cluster, and the steps that lead back to those of any earlier time (P18).
 
-/** A value as it is from a stamp on. */
+/** A value as it is from a timestamp on. */
 export interface Dated<Value> {
   readonly stamp: number;
   readonly value: Value;
@@ -38,7 +38,7 @@ export function withUndos<Value extends object>(
   return all;
 }
 
-/** The value as it was at a stamp. */
+/** The value as it was at a timestamp. */
 export function undone<Value extends object>(
   value: Value,
   undos: readonly Undo[] | undefined,
@@ -53,7 +53,7 @@ export function undone<Value extends object>(
   return Object.fromEntries(members) as Value;
 }
 
-/** Drops the steps that no stamp from `earliest` on needs. It is the same list if there are none. */
+/** Drops the steps that no timestamp from `earliest` on needs. It is the same list if there are none. */
 export function undosFrom(
   undos: readonly Undo[] | undefined,
   earliest: number,
@@ -88,7 +88,10 @@ export function commonSettings(old: FlatSettings, next: FlatSettings): FlatSetti
   return Object.fromEntries(Object.entries(next).filter(isKept));
 }
 
-/** The same for a table: its new settings with the indexes of both sides, as far as it may have them, so that no query fails. */
+/**
+ * The specification for a time at which a table may or may not have changed: its new settings with the indexes of both sides, as far as it
+ * may have them, so that no query fails.
+ */
 export function commonSpec(old: TableSpec, next: TableSpec): TableSpec {
   const { globalIndexes: kept = [] } = next;
   const dropped = old.globalIndexes?.filter((one) => !kept.some(({ name }) => name === one.name));
@@ -103,7 +106,10 @@ export function commonSpec(old: TableSpec, next: TableSpec): TableSpec {
   return { ...next, globalIndexes: [...ordinary, ...vectors] };
 }
 
-/** The names have changed at some time between two stamps. Meanwhile both the old and the new ones count, so that no restore conceals a table. */
+/**
+ * The names have changed at some time between two timestamps. Meanwhile both the old and the new ones count, so that no restore conceals a
+ * table.
+ */
 export function unarchivedUndos(
   { unarchived, earlierUnarchived }: HeadSettings,
   present: readonly string[],

@@ -24,7 +24,10 @@ export interface TableSnapshot {
   readonly items: number;
 }
 
-/** In the microseconds of stamps. Some SDKs send only whole seconds, so that the times which are offered to them are such (P13). */
+/**
+ * One second in microseconds, the unit of timestamps. Some SDKs send only whole seconds, so that the times which are offered to them are
+ * such (P13).
+ */
 export const SECOND = 1_000_000;
 export const MILLISECOND = 1_000;
 
@@ -56,7 +59,7 @@ export function isRestorableTo(table: ArchivedTable, stamp: number): boolean {
   return reachOf(table).some(([from, until]) => from <= stamp && stamp <= until);
 }
 
-/** The stamp must lie in a window of the table. */
+/** The timestamp must lie in a window of the table. */
 export async function snapshotInArchive(
   access: StoreAccess,
   archive: string,
@@ -72,7 +75,9 @@ export async function snapshotInArchive(
   return { definition, source, origin, bytes, items };
 }
 
-/** The newest stamp to which all these tables can be restored, as far as they can be at all. Deleted ones count only if there is no other. */
+/**
+ * The newest timestamp to which all these tables can be restored, as far as they can be at all. Deleted ones count only if there is no other.
+ */
 export function latestStamp(tables: readonly ArchivedTable[]): number | undefined {
   const endOf = (table: ArchivedTable) => reachOf(table).at(-1)?.[1] ?? [];
   const live = tables.filter(({ deletedAt }) => deletedAt === undefined).flatMap(endOf);
@@ -81,8 +86,8 @@ export function latestStamp(tables: readonly ArchivedTable[]): number | undefine
 }
 
 /**
- * The stamp that "latest" stands for: the last multiple of `unit` that the tables have, or a finer one if rounding would cost a table. While
- * stamps are ahead of the clock, the writes of a long time share one millisecond, and nothing is rounded.
+ * The timestamp that "latest" stands for: the last multiple of `unit` that the tables have, or a finer one if rounding would cost a table.
+ * While timestamps are ahead of the clock, the writes of a long time share one millisecond, and nothing is rounded.
  */
 export function latestOffered(
   { time }: Head,
@@ -99,7 +104,7 @@ export function latestOffered(
   );
 }
 
-/** The tables that existed at a stamp and can be restored to it. Of two with the same name, the newer one counts. */
+/** The tables that existed at a timestamp and can be restored to it. If two have the same name, the newer one wins. */
 export function tablesAt(tables: readonly ArchivedTable[], stamp: number): ArchivedTable[] {
   const found = tables.filter((table) => isRestorableTo(table, stamp)).sort((a, b) => a.id - b.id);
   return [...new Map(found.map((table) => [table.name, table])).values()];
@@ -110,7 +115,7 @@ export function wholeSeconds(table: ArchivedTable): (readonly [number, number])[
   return reachOf(table).flatMap((window) => within(window, SECOND));
 }
 
-/** The same for operators, who can also name the times of a shorter window. Only stamps `below` one are offered. */
+/** The windows that are shown to operators, who can also name the times of a shorter window. Only timestamps `below` one are offered. */
 export function offeredWindows(
   table: ArchivedTable,
   below = Number.POSITIVE_INFINITY,

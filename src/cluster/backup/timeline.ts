@@ -37,7 +37,7 @@ function kept<Item>(all: readonly Item[]): readonly Item[] | undefined {
   return all.length > 0 ? all.slice(-LEAPS_KEPT) : undefined;
 }
 
-/** The first of the leaps that may have put the clock so far ahead. The later ones may be ordinary stops while it was wrong. */
+/** The first of the forward jumps that may have put the clock ahead by `aheadMs`. The later ones may be ordinary stops while it was wrong. */
 function suspectOf(leaps: readonly Leap[], aheadMs: number): Leap | undefined {
   return leaps.find(({ from, to }) => 2 * (to - from) >= aheadMs);
 }
@@ -47,13 +47,13 @@ export function aheadSince({ takeovers = [] }: Timeline, aheadMs: number): numbe
   return suspectOf(takeovers, aheadMs)?.from;
 }
 
-/** Whether the clock has leapt over a time from which it had gone back. It was behind then, and all times of the archive are wrong. */
+/** Whether the clock has jumped over a time from which it had gone back. It was behind then, and all times of the archive are wrong. */
 export function wasBehind({ time, passed = [] }: Timeline, now: number): boolean {
   return now - time > CLOCK_ERROR_MS && passed.some((mark) => mark <= now + CLOCK_SKEW_MS);
 }
 
 /**
- * The clock has gone back to `now`, and the archive ends. If it was ahead, it has leapt there, and the times from that leap on are wrong. If
+ * The clock has gone back to `now`, and the archive ends. If it was ahead, it has jumped there, and the times from that jump on are wrong. If
  * it is behind now, it shows times that the archive has already.
  */
 export function afterSetback(
@@ -62,7 +62,8 @@ export function afterSetback(
 ): { readonly ambiguousFrom: number; readonly passed: readonly number[] } {
   const suspects = [leaps.find(({ to }) => to > now), suspectOf(leaps, time - now)];
   const starts = suspects.flatMap((leap) => leap?.from ?? []);
-  // A leap of just this length was no stop by chance. Suspecting the clock any longer would blame the next long stop on it.
+  // A jump of exactly this length is unlikely to have been real downtime. Suspecting the clock any longer would blame the next long stop on
+  // it.
   const toleranceMs = Math.min((time - now) / 10, CLOCK_ERROR_MS);
   const isExplained = leaps.some(
     ({ from, to }) => Math.abs(to - from - (time - now)) < toleranceMs,
@@ -74,7 +75,7 @@ export function afterSetback(
 }
 
 /**
- * The time by which old changes are dropped. After a leap of more than a day it stands still for some heads, so that a clock which is far
+ * The time by which old changes are dropped. After a jump of more than a day it is frozen for some heads, so that a clock which is far
  * ahead does not empty the archive that is needed to undo what it has caused.
  */
 export function agedTo(

@@ -25,7 +25,7 @@ export async function verifyBackup(access: StoreAccess, manifest: Manifest): Pro
 }
 
 /**
- * The same for all bases and changes of the tables of an archive. Its cluster may replace and delete files meanwhile, so a file is damaged
+ * Reads all bases and changes of the tables of an archive. Its cluster may replace and delete files meanwhile, so a file is damaged
  * only if the newest head still needs it.
  */
 export async function verifyArchive(access: StoreAccess, first: NamedHead): Promise<Verification> {

@@ -8,7 +8,7 @@ import type { EntryName, ReplicaHost, ReplicaOptions } from './options.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { Proposals } from './waiters.ts';
 
-/** Applies the backlog of one replica to its state, and answers the proposals. A follower gives way to leaders, as `Priorities` says. */
+/** Applies the backlog of one replica to its state, and answers the proposals. A follower yields to leaders, as `Priorities` says. */
 export class Applier {
   readonly #host: ReplicaHost;
   readonly #group: number;

@@ -8,7 +8,7 @@ const TAKEN_MAX = 16;
 /** The committed entries that are not applied yet, in order. All backlogs of a node share a budget of memory (S4). */
 export class Backlog {
   readonly #budget: Pick<ReplicaState, 'waits'>;
-  /** Those before `#at` were taken. They are not kept, since a replay has megabytes of them. */
+  /** The entries before `#at` have been consumed. They are not kept, since a replay has megabytes of them. */
   #entries: (Entry | undefined)[] = [];
   #at = 0;
   #bytes = 0;
@@ -31,7 +31,7 @@ export class Backlog {
     return this.isEmpty ? undefined : this.#entries[this.#at];
   }
 
-  /** The entry that comes so many after the oldest. */
+  /** The entry at this offset from the oldest one. */
   at(offset: number): Entry | undefined {
     return this.#entries[this.#at + offset];
   }

@@ -35,7 +35,7 @@ export interface CatchUpOptions {
   readonly backlog: Backlog;
   readonly snapshots: Snapshots;
   readonly compaction: Compaction;
-  /** A follower that has been silent for so many ticks is taken to be down. */
+  /** A follower is considered down after this many ticks without a message. */
   readonly silentTicksMax: number;
   readonly isClosed: () => boolean;
   /** Called when an install failed for another reason than a damaged snapshot or a full disk. */
@@ -156,7 +156,7 @@ export class CatchUp {
     try {
       await compaction.flushing;
       if (isClosed()) return; // a log that is closing accepts no more writes
-      // An engine that has a state, while the log knows nothing of the replica, would be taken for one that lost its log (F31).
+      // An engine that has a state, while the log knows nothing of the replica, would be mistaken for one that lost its log (F31).
       await compaction.logDurable();
       const isInstalled = await snapshots.install(from, meta.index);
       if (isClosed()) return;

@@ -18,7 +18,7 @@ const LATE_MS = 100;
  * generation of the heap, so that garbage collection would copy every entry twice.
  */
 const TAIL_BYTES = 16 * 1024;
-/** The same while writes are spread over many groups, each of which takes longer to fill its tail. */
+/** The size of the tail while writes are spread over many groups, each of which takes longer to fill its tail. */
 const BUSY_TAIL_BYTES = 1024;
 
 /** A flush is due when applying has taken this many times as long as the flush would. A restart would have to repeat that work. */
@@ -37,7 +37,7 @@ export interface CompactionOptions {
   readonly state: ReplicaState;
   readonly machine: StateMachine;
   readonly limits: ReplicaLimits;
-  /** A follower that has been silent for so many ticks is taken to be down. */
+  /** A follower is considered down after this many ticks without a message. */
   readonly silentTicksMax: number;
   /** Whether the state must not be touched, since it is being replaced or the replica is closed. */
   readonly isStateBusy: () => boolean;
@@ -199,7 +199,7 @@ export class Compaction {
         },
         (error) => {
           this.#flushing = undefined;
-          // The engine was closed during the flush. If the flush was sealed, the next start completes it.
+          // The engine was closed during the flush. If the flush has written its commit marker, the next start completes it.
           if (isClosed()) return;
           if (!state.isDiskFull) {
             onError(error);

@@ -3,7 +3,10 @@ import type { ReplicaState, Wanted } from '../../storage/engine/index.ts';
 import type { Backlog } from './backlog.ts';
 import type { StateMachine } from './state-machine.ts';
 
-/** So many keys are fetched ahead of the entry that is applied next. It is enough to keep the disk busy, and little to decode in one turn. */
+/**
+ * The maximum number of keys that are prefetched ahead of the next entry to apply. It is enough to keep the disk busy, and little to decode
+ * in one turn.
+ */
 const AHEAD_MAX = 256;
 
 /**
@@ -15,7 +18,7 @@ export class EntryPrefetch {
   readonly #machine: StateMachine;
   readonly #backlog: Backlog;
   readonly #schedule: () => void;
-  /** The entries that were looked at and are not applied, in order. Each counts as at least one key. */
+  /** The entries that were prefetched and are not applied, in order. Each counts as at least one key. */
   readonly #ahead = new Map<Index, { readonly keys: number; fetches: number }>();
   #keys = 0;
   /** The entry whose ranges have been asked for. */

@@ -14,7 +14,7 @@ type Followers = Pick<RaftStatus, 'followers' | 'commit'>;
 
 interface Laggard {
   readonly since: number;
-  /** The beginning of the present window. Undefined while the follower is away or gets a snapshot. */
+  /** The beginning of the present window. Undefined while the follower is unreachable or gets a snapshot. */
   window: { readonly at: number; readonly match: Index; readonly commit: Index } | undefined;
   /** Set while the load is slowed for it: the load before that, and its limit, in entries per millisecond. */
   brake: { readonly load: number; readonly limit: number } | undefined;

@@ -3,7 +3,7 @@ import type { Index } from '../../raft/index.ts';
 /** A state is at most twice this old while the replica does not count as lagging. */
 const LAG_TICKS = 7;
 
-/** Notices that a replica applies entries much later than it hears of them, or hears of none for lack of a leader (D4). */
+/** Notices that a replica applies entries much later than it receives them, or receives none for lack of a leader (D4). */
 export class Lag {
   /** The commit index of the leader's last append, even if the replica had no room for its entries. */
   heardCommit: Index = 0;

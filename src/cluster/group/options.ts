@@ -25,7 +25,7 @@ export interface ReplicaLimits {
    */
   readonly storedLogBytesMax: number;
   /**
-   * For how many ticks the log is kept for a follower that is away. Entries cost what was missed and serve all groups at once, whereas
+   * For how many ticks the log is kept for a follower that is unreachable. Entries cost what was missed and serve all groups at once, whereas
    * snapshots cost all data of one group after the other.
    */
   readonly awayTicksMax: number;
@@ -49,7 +49,7 @@ export interface ReplicaHost {
   readonly snapshotWork: SnapshotWork;
   /** For the snapshots that are sent and those that arrive. There is no pause if they are or become urgent. */
   paceSnapshot(bytes: number, isUrgent: () => boolean): Promise<void>;
-  /** The same for entries that are read back from the log. */
+  /** Rate-limits entries that are read back from the log. */
   paceReadBack(bytes: number, isUrgent: () => boolean): Promise<void>;
   readonly buggify: Buggify;
   readonly watchdog?: Watchdog | undefined;
@@ -59,7 +59,7 @@ export interface ReplicaHost {
   /** The name of the node that has a replica. */
   nodeOf(group: number, replica: ReplicaId): string | undefined;
   askForPiece(node: string, piece: PieceRequest): Promise<PieceReply>;
-  /** Tells the node that writes wait for the snapshot that it is offered (`SnapshotWork.onUrged`). The message may be lost. */
+  /** Notifies the node that writes wait for the snapshot that it is offered (`SnapshotWork.onUrged`). The message may be lost. */
   urgeSnapshot(node: string, group: number): void;
   /** Called when a replica leads and has applied all entries of earlier terms (`isCurrent`). */
   onLeading(): void;
@@ -67,7 +67,7 @@ export interface ReplicaHost {
   readonly onLeader?: ((group: number) => void) | undefined;
   /** Logs one line for the operator. */
   notice(message: string): void;
-  /** The same, for something that the operator has to act on. */
+  /** Logs a warning that the operator has to act on. */
   warn(message: string): void;
   /** Ends the process, since something has failed that all replicas need. */
   fatal(error: unknown): void;
@@ -84,7 +84,7 @@ export interface ReplicaOptions {
   readonly host: ReplicaHost;
   /** Called when the replica has something to do at the end of this turn. */
   readonly schedule: () => void;
-  /** Called when an invariant of the replica is broken. It has stopped for good, and no other replica has (V7). */
+  /** Called when an invariant of the replica is broken. It has stopped permanently, and no other replica has (V7). */
   readonly onBroken: (error: unknown) => void;
   readonly group: number;
   readonly id: ReplicaId;
@@ -98,7 +98,7 @@ export interface ReplicaOptions {
   readonly contacts?: readonly ReplicaId[];
   /** Whether this replica campaigns at once in a new group and after a start, so that the cluster does not wait for election timeouts. */
   readonly isPreferredLeader: boolean;
-  /** Whether the node needs the state of this replica also if it follows. It then never gives way to others (`Priorities`). */
+  /** Whether the node needs the state of this replica also if it follows. It then never yields to others (`Priorities`). */
   readonly isUrgent?: boolean;
   /**
    * Whether the group sleeps when there is nothing to do. The node must then report lost and returned connections (raft/index.ts,

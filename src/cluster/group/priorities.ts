@@ -1,9 +1,9 @@
 import { Semaphore } from '../../base/budgets/index.ts';
 import type { Buggify } from '../../base/ports/index.ts';
 
-/** A node is busy while more than so many of its replicas write to the log in an average turn. Fewer groups than this never make it so. */
+/** A node is busy while more than this many of its replicas write to the log in an average turn. Fewer groups than this never make it so. */
 const BUSY_WRITERS = 4;
-/** The average covers about so many turns. One turn counts as at most so many writers, so that a single batch is not enough. */
+/** The moving average covers about `TURNS` turns. The writers of one turn are capped, so that a single batch does not make the node busy. */
 const TURNS = 16;
 const WRITERS_MAX = 16;
 /** Followers gather entries only while all replicas together have fewer bytes to apply. That is about one slice of work. */

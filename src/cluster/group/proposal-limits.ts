@@ -9,7 +9,7 @@ import type { Backlog } from './backlog.ts';
  */
 const STALLED_TICKS = 20;
 /**
- * While a proposal has waited for so many ticks, no more than `LATE_BYTES` may wait. Later ones would run out of time after all their
+ * While a proposal has waited for this many ticks, no more than `LATE_BYTES` may wait. Later ones would run out of time after all their
  * work was done, and their routers would send them again.
  */
 const LATE_TICKS = 10;
@@ -41,7 +41,7 @@ export class ProposalLimits {
     return this.takesIntoReserve && this.#options.state.mayPropose;
   }
 
-  /** The same for proposals that may use the reserve of a full disk. */
+  /** Whether the leader accepts proposals that may use the reserve of a full disk. */
   get takesIntoReserve(): boolean {
     return !this.#isBehind && this.#stalledTicks < STALLED_TICKS && this.takesEntries;
   }
@@ -65,7 +65,7 @@ export class ProposalLimits {
 
   /**
    * Returns the part of a leader's message that is accepted. If it is undefined, the message is treated as lost: the leader sends
-   * it again, and the bytes that it may have on their way limit what it sends meanwhile.
+   * it again, and the bytes that it may have in flight limit what it sends meanwhile.
    */
   takes(message: AppendRequest): AppendRequest | undefined {
     if (this.#isBehind) return undefined;

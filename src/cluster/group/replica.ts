@@ -241,7 +241,7 @@ export class Replica {
     return this.isLeader && this.#raft.termAt(this.#state.appliedIndex) === this.#raft.term;
   }
 
-  /** Whether so much has waited for so long that a further proposal would not be applied in time. */
+  /** Whether the backlog is too large and too old for a further proposal to be applied in time. */
   get isLate(): boolean {
     return this.#admission.isLate(this.#proposals, this.#raft.uncommittedBytes);
   }
@@ -328,8 +328,8 @@ export class Replica {
   }
 
   /**
-   * Frees memory and disk space that other replicas may need, and looks at the followers. Must be called regularly if {@link isAtRest} is true, since the
-   * replica gets no ticks then.
+   * Frees memory and disk space that other replicas may need, and checks the followers. Must be called regularly if {@link isAtRest} is
+   * true, since the replica gets no ticks then.
    */
   tickCompaction(): void {
     if (this.#closed) return;
@@ -387,7 +387,7 @@ export class Replica {
     if (next) this.#raft.proposeConfig(next);
   }
 
-  /** The last resort for a group that has lost most of its voters for good: see `Raft.becomeSoleVoter`. */
+  /** The last resort for a group that has lost most of its voters permanently: see `Raft.becomeSoleVoter`. */
   becomeSoleVoter(): boolean {
     if (!this.mayBeSoleVoter || !this.#raft.becomeSoleVoter()) return false;
     this.#schedule();
@@ -524,7 +524,7 @@ export class Replica {
     return this.#compaction.flushAll();
   }
 
-  /** The same for a replica that goes on running. Resolves with whether it has succeeded. */
+  /** Flushes the applied state of a replica that keeps running. Resolves with whether it has succeeded. */
   flushApplied(): Promise<boolean> {
     return this.#compaction.flushApplied();
   }
@@ -558,7 +558,7 @@ export class Replica {
     for (const call of calls) this.#host.send(this.group, call);
   }
 
-  /** Closes the replica for good and deletes its state and log. */
+  /** Closes the replica permanently and deletes its state and log. */
   async remove(): Promise<void> {
     this.close();
     await this.#catchUp.installWork;

@@ -8,7 +8,7 @@ import {
 } from '../../raft/index.ts';
 import type { WriteAheadLog } from '../../storage/log/index.ts';
 
-/** If the log has more segments than this, it is not kept for followers. Those that are behind then need snapshots. */
+/** If the log has more segments than this, it is not kept for followers. Followers that are behind then need snapshots. */
 const FOLLOWERS_SEGMENTS_MAX = 16;
 /**
  * While followers install snapshots, the log may exceed the limit by this many times the size of the snapshots. Larger snapshots
@@ -25,7 +25,7 @@ export interface Retention {
   readonly log: Pick<WriteAheadLog, 'isFull' | 'liveSegments' | 'segmentBytes'>;
   /** See `SnapshotWork.offeredBytes`. */
   readonly offeredBytes: number;
-  /** A follower that has been silent for so many ticks is taken to be down. */
+  /** A follower is considered down after this many ticks without a message. */
   readonly silentTicksMax: number;
 }
 

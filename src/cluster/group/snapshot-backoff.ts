@@ -3,7 +3,7 @@ import type { Clock, Random } from '../../base/ports/index.ts';
 /** The pause after a snapshot that did not fit, in milliseconds. It triples each time, and up to a half is added at random. */
 const PAUSE_MS = 5_000;
 const PAUSE_MS_MAX = 300_000;
-/** The pause ends when there is so many times the free space with which a snapshot has failed. */
+/** The backoff ends once the free space has grown by this factor since the snapshot failed. */
 const MORE_SPACE = 1.25;
 
 /** Decides when a replica tries again to install a snapshot that did not fit on its disk (L4). Each attempt fills the disk for nothing. */

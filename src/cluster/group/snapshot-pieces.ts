@@ -6,9 +6,9 @@ import type { SnapshotSource } from '../../storage/engine/index.ts';
  * in files ask and respond in the same way.
  */
 export const PIECE_BYTES = 64 * 1024;
-/** A follower asks for so many pieces at a time, and the leader keeps as many for requests that are repeated. */
+/** The number of pieces that a follower requests at a time. The leader retains as many for retried requests. */
 export const PIECES_IN_FLIGHT = 16;
-/** Both sides pause only after so many pieces, which then share a turn and a frame. A turn for each would cost more than its piece. */
+/** Both sides pause only after this many pieces, which then share a turn and a frame. A turn for each would cost more than its piece. */
 export const PIECES_OF_A_TURN = 4;
 /** How often a piece is requested without a response before the transfer fails. There is a pause after each time. */
 const TRIES = 40;

@@ -2,11 +2,11 @@ import type { Buggify, Pace } from '../../base/ports/index.ts';
 import { type ReplicaView, snapshotBytes } from '../../storage/engine/index.ts';
 import { PIECE_BYTES, PIECES_IN_FLIGHT, PIECES_OF_A_TURN } from './snapshot-pieces.ts';
 
-/** For the pace, a slice of deleted keys counts as so many bytes, which take about as long. */
+/** For the pace, a slice of deleted keys counts as this many bytes, which take about as long. */
 const DELETED_SLICE_BYTES = 256 * 1024;
-/** Small records take longer for their size, so that a turn also ends with the piece that reaches so many. */
+/** Small records take longer for their size, so that a turn also ends with the piece that reaches this many. */
 const KEYS_OF_A_TURN = 400;
-/** So many pieces are fetched from the disk at a time. The source reads a little further than they go. */
+/** The number of pieces that are prefetched from the disk at a time. The source reads a little further than they go. */
 const FETCHED_PIECES = 16;
 const FETCHED_BYTES = (FETCHED_PIECES + 1) * PIECE_BYTES;
 
@@ -20,8 +20,8 @@ export interface StreamOptions {
 }
 
 /**
- * One snapshot on its way to one follower (E3). The pieces are made from a view of the state when the follower asks for them, so that no file
- * is needed. The stream owns the view, and closes it with the last piece.
+ * One snapshot that is being streamed to one follower (E3). The pieces are made from a view of the state when the follower asks for them,
+ * so that no file is needed. The stream owns the view, and closes it with the last piece.
  */
 export class SnapshotStream {
   readonly #options: StreamOptions;

@@ -8,10 +8,10 @@ const INSTALLS_MAX = 4;
 /** The rate at which snapshots arrive is an average over about this time, in milliseconds. */
 const RATE_MS = 5_000;
 
-/** A group whose snapshot was not refused for so long, in milliseconds, is not offered one any more, or has begun another attempt. */
+/** A group whose snapshot was not refused for this long, is not offered one any more, or has begun another attempt. */
 const REFUSED_MS = 60_000;
 
-/** A leader calls a snapshot urgent at each tick. That holds for so many milliseconds. */
+/** A leader calls a snapshot urgent at each tick. The urgency expires after this long. */
 const URGED_MS = 1_000;
 
 /** The priority of a snapshot depends on its purpose. Snapshots with a higher number are sent first. */

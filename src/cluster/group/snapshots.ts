@@ -11,7 +11,7 @@ import { NEED, type Need } from './snapshot-work.ts';
 const UNREAD_MS_MAX = 10_000;
 /** After its last piece, the log is kept for the follower for this long, as if the snapshot were still being sent (L3). */
 const CATCH_UP_MS = 60_000;
-/** A follower without room waits so long before it refuses a snapshot, since the leader offers the next one at once. */
+/** A follower without room waits this long before it refuses a snapshot, since the leader offers the next one at once. */
 const REFUSAL_MS = 1_000;
 
 interface Offer {
@@ -41,7 +41,7 @@ export class Snapshots {
   readonly #host: ReplicaHost;
   readonly #group: number;
   readonly #state: ReplicaState;
-  /** By the name of the follower's node. */
+  /** Keyed by the name of the follower's node. */
   readonly #offers = new Map<string, Offer>();
   /** Set from a snapshot that did not fit on this disk until one is installed. */
   #backoff: SnapshotBackoff | undefined;
@@ -97,7 +97,7 @@ export class Snapshots {
     return { index, term };
   }
 
-  /** Tells the follower if the snapshot is urgent, since it would otherwise queue and throttle the install. */
+  /** Notifies the follower if the snapshot is urgent, since it would otherwise queue and throttle the install. */
   #urge(node: string, offer: Offer): void {
     const holdsUp = !offer.stream.isEnded && this.#host.snapshotWork.holdsUpMajority(node);
     offer.isUrgent = holdsUp || offer.need() === NEED.majority;

@@ -21,7 +21,7 @@ export interface StateMachine {
   restore(state: AppliedState): void;
   /** The keys that a command will probably read, whatever comes before it, so that they can be fetched from the disk (E12). Never throws. */
   keysOf?(data: Uint8Array): readonly Uint8Array[];
-  /** The same for the ranges of the next command. */
+  /** The key ranges that the next command will probably read. */
   rangesOf?(data: Uint8Array): readonly WantedRange[];
   /**
    * Does one slice of the reads that the next command needs, if they may be too long for one turn (E9). It is called until it returns false,
@@ -30,7 +30,7 @@ export interface StateMachine {
   prepare?(data: Uint8Array, state: Reader & { readonly deletedKeys: number }): boolean;
   /**
    * Executes one command on the state after the previous entry. It takes effect completely or not at all: a refusal is a result
-   * without writes (S5). `onTable` is told each table before the command works on it, for diagnostics.
+   * without writes (S5). `onTable` is called with each table before the command works on it, for diagnostics.
    */
   apply(data: Uint8Array, state: AppliedState, onTable?: (table: number) => void): Applied;
   cacheWrites(state: Reader): readonly Write[];

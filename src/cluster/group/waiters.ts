@@ -47,7 +47,7 @@ export class Proposals {
     }
   }
 
-  /** The entry at `index` was applied. If it has another term, it has replaced the proposal, which is lost for good. */
+  /** The entry at `index` was applied. If it has another term, it has replaced the proposal, which is lost permanently. */
   applied(index: Index, term: Term, result: Uint8Array): void {
     const proposal = this.#byIndex.take(index);
     proposal?.settle(proposal.term === term ? { kind: 'applied', result } : { kind: 'not-leader' });
@@ -90,7 +90,7 @@ export class Reads {
   /** Reads have waited for this index for too long. */
   #missed: Index = 0;
 
-  /** Contexts count up from a random number. Otherwise, a response to a request from before a restart could be taken for a new one. */
+  /** Contexts count up from a random number. Otherwise, a response to a request from before a restart could be mistaken for a new one. */
   constructor(firstContext: number) {
     this.#nextContext = firstContext;
   }
@@ -101,8 +101,7 @@ export class Reads {
   }
 
   /**
-   * Whether a new read would probably wait too long, since the state has not reached an index for which earlier reads waited in
-   * vain.
+   * Whether a new read would probably wait too long, since the state has not reached an index for which earlier reads timed out.
    */
   isBehind(applied: Index): boolean {
     return applied < this.#missed;

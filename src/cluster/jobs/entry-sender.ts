@@ -67,7 +67,7 @@ interface Known {
   readonly times: Map<GroupId, number>;
   /** Groups that have yet to answer an earlier message. They get no other one meanwhile. */
   readonly silent: Set<GroupId>;
-  /** By the monotonic clock. */
+  /** The monotonic time until which each group is considered full. */
   readonly fullUntil: Map<GroupId, number>;
 }
 
@@ -146,7 +146,7 @@ class Sending {
     return { taken, isExpired, isDiskFull, late };
   }
 
-  /** Resolves when all groups have answered, or at the end of the sender's patience. */
+  /** Resolves when all groups have responded, or at the sender's timeout. */
   #patiently(all: Promise<unknown>): Promise<unknown> {
     const { client, patienceMs } = this.#known;
     if (patienceMs === undefined) return all;

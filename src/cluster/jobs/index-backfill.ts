@@ -11,7 +11,7 @@ import { ScanVerifier } from './scan-verifier.ts';
 const MIB = 1024 * 1024;
 /** The items that one step reads. */
 const STEP = { items: ENTRIES_MAX, bytes: MIB / 4 };
-/** Each entry costs as much as so many bytes, in addition to its size. */
+/** The fixed cost of an entry, which is added to its size. */
 const ENTRY_BYTES = 300;
 
 /**

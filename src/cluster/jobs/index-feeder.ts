@@ -27,18 +27,18 @@ const STEP_BYTES = 1024 * 1024;
 /** The steps that all tables of the node have in flight together. */
 const STEPS_MAX = 8;
 /**
- * If a step has delivered at least so many entries and a small backlog has come meanwhile, the table is written steadily. The next step
+ * If a step has delivered at least this many entries and a small backlog has come meanwhile, the table is written steadily. The next step
  * then waits for more changes, so that they share its four entries of the log. A reader cuts that short.
  */
 const STEADY_ENTRIES = 16;
 const GATHER_MS = 40;
 /** The pause after a step in which some index has not applied everything, in milliseconds. */
 const PAUSE_MS = 50;
-/** The same while a reader waits for the changes (D3). */
+/** The pause while a reader waits for the changes (D3). */
 const AWAITED_PAUSE_MS = 5;
-/** It is longer by so many times what reading the changes took, since they may be in vain for long. */
+/** The pause grows by this multiple of the time spent reading the changes, since retries may fail for a long time. */
 const PAUSE_SHARE = 4;
-/** An index that does not answer for so long no longer keeps the changes from the others, in milliseconds. */
+/** After this timeout, an unresponsive index no longer delays the delivery to the other indexes. */
 const PATIENCE_MS = 500;
 
 /**

@@ -20,12 +20,12 @@ import { ExpiryGuard } from './regions/expiry-guard.ts';
 import { ShardSteps } from './shard-steps.ts';
 
 const MIB = 1024 * 1024;
-/** The schedules are looked at this often while a group has any, in milliseconds. */
+/** The schedules are polled this often while a group has any, in milliseconds. */
 const POLL_MS = 500;
-/** One command deletes so much. Applying it takes about a millisecond. */
+/** The limits on what one command deletes. Applying it takes about a millisecond. */
 const STEP = { entriesMax: 32, bytesMax: MIB / 4 };
 /**
- * Each item costs as much as so many bytes, in addition to its size, since every replica reads it and changes two distant keys. The least
+ * The fixed cost of an item, which is added to its size, since every replica reads it and changes two distant keys. The least
  * budget, which holds while clients are delayed, then deletes about 1 200 small items a second on a node.
  */
 const ITEM_BYTES = 1_100;
@@ -61,7 +61,7 @@ export class ItemExpirer {
   readonly #guard: ExpiryGuard;
   #watches = new Map<string, Watch>();
   #isLookDue = false;
-  /** `TestSettings.expiryAheadMs` at the last look. */
+  /** `TestSettings.expiryAheadMs` at the last poll. */
   #aheadMs = 0;
 
   constructor(node: LocalNode, context: JobContext) {
@@ -98,7 +98,7 @@ export class ItemExpirer {
       .map(({ id }) => id);
   }
 
-  /** The time at which items are due. Undefined: the clocks are in doubt. */
+  /** The time at which items are due. Undefined while the cluster's time is uncertain. */
   #now(): number | undefined {
     const now = this.#node.clusterClock.confirmed();
     return now === undefined ? undefined : now + this.#context.client.tests().expiryAheadMs;

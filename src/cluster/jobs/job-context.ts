@@ -19,9 +19,9 @@ export interface JobContext {
   /** The sizes and loads at which shards are split and merged. */
   readonly thresholds: Thresholds;
   readonly buggify: Buggify;
-  /** Tells an operator something, in one line. */
+  /** Logs one line for the operator. */
   readonly notice: (message: string) => void;
-  /** The same, for something that the operator has to act on. */
+  /** Logs a warning that the operator has to act on. */
   readonly warn: (message: string) => void;
   /** Each job has its own. */
   readonly runner: JobRunner;

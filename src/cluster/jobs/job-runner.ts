@@ -21,9 +21,9 @@ const FATAL = [InvariantError, EngineDamagedError, DiskError];
 const EXTERNAL = [StoreError, DamagedError, MissingKeyError, BackupRefusal];
 
 export interface FailureOptions {
-  /** Tells an operator something, in one line. */
+  /** Logs one line for the operator. */
   readonly notice: (message: string) => void;
-  /** The same as `notice`, for something that the operator has to act on. */
+  /** Logs a warning that the operator has to act on. */
   readonly warn?: (message: string) => void;
   /** Called with each error that a job survives. A simulation can end the run here. */
   readonly onBroken?: (error: unknown) => void;

@@ -18,7 +18,7 @@ import type { LedGroup, LocalNode } from './local-node.ts';
 
 /** A journal that has reached its budget is trimmed by this part of it besides, so that it needs few commands. */
 const SLACK = 1 / 32;
-/** While a journal grows by this part of its budget within `QUICK_MS`, it is looked at more often than the jobs run. */
+/** While a journal grows by this part of its budget within `QUICK_MS`, it is polled more often than the jobs run. */
 const QUICK_GROWTH = 1 / 256;
 const QUICK_MS = 2_000;
 const QUICK_LOOK_MS = 50;
@@ -173,7 +173,7 @@ export class JournalTrimmer {
     }
   }
 
-  /** Deletes what archives no longer need, and what nobody can read any more. This is not paced either. */
+  /** Deletes what archives no longer need, and what no consumer can read any more. This is not paced either. */
   async #release(group: LedGroup, segments: readonly Readonly<Segment>[]): Promise<void> {
     // A shard may have its stream or archive from a newer map than this node has.
     const hasOrphans = segments.some((one) => this.#isOrphan(one, this.#node.map));
@@ -271,7 +271,7 @@ function hasOldBlock({ bytes, oldestTime, lastTime }: Readonly<Segment>, before:
   return bytes > 0 && Math.min(oldestTime + BLOCK_SPAN_MS, lastTime) < before;
 }
 
-/** The largest stream gives way, so that a busy table does not shorten the retention of a quiet one. */
+/** The largest stream is trimmed first, so that a busy table does not shorten the retention of a quiet one. */
 function oldestOfLargestStream(journal: JournalView): Readonly<Segment> | undefined {
   const segments = [...journal.segments()].filter(({ bytes }) => bytes > 0);
   const sizes = new Map<number, number>();

@@ -18,7 +18,7 @@ const PAUSE_MS = 100;
 
 /** Work on all items of a table. The controller keeps the ranges of hashes that are done, and any leader of any shard continues with the rest. */
 export interface RangeWork {
-  /** Tells this work from all other work of the same job. */
+  /** Distinguishes this work from all other work of the same job. */
   readonly id: number;
   readonly table: TableId;
   readonly priority: Priority;

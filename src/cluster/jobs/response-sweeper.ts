@@ -4,7 +4,7 @@ import type { JobContext } from './job-context.ts';
 import type { JobRunner } from './job-runner.ts';
 import type { LocalNode } from './local-node.ts';
 
-/** Lets stored responses expire in groups that get no writes, whose session time would stand still otherwise (S1). */
+/** Lets stored responses expire in groups that get no writes, whose session time would not advance otherwise (S1). */
 export class ResponseSweeper {
   readonly #node: LocalNode;
   readonly #runner: JobRunner;

@@ -5,7 +5,10 @@ import { itemsBetween } from '../../state/store/index.ts';
 import type { JobRunner } from './job-runner.ts';
 import type { LedGroup } from './local-node.ts';
 
-/** Makes sure that no item which a scan should have read has vanished from this node's disk. It would be missing in the result for good (E13). */
+/**
+ * Makes sure that no item which a scan should have read has vanished from this node's disk. It would be missing in the result permanently
+ * (E13).
+ */
 export class ScanVerifier {
   readonly #runner: JobRunner;
   readonly #priority: Priority;

@@ -21,7 +21,7 @@ const LOOK_MS = 10_000;
 
 /** The interval while a group exceeds its bound. Sizes, unlike rates, are known at once after a move. */
 const HURRIED_LOOK_MS = 2_000;
-/** One look adds at most so many groups. */
+/** The maximum number of groups that one pass adds. */
 const NEW_GROUPS_MAX = 64;
 /** A change of members that takes longer, in milliseconds, may never end, as on a disk that is too small. */
 const STUCK_MS = 10 * 60_000;
@@ -91,7 +91,7 @@ export class ShardBalancer {
     return [...this.#changingSince.values()].some((since) => now - since < STUCK_MS);
   }
 
-  /** Resolves with true if it has added any. The next look weighs them. */
+  /** Resolves with true if it has added any. The next pass measures their load. */
   async #addGroups(groupBytes: readonly number[]): Promise<boolean> {
     const { map } = this.#node;
     const had = map.groups.filter(({ joined }) => joined).length;

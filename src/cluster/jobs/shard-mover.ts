@@ -28,9 +28,9 @@ import { ShardSteps } from './shard-steps.ts';
 /** Parts are not compressed, since their cost is in applying the entries and not in the network. */
 const PART_BYTES = 128 * 1024;
 const SMALL_PART_BYTES = 1024;
-/** So many parts may be on their way through the log while the next one is fetched. */
+/** The maximum number of parts that are being replicated while the next one is fetched. */
 const PARTS_IN_FLIGHT = 4;
-/** Before the id of every change for global indexes. */
+/** Sorts before the id of every change for global indexes. */
 const FIRST = new Uint8Array(0);
 /** The pause after a step that failed, in milliseconds. */
 const PAUSE_MS = 100;
@@ -50,7 +50,7 @@ const LATE_MS = 1_000;
  * 4. With the last part, the new group serves the shard.
  * 5. It takes over what global indexes have yet to apply, and tells the controller.
  *
- * If the new group was away for so long that the list is incomplete, it deletes its copy and starts
+ * If the new group was down for so long that the list is incomplete, it deletes its copy and starts
  * again. Every step is an entry in the log of one of the two groups, and repeating it does no harm.
  * So the next leader goes on from the state of the groups.
  */
@@ -256,7 +256,7 @@ export class ShardMover {
   }
 
   /**
-   * Waits for a part whose proposal was given up. If entries take long, the part may still be taken
+   * Waits for a part whose proposal was abandoned. If entries take long, the part may still be taken
    * in while this node leads the group.
    */
   async #isTaken(shard: ShardId, number: number): Promise<boolean> {

@@ -199,7 +199,7 @@ export class ShardReconciler {
   async #empty(group: LedGroup, table: Table, record: ShardRecord): Promise<void> {
     const { id: shard, epoch, movingTo } = record;
     if (!(await this.#steps.empty(group, record, this.#node.map.number))) return;
-    // A split or merge that the map has given up may have been made. Its shards may still have transactions (T9).
+    // A split or merge that the map has abandoned may have been made. Its shards may still have transactions (T9).
     if (!group.query(isVacant({ ...record, table: table.id }))) return;
     await this.#controller.command({
       kind: 'shard-gone',

@@ -32,12 +32,12 @@ import type { LedGroup } from './local-node.ts';
 
 const MIB = 1024 * 1024;
 /**
- * One entry of the log deletes so much, or counts it for a split. Applying it takes some
+ * The amount of data that one log entry deletes, or counts for a split. Applying it takes some
  * milliseconds. Bytes count, too, because large items are large reads.
  */
 const STEP_BYTES = MIB / 4;
 const STEP_KEYS = 500;
-/** So many steps of large shards are in the log of one group at a time, however many shards are deleted at once. */
+/** The maximum number of steps for large shards in flight in one group, however many shards are deleted at once. */
 const STEPS_IN_FLIGHT = 2;
 
 /**
@@ -156,7 +156,7 @@ export class ShardSteps {
     return this.#purge(group, { kind: 'purge-shard', shard, epoch, config });
   }
 
-  /** Deletes a shard of a table that is being deleted, unless its move has gone too far to be given up. */
+  /** Deletes a shard of a table that is being deleted, unless its move has gone too far to be abandoned. */
   async empty(
     group: LedGroup,
     { id: shard, epoch, movingTo }: ShardRecord,

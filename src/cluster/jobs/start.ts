@@ -64,7 +64,7 @@ export interface JobProgress {
 /** Hurries expiry, retention and the delivery to indexes. It is for tests that have moved the clock, and that ask until all is done. */
 export type CatchUp = (since: number) => JobProgress;
 
-/** While the map changes often, the jobs look for all their work once in so many milliseconds. */
+/** While the map changes often, this is the interval between full reconciliations. */
 const COMPLETE_MS = 2_000;
 
 /** All jobs by their names in status and metrics, in the order in which they run. */

@@ -17,7 +17,7 @@ import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 import { ShardSteps } from './shard-steps.ts';
 
-/** The controller's leader looks for expired segments about so many times during the retention. */
+/** The number of times per retention period that the controller's leader checks for expired segments. */
 const LOOKS_PER_RETENTION = 1_440;
 
 /**

@@ -6,7 +6,7 @@ import type { JobContext } from './job-context.ts';
 import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 
-/** The records are looked at no more often than this, in milliseconds. */
+/** The records are polled no more often than this, in milliseconds. */
 const LOOK_MS = 1_000;
 /** The router of a record that is open for this long counts as gone, in milliseconds. A wrong guess costs it another attempt. */
 const ABANDONED_MS = 1_500;
@@ -14,7 +14,7 @@ const ABANDONED_MS = 1_500;
 const EXPIRED_MS = 2 * REQUEST_TIMEOUT_MS;
 
 /**
- * Ends the transactions that their routers have left, and those that are in the way of a request on this node (T3, T6). It also lets the
+ * Recovers the transactions that their routers have abandoned, and those that block a request on this node (T3, T6). It also lets the
  * groups that this node leads forget the last records of routers that are idle or gone.
  */
 export class TransactionReconciler {

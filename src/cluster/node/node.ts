@@ -340,7 +340,7 @@ export class Node {
 
   weights = (thresholds: ShardThresholds) => collectWeights(this.#map, this.#parts.rpc, thresholds);
 
-  /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities for good. */
+  /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities permanently. */
   rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {
     const commandBytesMax = this.#parts.log.segmentBytes / COMMANDS_PER_SEGMENT;
     return this.#parts.repair.rescueHost({ ...own, startedAt: this.#startedAt, commandBytesMax });
@@ -436,7 +436,7 @@ export class Node {
     if (machine && !machine.isRebuilding) this.learnMap(machine.map);
   }
 
-  /** The jobs hear at once of a group that has its new members, since the next move may wait for their report. */
+  /** The jobs are notified at once of a group that has its new members, since the next move may wait for their report. */
   #moveReplicas(): void {
     for (const { replica, plan } of this.#parts.replicas.moving()) {
       replica.moveTo(plan);

@@ -54,7 +54,9 @@ export function stateSizes(limits: NodeLimits, budgets: Budgets) {
   };
 }
 
-/** The limits of each replica. A log that was made short on purpose is not kept for followers that are away, unless that is asked for. */
+/**
+ * The limits of each replica. A log that was made short on purpose is not kept for followers that are unreachable, unless that is asked for.
+ */
 export function replicaLimits(
   { logSegmentBytes, replica }: NodeLimits,
   budgets: Budgets,
@@ -105,13 +107,13 @@ export interface NodeOptions {
   readonly limits?: NodeLimits;
   /** See `JobOptions`. The status needs the size from which shards are split. */
   readonly thresholds?: Partial<Thresholds> | undefined;
-  /** Whether the node hands over its groups when it stops, which it does by default. That takes seconds if nobody can take them. */
+  /** Whether the node hands over its groups when it stops, which it does by default. That takes seconds if no other node can take them. */
   readonly handsOver?: () => boolean;
   /** Makes rare paths common in a simulation. By default it does nothing. */
   readonly buggify?: Buggify;
-  /** Tells the operator something in one line. */
+  /** Logs one line for the operator. */
   readonly notice: (message: string) => void;
-  /** The same for something that the operator has to act on. The default is `notice`. */
+  /** Logs a warning that the operator has to act on. The default is `notice`. */
   readonly warn?: (message: string) => void;
   /**
    * Called if the node cannot go on because of its options, or because the directory does not belong here. The reason has one line, and no
@@ -119,8 +121,8 @@ export interface NodeOptions {
    */
   readonly refuse: (reason: string, isRemoved?: boolean) => void;
   /**
-   * Called when a replica has met a broken invariant and has stopped alone (V7), or a job has failed. The node goes on and tells the operator in any case. A
-   * simulation can end the run here.
+   * Called when a replica has met a broken invariant and has stopped alone (V7), or a job has failed. The node keeps running and logs the
+   * error in any case. A simulation can end the run here.
    */
   readonly onBroken?: (error: unknown) => void;
   /** Entries that no replica of their groups can apply, and that this node skips because an operator said so. */

@@ -83,7 +83,7 @@ export class Readiness {
     return this.#mostHostsHave((name) => name === self || peers.isUp(name));
   }
 
-  /** Only the hosts with replicas count. Those that were drained or replaced are not missed. */
+  /** Only the hosts with replicas count. Drained and replaced hosts are ignored. */
   #mostHostsHave(matches: (node: NodeName) => boolean): boolean {
     const map = this.#options.map();
     if (this.#holders?.map !== map) this.#holders = { map, byHost: holdersByHost(map) };

@@ -71,7 +71,7 @@ export async function applyChanges(
   }
 }
 
-/** In the order of their keys. */
+/** Returns the newest change of each key, sorted by key. */
 function newestOf(changes: Changes): Changes {
   const newest = new Map<string, ReplicatedChange>();
   for (const change of changes) {

@@ -15,7 +15,7 @@ export interface Feed {
 
 const FEEDS = new WeakMap<ClusterMap, ReadonlyMap<number, Feed>>();
 
-/** The feeds of a map by their ids. Those of a table end when its deletion begins. */
+/** The feeds of a map by their ids. The feeds of a table end when its deletion begins. */
 export function feedsOf(map: ClusterMap): ReadonlyMap<number, Feed> {
   let feeds = FEEDS.get(map);
   if (!feeds) {

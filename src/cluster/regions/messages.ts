@@ -57,7 +57,7 @@ export interface Address extends Pick<ReplicaReport, 'id' | 'from' | 'sponsor'> 
   readonly sender: string;
   readonly receiver: string;
   readonly table: string;
-  /** That of the sending member. */
+  /** When the sending member last restarted. */
   readonly restartedAt?: number | undefined;
 }
 
@@ -103,7 +103,7 @@ const RESPONSES = [
 export interface Response {
   readonly kind: (typeof RESPONSES)[number];
   readonly reason?: string | undefined;
-  /** That of a new replica. */
+  /** The table UUID of a new replica. */
   readonly uuid?: string | undefined;
   /** For `status`: the timestamp of the shared setting for time to live. */
   readonly expiry?: Timestamp | undefined;

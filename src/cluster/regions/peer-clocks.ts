@@ -12,7 +12,9 @@ interface Reading {
 
 /** The clocks of other regions, as their responses have shown them. All times are in milliseconds. */
 export class PeerClocks {
-  /** How often a peer's time has leapt ahead of the monotonic clock, as it does when this region resumes from a snapshot with memory (U4). */
+  /**
+   * How often a peer's time has jumped ahead of the monotonic clock, as it does when this region resumes from a snapshot with memory (U4).
+   */
   leaps = 0;
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #readings = new Map<string, Reading>();

@@ -31,7 +31,7 @@ const BACKOFF_MS_MAX = 2_000;
 export interface Trouble {
   readonly failure: Response | RegionFailure;
   readonly failures: number;
-  /** By the monotonic clock. */
+  /** The monotonic time of the next attempt. */
   readonly retryAt: number;
 }
 
@@ -40,7 +40,7 @@ export class RegionLinks {
   /** Undefined if the node has no peers. */
   readonly regions: Regions | undefined;
   readonly clocks: PeerClocks;
-  /** The number of leaps of those clocks that a restart has been announced for. */
+  /** The number of jumps of those clocks that a restart has been announced for. */
   announcedLeaps = 0;
   readonly #client: ClusterClient;
   readonly #troubles = new Map<number, Trouble>();
@@ -134,7 +134,10 @@ export class RegionLinks {
     return false;
   }
 
-  /** Tells the peers that a table had before it left. Those that miss it find out by their next message. */
+  /**
+   * Announces to a table's former peers that this region has left. Peers that miss the announcement find out from the response to their
+   * next message.
+   */
   sayFarewell(table: Table): void {
     for (const feed of feedsOfTable(table)) {
       const members = feed.replication.members.map(

@@ -106,7 +106,7 @@ export class RegionReceiver {
         reason: 'its cluster has not reached the level of global tables: see docs/upgrading.md',
       };
     if (body.kind === 'create') return this.#create(address, body, regions.peers, origin);
-    // The sender acts on a refusal for good, so that it must not come from an old map.
+    // A refusal has permanent effects on the sender, so it must not be based on a stale map.
     const known = memberIn(this.#client.cluster.map, address, body);
     const map = 'kind' in known ? await this.#client.refreshMap() : undefined;
     if ('kind' in known && !map) return NO_CONTROLLER;

@@ -31,7 +31,10 @@ import {
 /** The year 2112. A write adds one to the timestamp that it replaces, so that timestamps must stay far below the largest safe integer. */
 export const TIMESTAMP_MAX = 2 ** 52;
 
-/** The settings that a new replica copies from its sponsor's table. Tags, policy, recovery and deletion protection belong to one region. */
+/**
+ * The settings that a new replica copies from the table in the region that adds it. Tags, policy, recovery and deletion protection belong
+ * to one region.
+ */
 export interface ReplicaSpec
   extends Pick<
     TableSpec,

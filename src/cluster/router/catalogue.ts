@@ -269,7 +269,7 @@ export class ClusterCatalogue implements Catalogue {
     return { kind: 'statistics', items, bytes };
   }
 
-  /** Any replica may count, also while others are away. */
+  /** Any replica may count, also while others are unreachable. */
   #countIn(
     group: GroupId,
     table: TableId,
@@ -293,7 +293,7 @@ export class ClusterCatalogue implements Catalogue {
     return oldNodesOf(this.#client, feature);
   }
 
-  /** The same for a setting that lower levels store without effect. It does not wait while a node holds the level back. */
+  /** Waits for the level at which a setting takes effect, which lower levels only store. It does not wait while a node holds the level back. */
   async #ifLevelRises(feature: Feature): Promise<void> {
     const { cluster } = this.#client;
     const knows = ({ name }: { readonly name: string }) =>

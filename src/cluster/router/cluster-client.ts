@@ -38,7 +38,7 @@ import type { OnBackoff, Origin } from './types.ts';
 /** The memory of a request besides its item, which it has as a body and as an operation. */
 const BACKOFF_OVERHEAD_BYTES = 8 * 1024;
 
-/** A node that is cut off gives a client's change only this long, in which another node may still forward it. In milliseconds. */
+/** A node that is cut off gives a client's change only this long, in which another node may still forward it. */
 const CUT_OFF_TIMEOUT_MS = 250;
 
 export interface ClientOptions {
@@ -273,7 +273,7 @@ export class ClusterClient {
     return this.run<Reply, Reply | undefined>({ send, judge }, undefined, attempts);
   }
 
-  /** Any reply may be lost on its way. */
+  /** Any reply may be lost in transit. */
   #received<Reply>(reply: Reply): Reply | Unknown {
     return this.buggify('router: miss the answer') ? { kind: 'unknown' } : reply;
   }

@@ -1,13 +1,13 @@
 import type { Clock } from '../../base/ports/index.ts';
 import { REQUEST_TIMEOUT_MS } from './retry-state.ts';
 
-/** A process that has missed more than this may have requests whose clients have long since retried elsewhere. In milliseconds. */
+/** A process that has missed more than this may have requests whose clients have long since retried elsewhere. */
 export const FENCE_MS = REQUEST_TIMEOUT_MS;
 const POLL_MS = 500;
 
 /**
- * Notices that a process was frozen, and fences the connections that it had before (S9). Nothing tells how long a request has waited in a
- * socket, so that none of their requests is executed.
+ * Notices that a process was frozen, and fences the connections that it had before (S9). There is no way to know how long a request has
+ * waited in a socket, so that none of their requests is executed.
  *
  * A process can be frozen between any two instructions, and may read its sockets before its timers run. Every check therefore reads the time
  * itself. The timer only keeps an idle process from looking like a frozen one.

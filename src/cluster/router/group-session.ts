@@ -51,7 +51,7 @@ export class GroupSession {
     return sequence;
   }
 
-  /** Must be called when the command has its response or is given up, and is never sent again. */
+  /** Must be called when the command has its response or is abandoned, and is never sent again. */
   end(sequence: number): void {
     this.#inFlight.take(sequence);
   }

@@ -16,7 +16,7 @@ const WAIT_MS = 3_000;
 const SHORT_WAIT_MS = 100;
 /** A read that has waited this long gives its place in the admission to others (Q1). */
 const BACKOFF_AFTER_MS = 20;
-/** Writes are remembered by so many leading bits of their hashes. That bounds the memory of a table, and outlasts its shards. */
+/** Writes are remembered by this many leading bits of their hashes. That bounds the memory of a table, and outlasts its shards. */
 const SLOT_BITS = 8;
 
 /** The writes of one table that this node has acknowledged. */
@@ -64,7 +64,7 @@ export class IndexWaits {
     mark(table.slots, slotOf(hash), isTransaction);
   }
 
-  /** Must be called before a read of the table with this id. Undefined: it is no global index, or there is nothing to wait for. */
+  /** Must be called before a read of the table with this id. Undefined: it is not a global index, or there is nothing to wait for. */
   before(index: TableId, onBackoff: OnBackoff): IndexWait | Promise<IndexWait> | undefined {
     const { routing, time } = this.#client;
     const id = recordWith(routing.map.tables, index)?.indexOf;

@@ -4,7 +4,7 @@ import type { GroupReply } from '../../state/store/index.ts';
 import type { Cluster } from './cluster.ts';
 import type { RetryState } from './retry-state.ts';
 
-/** While a group has no leader, one command of at least this size goes to it in so many milliseconds. */
+/** While a group has no leader, one command of at least this size goes to it in this many milliseconds. */
 const LARGE_BYTES = 8 * 1024;
 const PROBE_MS = 50;
 

@@ -20,7 +20,7 @@ interface OfGroup {
   reached: number;
   /** The replica of this node has everything up to this time, as its leader has confirmed. */
   confirmed: number;
-  /** The same for the replica that this node reads because it is in its zone. */
+  /** The confirmed time for the replica that this node reads because it is in its zone. */
   near?: { readonly node: string; readonly confirmed: number };
 }
 
@@ -119,7 +119,7 @@ export class OwnWrites {
     return this.#deliveries;
   }
 
-  /** Records that a node answered a consistent read that began after so many deliveries. */
+  /** Records that a node answered a consistent read that began after this many deliveries. */
   confirmDeliveries(node: string, group: GroupId, deliveries: number): void {
     if (this.hasDelivery(node, group, deliveries)) return;
     const nodes = this.#withDeliveries.get(group) ?? new Map<string, number>();

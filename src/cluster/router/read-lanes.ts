@@ -11,10 +11,10 @@ import type { Cluster } from './cluster.ts';
 const LANES = [0, 1, 2];
 /** How often each node chooses its lane. More passes hardly improve the result. */
 const PASSES = 4;
-/** A router is busy if it sends so many reads to other nodes within the window. A single client cannot do that. */
+/** A router is busy if it sends this many reads to other nodes within the window. A single client cannot do that. */
 const BUSY_READS = 32;
 const WINDOW_MS = 10;
-/** After a replica has failed to answer, the reads of its group go to the leader for so many milliseconds. */
+/** After a replica has failed to answer, the reads of its group go to the leader for this many milliseconds. */
 const AVOID_MS = 5_000;
 
 /**
@@ -103,7 +103,7 @@ function replicasInZone({ nodes, groups }: ClusterMap, self: NodeName): Map<Grou
 }
 
 /**
- * The replica of each group that serves the lane of this node. Of two replicas in one lane, the second serves the lane that has none, so
+ * The replica of each group that serves the lane of this node. If two replicas are in one lane, the second serves the lane that has none, so
  * that their loads stay equal. Groups that change their members are left out, since a new replica may be empty.
  */
 export function replicasInLane(map: ClusterMap, self: NodeName): Map<GroupId, NodeName> {

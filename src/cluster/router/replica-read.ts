@@ -107,7 +107,7 @@ export class ReplicaRead {
 
   /**
    * The replica for a first attempt, if it is not the usual one. A read is not sent to that of the lane if this would make it a consistent
-   * one. That of the zone is worth it, since the leader may be far away, and the next reads then need not ask it.
+   * one. The replica in this zone is worth it, since the leader may be far away, and the next reads then need not ask it.
    */
   #inLane(isMoving: boolean, hash: Hash64 | undefined, attempts: RetryState): NodeName | undefined {
     const { cluster, routing, lanes } = this.#client;

@@ -11,7 +11,7 @@ const DIFFERENCE_PART = 1 / 4;
 /**
  * The time that passes for the client of a request.
  *
- * The monotonic clock stands still while a machine is suspended. After that, an old request would
+ * The monotonic clock stops while a machine is suspended. After that, an old request would
  * still have all of its time left, although its client gave up long ago, sent it to another node
  * and has written newer data since. Therefore this class also reads the wall clock, and the clocks
  * that {@link compare} is given. If one of them is ahead, the difference is added to the age of all
@@ -64,7 +64,7 @@ export class RequestTime {
     if (missedMs > DIFFERENCE_MIN_MS + DIFFERENCE_PART * passedMs) this.#missedMs += missedMs;
   }
 
-  /** The same as `after` of the clock. */
+  /** Works like `Clock.after`. */
   after(delayMs: number, callback: () => void): Timer {
     return this.#clock.after(delayMs, callback);
   }

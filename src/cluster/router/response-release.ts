@@ -3,7 +3,7 @@ import { encodeCommand, LARGE_RESPONSE_BYTES } from '../../state/store/index.ts'
 import type { ClusterClient } from './cluster-client.ts';
 import type { GroupSession } from './group-session.ts';
 
-/** A group may keep so many bytes of responses for an idle router, until they expire. */
+/** A group may keep this many bytes of responses for an idle router, until they expire. */
 const UNRELEASED_BYTES_MAX = 256 * 1024;
 
 interface Debt {
@@ -16,8 +16,8 @@ interface Debt {
 }
 
 /**
- * Tells groups that this router has received their large responses (S1). Each write says so for the earlier ones, but the next write may never
- * come, and the group would keep the responses in memory and throttle their table meanwhile.
+ * Notifies groups that this router has received their large responses (S1). Each write says so for the earlier ones, but the next write may
+ * never come, and the group would keep the responses in memory and throttle their table meanwhile.
  */
 export class ResponseRelease {
   readonly #client: ClusterClient;

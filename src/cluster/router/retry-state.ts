@@ -4,7 +4,7 @@ import type { GroupId, NodeName } from '../../state/controller/index.ts';
 import type { RequestTime } from './request-time.ts';
 
 /**
- * A request without a response is given up after this time, in milliseconds. The client gets a
+ * The timeout of a request, including all of its attempts. The client gets a
  * retryable error.
  */
 export const REQUEST_TIMEOUT_MS = 8_000;
@@ -19,7 +19,7 @@ export const LOCK_PATIENCE_MS = 5_000;
  */
 const TRY_TIMEOUT_MS = 3_000;
 
-/** So many attempts may follow each other without a pause. */
+/** The maximum number of consecutive retries without backoff. */
 const HURRIES_MAX = 3;
 
 const PAUSE_MIN_MS = 10;
@@ -27,7 +27,7 @@ const PAUSE_MAX_MS = 200;
 
 /**
  * The attempts of one request: which node is asked next, how long the pauses are, and when the
- * request is given up.
+ * request times out.
  */
 export class RetryState {
   /** The group of the last attempt. */
@@ -52,7 +52,7 @@ export class RetryState {
     this.#begunAt = time.monotonic();
   }
 
-  /** Milliseconds until the request is given up; zero or less afterwards. */
+  /** Milliseconds until the request times out; zero or less afterwards. */
   get remainingMs(): number {
     return this.#deadline - this.#time.now();
   }

@@ -24,7 +24,7 @@ export interface Route {
 
 interface Routes {
   readonly now: readonly Route[];
-  /** After all changes in progress. */
+  /** The routes as they will be after all changes in progress. */
   readonly upcoming: readonly Route[];
 }
 

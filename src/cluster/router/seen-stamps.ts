@@ -2,13 +2,13 @@ import { CLOCK_ERROR_MS, fromMs } from '../../base/ports/index.ts';
 import type { Table, TableId } from '../../state/controller/index.ts';
 
 /**
- * The newest stamp of the writes that this node has acknowledged. Later writes to archived tables get higher ones, so that a restore to any
- * time keeps their order, whatever the clocks of the leaders show (P5).
+ * The newest timestamp of the writes that this node has acknowledged. Later writes to archived tables get higher ones, so that a restore to
+ * any time keeps their order, whatever the clocks of the leaders show (P5).
  */
 export class SeenStamps {
   readonly #now: () => number;
   #newest = 0;
-  /** The tables whose writes have had stamps. The map of this node may not show their archives yet. */
+  /** The tables whose writes have had timestamps. The map of this node may not show their archives yet. */
   readonly #tables = new Set<TableId>();
 
   /** `now` gives the cluster's time. */
@@ -22,7 +22,7 @@ export class SeenStamps {
 
   /** 0 if there is none. */
   get newest(): number {
-    // The stamp of a wrong clock would undo the rewind of a group (P17).
+    // The timestamp of a wrong clock would undo the rewind of a group (P17).
     if (this.#newest > fromMs(this.#now() + CLOCK_ERROR_MS)) this.#newest = 0;
     return this.#newest;
   }
@@ -32,7 +32,7 @@ export class SeenStamps {
     this.#tables.add(table);
   }
 
-  /** The stamp that a write to the table has to exceed. Undefined: there is none, and the command stays as it is without archives. */
+  /** The timestamp that a write to the table has to exceed. Undefined: there is none, and the command stays as it is without archives. */
   before({ id, archive }: Table): number | undefined {
     if (this.#newest === 0 || !(archive || this.#tables.has(id))) return undefined;
     return this.newest || undefined;

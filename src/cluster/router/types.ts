@@ -150,7 +150,7 @@ export type TransactionOutcome =
   | { readonly kind: 'committed'; readonly outcomes: readonly Written[] }
   /** An earlier request with the token was committed. `sizes` are those of the items now. */
   | { readonly kind: 'replayed'; readonly sizes: readonly number[] }
-  /** The same, but it had other parameters. */
+  /** An earlier request with the token was committed, but it had other parameters. */
   | { readonly kind: 'mismatch' }
   /** Another request with the token is in progress. */
   | { readonly kind: 'in-progress' }
@@ -193,7 +193,7 @@ interface Positions {
   readonly isClosed: boolean;
   /** The records up to this position are deleted. */
   readonly trimmed: number;
-  /** That of the newest record, even if it is deleted. */
+  /** The position of the newest record, even if it is deleted. */
   readonly last: number;
 }
 
@@ -214,13 +214,13 @@ export interface RecordPage extends Positions {
 export interface Streams {
   /** The cluster's time of day. */
   now(): number;
-  /** Those of the newest map that this node has seen, in the order of their ids. */
+  /** The streams in the newest map that this node has seen, in the order of their ids. */
   known(): readonly Stream[];
-  /** The same, but the read is linearizable. */
+  /** Like `known`, but the read is linearizable. */
   newest(): Promise<readonly Stream[] | Failure>;
   /** Undefined if the table is gone. */
   tableOf(stream: Stream): Table | undefined;
-  /** The read is linearizable. See `records` for `isComplete`, which only matters if `last` is taken for the present. */
+  /** The read is linearizable. See `records` for `isComplete`, which only matters if `last` is used as the current end. */
   bounds(
     stream: Stream,
     segment: SegmentRecord,
@@ -273,7 +273,7 @@ export interface Catalogue {
     keys?: readonly NamedKey[],
     origin?: Origin,
   ): Promise<SetPolicyOutcome>;
-  /** The same for a stream. */
+  /** Like `setPolicy`, for a stream. */
   setStreamPolicy(
     stream: Stream,
     policy: TablePolicy | undefined,

@@ -11,7 +11,7 @@ import { type SearchTask, VectorSearch } from './vector-search.ts';
 const FIRST_BYTES = 1024 * 1024;
 /** The minimum that each shard may return, however many are in flight. */
 const SHARD_BYTES_MIN = 256 * 1024;
-/** So many searches with larger results run at a time, and each asks for so many bytes at a time. */
+/** The maximum number of concurrent searches with larger results, and the number of bytes that each requests at a time. */
 const LARGE_SEARCHES_MAX = 2;
 const LARGE_BYTES_IN_FLIGHT = 2 * SEARCH_BYTES_MAX;
 /** A search that has waited longer for its turn is refused, since it would probably miss its deadline. */

@@ -53,7 +53,7 @@ export class Administration {
     return { ...request, down: down.map(({ name }) => name) };
   }
 
-  /** Lets the cluster go on without nodes that are lost for good. See `forgetNodes` in node/. */
+  /** Lets the cluster go on without nodes that are lost permanently. See `forgetNodes` in node/. */
   forgetNodes(lost: readonly NodeName[], consent: Consent): Promise<ControllerOutcome | undefined> {
     const request = this.#newToken();
     const host = this.#node.rescueHost({

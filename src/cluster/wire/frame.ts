@@ -7,7 +7,7 @@ import { ByteReader, ByteWriter, crc32c, hexU32, MalformedError } from '../../ba
  *     magic f107, u16 · protocol version, u8 · 0, u8 · body length, u32 · cluster id, 8 bytes
  *     · crc32c of the body, u32 · crc32c of the 20 bytes before, u32 · body
  *
- * There are two checksums. That of the header is checked before the length is used, so that a flipped bit never makes a node wait
+ * There are two checksums. The header's checksum is checked before the length is used, so that a flipped bit never makes a node wait
  * for gigabytes. The length is limited before memory is allocated (N1).
  */
 const MAGIC = 0xf107;

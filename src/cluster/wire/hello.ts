@@ -40,7 +40,7 @@ export interface Hello {
   readonly http: string;
   readonly peer: string;
   readonly zone: string;
-  /** The lowest and the highest level that the node knows (V2). The first released build does not send this, and knows only level 1. */
+  /** The lowest and the highest level that the node knows (V2). The level 1 build does not send this, and knows only level 1. */
   readonly levels?: readonly [FeatureLevel, FeatureLevel];
   /** A random id of the process. It distinguishes two processes that run at the same time on copies of one directory (F28). */
   readonly run?: string;
@@ -55,7 +55,7 @@ export interface Hello {
   readonly time?: number | undefined;
 }
 
-/** The highest level of a node. The first released build does not send its levels. */
+/** The highest level of a node. The level 1 build does not send its levels. */
 export function newestLevelOf({ levels }: Hello): FeatureLevel {
   return levels?.[1] ?? FIRST_LEVEL;
 }

@@ -34,7 +34,7 @@ const IS_WATCHED = 1;
 const IS_DEAF = 2;
 const HAS_ECHO = 4;
 const HAS_OTHERS = 8;
-/** The upper half of the flags has the whole ticks for which the sender has heard nothing. */
+/** The upper half of the flags has the whole ticks for which the sender has received nothing. */
 const SILENCE_SHIFT = 4;
 
 /** The round trips of one link in the last seconds, in milliseconds. They include the time in which either process did not read its socket. */

@@ -20,7 +20,7 @@ export const LINK_TICK_MS = 250;
 const SILENCE_MS = 1_000;
 /** After this long without data, in milliseconds, the connection is closed, since it may be half open. */
 const GIVE_UP_MS = 5_000;
-/** The same for a suspect link. After a longer cut, a new connection works sooner than TCP's next retransmission on the old one. */
+/** The timeout for a suspect link. After a longer cut, a new connection works sooner than TCP's next retransmission on the old one. */
 const SUSPECT_GIVE_UP_MS = 2_000;
 /** A bulk stream is closed if nothing arrived on it for this long, in milliseconds. The next request opens another one. */
 const BULK_IDLE_MS = 10_000;
@@ -436,7 +436,7 @@ export class Link {
     if (this.#idleMs === undefined) this.#addPosition();
     if (this.#probe) this.#addProbe(this.#probe);
     const frame = this.#writer.take(this.#clusterId);
-    // Data that is on its way when a connection breaks can be lost without notice.
+    // Data that is in flight when a connection breaks can be lost without notice.
     if (this.#peer && this.#buggify('link: lose a frame')) return;
     this.#connection.send([frame]);
     if (this.#peer && this.#buggify('link: break the connection')) this.close();

@@ -92,7 +92,7 @@ export interface PeersOptions {
 }
 
 /**
- * The connections to all other nodes, one for each. Of two nodes, the one whose name sorts first dials. A node that loses the
+ * The connections to all other nodes, one for each. In each pair, the node whose name sorts first dials. A node that loses the
  * connection tests at once whether the process still exists. As long as the main connection stands, there may also be one bulk
  * stream in each direction for large data (bulk.ts).
  */
@@ -195,7 +195,7 @@ export class Peers {
     return service !== undefined && (this.#options.watchedServices?.includes(service) ?? false);
   }
 
-  /** Whether the peer has a connection that does not work. That of a process which has ended is closed instead. */
+  /** Whether the peer has a connection that does not work. The connection of a process which has ended is closed instead. */
   isSuspect(name: string): boolean {
     const link = this.#links.get(name);
     return link !== undefined && (link.isSuspect || !link.isUp);
@@ -257,7 +257,7 @@ export class Peers {
     return link?.isUp ? link.journalRoom : undefined;
   }
 
-  /** Tells all peers, including those that connect later. */
+  /** Sends the space for journals to all peers, including those that connect later. */
   sendJournalRoom(bytes: number): void {
     this.#journalRoom = bytes;
     for (const link of this.#links.values()) link.sendJournalRoom(bytes);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/ports/index.ts';
 import type { Link } from './link.ts';
 
-/** The frames that leave in one turn, besides the urgent ones. A node with at most so many peers holds nothing back. */
+/** The frames that leave in one turn, besides the urgent ones. A node with at most this many peers holds nothing back. */
 export const FRAMES_PER_TURN = 8;
 /** A message that has waited this long leaves with the next turn, however thin its frame is. Milliseconds. */
 export const HOLD_MS_MAX = 10;

@@ -7,7 +7,7 @@ export type CredentialProvider = (options?: { forceRefresh: boolean }) => Promis
 
 /** The service that credentials are wanted for. */
 export interface Recipient {
-  /** That of STS, unless the profile names one. */
+  /** The region for STS, unless the profile names one. */
   readonly region: string | undefined;
   /** Only for AWS itself is the metadata service of the container or the instance asked (SEC-T4). */
   readonly isOfAws: boolean;
@@ -15,7 +15,7 @@ export interface Recipient {
 
 export class CredentialsError extends Error {
   override readonly name = 'CredentialsError';
-  /** Whether the configuration is at fault. Otherwise a service is away, and a later call may succeed. */
+  /** Whether the configuration is at fault. Otherwise a service is unavailable, and a later call may succeed. */
   readonly isMistake: boolean;
 
   constructor(message: string, isMistake: boolean) {
@@ -40,7 +40,7 @@ export function credentialsIn(prefix: string): Credentials | undefined {
   return { accessKeyId, secretAccessKey, sessionToken: variable('SESSION_TOKEN') };
 }
 
-/** Any other key in AWS_ACCESS_KEY_ID is taken for one of a cluster. */
+/** Any other key in AWS_ACCESS_KEY_ID is assumed to belong to a cluster. */
 export function isKeyOfAws({ accessKeyId }: Credentials): boolean {
   return /^A[KS]IA/.test(accessKeyId);
 }

@@ -14,7 +14,7 @@ const DUAL_STACK_DOMAINS = ['api.aws', 'api.amazonwebservices.com.cn', 'api.amaz
 const DYNAMODB_HOST =
   /^(?:(?:streams[.-]|vpce-[a-z\d-]+\.)?dynamodb(?:-fips)?|\d{12}\.ddb)\.([^.]+)\.(?:vpce\.)?(.+)$/;
 
-/** The same for S3, also with IPv6. */
+/** The hosts of S3, also with IPv6. */
 const S3_HOST =
   /^(?:bucket\.vpce-[a-z\d-]+\.)?s3(?:-fips)?(?:\.dualstack)?\.([^.]+)\.(?:vpce\.)?(.+)$/;
 

@@ -1,12 +1,14 @@
 import type { Credentials } from '../sigv4/index.ts';
 import { RealDate } from '../timers/index.ts';
 
-/** As in the SDK, credentials are renewed so many milliseconds before they expire. */
+/** As in the SDK, credentials are renewed this many milliseconds before they expire. */
 const EARLY_MS = 300_000;
 
 type Expiring = Credentials & { readonly expiration?: Date | undefined };
 
-/** Keeps the credentials of a source, and asks it with one call at a time. They serve until they expire, even if the source is away. */
+/**
+ * Keeps the credentials of a source, and asks it with one call at a time. They serve until they expire, even if the source is unavailable.
+ */
 export function kept(source: () => Promise<Expiring>) {
   let known: Expiring | undefined;
   let asking: Promise<Expiring> | undefined;

@@ -2,7 +2,7 @@ import { BlockList, isIP } from 'node:net';
 
 /**
  * The proxy that HTTPS_PROXY names, unless the URL is not https, or its host is on loopback or in NO_PROXY. A proxy of another kind, such
- * as SOCKS, is taken to be meant for other programs.
+ * as SOCKS, is assumed to be meant for other programs.
  */
 export function proxyFor({ protocol, hostname, port }: URL): URL | undefined {
   if (protocol !== 'https:') return undefined;

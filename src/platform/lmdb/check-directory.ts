@@ -7,10 +7,10 @@ import { readDamageNote } from './damage-note.ts';
 import { DATA_FILE } from './options.ts';
 import { readScrubRecord, type ScrubRecord, writeScrubRecord } from './scrub-record.ts';
 
-/** Reading a file from this length on, in bytes, takes so long that the operator is told. */
+/** Reading a file of at least this size takes long enough to be logged. */
 const LONG_BYTES = 2 ** 30;
 /**
- * All pages are checked after so many unclean exits without a completed scrub between them. One more exit because of a bad page costs
+ * All pages are checked after this many unclean exits without a completed scrub between them. One more exit because of a bad page costs
  * seconds, and a check that was not needed may cost hours.
  */
 const UNCLEAN_EXITS_MAX = 3;

@@ -4,7 +4,7 @@ import type { Wanted, WantedRange } from '../../storage/engine/index.ts';
 export interface FetchJob {
   readonly wanted: Wanted;
   /**
-   * A job with a `stride` reads only every so many of the first `leaves` leaves of a range, from the one with the index `first` on, and no
+   * A job with a `stride` reads only every n-th of the first `leaves` leaves of a range, from the one with the index `first` on, and no
    * values outside them. It runs ahead of the job that reads everything. That job may give up after `leaves` leaves, if they were slow.
    */
   readonly leaves: number;
@@ -17,7 +17,7 @@ export interface FetchResult {
   readonly wasSlow: boolean;
   /** The time of all reads in microseconds, without the waits for a processor that are known. */
   readonly readUs: number;
-  /** If the job has given up a range: the number of leaves that it has read, and an estimate of how many more there are. */
+  /** If the job has abandoned a range: the number of leaves that it has read, and an estimate of how many more there are. */
   readonly leavesRead: number;
   readonly leavesLeft: number;
 }
@@ -25,7 +25,7 @@ export interface FetchResult {
 export const SLOTS = 256;
 /** Each thread has a bit of one word. */
 const THREADS = 31;
-/** If so many jobs wait, one thread does not keep up. */
+/** If this many jobs wait, one thread does not keep up. */
 const BACKLOG = 64;
 /** The disk counts as slow for a multiple of each long read, up to a limit in milliseconds. */
 const SLOW_PER_LONG_READ = 4;
@@ -94,7 +94,7 @@ export class FetchSlots {
     return ms > 2 * SLOW_MS_MAX ? 0 : ms;
   }
 
-  /** Tells the threads that the trees have new roots. */
+  /** Notifies the threads that the trees have new roots. */
   committed(): void {
     Atomics.add(this.#words, COMMITS, 1);
   }
@@ -129,7 +129,7 @@ export class FetchSlots {
     Atomics.notify(this.#words, JOINED);
   }
 
-  /** Blocks until the thread with this number has joined, for at most so many milliseconds. Threads start one after the other. */
+  /** Blocks until the thread with this number has joined, for at most `ms` milliseconds. Threads start one after the other. */
   awaitJoin(thread: number, ms: number): void {
     Atomics.wait(this.#words, JOINED, thread, ms);
   }
@@ -198,7 +198,7 @@ export class FetchSlots {
     Atomics.store(this.#words, wordsOf(slot) + RESULT, result);
   }
 
-  /** Returns whether the main thread must be told of results. One message covers all of them until it calls `listen`. */
+  /** Returns whether the main thread must be notified of results. One message covers all of them until it calls `listen`. */
   signal(): boolean {
     return Atomics.exchange(this.#words, IS_SIGNALLED, 1) === 0;
   }

@@ -29,7 +29,7 @@ export function insertNew(database: Database, records: readonly NewRecord[]): vo
   insertScattered(database, scattered);
 }
 
-/** The end of the records from `from` on that take at most so many bytes in leaves. There is at least one. */
+/** The end of the records from `from` on that take at most `bytesMax` bytes in leaves. There is at least one. */
 function endWithin(records: readonly NewRecord[], from: number, bytesMax: number): number {
   let [end, bytes] = [from, 0];
   for (let record = records[end]; record; record = records[++end]) {

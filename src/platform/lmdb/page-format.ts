@@ -47,7 +47,7 @@ export interface FileHead {
 }
 
 export const PAGE_BYTES = ENVIRONMENT.pageSize;
-/** The value of an overflow page begins after so many bytes. */
+/** The value of an overflow page begins after this many bytes. */
 export const HEAD_BYTES = 24;
 export const META_BYTES = 160;
 const FLAGS = 18;
@@ -107,7 +107,7 @@ function treeAt(page: Buffer, at: number): Tree {
   return { root: root === NO_PAGE ? undefined : Number(root), depth: u16(page, at + 6) };
 }
 
-/** Whether so many adjacent pages are in the file. */
+/** Whether this run of adjacent pages is in the file. */
 function isRun(first: number, pages: number, { fullBytes }: FileHead): boolean {
   return first >= META_PAGES && pages > 0 && (first + pages) * PAGE_BYTES <= fullBytes;
 }

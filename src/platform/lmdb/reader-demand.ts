@@ -1,13 +1,16 @@
-/** The share of the time that the threads must have waited for the disk, while there were jobs for at least so many milliseconds. */
+/** The share of the time that the threads must have waited for the disk, while there were jobs for at least this many milliseconds. */
 const BUSY_SHARE = 0.6;
 const WINDOW_MS = 20;
-/** The same for a single thread. Even on a fast disk, a processor is idle while all requests wait for its one read. */
+/** The threshold for a single thread. Even on a fast disk, a processor is idle while all requests wait for its one read. */
 const LONE_BUSY_SHARE = 0.1;
-/** That holds only for so many reads. A thread with many reads in flight reports only the long ones, and every disk has a few of those. */
+/**
+ * That threshold applies only from this number of reads on. A thread with many reads in flight reports only the long ones, and every disk
+ * has a few of those.
+ */
 const LONE_READS_MIN = 8;
 /**
  * A disk with a quota serves a burst of fast reads, and then stalls the next ones. Reads of this length count in full if others did
- * within the last half second. A single stall is no reason for another thread.
+ * within the last half second. A single stall does not justify another thread.
  */
 const STALL_MS = 20;
 const RECURRING_MS = 500;

@@ -23,11 +23,11 @@ interface KeyJob extends Lookup {
  */
 const NICENESS = 6;
 /**
- * While keys wait, the results of so much time are gathered, since a turn of the main thread for a single result costs more than its
+ * While keys wait, results are batched for this long, since a turn of the main thread for a single result costs more than its
  * read. That is only for a fast disk, since a slow one would hold the results up with its next read.
  */
 const GATHER_MS = 0.5;
-/** Each job that waits adds so much, since a long queue takes longer anyway. */
+/** Each queued job extends the batching delay by this much, since a long queue takes longer anyway. */
 const GATHER_MS_PER_JOB = 0.05;
 /** The wait for a processor is subtracted only from reads that have taken longer than this. */
 const LONG_MS = 1;
@@ -40,7 +40,7 @@ const ORIGIN_MS = Number(process.hrtime.bigint()) / 1e6 - performance.now();
  * Where the system allows it, the thread begins the reads of all keys that wait, and then waits for the oldest. Otherwise it has one read in
  * flight.
  *
- * The thread has no transaction, so a commit may use a page again while the thread is on its way there. It may then read the wrong pages,
+ * The thread has no transaction, so a commit may reuse a page while the thread is descending to it. It may then read the wrong pages,
  * which does no harm: nothing of what it reads is used.
  */
 class Reader {
@@ -53,7 +53,7 @@ class Reader {
   #tree: Tree = { root: undefined, depth: 0 };
   /** The number of commits when that tree was found. */
   #commits: number | undefined;
-  /** When the first result came that the main thread has not been told of. */
+  /** When the first result came that the main thread has not been notified of. */
   #gatheredAt: number | undefined;
 
   constructor({ file, memory, thread, koffi }: ReaderData) {
@@ -137,7 +137,7 @@ class Reader {
       this.#giveUp();
     }
     const ms = this.#file.slowReads > 0 ? this.#diskMs() : 0;
-    // Short waits are no reason for more threads if the reads of the other keys are in flight meanwhile.
+    // Short waits do not justify more threads if the reads of the other keys are in flight meanwhile.
     if (ms > LONG_MS || !this.#file.hasNowait) job.diskMs += ms;
     if (ms > LONG_MS) this.#slots.countLongRead(ms, ORIGIN_MS + performance.now());
     if (!isComplete) {

@@ -11,7 +11,7 @@ import { startReaderThread } from './reader-thread.ts';
 /** For ranges, and without `nowaitRead`, each thread waits for one read at a time. */
 const THREADS_MAX = 16;
 const THREAD_BYTES = 8 * 1024 * 1024;
-/** So many threads help with one range, so that it leaves the others for single keys. */
+/** The maximum number of threads that help with one range, so that the others remain free for single keys. */
 const STRIPES_MAX = 7;
 /**
  * The threads end after one to two of these times without a job, in milliseconds. The time doubles whenever they have to start again: koffi
@@ -19,7 +19,7 @@ const STRIPES_MAX = 7;
  */
 const FIRST_IDLE_MS = 30_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
-/** An exit of the process waits at most so many milliseconds for a thread that starts. */
+/** An exit of the process waits at most this many milliseconds for a thread that starts. */
 const START_MS_MAX = 2_000;
 
 const NO_RESULT: FetchResult = { wasSlow: false, readUs: 0, leavesRead: 0, leavesLeft: 0 };

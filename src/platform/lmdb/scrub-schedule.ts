@@ -6,12 +6,12 @@ import type { ScrubStep } from './scrubber.ts';
 
 const STEP_BYTES = 512 * 1024;
 /**
- * A pause is so many times as long as the step before it. A start may follow a fault of the disk, so that its pass is faster, except while
- * the replay or requests wait for the disk.
+ * The ratio of a pause to the duration of the step before it. A start may follow a fault of the disk, so that its pass is faster, except
+ * while the replay or requests wait for the disk.
  */
 const FIRST_REST_PER_WORK = 3;
 const REST_PER_WORK = 9;
-/** A step is slow if the disk stalls, which is no reason to pause for minutes. */
+/** The pause is capped, so that a disk stall in one step does not suspend the scrub for minutes. */
 const REST_MS_MAX = 5_000;
 /** A node that starts with an empty page cache needs the disk for its log and its replay first. */
 const COLD_START_MS = 5_000;

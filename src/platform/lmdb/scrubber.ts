@@ -31,7 +31,7 @@ export interface ScrubStep {
 }
 
 const MDB_CORRUPTED = -30796;
-/** A commit may have to wait so long, so that a pass also ends while the thread is never idle. */
+/** A commit may have to wait this long, so that a pass also ends while the thread is never idle. */
 const STEP_MS_MIN = 2;
 const VALUE_SLOT = 0;
 const FIRST_KEY = Uint8Array.of(0);

@@ -2,7 +2,7 @@ import { openSync, readSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { PAGE_BYTES } from './page-format.ts';
 
-/** Reading a counter costs as much as a job, so that one check of the device holds for up to so many jobs. */
+/** Reading a counter costs as much as a job, so that one check of the device holds for up to this many jobs. */
 const TRUSTED_MAX = 16;
 /** The wait for a processor is known to within this time, since asking for it before each job would cost too much. */
 const SAMPLE_MS = 10;
@@ -10,8 +10,8 @@ const READ_BYTES = /read_bytes: (\d+)/;
 const QUEUED_NS = /^\d+ (\d+)/;
 
 /**
- * Tells a slow disk from busy processors, by what Linux counts for the calling thread; see proc_pid_io(5) and the kernel's sched-stats. On
- * other systems, every slow read counts as one of the disk.
+ * Distinguishes a slow disk from busy processors, by what Linux counts for the calling thread; see proc_pid_io(5) and the kernel's
+ * sched-stats. On other systems, every slow read counts as one of the disk.
  */
 export class ThreadCounters {
   // A system that has counted no bytes for the whole process does not count them.

@@ -9,7 +9,7 @@ import { namedTree, type PageAt } from './tree-reader.ts';
 
 /** A read from the page cache takes a few microseconds. */
 const SLOW_MS = 0.04;
-/** A range that has taken so long is shared with other threads. */
+/** A range that has taken this long is shared with other threads. */
 const PATIENCE_MS = 0.5;
 const VALUE_BYTES = 128 * 1024;
 
@@ -20,7 +20,7 @@ export class TimedFile implements LookupFile, RangeFile {
   /** Whether a read that does not wait starts the disk. */
   readonly hasNowait: boolean;
   readonly #scratch = Buffer.allocUnsafeSlow(VALUE_BYTES);
-  /** The page that was read last on each level. Those of the upper levels are the same for many jobs. */
+  /** The page that was read last on each level. The pages of the upper levels are the same for many jobs. */
   readonly #levels: { number: number; readonly page: Buffer }[] = [];
   #reads = 0;
   /** The number of the slow reads since `beginTiming`, and the time of all reads. */

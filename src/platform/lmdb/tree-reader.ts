@@ -60,7 +60,10 @@ export function* leaves(pageAt: PageAt, tree: Tree, walk: Walk): Generator<LeafP
   yield* below(pageAt, tree, { number: tree.root, low: undefined, high: undefined }, 1, walk);
 }
 
-/** The same for the numbers alone, which is several times faster. It ends at the leaf of `end`, or when `visit` returns false. */
+/**
+ * Like `leaves`, but visits only the page numbers, which is several times faster. It ends at the leaf of `end`, or when `visit` returns
+ * false.
+ */
 export function eachLeaf(
   pageAt: PageAt,
   tree: Tree,

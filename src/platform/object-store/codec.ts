@@ -5,7 +5,7 @@ import { constants, gunzip, gzip } from 'node:zlib';
 import { Semaphore } from '../../base/budgets/index.ts';
 import type { FileCodec } from '../../base/ports/index.ts';
 
-/** The event loop hashes so many bytes in one turn. */
+/** The number of bytes that are hashed in one turn of the event loop. */
 const HASHED_BYTES = 256 * 1024;
 /** With large chunks, a file passes between the threads only a few times. */
 const CHUNK_BYTES = 512 * 1024;

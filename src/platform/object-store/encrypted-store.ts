@@ -7,7 +7,7 @@ import { MissingKeyError, StoreError } from '../../base/ports/index.ts';
 //
 //     magic, 8 bytes · id of the master key, 8 · check, 4 · salt, 32 · ciphertext · tag, 16
 //
-// The check is the beginning of the SHA-256 of magic and id. It tells a damaged id from that of a key which is missing.
+// The check is the beginning of the SHA-256 of magic and id. It distinguishes a damaged id from that of a key which is missing.
 
 const CIPHER = 'aes-256-gcm';
 const MAGIC = Buffer.from('FLOTENC1');
@@ -17,7 +17,7 @@ const HEADER_BYTES = CHECK_END + 32;
 const TAG_BYTES = 16;
 /** A key encrypts only one file, so that the nonce need not change. */
 const NONCE = Buffer.alloc(12);
-/** The event loop encrypts so many bytes in one turn. */
+/** The number of bytes that are encrypted in one turn of the event loop. */
 const TURN_BYTES = 512 * 1024;
 
 /** The files that have items, settings or keys. The others are for people and other programs, or must be readable by all who share the store. */
@@ -40,12 +40,12 @@ export interface EncryptionOptions {
   readonly keys: () => StoreKeys | undefined;
   /** Set if new files are to be encrypted. It says whether all nodes can read them, and no secret file is written until then. */
   readonly mayEncrypt?: (() => boolean) | undefined;
-  /** Is told of each secret file that is read which key it needs. Undefined: it is plain. */
+  /** Is called for each secret file that is read, with the id of the key that it needs. Undefined: it is plain. */
   readonly onRead?: ((keyId: string | undefined) => void) | undefined;
 }
 
 /**
- * Encrypts the backups and archives in another store, and reads encrypted and plain ones (P15). Of a file that fails its authentication,
+ * Encrypts the backups and archives in another store, and reads encrypted and plain ones (P15). If a file fails its authentication,
  * only the ciphertext is returned, so that the reader finds it damaged by its checksum like any other.
  */
 export class EncryptedStore implements BackupStore {

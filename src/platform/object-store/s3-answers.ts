@@ -2,7 +2,7 @@ import { StoreError, type StoreFailure } from '../../base/ports/index.ts';
 import type { Response } from '../exchange/index.ts';
 
 /**
- * The errors that last until someone changes the credentials, the flags or the bucket. All others are taken for an outage. So are a wrong
+ * The errors that last until someone changes the credentials, the flags or the bucket. All others are treated as an outage. So are a wrong
  * clock and an expired token, since a job outlasts the restart that gives its node a new one.
  */
 const DENIALS = [

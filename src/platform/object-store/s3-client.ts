@@ -165,7 +165,7 @@ export class S3Client {
 }
 
 /**
- * The service checks them, so that it never keeps a file that was damaged on its way. Object Lock demands one besides that of the signature.
+ * The service checks them, so that it never keeps a file that was damaged in transit. Object Lock demands one besides that of the signature.
  * Every service knows MD5, while some refuse the newer headers. In FIPS mode, Node.js has no MD5.
  */
 async function checksumsOf({ body }: S3Request): Promise<Record<string, string>> {

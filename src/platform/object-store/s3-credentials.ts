@@ -4,12 +4,12 @@ import type { Credentials } from '../sigv4/index.ts';
 import { codeOf, readTextFile } from '../system/index.ts';
 import { clearTimeout, performance, setTimeout } from '../timers/index.ts';
 
-/** A file is read again after so many milliseconds. */
+/** The interval at which a credentials file is reloaded. */
 const FILE_MS = 10_000;
 /** A node starts without its credentials if STS or another source takes longer, in milliseconds. */
 const FIRST_MS_MAX = 5_000;
 
-/** Those of the file, of Flotilla's variables, or of AWS. Resolves with the mistake if there are none. */
+/** Finds the credentials in the file, in Flotilla's variables, or in the sources of AWS. Resolves with the mistake if there are none. */
 export async function credentialsOf(
   file: string | undefined,
   recipient: Recipient,

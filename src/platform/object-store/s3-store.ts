@@ -64,7 +64,7 @@ export class S3Store implements BackupStore {
     }
   }
 
-  /** The key may be any that the service has listed. Its ETag ensures that no other object is read if the path is normalized on its way. */
+  /** The key may be any that the service has listed. Its ETag ensures that no other object is read if the path is normalized in transit. */
   async read({ key, version }: BucketObject, offset: number, length: number): Promise<Uint8Array> {
     const bytes = await this.#call('reading', key, {
       method: 'GET',

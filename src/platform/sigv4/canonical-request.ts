@@ -7,7 +7,7 @@ export interface SignedRequest {
   readonly sentBody: Uint8Array;
   /** All values of a header, whose name is in lower case, joined by `,`. They have no spaces at their ends, and no tabs. */
   headerValues(name: string): string | undefined;
-  /** The same object for all requests of a connection. */
+  /** Identifies the connection: all of its requests share this object. */
   readonly source?: object;
   /** Only a `POST /` whose headers are printable ASCII has it. */
   readonly plainHead?: PlainHead;

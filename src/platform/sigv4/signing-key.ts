@@ -41,7 +41,7 @@ export class SigningKey {
     return hexOf(this.#sign(canonicalRequest));
   }
 
-  /** The same for a time that stands in the head of a request. */
+  /** Like `sign`, but reads the time from the head of a request. */
   signBytes(head: DataView, timeAt: number, canonicalRequest: Uint8Array): Digest {
     for (let i = 0; i < TIME_LENGTH; i += 4)
       this.#innerView.setInt32(TIME_AT + i, head.getInt32(timeAt + i));

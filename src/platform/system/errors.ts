@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 
-/** Jest runs this code in a context of its own, in which the errors of Node.js are no instances of `Error`. */
+/** Jest runs this code in a context of its own, in which the errors of Node.js are not instances of `Error`. */
 export function isError(error: unknown): error is Error {
   return types.isNativeError(error);
 }

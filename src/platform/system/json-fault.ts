@@ -50,7 +50,7 @@ class Scanner {
     return this.#restOfString() ?? (this.#take(':') ? undefined : '":"');
   }
 
-  /** Of an array or object that is not empty, it takes only the opening bracket. */
+  /** For a non-empty array or object, it consumes only the opening bracket. */
   #value(): string | undefined {
     if (this.#take('"')) return this.#restOfString();
     if (this.#match(LITERAL)) return undefined;

@@ -1,6 +1,6 @@
 /**
  * The real timers and clocks of Node.js, for all adapters. A cluster may run in the process of a test, whose runner replaces the global ones
- * by fakes. A timer that was set on a fake would never fire, and the node would hang for good.
+ * by fakes. A timer that was set on a fake would never fire, and the node would hang forever.
  *
  * The functions are taken when this module is loaded, since a runner may also replace the exports of `node:timers`.
  */

@@ -20,7 +20,7 @@ export function chained(previous: Link, record: string): Link & { readonly line:
   return { seq, hash, line: `${covered},"hash":"${hash}"}\n` };
 }
 
-/** The number and the hash in a line; undefined if it is no record. */
+/** The number and the hash in a line; undefined if it is not a record. */
 export function linkOf(line: string): Link | undefined {
   const seq = /^\{"seq":(\d{1,15}),/.exec(line)?.[1];
   const hash = /^,"hash":"([0-9a-f]{64})"\}$/.exec(line.slice(-END_LENGTH))?.[1];

@@ -13,7 +13,7 @@ export interface AuditFilesOptions {
   readonly node: string;
   /** The size of all files together. */
   readonly budgetBytes: number;
-  /** Is told the last record of each file that is complete. */
+  /** Is called with the last record of each file that is complete. */
   readonly onFull: (head: Link) => void;
 }
 

@@ -3,13 +3,13 @@ import { MalformedError } from '../../base/bytes/index.ts';
 import { policyMistake, ROOT } from '../../api/policy/index.ts';
 import type { Credentials } from '../../platform/sigv4/index.ts';
 
-/** A request of an operator about access keys. `rate` is in requests a second on each node, and 0 is no limit. */
+/** A request of an operator about access keys. `rate` is in requests a second on each node, and 0 means unlimited. */
 export type KeyRequest =
   | {
       readonly kind: 'create';
       readonly name: string;
       readonly policy: string;
-      /** Those of a key of another region. By default, new ones are made. */
+      /** The credentials of a key of another region. By default, new ones are made. */
       readonly credentials?: Credentials | undefined;
       readonly rate?: number | undefined;
     }

@@ -78,7 +78,7 @@ export class MasterKeys {
   readonly all: readonly MasterKey[];
   readonly oldest: MasterKey;
   readonly newest: MasterKey;
-  /** Those of the lines that begin with `retired`. They are not among the others, and only decrypt backups and archives. */
+  /** The keys on the lines that begin with `retired`. They are not among the others, and only decrypt backups and archives. */
   readonly retired: readonly MasterKey[];
 
   private constructor(

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { type Credentials, isSame } from '../../platform/sigv4/index.ts';
 
 // A session is stored nowhere. Its token has its terms and their MAC, and its secret is another MAC of them. Both are made with the secret of
-// the access key, so that the session ends with that secret, and nobody who has only the session can change its terms (A7).
+// the access key, so that the session ends with that secret, and the holder of a session cannot change its terms (A7).
 
 /** The token has to fit into the headers of a request. */
 export const SESSION_POLICY_BYTES_MAX = 4_096;

@@ -2,7 +2,7 @@ import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { backupTroubles, failureText, isoTime, isRecent, type Trouble } from './backup-troubles.ts';
 import { type Finding, orOk, problem, skipped, warning } from './finding.ts';
 
-/** A file may take so long to show on another machine of a network file system, in milliseconds. */
+/** The time that a file may take to become visible to another client of a network file system. */
 const VISIBLE_MS = 3_000;
 
 const PASSES = 'This passes by itself, and takes as long as a backup of the table.';

@@ -2,7 +2,7 @@ import type { ArchiveReport } from '../../base/monitor/index.ts';
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import type { BackupFailure } from '../../state/controller/index.ts';
 
-/** A failure is shown for so long, in milliseconds. */
+/** How long a failure is reported. */
 const FAILURE_SHOWN_MS = 24 * 60 * 60_000;
 /** An archive that is further behind than this is reported, in milliseconds. */
 const ARCHIVE_LAG_MS_MAX = 60_000;

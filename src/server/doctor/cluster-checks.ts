@@ -41,7 +41,7 @@ export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
   return orOk(findings, `${nodes.length} of ${nodes.length} are up`);
 }
 
-/** Names a lasting trouble. A passing one needs no action, and the check of the disks reports a full one. */
+/** Reports a persistent fault of a node. A passing one needs no action, and the check of the disks reports a full one. */
 function unfitness({ name, unfit }: ClusterStatus['nodes'][number]): Finding[] {
   if (!unfit?.isLasting || unfit.kind === 'full') return [];
   const report = unfit.isSick ? problem : warning;
@@ -53,7 +53,7 @@ function unfitness({ name, unfit }: ClusterStatus['nodes'][number]): Finding[] {
   ];
 }
 
-/** Groups with the same trouble are named together, since one node takes part in many. */
+/** Groups with the same problem are named together, since one node takes part in many. */
 export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[] {
   const alike = new Map<string, { readonly finding: Finding; readonly ids: readonly number[] }>();
   for (const group of groups) {
@@ -74,7 +74,7 @@ function unitOf(nodes: ClusterStatus['nodes']): string {
   return nodes.some(({ host }) => host !== undefined) ? 'host' : 'node';
 }
 
-/** The worst trouble of a group. The first released build reports neither `changing` nor `behindSeconds`. */
+/** The worst problem of a group. The level 1 build reports neither `changing` nor `behindSeconds`. */
 function troubleOf(group: Group, nodes: ClusterStatus['nodes']): Finding | undefined {
   const { voters, learners, lag, stopped, behindSeconds = {} } = group;
   const [broken] = Object.entries(stopped);

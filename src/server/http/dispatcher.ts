@@ -149,7 +149,7 @@ function withoutRoute(
   const { method, path } = request;
   const { origins } = options;
   const origin = request.header('origin');
-  // HAProxy checks a server like this if it is not told another way.
+  // HAProxy checks a server like this by default.
   if (method === 'OPTIONS' && path === '/' && origin === undefined) return root(request, options);
   // A browser asks first whether a page of another site may send what an SDK sends.
   if (method === 'OPTIONS' && origins.areNamed && !path.startsWith(ADMIN_PREFIX)) {

@@ -7,7 +7,7 @@
  * There are two ways in on one port. Nearly every request has one plain form, and the fast path
  * (fast-path.ts, head-parser.ts) reads exactly that from the raw socket. It does not judge a
  * request that deviates in a single byte. When every earlier response is written, the connection goes
- * to node:http (standard-path.ts) for good, and the bytes that were read are put back. What the
+ * to node:http (standard-path.ts) permanently, and the bytes that were read are put back. What the
  * fast path accepts means the same to node:http (H1, H3).
  *
  * Both ways have the same bounds (H2): for body and head, for the bytes of all requests and answers

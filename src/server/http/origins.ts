@@ -105,9 +105,9 @@ function isSameSite(origin: string, host: string | undefined): boolean {
 }
 
 /**
- * Tells browsers from programs by headers that a page can neither add nor remove. Browsers send all Sec-Fetch headers over HTTPS and to
- * loopback addresses, and none elsewhere; `fetch` of Node.js sends Sec-Fetch-Mode alone. Browsers always send Accept-Language. So does
- * Deno, but without Connection. A page may change the User-Agent, and a proxy may drop Connection, so that either one counts.
+ * Distinguishes browsers from programs by headers that a page can neither add nor remove. Browsers send all Sec-Fetch headers over HTTPS
+ * and to loopback addresses, and none elsewhere; `fetch` of Node.js sends Sec-Fetch-Mode alone. Browsers always send Accept-Language. So
+ * does Deno, but without Connection. A page may change the User-Agent, and a proxy may drop Connection, so that either one counts.
  */
 function isOfBrowser(request: HttpRequest): boolean {
   const has = (name: string) => request.headerValues(name) !== undefined;

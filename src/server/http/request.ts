@@ -38,7 +38,7 @@ export interface HttpRequest extends SignedRequest {
   readonly body: Uint8Array;
   /** Keeps the body valid until the request is answered. Must be called before the handler returns. */
   keepBody(): void;
-  /** The same object for all requests of a connection. */
+  /** Identifies the connection: all of its requests share this object. */
   readonly source: Source;
   /** The result of a check of the signature that was made a moment ago, without a wait in between. */
   readonly verdict?: Verdict | undefined;

@@ -273,7 +273,7 @@ export class HttpListener {
     // Connections that wait to be accepted would be reset.
     await this.#shared?.withdraw();
     await readSockets();
-    // The `close` of node:http would also drop idle connections, on which a request may be on its way.
+    // The `close` of node:http would also drop idle connections, on which a request may be in flight.
     const closed =
       this.#shared?.closed() ??
       Promise.all(
@@ -314,7 +314,7 @@ async function readSockets(): Promise<void> {
   }
 }
 
-/** Refuses a request if answers that nobody reads have used up the budget while it waited (H2). */
+/** Refuses a request if unread responses have used up the budget while it waited (H2). */
 function within(budget: ByteBudget, handler: RequestHandler): RequestHandler {
   return (request, responder) =>
     budget.take(0) ? handler(request, responder) : responder.respond(busy());

@@ -65,12 +65,12 @@ export interface TestLink {
   command(command: unknown, requestsMax: number | undefined): Promise<TestReport | string>;
 }
 
-/** The same for administrators. */
+/** The service for the administration API. */
 export interface AdminService extends Service {
   readonly administration: Administration;
 }
 
-/** The same for the console. */
+/** The service for the console. */
 export interface ConsoleService extends Service {
   readonly site: ConsoleSite;
   readonly dev?: DevControls | undefined;

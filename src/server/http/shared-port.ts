@@ -7,7 +7,7 @@ import { EVENT_LOOP } from './event-loop.ts';
 /** The longest wait for a connection that was announced, in milliseconds. It usually takes less than one. */
 const NEXT_MS_MAX = 10;
 
-/** `hasMore` says that another connection is on its way. */
+/** `hasMore` says that another connection is about to be handed over. */
 export type AcceptShared = (socket: Socket, hasMore: boolean) => void;
 
 /** A port on which another process listens, and whose connections it distributes over several nodes. */

@@ -27,7 +27,7 @@ import {
 } from './local-layout.ts';
 import { Member } from './member.ts';
 
-/** After a pause, the settings of global tables spread within so many milliseconds. */
+/** After a pause, the settings of global tables spread within this many milliseconds. */
 const LOCAL_ROUND_MS = 2_000;
 
 /** `flotilla dev --memory` has more options than the library. */
@@ -243,7 +243,7 @@ export class LocalCluster {
     await localClient(member.send).call('ListTables', { Limit: 1 });
   }
 
-  /** A group has at most three replicas, on any of the nodes. If two nodes are away, it may therefore have lost its majority. */
+  /** A group has at most three replicas, on any of the nodes. If two nodes are down, it may therefore have lost its majority. */
   #hasMajorities(connected: number): boolean {
     const { length } = this.#members;
     return connected >= (length < 3 ? length : length - 1);

@@ -8,7 +8,7 @@ import { LocalReplication } from './local-replication.ts';
 import { WriteOrder } from './write-order.ts';
 
 const REGIONS_MAX = 9;
-/** `caughtUp` waits for so many milliseconds, in addition to the delays of the messages. */
+/** The timeout of `caughtUp`, to which the delays of the messages are added. */
 const CATCH_UP_MS = 60_000;
 
 /** TypeScript and Babel use the second symbol for `await using` where the first is missing. */

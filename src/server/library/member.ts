@@ -8,7 +8,7 @@ import type { LocalNode } from './local-layout.ts';
 import { StoppableClock } from './stoppable-clock.ts';
 
 const READY_MS_MAX = 60_000;
-/** A reset leaves fewer bytes of stream records to the background, and waits for more only so long. */
+/** A reset leaves less than `bytesMin` of stream records to background work, and waits at most `msMax` for the rest to be freed. */
 const RELEASE = { bytesMin: 4 * 1024 * 1024, msMax: 10_000, pollMs: 5 };
 
 /** The options that all nodes of a cluster have in common. */

@@ -70,7 +70,7 @@ export async function isOfCluster(directory: string): Promise<boolean> {
 
 /**
  * The number of connections that clients may have at a time. It leaves enough files for everything
- * that keeps the node alive. The operator is told if it is lower than the default.
+ * that keeps the node alive. A message is logged if it is lower than the default.
  */
 export function connectionsMax({ notice }: ServerOptions): number {
   const files = openFilesMax();

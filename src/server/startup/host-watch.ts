@@ -17,7 +17,7 @@ export class HostWatch {
     this.#directory = directory;
   }
 
-  /** Resolves after the first look. */
+  /** Resolves after the first poll. */
   async start(): Promise<void> {
     const max = this.#filesMax;
     const disk = this.#directory === undefined ? undefined : await fileSystemRoom(this.#directory);

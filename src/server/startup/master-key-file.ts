@@ -45,7 +45,7 @@ export class MasterKeyFile {
     return new MasterKeyFile(path, keys, options);
   }
 
-  /** The same object until the keys change. */
+  /** Returns the same object until the keys change. */
   get keys(): MasterKeys {
     return this.#keys;
   }

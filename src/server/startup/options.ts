@@ -72,7 +72,7 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly tests?: TestLink | undefined;
   /** For a node that has a process of its own and a data directory. */
   readonly watchdog?: SharedWatchdog | undefined;
-  /** Logs trouble that the server survives. */
+  /** Logs an error that the server survives. */
   readonly warn: (message: string, error?: unknown) => void;
   /** Put something between the node and one of its ports or its engine, for tests that inject faults. */
   readonly wrapDisk?: (disk: Disk) => Disk;

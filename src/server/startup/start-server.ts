@@ -56,7 +56,7 @@ export interface Server {
   stop(isWatched?: boolean): Promise<void>;
   state(): ServerState;
   metrics(): readonly Metric[];
-  /** Reads the files of TLS and of the peers at once. Those that are not usable cause a warning and change nothing. */
+  /** Reads the files of TLS and of the peers at once. Unusable files cause a warning and change nothing. */
   reloadTls(): Promise<void>;
 }
 

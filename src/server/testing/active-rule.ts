@@ -7,7 +7,7 @@ import { FAULT_KINDS, type Part, STRICT } from './faults/kinds.ts';
 import type { Outcome, SeenRequest, Serve } from './seen-request.ts';
 import { isChosen, targetsOf } from './targets.ts';
 
-/** One request on its way through the rules. */
+/** One request as it passes through the rules. */
 export interface Trip {
   readonly serve: Serve;
   /** The faults that have happened to it. */
@@ -25,7 +25,7 @@ export class ActiveRule {
   #stages: readonly { readonly part: Part; readonly stage: Stage }[] = [];
   /** How many requests each part has seen, for each operation and table. */
   readonly #seen = new Map<string, number>();
-  /** The same for the requests to which its fault could have happened. */
+  /** The operations and tables in which a part has seen a request that its fault could have affected. */
   readonly #hadChance = new Set<string>();
   /** What ends each pause, and whether an advance of the clock does so. */
   readonly #pauses = new Map<() => void, boolean>();

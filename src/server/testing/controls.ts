@@ -15,7 +15,7 @@ import { StandIns } from './stand-ins.ts';
 
 /** The nodes of the cluster, in this process or in others. */
 export interface TestedNodes {
-  /** Resolves when all nodes that run have the settings. Those that start later get them, too. */
+  /** Resolves when all nodes that run have the settings. Nodes that start later get them, too. */
   publish(settings: TestSettings): Promise<void>;
   /** See `CatchUp`. Only the nodes that run respond. */
   catchUp(since: number): Promise<readonly JobProgress[]>;
@@ -32,7 +32,7 @@ export interface Owner {
 
 /** An item that has been due for more than five years never expires, so a longer time is skipped in steps. */
 const EXPIRY_STEP_MS = 4 * 365 * 86_400_000;
-/** The jobs may have to delete millions of items. They count as stuck only if a group has no leader for so long. */
+/** The jobs may have to delete millions of items. They count as stuck only if a group has no leader for this long. */
 const LEADERLESS_MS_MAX = 20_000;
 /** How long a new `index-lag` waits for the indexes to get the earlier writes. */
 const EARLIER_WRITES_MS_MAX = 2_000;
@@ -142,13 +142,13 @@ export class TestControls {
     return requests;
   }
 
-  /** Begins `kept` anew. */
+  /** Restarts the recording in `kept`. */
   keepRequests(): Promise<void> {
     this.#kept = { requests: [], dropped: 0 };
     return this.#publish();
   }
 
-  /** Ends all faults and recordings, and sets the clock back to the real time. `strict` begins anew, unless `isStrict` is false. */
+  /** Ends all faults and recordings, and sets the clock back to the real time. `strict` starts over, unless `isStrict` is false. */
   async clear(isStrict = true): Promise<void> {
     this.close();
     await this.#advancing;

@@ -13,7 +13,7 @@ import type { Target } from './targets.ts';
 export class KeySchemas {
   readonly #names = new Map<string, readonly string[]>();
 
-  /** Must be called for each request. A table that is created anew may have another key. */
+  /** Must be called for each request. A table that is re-created may have another key. */
   note({ operation }: SeenRequest): void {
     if (/^(Create|Import|Restore)Table/.test(operation)) this.clear();
   }
@@ -42,7 +42,7 @@ export class KeySchemas {
   }
 }
 
-/** The same text for keys whose attributes are in another order. */
+/** Returns a canonical text for a key, regardless of the order of its attributes. */
 export function nameOfKey(table: string | undefined, key: Item | undefined): string {
   return JSON.stringify([table, Object.entries(key ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))]);
 }

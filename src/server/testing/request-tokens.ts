@@ -7,7 +7,7 @@ const TOKEN_LENGTH_MAX = 36;
 
 /**
  * Lets the ClientRequestTokens of transactions expire with the clock of a test. Replicas remember them by the real time in their logs, so an
- * expired token is replaced by a new one on its way to the node.
+ * expired token is replaced by a new one before it reaches the node.
  */
 export class RequestTokens {
   /** The tokens that were used since the first advance and have not expired, the oldest first. */

@@ -61,7 +61,7 @@ export class SeenRequest {
     }
   }
 
-  /** The same request with other members. One that is undefined is left out. */
+  /** Returns a copy of the request with other members. One that is undefined is left out. */
   with(members: Document): SeenRequest {
     const input = { ...this.input, ...members };
     return new SeenRequest({ ...this.raw, body: utf8(JSON.stringify(input)) }, input);
@@ -89,7 +89,7 @@ export function askFor(serve: Serve, operation: string, input: Document): Promis
   return serve({ target, body: utf8(JSON.stringify(input)), isSeparate: true });
 }
 
-/** The same for the body of its response. Resolves with undefined after an error. */
+/** Like `askFor`, but returns the body of the response. Resolves with undefined after an error. */
 export async function ask(
   serve: Serve,
   operation: string,

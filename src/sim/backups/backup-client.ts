@@ -220,7 +220,7 @@ export class BackupClient {
     const latest = latestStamp(tables);
     if (tables.length < LEDGER_TABLES.length || latest === undefined) return;
     const folder = new Folder(access, archiveFolder(head.archive));
-    // Most stamps are those of changes, since nothing happens in between.
+    // Most timestamps are those of changes, since nothing happens in between.
     const stamps: number[] = [];
     try {
       for (const { index } of tables) {

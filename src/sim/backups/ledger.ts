@@ -18,7 +18,7 @@ interface Write {
 export const LEDGER_TABLES = ['ledger-a', 'ledger-b'] as const;
 const ACCOUNTS = 6;
 const CHAINS = 3;
-/** A chain writes to so many items in turn, and deletes them in its next round. */
+/** A chain writes to this many items in turn, and deletes them in its next round. */
 const LINKS = 5;
 
 /**

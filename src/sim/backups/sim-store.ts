@@ -29,7 +29,7 @@ export class SimStore {
   mood: StoreMood = 'well';
   /** Whether a write was acknowledged and not kept, or a read was wrong. Backups may fail from then on. */
   hasLied = false;
-  /** Without faults and without time. */
+  /** The underlying store, without faults or latency. */
   readonly plain = new MemoryStore(CODEC);
   readonly formats: ItemFormats = simFormats(CODEC);
   readonly #random: SimRandom;

@@ -14,7 +14,7 @@ export type Ask = <Body>(
   random: SimRandom,
 ) => Promise<Body | undefined>;
 
-/** The items that the archive has of a table at a stamp. Undefined: it does not have that time. */
+/** The items that the archive has of a table at a timestamp. Undefined: it does not have that time. */
 export type ArchivedItems = (
   table: string,
   stamp: number,

@@ -5,7 +5,7 @@ import type { World } from '../world.ts';
 import { unlessDamaged } from './contents.ts';
 import { inspect } from './inspect.ts';
 
-/** A world is not at rest while an item expires within so many milliseconds. */
+/** A world is not at rest while an item expires within this many milliseconds. */
 const SOON_MS = 60_000;
 
 function* replicasOf(world: World) {

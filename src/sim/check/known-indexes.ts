@@ -13,7 +13,7 @@ export class KnownIndexes {
   /** Must be called when a replica of a data group has applied something. Throws if the check fails. */
   look(machine: DataMachine): void {
     for (const { id, table, settings } of machine.shards()) {
-      // Shards of the released build have no settings.
+      // Shards of the level 1 build have no settings.
       if (!settings || this.#checked.has(settings)) continue;
       this.#checked.add(settings);
       const source = `table ${table} in map ${settings.map}`;

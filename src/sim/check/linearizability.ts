@@ -69,7 +69,7 @@ export function checkLinearizable<State, Input, Output>(
 }
 
 /**
- * Returns the operations that matter, without reads that have no response. Those with a response come first, in the order of their
+ * Returns the operations that matter, without reads that have no response. Operations with a response come first, in the order of their
  * calls, and then those without.
  */
 function relevant<State, Input, Output>(

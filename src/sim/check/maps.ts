@@ -126,7 +126,7 @@ function covers(shards: readonly ShardRecord[]): boolean {
 
 /**
  * Returns the same text for equal maps. If a replica has read its map from the disk, the fields have another order. The maps of the
- * first released build have no level.
+ * level 1 build have no level.
  */
 function canonical(map: ClusterMap): string {
   const { level = FIRST_LEVEL } = map as Partial<ClusterMap>;

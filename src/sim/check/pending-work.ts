@@ -15,13 +15,13 @@ import { unlessDamaged } from './contents.ts';
 
 type DataReplica = NonNullable<ReturnType<Node['replicas']['data']>>;
 
-/** Background work that was pending at one moment. Work that comes later is no part of it. */
+/** Background work that was pending at one moment. Work that comes later is not part of it. */
 export interface PendingWork {
   readonly what: string;
   isDone(): boolean;
 }
 
-/** The same within a group. It is judged on the replica that leads the group then. */
+/** Pending work within one group. It is judged on the replica that leads the group then. */
 interface GroupWork {
   readonly what: string;
   isDone(leader: DataReplica): boolean;

@@ -35,7 +35,7 @@ export class Progress {
 
   constructor(time: VirtualTime, worlds: readonly World[]) {
     this.#time = time;
-    // A released build that has yet to be upgraded may starve its work.
+    // An older build that has yet to be upgraded may starve its work.
     this.#worlds = worlds.filter(
       ({ newestLevel, machines }) =>
         newestLevel >= LEVEL_MIN && !machines.some((one) => one.hasReleasedBuild),

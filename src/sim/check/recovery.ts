@@ -74,7 +74,7 @@ export class RecoveryCheck {
     }
   }
 
-  /** Returns what is wrong, in words. `named` is what the command has said. No shard may be on its way to being served. */
+  /** Returns what is wrong, in words. `named` is what the command has said. No shard may still be waiting to be served. */
   faults(holes: readonly Hole[], named: string | undefined): string[] {
     const { map } = this.#world;
     if (!map) return ['[C10] no node has a map'];

@@ -8,7 +8,7 @@ import { InvariantError } from './raft-invariants.ts';
  */
 const MISSED_MS = 5_000;
 
-/** Checks that no replica sleeps on if the process of its leader has ended or stands still (G19). */
+/** Checks that no replica stays quiesced if the process of its leader has ended or is frozen (G19). */
 export class Sleepers {
   readonly #world: CheckedWorld;
   /** The time since when each replica has slept without a leader. */

@@ -4,7 +4,7 @@ import type { World } from '../world.ts';
 export function openTransactions({ machines }: World): string[] {
   return machines.flatMap(({ name, node }) =>
     [...(node?.replicas.allData() ?? [])].flatMap(({ replica, machine }) => {
-      // The released build has no transactions.
+      // The level 1 build has no transactions.
       const isOpen = 'ledger' in machine && machine.transactions().some(({ attempt }) => attempt);
       return isOpen ? `${name}/${replica.group} has open transactions` : [];
     }),

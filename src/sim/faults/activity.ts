@@ -11,10 +11,10 @@ import type { Operator } from './operator.ts';
 const NAMES = ['at-risk-1', 'at-risk-2', 'at-risk-3'];
 const KEYS = 60;
 const WRITE_MS = [5, 40] as const;
-/** So many writes may be in flight. One whose process has ended counts for the time of a request, in milliseconds. */
+/** The maximum number of writes in flight. One whose process has ended counts for the time of a request, in milliseconds. */
 const IN_FLIGHT_MAX = 12;
 const REQUEST_MS = 9_000;
-/** As in an SDK. The first write after a long pause may come too late by a clock that is fast. */
+/** The number of attempts that an SDK makes by default. The first write after a long pause may come too late by a clock that is fast. */
 const ATTEMPTS = 3;
 const INDEX: GlobalIndexSpec = {
   name: 'by-n',

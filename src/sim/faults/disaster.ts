@@ -15,7 +15,7 @@ import type { Operator } from './operator.ts';
 const FILL_MS = 2_000;
 const PAUSES_MS = [5, 30, 200, 1_000];
 const CHANGES_MAX = 8;
-/** After this time, no node hears the lost ones any more. */
+/** After this time, no node reaches the lost ones any more. */
 const SILENCE_MS = 8_000;
 const CRASH_AFTER_MS = [0, 250] as const;
 const AGAIN_MS = 1_000;
@@ -28,13 +28,13 @@ const NO_CONTROLLER = /of the controller (nothing is left|is damaged)/;
 const WAS_DONE = /^there is no node/;
 
 export interface Verdict {
-  /** False if the cluster cannot come to rest, since `nodes forget` was rightly refused. */
+  /** False if the cluster cannot converge, since `nodes forget` was rightly refused. */
   readonly isRecovered: boolean;
   readonly wrong: readonly string[];
 }
 
 /**
- * The loss of a majority, and `nodes forget` (C10, C11). One node is cut off while the map changes. Then other machines are lost for good,
+ * The loss of a majority, and `nodes forget` (C10, C11). One node is cut off while the map changes. Then other machines are lost permanently,
  * some of those that are left restart, and the operator gives up the lost ones and reopens the holes. The world must be at rest before.
  */
 export class Disaster {
@@ -80,7 +80,7 @@ export class Disaster {
     return { isRecovered: true, wrong };
   }
 
-  /** Must be called when the world has come to rest again. Every range must take writes. */
+  /** Must be called when the world has converged again. Every range must take writes. */
   async afterwards(): Promise<readonly string[]> {
     const failed = await this.#world.settle(this.#activity.writeAll());
     return [

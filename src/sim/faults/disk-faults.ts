@@ -12,7 +12,7 @@ import { type Fault, HOLD_MS, type Scene } from './scene.ts';
 const BACKUP_AGE_MS = [12_000, 25_000] as const;
 /** The time for which a clone runs, in milliseconds. */
 const TWIN_MS = [1_000, 15_000] as const;
-/** While a disk is slow, its engine has so many records in memory, and fetches the others. */
+/** While a disk is slow, its engine has this many records in memory, and fetches the others. */
 const CACHED_RECORDS = 50;
 
 /** Faults of disks and engines that are reported as errors, or that lose no data which was accepted. */
@@ -208,7 +208,7 @@ function withOldCopy(
   const { incarnation } = machine.node?.record ?? {};
   later(random.between(...BACKUP_AGE_MS), () => {
     const others = world.machines.filter((other) => other !== machine);
-    // The first released build does not remember the progress of other nodes.
+    // The level 1 build does not remember the progress of other nodes.
     const remember = others.every(
       (other) =>
         isUp(other) &&

@@ -32,7 +32,7 @@ const BETWEEN_MS = [50, 2_500] as const;
 const SUPERVISOR_MS = [200, 1_500] as const;
 const DAMAGE_ONCE_IN = 8;
 const NO_ROOM = /no room on the disk/;
-/** Faults that the first released build does not survive. They wait until the last node is upgraded. */
+/** Faults that the level 1 build does not survive. They wait until the last node is upgraded. */
 const NOT_YET_SURVIVED: ReadonlySet<FaultKind> = new Set<FaultKind>([
   'readdress',
   'double',
@@ -85,7 +85,7 @@ export class Faults {
     return this.#world.machines.some(({ name }) => this.hasLied(name)) ? this.#sick : undefined;
   }
 
-  /** The same machine, if machines may be replaced. */
+  /** The damaged machine, if machines may be replaced. */
   get toReplace(): string | undefined {
     return this.#kinds.includes('lose-node') ? this.damaged : undefined;
   }

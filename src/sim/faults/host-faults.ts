@@ -1,6 +1,6 @@
 import type { Fault } from './scene.ts';
 
-/** The longest time for which a host is away, in milliseconds. It is often above `replaceAfterMs`. */
+/** The longest time for which a host is down, in milliseconds. It is often above `replaceAfterMs`. */
 const AWAY_MS = [50, 25_000] as const;
 
 /** Faults of worlds in which hosts have several nodes. */

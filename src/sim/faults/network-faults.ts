@@ -22,7 +22,7 @@ export const NETWORK_FAULTS = {
       world.others(leader.name).flatMap((b) => both(leader.name, b)),
       ms,
     );
-    // The leader's next entries are then still on their way to the disk when another leader replaces them.
+    // The leader's next entries are then still being written to the disk when another leader replaces them.
     if (random.once(2)) leader.stallDisk(random.between(1_000, 6_000));
     return true;
   },

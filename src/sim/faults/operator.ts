@@ -26,7 +26,7 @@ const AGAIN_MS = [100, 1_000] as const;
  * must have ended.
  */
 const TIMEOUT_MS = 9_000;
-/** The same for `nodes forget`, which has several steps. */
+/** The timeout for `nodes forget`, which has several steps. */
 const FORGET_TIMEOUT_MS = 45_000;
 const LOOK_MS = 100;
 /** The time for which a machine continues to run after its node was removed, in milliseconds. */
@@ -111,7 +111,7 @@ export class Operator {
     return true;
   }
 
-  /** Drains a node by mistake, and ends that while its replicas may be on their way. */
+  /** Drains a node by mistake, and cancels the drain while its replicas may be moving. */
   drainByMistake(name: string, damaged: string | undefined): boolean {
     if (!this.#mayDrain(name, damaged)) return false;
     this.#draining = name;
@@ -151,7 +151,7 @@ export class Operator {
   /** Lets all groups join again. Without any group, shards have no home, and a node with such shards could never be drained. */
   rejoin(): void {
     this.#begin(async () => {
-      // A request to leave that is still on its way could otherwise take effect after the request to join.
+      // A request to leave that is still in flight could otherwise take effect after the request to join.
       while (this.#leaves > 0) await this.#sleep(LOOK_MS);
       // The list is made again for each attempt, since groups may have been removed.
       await this.#insist(() => {
@@ -183,7 +183,7 @@ export class Operator {
   }
 
   /**
-   * Must be called when the world has come to rest. Replaces the machine whose disk has lost data, and lets groups join again that
+   * Must be called when the world has converged. Replaces the machine whose disk has lost data, and lets groups join again that
    * left late.
    */
   tidyUp(damaged: string | undefined): void {

@@ -84,12 +84,12 @@ export const PROCESS_FAULTS = {
   'loop-stall': (scene) => pauseFor(scene, [20, 400]),
 
   /**
-   * The machine is suspended: its monotonic clock stands still, and those of the others continue. It is cut off from the network
+   * The machine is suspended: its monotonic clock stops, and those of the others continue. It is cut off from the network
    * before, so that it has requests which it could not complete. Only one machine is suspended at a time.
    */
   suspend: ({ world, machine, name, random, cut, later, until, happened }) => {
     const isOther = world.machines.some(({ process }) => process?.isSuspended);
-    // The first released build would execute its old requests again.
+    // The level 1 build would execute its old requests again.
     if (isOther || !isUp(machine) || machine.runs.level === FIRST_LEVEL) return false;
     const untilMs = random.between(0, 2_000);
     const ms = random.below(4) > 0 ? random.between(...NAP_MS) : random.between(...SLEEP_MS);

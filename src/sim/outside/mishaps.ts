@@ -9,7 +9,7 @@ import { type Offers, SCHEDULE } from './offers.ts';
 import type { Truth } from './truth.ts';
 import type { Witnesses } from './witnesses.ts';
 
-/** What a mishap works with. */
+/** The context in which an external fault runs. */
 export interface Day {
   readonly world: World;
   readonly store: SimStore;
@@ -160,7 +160,7 @@ export const MISHAPS = {
     const marks = world.machines.map(({ directoryMarks }) => directoryMarks);
     const originals = await copied(day, true);
     const before = new Set(store.plain.files.keys());
-    // Nothing tells a copy of whole disks from an original that has not run since.
+    // Nothing distinguishes a copy of whole disks from an original that has not run since.
     await runOn(day, copies, !isLater || random.once(2));
     truth.resume(false);
     await requests.sleep((SCHEDULE.keep + 1) * SCHEDULE.everyMs);

@@ -25,15 +25,15 @@ import type { World } from '../world.ts';
 import { scan, TABLES, type TableName, type Truth } from './truth.ts';
 
 export const SCHEDULE = { everyMs: 20_000, keep: 2 };
-/** After a mishap, the cluster has so long to recover, in milliseconds. It waits a minute before it follows a jump of its clocks. */
+/** The time that the cluster has to recover from an external fault. It waits a minute before it follows a jump of its clocks. */
 const RECOVERY_MS = 150_000;
 const RECENT_MS = 5_000;
 const TIMES_CHECKED = 6;
 const RESTORE_MS = 60_000;
 
 /**
- * The oracle for backups (P17 to P20): whatever is offered as restorable restores exactly, unless the cluster reports it as damaged. After a
- * mishap, the present is offered again, and the schedule goes on. Faults are thrown as `InvariantError`.
+ * The oracle for backups (P17 to P20): whatever is offered as restorable restores exactly, unless the cluster reports it as damaged. After
+ * an external fault, the present is offered again, and the schedule goes on. Faults are thrown as `InvariantError`.
  */
 export class Offers {
   /** The archives and backups of clones, whose writes the truth lacks. */

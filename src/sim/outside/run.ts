@@ -13,7 +13,7 @@ import { Witnesses } from './witnesses.ts';
 export const MISHAP_KINDS = Object.keys(MISHAPS) as readonly MishapKind[];
 
 export interface OutsideOptions extends Omit<RunOptions, 'faults' | 'drawn' | 'released'> {
-  /** The mishaps that may be drawn. By default, these are all. */
+  /** The external faults that may be drawn. By default, these are all. */
   readonly mishaps?: readonly MishapKind[] | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface OutsideReport extends Omit<Report, 'drawn'> {
 }
 
 const MISHAPS_A_MINUTE = 6;
-/** No mishap takes so long together with the recovery from it, in milliseconds. */
+/** An upper bound on the duration of an external fault and the recovery from it. */
 const MISHAP_MS_MAX = 600_000;
 const THRESHOLDS = {
   archiveMs: 1_000,
@@ -34,7 +34,7 @@ const THRESHOLDS = {
 
 /**
  * Runs a world in which the cluster works, and what surrounds it does not: its clocks, its backup store, and the people who copy its
- * directories. A mishap that rolls all directories back resets the checks, which rely on logs that never go back. One world in
+ * directories. A fault that rolls all directories back resets the checks, which rely on logs that never go back. One world in
  * three has a single host, which cannot outvote its clock.
  */
 export async function runOutsideWorld(options: OutsideOptions): Promise<OutsideReport> {

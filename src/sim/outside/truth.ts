@@ -15,7 +15,7 @@ interface State {
 
 const KEYS = 6;
 const THINK_MS = [100, 900] as const;
-/** The cluster's time is an estimate, which may be off by a round trip. In milliseconds. */
+/** The cluster's time is an estimate, which may be off by a round trip. */
 const ERROR_MS = 30;
 
 /** One writer, which knows what its tables were at each true time. Every write leaves a state that has never been before. */
@@ -37,7 +37,7 @@ export class Truth {
     this.#record(0, 0);
   }
 
-  /** Goes on writing. Writes that are not `recorded` go to a clone, and are no part of the truth. */
+  /** Goes on writing. Writes that are not `recorded` go to a clone, and are not part of the expected state. */
   resume(isRecorded = true): void {
     [this.#isWanted, this.#isRecorded] = [true, isRecorded];
     this.#writing ??= this.#writeAll();
@@ -68,7 +68,7 @@ export class Truth {
     );
   }
 
-  /** For reports. */
+  /** Formats a time for reports. */
   at(time: number): string {
     return JSON.stringify(this.#states.findLast(({ from }) => from <= time)?.items);
   }

@@ -3,7 +3,10 @@ import type { RegionWorlds } from './region-worlds.ts';
 import type { RegionWrite, WriteLedger } from './write-ledger.ts';
 
 export const TABLE = 'global';
-/** Clients use so many keys at a time, and move on by one key in so many milliseconds. Later writes thus do not cover up a mistake. */
+/**
+ * The number of keys that clients use at a time, and the interval at which that window advances by one key. Later writes thus do not cover
+ * up a mistake.
+ */
 const KEYS_IN_USE = 8;
 const KEY_MS = 300;
 export const LIFE_SECONDS_MAX = 6;
@@ -109,7 +112,7 @@ export class RegionClients {
   #begin(region: string, key: string): RegionWrite {
     const random = this.#random;
     const last = this.#ledger.of(key).findLast((write) => write.region === region);
-    // The same value again often changes nothing in its own region.
+    // Writing the same value again often changes nothing in its own region.
     const isRepeated = last && !last.expires && random.once(4);
     const value = isRepeated ? last.value : random.once(3) ? undefined : `v${++this.#values}`;
     const expires = !isRepeated && value !== undefined && random.once(4);

@@ -22,7 +22,7 @@ export class RegionWorlds {
   readonly worlds: ReadonlyMap<string, World>;
   /** In one direction, in milliseconds. */
   latencyMs: readonly [min: number, max: number] = [40, 60];
-  /** One in so many messages arrives a second time much later, and some are lost. 0: none. */
+  /** One in this many messages arrives a second time much later, and some are lost. 0: none. */
   mishapOnceIn = 0;
   /** Chooses further messages that are lost. */
   loses: ((message: Uint8Array) => boolean) | undefined;
@@ -37,7 +37,7 @@ export class RegionWorlds {
   /** The errors that were thrown instead of a response. */
   readonly errors: unknown[] = [];
   readonly #random: SimRandom;
-  /** As `from>to`. */
+  /** The cut links, each written as `from>to`. */
   readonly #cuts = new Set<string>();
   /** When each line has sent its queue. */
   readonly #freeAt = new Map<string, number>();
@@ -110,7 +110,7 @@ export class RegionWorlds {
     this.#cuts.clear();
   }
 
-  /** Delivers the second copies that are still on their way. */
+  /** Delivers the second copies that are still in flight. */
   deliverDoubled(): void {
     for (const deliver of this.#doubled.splice(0)) deliver();
   }

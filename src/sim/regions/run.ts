@@ -29,7 +29,7 @@ const HITS_MAX = 100;
 type Item = Readonly<Record<'pk' | 'v', { readonly S: string }>>;
 
 export interface RegionRunReport {
-  /** In words. There must be none. */
+  /** Descriptions of the faults that occurred. There must be none. */
   readonly faults: readonly string[];
   /** What has happened, with the times. */
   readonly events: readonly string[];
@@ -336,7 +336,10 @@ class RegionRun {
     this.#note(what);
   }
 
-  /** The region reaches only one of the others for a while. It is removed while it is away, and its table is deleted when it has found out. */
+  /**
+   * The region reaches only one of the others for a while. It is removed while it is unreachable, and its table is deleted when it has
+   * found out.
+   */
   async #lose(region: string, via: string): Promise<void> {
     await this.#until(() => this.#tableIn(region) !== undefined);
     const uuid = this.#tableIn(region)?.uuid;
@@ -455,7 +458,7 @@ class RegionRun {
     if (this.#hasSmallJournals || arn === undefined) return [];
     const rebuilt = new RebuiltTable(['pk']);
     const follower = new StreamFollower(arn, (record) => rebuilt.take(record));
-    // A shard is read after its parent, and a table has split and moved at most so many times.
+    // A shard is read after its parent, and a table has split and moved at most this many times.
     for (let rounds = 0; rounds < STREAM_ROUNDS; rounds++) await follower.round(ask);
     return [...rebuilt.faults, ...rebuilt.differences(itemsIn(this.#regions.world(region)))].map(
       (text) => `${region}: ${text}`,

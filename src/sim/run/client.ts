@@ -21,7 +21,7 @@ export interface Workload {
   finish?(): Promise<unknown>;
   /** Reads the final state of a world at rest. */
   readAtRest?(): Promise<unknown>;
-  /** The same, after all other workloads have sent their last requests. */
+  /** Reads the final state after all other workloads have sent their last requests. */
   readLast?(): Promise<unknown>;
   /** Checks what must still hold long after the last request. It may take up to a day. */
   linger?(): Promise<unknown>;

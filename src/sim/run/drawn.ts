@@ -147,7 +147,7 @@ export function drawBackups(random: SimRandom): Pick<Drawn, 'storeMoods' | 'hasT
 
 /**
  * Gives some hosts several nodes: in one world in six that may have all faults, and in those that ask for a fault of hosts. `random` is a
- * stream of its own, too. The released build knows no hosts, so that a world which begins with it has none.
+ * stream of its own, too. Builds before level 4 do not know hosts, so a world that begins with an older build has none.
  */
 export function withHosts(
   drawn: Drawn,
@@ -173,7 +173,7 @@ function isOfHosts(kind: FaultKind): boolean {
   return kind in HOST_FAULTS;
 }
 
-/** Draws the options of a world. Those in `given` are not drawn. */
+/** Draws the options of a world. The options in `given` are not drawn. */
 export function draw(
   nodes: number,
   faults: readonly FaultKind[],

@@ -25,7 +25,7 @@ interface Known {
 export class ExpiryClient implements Client {
   readonly #world: World;
   readonly #requests: Requests;
-  /** Those for which no request is in flight. An item is given up when the outcome of a write is unknown. */
+  /** The items for which no request is in flight. An item is abandoned when the outcome of a write is unknown. */
   readonly #items: Known[] = [];
   #keys = 0;
   #hasTable = false;

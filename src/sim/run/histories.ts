@@ -40,7 +40,7 @@ export class Histories {
     return ++this.#stamps;
   }
 
-  /** Returns the stamp for a read that is called now. */
+  /** Returns the timestamp for a read that is called now. */
   calledAt(isConsistent: boolean): Stamp {
     return isConsistent ? this.stamp() : EVER;
   }

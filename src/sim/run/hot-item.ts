@@ -38,14 +38,14 @@ export class HotItem {
     return kind === 'done' || kind === 'failed';
   }
 
-  /** Sends so many updates at once. One in `returnsOnceIn` asks for the whole item. */
+  /** Sends `count` updates at once. One in `returnsOnceIn` asks for the whole item. */
   async update(count: number, returnsOnceIn: number, random: SimRandom): Promise<void> {
     this.#caller.spentBytes += UPDATE_WEIGHT * count * this.bytes;
     const update = () => this.#update(random.once(returnsOnceIn), random);
     await Promise.all(Array.from({ length: count }, update));
   }
 
-  /** Sends so many puts at once whose conditions fail, and which return the item. */
+  /** Sends `count` puts at once whose conditions fail, and which return the item. */
   async fail(count: number, random: SimRandom): Promise<void> {
     const put = async () => {
       const before = [...this.#acknowledged];

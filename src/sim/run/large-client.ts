@@ -6,7 +6,10 @@ import { LargeCaller } from './large-caller.ts';
 import { LargeItems } from './large-items.ts';
 import { LargeTable } from './large-table.ts';
 
-/** The client may spend so many bytes in a simulated second, for so many seconds (`LargeCaller.spentBytes`). This keeps a world affordable. */
+/**
+ * The client's budget in bytes per simulated second, and the number of seconds for which it gets that (`LargeCaller.spentBytes`). This
+ * keeps a world affordable.
+ */
 const BYTES_PER_SECOND = 200_000;
 const SECONDS_MAX = 120;
 
@@ -72,7 +75,7 @@ export class LargeClient implements Client {
     ])();
   }
 
-  /** Reads all items when the world has come to rest. */
+  /** Reads all items when the world has converged. */
   async readAtRest(random: SimRandom): Promise<void> {
     if (!this.#isPrepared) return;
     if ((await this.hot.read(random)) && (await this.items.readAll(random))) return;

@@ -48,7 +48,7 @@ export class LargeItems {
   readonly #caller: LargeCaller;
   readonly #table: LargeTable;
   readonly #histories = new Histories();
-  /** By the attribute `put`. */
+  /** Keyed by the attribute `put`. */
   readonly #versions = new Map<string, Version>();
   /** The last version that was sent for each number. */
   readonly #latest = new Map<number, Version>();

@@ -10,7 +10,7 @@ const EXPRESSION_BYTES_MAX = 4096;
 const DEPTH_MAX = 32;
 /** Each term of the long condition has three of the 300 operators that an expression may have. */
 const CONDITION_TERMS = 99;
-/** So many items share a partition key. */
+/** The number of items that share a partition key. */
 const PARTITION_ITEMS = 4;
 
 export type Value =
@@ -32,7 +32,7 @@ export interface ItemPlan {
   /** The size as DynamoDB counts it. The item is larger if its keys need more. */
   readonly bytes: number;
   readonly filling: Filling;
-  /** The item has the keys of so many global indexes, and of all local ones unless this is 0. */
+  /** The item has the keys of this many global indexes, and of all local ones unless this is 0. */
   readonly indexes: number;
 }
 
@@ -100,7 +100,7 @@ export class LargeTable {
     return padded(number, this.#indexSortBytes);
   }
 
-  /** How many copies of an item are stored if it is in so many global indexes, at most. */
+  /** How many copies of an item are stored if it is in this many global indexes, at most. */
   copies(indexes: number): number {
     return 1 + this.globals.slice(0, indexes).filter((kind) => kind !== 'KEYS_ONLY').length;
   }
@@ -171,7 +171,7 @@ function textOf(length: number, random: SimRandom): string {
   return ''.padEnd(length, `${random.uint32().toString(36)} `);
 }
 
-/** A value of at most so many bytes. */
+/** A value of at most the given size. */
 function filled(filling: Filling, bytes: number, random: SimRandom): Value {
   const many = <T>(each: number, make: (i: number) => T) =>
     Array.from({ length: Math.floor((bytes - 3) / each) }, (_, i) => make(i));

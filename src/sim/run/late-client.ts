@@ -60,7 +60,7 @@ export class LateClient implements Client {
   /** Delivers all attempts after a delay, in a world at rest. Rejects if one of them has an effect. */
   async deliverAfter(delayMs: number, random: SimRandom): Promise<void> {
     if (this.#held.length === 0) return;
-    // The session time of a group stands still until its leader has had a write.
+    // The session time of a group does not advance until its leader has had a write.
     for (const { newer } of this.#held) await this.#requests.send(newer, random);
     await this.#requests.sleep(delayMs);
     for (const held of this.#held.splice(0)) {

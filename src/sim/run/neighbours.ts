@@ -18,11 +18,11 @@ const LATENCY_MS_MAX = 2;
 const PAUSE_MS = 25;
 /** Enough for every group to have some. */
 const QUIET_ITEMS = 32;
-/** The updates of one burst rewrite so many bytes of the hot item. Without admission, this takes the nodes 1.2 s. */
+/** The updates of one burst rewrite this many bytes of the hot item. Without admission, this takes the nodes 1.2 s. */
 const HOT_BYTES = 12 * MIB;
 /** The bytes that a burst of failed conditions asks for. */
 const RETURNED_BYTES = 3 * MIB;
-/** The burst of puts stores about so many bytes in the table and its indexes. */
+/** The burst of puts stores about this many bytes in the table and its indexes. */
 const PUT_BYTES = 4 * MIB;
 /** The free space of the engines, which is so small that the bursts reach the limits for outboxes and stored responses. */
 const FREE_BYTES = 24 * MIB;

@@ -52,7 +52,7 @@ export class Processors {
     if (process.busyMs) return undefined;
     const machine = this.#world.machines.find((one) => one.process === process);
     const [replica] = machine?.node?.replicas.all() ?? [];
-    // The first released builds do not count their work.
+    // The oldest builds do not count their work.
     const work = replica?.state.work;
     if (!work) return undefined;
     const processor = new Processor(this.#world.time, process, () => this.#slowdown * msFor(work));

@@ -220,7 +220,7 @@ export class Requests {
 
   /**
    * Returns the time since when the process must include all writes that it has acknowledged. If requests take long, a group may
-   * have no leader. The first released build does not promise this at all.
+   * have no leader. The level 1 build does not promise this at all.
    */
   #insistsSince(life: string): number {
     const { time, machines } = this.#world;

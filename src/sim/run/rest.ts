@@ -12,16 +12,16 @@ import type { Clients } from './clients.ts';
 
 /** The time without faults after which all operations must have ended and all replicas must have all data, in milliseconds. */
 const REST_MS_MAX = 120_000;
-/** The same for the balance of the shards. The balancer takes one step every ten seconds, and merges idle shards first. */
+/** The timeout for balancing the shards. The balancer takes one step every ten seconds, and merges idle shards first. */
 const EVEN_MS_MAX = 900_000;
 const LOOK_MS = 100;
-/** The same for the work of clients that faults have delayed, such as backups. */
+/** The timeout for the work of clients that faults have delayed, such as backups. */
 const FINISH_MS_MAX = 300_000;
 
 /**
- * Waits until a world without faults has come to rest. All operations must end, the operator's tasks must be completed, and every
+ * Waits until a world without faults has converged. All operations must end, the operator's tasks must be completed, and every
  * replica and shard must be in its place with all data. Then the machine that has lost data is replaced, groups that left join
- * again, the shards are distributed evenly, and the world must come to rest again. If it does not, the function returns what is
+ * again, the shards are distributed evenly, and the world must converge again. If it does not, the function returns what is
  * missing, in words.
  */
 export async function comeToRest(

@@ -66,7 +66,7 @@ export interface SimulatedEvent {
 }
 
 /**
- * `correctness` means that a promise was broken, `liveness` that work starved or the world did not come to rest, and `crash` that a node or the
+ * `correctness` means that a promise was broken, `liveness` that work starved or the world did not converge, and `crash` that a node or the
  * simulator failed.
  */
 export type Outcome = 'clean' | 'correctness' | 'liveness' | 'crash';
@@ -105,7 +105,7 @@ const QUICK_BACKUPS = {
 
 /**
  * Runs one world. After a time with clients and faults, all faults end. Background work must make progress while the clients go on, and
- * the world must come to rest when they stop. Then the histories of the clients are checked.
+ * the world must converge when they stop. Then the histories of the clients are checked.
  */
 export async function runWorld(options: RunOptions): Promise<Report> {
   const { seed, minutes, onProgress } = options;

@@ -63,7 +63,7 @@ export class SingleClient implements Client {
     }
   }
 
-  /** Reads every item from any replica. When the world has come to rest, each must return the final state. */
+  /** Reads every item from any replica. When the world has converged, each must return the final state. */
   async readAtRest(random: SimRandom): Promise<void> {
     const names = ITEM_KINDS.flatMap((kind) =>
       Array.from({ length: this.#shared.keys }, (_, number) => itemName(kind, number)),

@@ -34,7 +34,7 @@ interface WorkloadKind {
   open(context: WorkloadContext): Workload | undefined;
 }
 
-/** The number of clients that read all items when the world has come to rest. Each may reach another replica. */
+/** The number of clients that read all items when the world has converged. Each may reach another replica. */
 const READERS = 3;
 /** The clients that read a global index after each of their writes, in worlds that add and delete indexes. */
 const INDEX_READERS = 2;

@@ -84,7 +84,7 @@ export class RebuiltTable {
   }
 }
 
-/** The same text for equal values, in whichever order their members are. */
+/** Returns a canonical text for a value, regardless of the order of its members. */
 function textOf(image: Image | undefined): string {
   if (!image) return ABSENT;
   return JSON.stringify(image, (_, value: unknown) =>

@@ -9,7 +9,7 @@ export const BOTH_IMAGES = 'NEW_AND_OLD_IMAGES';
 /** The tables of the other clients that have small items. */
 const FOLLOWED = /^(simulated|transacted|expiring|passing-\d+)$/;
 const ROUNDS_MAX = 2_000;
-/** A request that was given up may still take effect at rest, between the scan and the last records. */
+/** A request that was abandoned may still take effect at rest, between the scan and the last records. */
 const COMPARISONS_MAX = 3;
 
 interface Followed {
@@ -32,7 +32,7 @@ export interface StreamOptions {
   readonly switches: boolean;
   /** Whether any group has deleted records early. */
   readonly hasTrimmed: () => boolean;
-  /** Whether no node runs a released build, whose empty pages may come from a replica that is behind. */
+  /** Whether no node runs an older build, whose empty pages may come from a replica that is behind. */
   readonly isUpgraded: () => boolean;
 }
 

@@ -43,7 +43,7 @@ export type Address = ReturnType<typeof addressOf>;
 /** One kind of transactions, with the checks of what they see. */
 export interface Workload {
   operate(random: SimRandom): Promise<void>;
-  /** Reads everything when all has come to rest. Resolves with false if that was not possible. */
+  /** Reads everything when the world has converged. Resolves with false if that was not possible. */
   readAll(random: SimRandom): Promise<boolean>;
   /** The faults that were found, in words. */
   faults(): readonly string[];
@@ -128,7 +128,7 @@ function writtenOf(ending: Ending): Written {
   return { outcome: 'unknown' };
 }
 
-/** Draws so many different members, or all. */
+/** Draws `count` distinct members, or all. */
 export function someOf<T>(all: readonly T[], count: number, random: SimRandom): T[] {
   const rest = [...all];
   return all.slice(0, count).flatMap(() => rest.splice(random.below(rest.length), 1));

@@ -17,7 +17,7 @@ import {
   type Workload,
 } from './caller.ts';
 
-/** A list is replaced by a new one after so many appends, so that reads stay short. */
+/** A list is replaced by a new one after this many appends, so that reads stay short. */
 const APPENDS_MAX = 30;
 const ITEMS_MAX = 4;
 /** A read is sent at the virtual time of the response before it, and yet comes after that. */

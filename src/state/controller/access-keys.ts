@@ -7,7 +7,7 @@ import type { AccessKey, TablePolicy } from './types.ts';
 /** Every node has all keys in memory, and a node that starts gets them in one message. */
 const ACCESS_KEYS_MAX = 1_000;
 
-/** Creates or replaces a key. Of two changes that were made from the same revision, the second one is refused. */
+/** Creates or replaces a key. If two changes were made from the same revision, the second one is refused. */
 export function putKey({ map }: ControllerState, { key, replaces }: Command<'put-key'>): Change {
   const { keys = [] } = map;
   const old = keys.find(({ name }) => name === key.name);
@@ -59,7 +59,7 @@ function boundTo(
   return { ...policy, keys: [...keys, { name, id }] };
 }
 
-/** JSON can write any character of a principal as an escape. Binding a name that is no principal has no effect. */
+/** JSON can write any character of a principal as an escape. Binding a name that is not a principal has no effect. */
 function mayName(text: string, name: string): boolean {
   const plain = text
     .replace(/\\u([0-9a-f]{4})/gi, (_, hex: string) =>

@@ -9,7 +9,7 @@ export interface ControllerState {
   readonly nextTable: TableId;
   readonly nextShard: ShardId;
   /**
-   * The next group id. It is above that of every group that ever existed, so that a node that was away cannot mistake one group for
+   * The next group id. It is above that of every group that ever existed, so that a node that was down cannot mistake one group for
    * another.
    */
   readonly nextGroup: GroupId;

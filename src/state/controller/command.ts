@@ -111,7 +111,7 @@ type UntimedCommand =
       readonly policy: TablePolicy | undefined;
       readonly expected: string | undefined;
     }
-  /** The same for a stream. The outcome is `no-table` if the stream is gone. */
+  /** Sets or removes the policy of a stream, with the same check of the revision. The outcome is `no-table` if the stream is gone. */
   | {
       readonly kind: 'set-stream-policy';
       readonly request: RequestToken;
@@ -261,18 +261,18 @@ type UntimedCommand =
   | {
       readonly kind: 'undrain-node';
       readonly node: NodeName;
-      /** The nodes that cannot be reached. Moves away from them go on. From level 4 on. */
+      /** The nodes that cannot be reached. Moves away from them go on. Only set from level 4 on. */
       readonly down?: readonly NodeName[];
       readonly request?: RequestToken;
     }
-  /** Removes a node for good. This is refused while it has a replica. */
+  /** Removes a node permanently. This is refused while it has a replica. */
   | {
       readonly kind: 'remove-node';
       readonly node: NodeName;
       readonly request?: RequestToken;
     }
   /**
-   * Removes nodes that are lost for good with all their data. Their groups continue without them. This is refused if a group has no
+   * Removes nodes that are lost permanently with all their data. Their groups continue without them. This is refused if a group has no
    * other replica, since its data is lost. A group that has lost its majority must have been told before to continue without it.
    * From level 4 on, a recovery takes the place of this command.
    */
@@ -312,7 +312,7 @@ type UntimedCommand =
       readonly down: readonly NodeName[];
       readonly dead: readonly NodeName[];
     }
-  /** Adds an empty data group, unless so many have joined. It gets no replica on a node that is `down`. */
+  /** Adds an empty data group, unless `upTo` groups have joined. It gets no replica on a node that is `down`. */
   | { readonly kind: 'add-group'; readonly upTo: number; readonly down: readonly NodeName[] }
   /** Limits the background work of each node; null: no limit. */
   | {
@@ -398,7 +398,7 @@ type BackupCommand =
       readonly after: string | undefined;
       readonly file: string;
       readonly found: string | undefined;
-      /** The claim begins anew for this reason: in another store, or under a new `id`, which leaves all files to the former one. */
+      /** The claim starts over for this reason: in another store, or under a new `id`, which leaves all files to the former one. */
       readonly anew?: { readonly reason: string; readonly id?: string | undefined } | undefined;
       readonly time: number;
     }

@@ -49,7 +49,7 @@ function recordKey(space: number, id: number): Uint8Array {
 /** The state except the groups, tables, keys and streams, each of which has a record of its own. */
 interface Head extends Omit<ControllerState, 'map'> {
   readonly map: Omit<ClusterMap, 'groups' | 'tables' | 'keys' | 'streams' | 'level'> & {
-    /** Undefined at level 1, so that the first released build finds the same record that it would write itself. */
+    /** Undefined at level 1, so that the level 1 build finds the same record that it would write itself. */
     readonly level?: FeatureLevel;
     /** All groups, in states of builds in which they had no records of their own. */
     readonly groups?: readonly GroupRecord[];

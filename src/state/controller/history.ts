@@ -38,7 +38,7 @@ function keyOf(number: ConfigNumber): Uint8Array {
 export class History {
   /** In ascending order of the numbers. The first one is complete. */
   readonly #kept = new Map<ConfigNumber, Kept>();
-  /** The same numbers: each complete record with the changes after it. */
+  /** The retained numbers in runs: each complete record with the changes after it. */
   #runs: ConfigNumber[][] = [];
   #bytes = 0;
   #newest: ConfigNumber = 0;

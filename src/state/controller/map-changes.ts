@@ -35,9 +35,9 @@ export type MapVersion = Pick<ClusterMap, 'number' | 'digest'>;
 export interface MapChanges extends MapVersion {
   readonly from: ConfigNumber;
   readonly clusterId: string;
-  /** Undefined if the sender is a node of the first released build. */
+  /** Undefined if the sender is a node of the level 1 build. */
   readonly level?: FeatureLevel;
-  /** That of the new map, whether or not it has changed. */
+  /** The limit in the new map, whether or not it has changed. */
   readonly backgroundLimit?: number | undefined;
   /** Likewise. */
   readonly leaderZone?: string | undefined;

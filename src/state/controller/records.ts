@@ -12,7 +12,7 @@ interface Identified {
   readonly id: number;
 }
 
-/** Up to so many changes are made in a copy of the list. With more, the list is sorted anew. */
+/** Up to this many changes are made in a copy of the list. With more, the list is sorted again. */
 const FEW = 32;
 
 /** How a list was made from another one. It keeps no list in memory. */
@@ -25,7 +25,7 @@ interface Origin {
 }
 
 const ORIGINS = new WeakMap<readonly Identified[], Origin>();
-/** After so many generations the ancestors are forgotten, and lists are compared completely once. */
+/** After this many generations the ancestors are forgotten, and lists are compared completely once. */
 const DEPTH_MAX = 256;
 
 /** The ids of the records in which two lists may differ, in ascending order; undefined if they have no common ancestor. */

@@ -74,7 +74,7 @@ export interface GroupRecord {
   readonly plan: number;
   /** True until the group has reported that `replicas` are its voters. It changes only one thing at a time. */
   readonly changing: boolean;
-  /** Set until then if a replica that was to be removed stays after all. From level 4 on. */
+  /** Set until then if a replica that was to be removed stays after all. Only set from level 4 on. */
   readonly isRedirected?: true;
   /** Whether the group takes part in the distribution of shards. The shards of a group that has left move to others. */
   readonly joined: boolean;
@@ -247,7 +247,7 @@ export interface GlobalIndexSpec {
   readonly isDeleted?: true | undefined;
 }
 
-/** The same properties of an index as in `TableSpec`. */
+/** The throughput of an index, with the same members as in `TableSpec`. */
 export interface IndexThroughput extends Pick<TableSpec, 'onDemandMaximum' | 'warmThroughput'> {
   readonly readCapacity: number;
   readonly writeCapacity: number;
@@ -271,7 +271,7 @@ export function localIndexesOf({
   }));
 }
 
-/** The global indexes of a table, as its shards need them. Those that are being deleted are left out. */
+/** The global indexes of a table, as its shards need them. Indexes that are being deleted are left out. */
 export function globalIndexesOf({ spec }: Pick<Table, 'spec'>): readonly SecondaryIndex[] {
   return (spec.globalIndexes ?? [])
     .filter(({ isDeleted }) => !isDeleted)
@@ -356,9 +356,9 @@ export interface Table {
   /** Set while the table is being restored or imported. It is CREATING until then. */
   readonly restore?: TableRestore | undefined;
   readonly origin?: TableOrigin | undefined;
-  /** Only in clusters of level 5 or higher. That of a global index is in the table of its entries, and so ends with the index. */
+  /** Only in clusters of level 5 or higher. The setting of a global index is in the table of its entries, and so ends with the index. */
   readonly insights?: Insights | undefined;
-  /** By the ids of the table and its global indexes. Only in clusters of level 6 or higher. */
+  /** Keyed by the ids of the table and its global indexes. Only in clusters of level 6 or higher. */
   readonly throughputHistory?: Readonly<Record<TableId, ThroughputHistory>> | undefined;
   /** Set if the table has or had replicas in other regions. Only in clusters of level 5 or higher. */
   readonly replication?: TableReplication | undefined;
@@ -463,7 +463,7 @@ export interface KeySettings {
   readonly name: string;
   /** JSON in the language of IAM. */
   readonly policy: string;
-  /** Requests a second on each node. Undefined is no limit. */
+  /** Requests a second on each node. Undefined means unlimited. */
   readonly rate: number | undefined;
   /** The newest one first, which was made at `rotatedAt`, in milliseconds since the epoch. */
   readonly secrets: readonly SealedSecret[];
@@ -482,7 +482,7 @@ export interface ClusterMap {
   readonly number: ConfigNumber;
   /**
    * The CRC-32C of all commands that have changed the map. Two maps are the same if both number and digest are. The number alone is
-   * not enough: if a controller has lost its majority for good, it may continue from an older map than others have seen, and use
+   * not enough: if a controller has lost its majority permanently, it may continue from an older map than others have seen, and use
    * the same numbers again.
    */
   readonly digest: number;

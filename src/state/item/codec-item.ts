@@ -22,7 +22,7 @@ import type { StoredItem } from './operation.ts';
 /** The layouts that one command or block has spelled out so far. The ids of a dictionary would mean nothing outside its group. */
 export class EarlierLayouts {
   readonly #layouts: Layout[] = [];
-  /** By their checksums. Only writers fill this. */
+  /** Keyed by their checksums. Only writers fill this. */
   #numbers: Map<number, number> | undefined;
   #indexed = 0;
 

@@ -129,7 +129,7 @@ export function writeWriteOutcome(writer: ByteWriter, outcome: WriteOutcome): vo
     case 'written':
       writer.varint(outcome.sizeBefore).varint(outcome.sizeAfter);
       writeOptional(writer, outcome.attributes);
-      // Tables without indexes have the same outcome as in the first released build.
+      // Tables without indexes have the same outcome as in the level 1 build.
       if (outcome.indexUnits) writeIndexUnits(writer, outcome.indexUnits);
       break;
     case 'condition-failed':
@@ -228,7 +228,7 @@ export function writePageOutcome(writer: ByteWriter, outcome: PageOutcome): void
   for (const item of outcome.items) writer.bytes(item);
   writer.varint(outcome.count).varint(outcome.scannedCount).varint(outcome.bytesRead);
   writeOptional(writer, outcome.lastKey);
-  // The first released build knows neither part, and asks for no page that has one.
+  // The level 1 build knows neither part, and asks for no page that has one.
   const { fetched, work } = outcome;
   if (fetched || work) writer.varint(fetched?.bytes ?? 0).varint(fetched?.units ?? 0);
   if (work)

@@ -61,7 +61,7 @@ export function namesIn(condition: Condition | undefined): string[] {
   return condition ? pathsOf(condition).map(([head]) => head) : [];
 }
 
-/** The same for those that an update reads or changes. */
+/** The top-level attributes that an update reads or changes. */
 export function namesInUpdate(update: Update): string[] {
   const names: string[] = [];
   for (const action of update) {

@@ -107,7 +107,7 @@ export class PageCollector {
     }
   }
 
-  /** The filter sees what an index has, and no more. Of a compact item, no other attributes are decoded in the first place. */
+  /** The filter sees what an index has, and no more. For a compact item, no other attributes are decoded in the first place. */
   #visibleOf(stored: StoredItem): Item | undefined {
     const item = this.#seen?.lend(stored);
     const attributes = this.#operation.index?.attributes;

@@ -28,7 +28,8 @@ export function applyUpdate(
   if (!item && update.length > 0 && update.every(onlyTakesAway))
     return { ok: true, item: undefined };
   const changes: [Path, Change][] = [];
-  // Each action may copy the largest attribute. The released build makes all copies first, and may find another error meanwhile (V3).
+  // Each action may copy the largest attribute. Builds without `bounded-updates` make all copies first, and may find another error
+  // meanwhile (V3).
   const endsEarly = supports(level, 'bounded-updates') && update.length > 2;
   let bytes = 0;
   for (const action of update) {

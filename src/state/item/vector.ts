@@ -25,7 +25,7 @@ export interface VectorSettings {
   readonly filters: readonly { readonly name: string; readonly type: KeyType }[];
 }
 
-/** A canonical number with at most so many characters is below 1E38. */
+/** A canonical number with at most this many characters is below 1E38. */
 const SURELY_FINITE_LENGTH = 38;
 
 /** Whether the value is a number within the range of float32. */

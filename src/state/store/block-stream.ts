@@ -70,7 +70,7 @@ export class BlockStream {
     this.#openLength += length;
   }
 
-  /** After a restart. The bytes are copied. */
+  /** Restores the state after a restart. The bytes are copied. */
   restore(closed: number, open: Uint8Array): void {
     this.#closed = closed;
     this.#open = open.slice();

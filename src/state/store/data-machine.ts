@@ -40,7 +40,7 @@ const DIGEST_INTERVAL_MS = 1_000;
 const DIGESTS_KEPT = 32;
 /**
  * Names what goes into a digest. Replicas compare digests of one version only, so that a group of the first level keeps the version of the
- * released build (V3).
+ * level 1 build (V3).
  */
 const DIGEST_VERSION = 4;
 const FIRST_DIGEST_VERSION = 3;
@@ -54,7 +54,7 @@ const FIRST_DIGEST_VERSION = 3;
 export class DataMachine {
   readonly responses: StoredResponses;
   readonly #group: GroupState;
-  /** For the next entry. */
+  /** The data that was read ahead for the next entry. */
   #ahead: ReadAhead | undefined;
   #digests: StateDigest[] = [];
 
@@ -82,7 +82,7 @@ export class DataMachine {
     return this.#group.shards.summed;
   }
 
-  /** Those of one table, or of all. */
+  /** The shards of one table, or of all tables. */
   shards(table?: number): IterableIterator<Readonly<Shard>> {
     return this.#group.shards.all(table);
   }
@@ -251,7 +251,7 @@ export class DataMachine {
     return this.#group.shards.voting(place) !== undefined;
   }
 
-  /** The records of transactions for which the group answers. Those of shards that come or go are left out. */
+  /** The records of transactions for which the group answers. Records of shards that are moving in or out are omitted. */
   transactions(): ItemRecord[] {
     return this.#group.ledger.recordsIn((place) => this.answersFor(place));
   }

@@ -175,7 +175,7 @@ export class IdempotencyStore {
     return this.#renew(this.#find(token, state, WITHOUT_KIND, place), isFirst, writes);
   }
 
-  /** The same for all tokens of one entry, from level 2 on. See {@link adopt} for why they come together. */
+  /** Like `again`, for all tokens of one entry, from level 2 on. See {@link adopt} for why they come together. */
   againAll(
     tokens: readonly PlacedToken[],
     isFirst: boolean | undefined,
@@ -191,7 +191,7 @@ export class IdempotencyStore {
     return this.#findEach(tokens, state, WITHOUT_KIND).map((one) => one?.entry.outcome);
   }
 
-  /** The same for one token. */
+  /** Like `findAll`, for one token. */
   protected peek(token: RetryToken, place: StoragePlace, state: Reader): Uint8Array | undefined {
     return this.#find(token, state, WITHOUT_KIND, place)?.entry.outcome;
   }

@@ -82,7 +82,7 @@ export class IndexOutbox {
   #size: Size = { ...EMPTY };
   #noted = 0;
 
-  /** `guessOwed` estimates the owed bytes for a change that was not made here, by the storage key of its item. */
+  /** `guessOwed` estimates the pending bytes for a change that was not made here, by the storage key of its item. */
   constructor(guessOwed: (item: Uint8Array) => number) {
     this.#guessOwed = guessOwed;
   }
@@ -122,8 +122,8 @@ export class IndexOutbox {
 
   /**
    * Returns a function that says whether all changes are gone that the table has now in this range of storage keys. Later changes do not
-   * count, so that a steady stream of writes starves nobody. All calls together look at each change once. The result stays false if the
-   * outbox is restored before.
+   * count, so that a steady stream of writes cannot starve the caller. All calls together look at each change once. The result stays false
+   * if the outbox is restored before.
    */
   mark(table: number, from: Uint8Array, to: Uint8Array): () => boolean {
     const changes = this.#tables.get(table)?.changes ?? new Set<Change>();
@@ -196,7 +196,10 @@ export class IndexOutbox {
     }
   }
 
-  /** The changes of a table, item by item. The items are in the order of their oldest changes, and so many of them are skipped. */
+  /**
+   * The changes of a table, item by item. The items are in the order of their oldest changes, and the first `skippedItems` of them are
+   * skipped.
+   */
   *changesOf(table: number, skippedItems: number, state: Reader): Iterable<PendingChange> {
     let toSkip = skippedItems;
     for (const oldest of this.#tables.get(table)?.changes ?? []) {

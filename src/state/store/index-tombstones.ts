@@ -8,7 +8,9 @@ import { removedBefore, removedKey } from './keys.ts';
  */
 export const ENTRY_LIFE_MS = 20_000;
 
-/** A command changes at most so many entries. So many records are deleted with each entry of the log, so that they cannot pile up. */
+/**
+ * The maximum number of entries that a command changes. Each log entry deletes as many old records, so that they cannot pile up.
+ */
 export const ENTRIES_MAX = 512;
 
 /**

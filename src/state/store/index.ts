@@ -13,7 +13,9 @@
  * Begin with `data-machine.ts`. `commands/` has one file for each kind of command, `queries/` one for each kind of read, and `sections/`
  * one for each kind of state that moves with a shard. `transactions/` has the locks and votes of transactions, `expiry/`
  * the index of the items that have a time to live, `journal/` the records of streams, archives and feeds, `backups/` the cuts of
- * backups, `replication/` the stamps and tombstones of global tables, and `vectors/` the search of vector indexes.
+ * backups, `regions/` the timestamps and tombstones of global tables, and `vectors/` the search of vector indexes.
+ * `shards/` has the records of shards, `indexes/` the secondary indexes, `retries/` what deduplicates repeated commands, and `compact/` the
+ * dictionaries of compact items.
  */
 
 export type { Mark } from './backups/mark.ts';

@@ -116,7 +116,7 @@ export class ItemChange {
 
   /**
    * Counts the effect in the shard, and adds the writes for the item, its indexes and the logs of changes. Only the change of a transaction
-   * has a mark. Returns the stamp of the change if the table is archived.
+   * has a mark. Returns the timestamp of the change if the table is archived.
    */
   install(
     group: GroupState,
@@ -231,7 +231,7 @@ export class ItemChange {
     return this.#isSame;
   }
 
-  /** A transaction that was prepared before any of its tables was archived has no stamp. It precedes every time that can be restored. */
+  /** A transaction that was prepared before any of its tables was archived has no timestamp. It precedes every time that can be restored. */
   #archive(
     archive: number,
     mark: Mark | undefined,

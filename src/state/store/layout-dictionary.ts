@@ -31,7 +31,7 @@ const TABLE_NAME_BYTES_MAX = 32 * 1024;
 const NESTED_SHARE = 3 / 4;
 
 interface TableLayouts {
-  /** By the checksums of the layouts. Of two with one checksum, only the first is shared. */
+  /** Keyed by the checksums of the layouts. If two checksums collide, only the first layout is shared. */
   readonly ids: Map<number, number>;
   bytes: number;
   readonly names: NameDictionary;

@@ -18,7 +18,7 @@ export class NameDictionary {
   #bytes = new Uint8Array(0);
   /** Where each name ends. */
   readonly #ends = [0];
-  /** By hashes of the names. Of two with one hash, only the first gets a number. */
+  /** Keyed by hashes of the names. If two hashes collide, only the first name gets a number. */
   readonly #numbers = new Map<number, number>();
 
   get count(): number {

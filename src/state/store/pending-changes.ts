@@ -23,7 +23,7 @@ export interface ChangedIndex {
   readonly left: Uint8Array | undefined;
 }
 
-/** A change as the engine has it, on its way to another group with its shard. */
+/** A change in its stored form, as it moves to another group with its shard. */
 export interface StoredChange {
   /** See {@link PendingChange}. */
   readonly id: Uint8Array;

@@ -47,10 +47,10 @@ export type OverloadReason = (typeof OVERLOAD_REASONS)[number];
 export type GroupReply =
   /** An encoded {@link CommandResult}. */
   | { readonly kind: 'result'; readonly result: Uint8Array }
-  /** The same for `prepare`, with the highest age of a transaction that the leader has seen. */
+  /** The result of `prepare`, with the highest age of a transaction that the leader has seen. */
   | { readonly kind: 'votes'; readonly result: Uint8Array; readonly age: number }
   | QueryReply
-  /** The request has waited for a transaction in vain, and nothing was done. */
+  /** The request has timed out while waiting for a transaction, and nothing was done. */
   | { readonly kind: 'locked' }
   | { readonly kind: 'units'; readonly units: number }
   /** The change log no longer has all changes that the copy needs to go on at the cursor. */
@@ -60,9 +60,9 @@ export type GroupReply =
   | { readonly kind: 'wrong-shard' }
   /** The request was refused early, and nothing was done (S4). The reason is sent only in clusters of level 4 or higher. */
   | { readonly kind: 'overloaded'; readonly reason?: OverloadReason }
-  /** The same, because this global index has to apply many changes first (I6). Only in clusters of level 2 or higher. */
+  /** The request was refused early because this global index has to apply many changes first (I6). Only in clusters of level 2 or higher. */
   | { readonly kind: 'index-behind'; readonly index: string }
-  /** The same, because the disk of this node is full. Only in clusters of level 2 or higher. */
+  /** The request was refused early because the disk of this node is full. Only in clusters of level 2 or higher. */
   | { readonly kind: 'disk-full'; readonly node: string }
   /** It is not known whether the request took effect: leadership was lost, the node stops, or the connection broke. */
   | { readonly kind: 'unknown' };

@@ -10,7 +10,7 @@ import {
   type StateRange,
 } from '../../storage/engine/index.ts';
 
-/** The ranges that a command will read one after the other, until it has found so many keys. */
+/** The ranges that a command will read one after the other, until it has found this many keys. */
 export interface PlannedReads {
   readonly ranges: readonly Range[];
   readonly keys: number;

@@ -43,7 +43,7 @@ export interface MovedAnswer {
 /** A response, with the place of its item, by which the responses of a shard are found. */
 interface Answer extends StoragePlace {
   readonly result: Uint8Array;
-  /** Counts the session's responses. They are stored in this order, as released builds store them (V3). */
+  /** Counts the session's responses. They are stored in this order, as older builds store them (V3). */
   readonly rank: number;
 }
 
@@ -243,7 +243,7 @@ export class Sessions {
     else this.#largeBytes.delete(table);
   }
 
-  /** Drops the sessions of routers that are gone: all their commands have expired. It looks at every session, so it is called rarely. */
+  /** Drops the sessions of routers that are gone: all their commands have expired. It scans every session, so it is called rarely. */
   dropExpired(): void {
     for (const [router, session] of this.#sessions) {
       if (!isExpired(session, this.#time)) continue;

@@ -28,9 +28,9 @@ export interface ExpirySettings {
 export interface ReplicationSettings {
   /** One for each other replica. The shard takes changes only from those. */
   readonly feeds: readonly number[];
-  /** Every change that the shard makes from now on is dated after this stamp (U3). */
+  /** Every change that the shard makes from now on is dated after this timestamp (U3). */
   readonly closed: Timestamp;
-  /** All replicas have all changes up to this stamp (U5). -1: there is no such stamp yet. */
+  /** All replicas have all changes up to this timestamp (U5). -1: there is no such timestamp yet. */
   readonly gcThreshold: Timestamp;
 }
 
@@ -38,9 +38,9 @@ export interface ReplicationSettings {
 export interface TaggedSettings {
   readonly stream?: StreamSettings | undefined;
   readonly expiry?: ExpirySettings | undefined;
-  /** The id of the archive for which the shard stamps its changes and keeps them in the journal. */
+  /** The id of the archive for which the shard timestamps its changes and keeps them in the journal. */
   readonly archive?: number | undefined;
-  /** From level 5 on. */
+  /** Only set from level 5 on. */
   readonly replication?: ReplicationSettings | undefined;
   /** From level 6 on: the replica is being deleted, and takes no writes of clients (U9). */
   readonly isDraining?: true | undefined;
@@ -119,7 +119,7 @@ const FIELDS: {
 /** Each field is given its own values only, which the type of a list cannot say. */
 const FIELD_LIST = Object.entries(FIELDS) as [keyof TaggedSettings, Field<unknown>][];
 
-/** Tagged fields follow this byte. It stands where released builds have the number of local indexes, which is at most 5. */
+/** Tagged fields follow this byte. It stands where builds before level 4 have the number of local indexes, which is at most 5. */
 const TAGGED = 0x7f;
 
 export function hasTaggedSettings(settings: TaggedSettings): boolean {

@@ -1,13 +1,13 @@
 import { mix128, state128 } from '../../base/bytes/index.ts';
 import { type Contents, isCounted } from './contents.ts';
 
-/** The part of a shard that is looked at here. */
+/** The members of a shard that this file uses. */
 interface Counted extends Contents {
   readonly lower: Contents | undefined;
 }
 
 /**
- * A hash of the records of all shards of a group. Only shards that have changed are hashed anew, since there may be thousands. It is the sum
+ * A hash of the records of all shards of a group. Only shards that have changed are hashed again, since there may be thousands. It is the sum
  * of their hashes, so that their order does not matter.
  */
 export class ShardDigests<Shard extends Counted> {

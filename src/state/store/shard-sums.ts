@@ -1,4 +1,4 @@
-/** The part of a shard that is looked at here. */
+/** The members of a shard that this file uses. */
 interface Summed {
   readonly state: string;
   readonly items: number;
@@ -16,7 +16,7 @@ export interface GroupSums {
 }
 
 /**
- * A summary of all shards of a group, which the node reads often. Only shards that have changed are looked at, since there may be thousands.
+ * A summary of all shards of a group, which the node reads often. Only shards that have changed are examined, since there may be thousands.
  * None of this is part of the replicated state.
  */
 export class ShardSums {
@@ -47,7 +47,7 @@ export class ShardSums {
     return writes;
   }
 
-  /** Leaves the shard's writes since the last look out of {@link takeWrites}. */
+  /** Leaves the shard's writes since the last sample out of {@link takeWrites}. */
   ignoreWrites(id: number): void {
     const [old, shard] = [this.#counted.get(id), this.#shards.get(id)];
     if (old && shard) this.#counted.set(id, { ...old, sequence: shard.sequence });

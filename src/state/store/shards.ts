@@ -46,7 +46,7 @@ export interface Shard extends Contents {
   unlisted: Uint8Array | undefined;
   /** The items from this storage key on may still be stored as JSON. Undefined: none is, or the group's level has no other form. */
   jsonFrom: Uint8Array | undefined;
-  /** Those of the backups in progress, in the order of their spaces. */
+  /** The cuts of the backups in progress, in the order of their spaces. */
   cuts: readonly Cut[];
 }
 
@@ -68,7 +68,7 @@ export interface LowerPart extends Contents {
 /**
  * - `serving`
  * - `fenced`: the group has all of the shard and serves it no longer, while another group fetches the rest (C3).
- * - `receiving`: the shard is on its way to this group.
+ * - `receiving`: the shard is moving to this group.
  * - `closing`: the table is being deleted, and the group only brings the transactions on the shard to their end (T9).
  * - `purging`: the group deletes the items.
  * - `reclaiming`: a recovery has made the shard of items that the group has. They are counted before it is served (C10).
@@ -85,7 +85,7 @@ const WITH_JSON = 0x40;
 /** A shard without its contents and state. */
 export type ShardRange = Pick<Shard, 'id' | 'table' | 'epoch' | 'hashStart' | 'hashEnd'>;
 
-/** Before every storage key. */
+/** Sorts before every storage key. */
 const FIRST = new Uint8Array(0);
 
 interface Bounds {
@@ -97,7 +97,7 @@ interface Bounds {
 export class Shards {
   readonly #shards = new Map<number, Shard>();
   readonly #bounds = new Map<number, Bounds>();
-  /** By the ids of the tables. A group may have shards of thousands of them. */
+  /** Keyed by the ids of the tables. A group may have shards of thousands of them. */
   readonly #ofTable = new Map<number, Set<Shard>>();
   /** The shards whose records in the engine may be older. */
   readonly #changed = new Set<number>();
@@ -142,7 +142,7 @@ export class Shards {
     return this.#shards.get(id);
   }
 
-  /** Those of one table, or of all. */
+  /** The shards of one table, or of all tables. */
   all(table?: number): IterableIterator<Shard> {
     return (table === undefined ? this.#shards : (this.#ofTable.get(table) ?? [])).values();
   }
@@ -426,7 +426,7 @@ export function encodeShard(shard: Shard): Uint8Array {
     writer.text(shard.lower.at).bytes(shard.lower.next);
     writeContents(writer, shard.lower);
   }
-  // The released build knows no indexes, and its replicas must have the same record.
+  // The level 1 build knows no indexes, and its replicas must have the same record.
   if (shard.settings.map > 0) writeSettings(writer, shard.settings);
   if (shard.settings.expiry) writer.boolean(shard.unlisted !== undefined);
   if (shard.unlisted) writer.bytes(shard.unlisted);

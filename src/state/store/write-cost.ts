@@ -28,7 +28,7 @@ export interface WrittenItem {
 
 /** The work for any item, as a number of bytes that take as long. */
 const ITEM_WORK = 1024;
-/** Parsing an item and encoding it again takes this many times as long as copying it, before its indexes are looked at. */
+/** Parsing an item and encoding it again takes this many times as long as copying it, before its indexes are examined. */
 const EVALUATION_FACTOR = 2;
 /** A smaller put cannot make the item that it replaces much more expensive. */
 const GROWING_PUT_BYTES = 2048;
@@ -79,7 +79,7 @@ export function returnsItem(action: Action): boolean {
 
 /**
  * Predicts the work that commands will cause on every replica, in bytes that take as long to copy (Q1). A command of a hundred bytes may
- * update an item of 400 KB in 20 indexes, so the prediction looks at the stored item, and at what the commands in flight may add to it.
+ * update an item of 400 KB in 20 indexes, so the prediction reads the stored item, and at what the commands in flight may add to it.
  * Only a leader uses this, and it has no influence on the state.
  */
 export class WorkEstimator {

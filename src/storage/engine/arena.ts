@@ -33,7 +33,7 @@ export class ChunkPool {
 }
 
 /**
- * Bytes outside the JavaScript heap, so that garbage collection need not look at them. Memory is released only all together, by
+ * Bytes outside the JavaScript heap, so that garbage collection need not scan them. Memory is released only all together, by
  * `release`. An address is an unsigned 32-bit number. An allocation of more than 1 MiB gets a chunk of its own.
  */
 export class Arena {

@@ -35,7 +35,7 @@ export class LentRecord {
     this.#isOwned = false;
   }
 
-  /** Takes arrays that nobody else uses. */
+  /** Takes ownership of the arrays. */
   own(key: Uint8Array, value: Uint8Array): this {
     this.setKey(key, 0, key.length);
     this.setValue(value, 0, value.length);

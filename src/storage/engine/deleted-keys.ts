@@ -1,11 +1,11 @@
-/** A read in slices passes at most so many deleted keys in one slice, which takes less than 5 ms (E7). */
+/** A read in slices passes at most this many deleted keys in one slice, which takes less than 5 ms (E7). */
 export const SLICE_DELETED_MAX = 2_000;
 
-/** A memtable is flushed when it has so many deleted keys. */
+/** A memtable is flushed when it has this many deleted keys. */
 const DELETED_MAX = 20_000;
-/** A flush costs about as much as passing so many keys, which may be a few keys many times, as in a queue. */
+/** A flush costs about as much as passing this many keys, which may be a few keys many times, as in a queue. */
 const PASSED_MAX = 100_000;
-/** A memtable is flushed when the number of its deleted keys has not changed for so long, in milliseconds. */
+/** A memtable is flushed when the number of its deleted keys has not changed for this long. */
 const QUIET_MS = 5_000;
 /** To pass fewer keys costs less than a request does, which is not worth a flush. */
 const QUIET_DELETED_MIN = 100;
@@ -20,7 +20,7 @@ export class DeletedKeys {
   #seenSince = 0;
   #isQuiet = false;
 
-  /** A range has passed so many. */
+  /** Records that a range scan has skipped this number of deleted keys. */
   pass(keys: number): void {
     this.#passed += keys;
   }

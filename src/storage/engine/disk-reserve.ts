@@ -3,7 +3,7 @@ import type { Engine } from './engine.ts';
 import type { MemtableBudget } from './memtable-budget.ts';
 
 export const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
-/** A flush stores its data twice, and pages may be half empty. So much free space is kept for each live byte in memtables. */
+/** A flush stores its data twice, and pages may be half empty. This many bytes of free space are reserved for each live byte in memtables. */
 const ROOM_PER_BYTE = 4;
 /** Writes begin again when there is this part more than the reserve, so that a node does not change its mind with each flush. */
 const MARGIN = 1 / 8;

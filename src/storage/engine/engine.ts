@@ -133,7 +133,7 @@ export const FETCHES_MAX = 128;
 /** A key or a range that is about to be read. */
 export type Wanted = Uint8Array | WantedRange;
 
-/** The beginning of a range, up to so many keys or so many bytes of values, whichever comes first. */
+/** The beginning of a range, up to a number of keys or of bytes of values, whichever comes first. */
 export interface WantedRange extends Range {
   readonly keys: number;
   readonly bytes: number;
@@ -142,7 +142,7 @@ export interface WantedRange extends Range {
 /** A range of a replica's state. */
 export interface StateRange extends Range {
   /**
-   * The cursor pauses after so many deleted keys that have yet to leave the memtables. How many there are differs between replicas, so that
+   * The cursor pauses after this many deleted keys that have yet to leave the memtables. How many there are differs between replicas, so that
    * this may not influence the state.
    */
   readonly deletedMax?: number;

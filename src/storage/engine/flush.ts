@@ -15,7 +15,10 @@ import {
 
 /** The maximum number of writes in one part. Each write may change another page, and writes to the log wait while these are written. */
 const PART_WRITES = 256;
-/** An urgent flush commits so many parts at once. Each commit takes some turns of the event loop, in which a busy node applies megabytes. */
+/**
+ * The number of parts that an urgent flush commits at once. Each commit takes some turns of the event loop, in which a busy node applies
+ * megabytes.
+ */
 const URGENT_PARTS = 16;
 /**
  * The size of one stored piece, in bytes. Such a value fits into one page of LMDB (8 KiB). A longer one needs adjacent pages. After

@@ -28,7 +28,7 @@
  *
  * - memtables: 48 MiB, beyond which applying pauses, and up to 128 MiB more while the disk is full
  * - free chunks for new memtables: 32 MiB
- * - writes on their way to LMDB: 4 MiB
+ * - writes in flight to LMDB: 4 MiB
  * - in LMDB, during a flush: 8 KiB for each page that it changes. This is at most one page for each put. For example, 45,000 puts
  *   of small items that are spread over more pages than that take 350 MiB, and a million items in four replicas take 120 MiB.
  */

@@ -17,7 +17,7 @@ export interface Layers {
   readonly active: Memtable;
   readonly frozen: Memtable | undefined;
   readonly engine: Engine;
-  /** That of the replica's space in the engine. */
+  /** The key prefix of the replica's space in the engine. */
   readonly prefix: Uint8Array;
   readonly work: Work;
   readonly prefetcher: Prefetcher;
@@ -35,7 +35,7 @@ export interface ReplicaView extends Reader {
    * end is reached only if the engine has lost no record (E13).
    */
   all(rest?: Partial<Pick<StateRange, 'from' | 'deletedMax'>>): Cursor;
-  /** Brings about so many bytes from a key on into memory (E12). Returns undefined if there is nothing to wait for. */
+  /** Brings about `bytes` bytes from a key on into memory (E12). Returns undefined if there is nothing to wait for. */
   prefetch(from: Uint8Array, bytes: number): Promise<void> | undefined;
   close(): void;
 }

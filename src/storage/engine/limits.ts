@@ -4,5 +4,5 @@
  */
 export const MAX_KEY_BYTES = 3900;
 
-/** Whether records are complete is known only for all those together whose keys agree in so many first bytes (lmdb/digests.ts). */
+/** Completeness is verified only for whole groups of records whose keys share a prefix of this length (lmdb/digests.ts). */
 export const DIGEST_PREFIX_BYTES = 10;

@@ -29,7 +29,7 @@ export interface MemoryDiskOptions {
   readonly seed?: number;
   /** Writes that would make the files longer than this in all fail with `full`. */
   readonly capacityBytes?: number;
-  /** Runs `complete` later, never at once, and in the order of the calls; a microtask later unless told. */
+  /** Runs `complete` later, never at once, and in the order of the calls; a microtask later by default. */
   readonly schedule?: (operation: DiskOperation, complete: () => void) => void;
 }
 
@@ -49,7 +49,7 @@ const NOTHING = new Uint8Array(0);
 export class MemoryDisk implements Disk {
   /** Consulted before each call; an error code refuses it. */
   fault: ((operation: DiskOperation) => DiskErrorCode | undefined) | undefined;
-  /** A disk that fails in silence does what this returns in place of a transfer, and nobody is told. */
+  /** Injects silent faults: the disk performs the transfer that this returns instead of the requested one, and reports no error. */
   lie: ((transfer: Transfer) => Transfer | undefined) | undefined;
   capacityBytes: number;
   /** Writes completed since the start, for tests that count them. */

@@ -92,8 +92,8 @@ export class MemoryEngine implements Engine {
   }
 
   /**
-   * Simulates the end of the node. Returns the engine that the next start finds. Of the commits in progress, the oldest `survivors`
-   * have become durable. No promise of this engine settles any more, so that code of the dead node does not continue.
+   * Simulates the end of the node. Returns the engine that the next start finds. The oldest `survivors` of the commits in progress have
+   * become durable. No promise of this engine settles any more, so that code of the dead node does not continue.
    */
   crash(survivors = 0): MemoryEngine {
     this.#state = 'dead';

@@ -154,7 +154,7 @@ export class Memtable {
   }
 
   /**
-   * Returns a cursor over the keys in [from, to) in either direction. An undefined bound is no limit. The table may be changed
+   * Returns a cursor over the keys in [from, to) in either direction. An undefined bound leaves that end open. The table may be changed
    * meanwhile.
    */
   cursor(

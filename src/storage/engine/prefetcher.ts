@@ -16,9 +16,12 @@ export type Prefetch = 'ready' | 'fetching' | 'refused';
  */
 export type FetchFor = 'log' | 'request' | 'job';
 
-/** A disk with reads of 5 ms takes two and a half seconds for so many. */
+/** The maximum length of the queue, which a disk with reads of 5 ms drains in two and a half seconds. */
 const WAITING_MAX = 8_192;
-/** So many recent keys and ranges count as being in memory. They are few, so that this is true even if the page cache is small. */
+/**
+ * The number of recently used keys and ranges that are assumed to be cached. They are few, so that this is true even if the page cache is
+ * small.
+ */
 const RECENT = 8_192;
 
 interface Fetch {
@@ -53,7 +56,7 @@ class Queue {
 /**
  * Orders the fetches of all replicas of a node (E12). A fetch has no result: the read that follows it looks at the state as it is then.
  *
- * Only a fetch can tell whether a key is in memory. What was fetched recently is taken to be, so that a hot key does not wait behind
+ * Only a fetch can tell whether a key is in memory. What was fetched recently is assumed to be, so that a hot key does not wait behind
  * cold ones. If this is wrong, one read blocks.
  */
 export class Prefetcher {

@@ -91,7 +91,7 @@ interface Frozen {
  */
 export class ReplicaState implements Reader {
   readonly replica: number;
-  /** That of all replicas of the node. */
+  /** The work counter that all replicas of the node share. */
   readonly work: Work;
   readonly #states: SharedStates;
   readonly #engine: Engine;

@@ -33,8 +33,8 @@ import {
 import { Work } from './work.ts';
 
 /**
- * One commit deletes so many keys or bytes. They are few, so that the commits of flushes do not wait long: the engine reads each value
- * that it deletes.
+ * The maximum number of keys or bytes that one commit deletes. They are few, so that the commits of flushes do not wait long: the engine
+ * reads each value that it deletes.
  */
 const DELETE_KEYS_MAX = 500;
 const DELETE_BYTES_MAX = 512 * 1024;
@@ -82,7 +82,7 @@ export class ReplicaStates implements SharedStates {
   readonly #options: ReplicaStateOptions;
   readonly #records = new Map<number, StateRecord>();
   readonly #opened = new Map<number, ReplicaState | undefined>();
-  /** The spaces that are listed for deletion. Those in `#filling` are kept, since an install is filling them. */
+  /** The spaces that are listed for deletion. The spaces in `#filling` are kept, since an install is filling them. */
   readonly #deleted = new Set<number>();
   readonly #filling = new Set<number>();
   /** For the replicas that the start has found: resolves when what their opening reads is in memory. */
@@ -144,7 +144,7 @@ export class ReplicaStates implements SharedStates {
     return new Map(this.replicas().map((replica) => [replica, this.durableIndex(replica)]));
   }
 
-  /** The same for one replica, or 0 if it has no state. */
+  /** The durable index of one replica, or 0 if it has no state. */
   durableIndex(replica: number): number {
     return (sealedRecord(this.engine, replica) ?? this.#records.get(replica))?.index ?? 0;
   }

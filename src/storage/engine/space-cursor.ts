@@ -12,7 +12,7 @@ const SKIPPED_BYTES = 2048;
 
 /**
  * Reads a range of one space of the engine, for `MergedCursor`. Usually, a key and its value are read together, which is fast. But a
- * memtable may have deleted thousands of the keys. When values were read in vain, only keys are read, and values when they are asked
+ * memtable may have deleted thousands of the keys. When values were read needlessly, only keys are read, and values when they are asked
  * for. The bounds of the range have the prefix of the space, and the records' keys do not.
  */
 export class SpaceCursor {

@@ -5,7 +5,7 @@ import type { Layers } from './layers.ts';
 import { DIGEST_PREFIX_BYTES } from './limits.ts';
 import { inSpace, SPACE_BYTES } from './space.ts';
 
-/** One turn reads so many keys or bytes. */
+/** The maximum number of keys or bytes that one turn reads. */
 const SLICE = { keys: 256, bytes: 256 * 1024 };
 /** A slice only reads, and so costs less than its size. */
 const SLICE_COST_BYTES = 32 * 1024;

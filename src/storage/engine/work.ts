@@ -1,4 +1,4 @@
-/** So many bytes of values cost about as much as one key. */
+/** The number of value bytes that cost about as much as one key. */
 const BYTES_PER_UNIT = 512;
 /** Expensive writes are admitted while applying takes less than this part of the node's time, so that slower followers keep up. */
 const APPLY_SHARE = 0.6;
@@ -7,7 +7,7 @@ const BURST_MS = 20;
 const REST_MS_MAX = 250;
 
 /**
- * Counts what all replicas of a node have read from their states and written to them. Loops look at it to end a turn of the event loop in
+ * Counts what all replicas of a node have read from their states and written to them. Loops check it to end a turn of the event loop in
  * time (E9). Unlike a clock, it also advances in a simulation. It differs between replicas, so that it may not influence the state.
  */
 export class Work {

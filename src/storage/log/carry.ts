@@ -13,7 +13,7 @@ export interface Carried {
   readonly entries: readonly LogEntry[];
 }
 
-/** Reads the records of the segment that are still needed: at most so many bytes, but at least one record. */
+/** Reads the records of the segment that are still needed: up to the given size, but at least one record. */
 export async function readCarried(
   reader: EntryReader,
   live: LiveIndex,

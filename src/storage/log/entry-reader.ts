@@ -26,7 +26,7 @@ interface Round {
   bytes: number;
 }
 
-/** Reading so many bytes of other replicas costs as much as another read. Among hundreds of groups, most gaps are longer. */
+/** Reading this many bytes of other replicas costs as much as another read. Among hundreds of groups, most gaps are longer. */
 const GAP_BYTES_MAX = 16 * 1024;
 /** Writes to the log need the same threads as these reads. */
 const SPANS_MAX = 32;

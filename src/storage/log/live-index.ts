@@ -83,7 +83,7 @@ export class LiveReplica {
   readonly records = new RecordTable();
   readonly #usage: Map<number, Usage>;
   readonly #segments = new Map<number, Share>();
-  /** That of the last record that was added, which the next one nearly always shares. */
+  /** The share of the last record that was added, which the next one nearly always shares. */
   #share: Share | undefined;
 
   constructor(usage: Map<number, Usage>) {

@@ -171,7 +171,7 @@ export class WriteAheadLog {
     return this.#hasRoomFor(0, 1 / RESERVE_DIVISOR);
   }
 
-  /** Whether so many bytes fit into the half of the reserve that is not for votes. */
+  /** Whether this many bytes fit into the half of the reserve that is not for votes. */
   hasReserveFor(bytes: number): boolean {
     return this.#hasRoomFor(bytes, 1 / (2 * RESERVE_DIVISOR));
   }
@@ -197,7 +197,7 @@ export class WriteAheadLog {
     return this.#segments.length <= 1 || this.#waitsForSegment;
   }
 
-  /** Whether there is space for so many bytes. The part `spared` of the last segment must remain free. */
+  /** Whether there is space for this many bytes. The part `spared` of the last segment must remain free. */
   #hasRoomFor(bytes: number, spared: number): boolean {
     if (this.#refused) return false;
     const { capacity } = this.#active;
@@ -423,7 +423,7 @@ export class WriteAheadLog {
   /**
    * Writes a batch. Since the file already has its full length, this needs no free space, except on file systems that never write in
    * place. If such a file system is full, the same bytes are written again later. They are written completely, so that data which
-   * an earlier attempt left in a cache is not taken for durable. Any other failure ends the log (L1).
+   * an earlier attempt left in a cache is not mistaken for durable. Any other failure ends the log (L1).
    */
   #send(batch: Uint8Array): void {
     this.#options.writeTimes?.begin();

@@ -98,7 +98,7 @@ export class ApiClient {
 }
 
 /**
- * The headers of a request over HTTP. No attempt is marked as the first one, since the node would take that for a new write: it may
+ * The headers of a request over HTTP. No attempt is marked as the first one, since the node would mistake that for a new write: it may
  * arrive after the second one, and a browser sends a POST again by itself if a connection breaks. Retries are numbered (S8).
  */
 export function apiHeaders(

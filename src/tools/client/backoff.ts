@@ -15,7 +15,7 @@ export interface Retries {
   /** The pauses double from the first to the longest. */
   readonly pauseMsFirst: number;
   readonly pauseMsMax: number;
-  /** It is given up after so many attempts, or after so much time. By default there is no such limit. */
+  /** The limits on the number of attempts and on their total time. By default there is no such limit. */
   readonly attemptsMax?: number;
   readonly waitMsMax?: number;
   /** Once it is aborted, nothing is tried again. */

@@ -31,7 +31,7 @@ const ANY_KEY = { accessKeyId: 'local', secretAccessKey: 'local' };
 export interface Endpoint {
   /** An http or https URL. */
   readonly endpoint: string;
-  /** The URL of the Streams API if it has one of its own. That of DynamoDB follows from the endpoint. */
+  /** The URL of the Streams API if it has one of its own. For DynamoDB it follows from the endpoint. */
   readonly streamsEndpoint?: string | undefined;
   /** The region that signatures name. The default is `local`, which every Flotilla cluster accepts and which stands for DynamoDB's own there. */
   readonly region?: string | undefined;

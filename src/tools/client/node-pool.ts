@@ -173,7 +173,7 @@ export class NodePool {
     const cluster = (home?.list ?? this.#list)?.cluster;
     source.isReady = !list || isReadyIn(list, list.node);
     if (list && list.cluster === cluster) {
-      // A node in trouble may have an old map, and takes its own broken links for failures of the others.
+      // An unhealthy node may have a stale map, and mistakes its own broken links for failures of the others.
       const isReliable = source.isReady && source.state === 'up';
       if (isReliable || this.#list?.cluster !== cluster) this.#adopt(list, source.url.protocol);
       for (const member of isReliable ? this.#members.values() : []) {

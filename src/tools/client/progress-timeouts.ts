@@ -15,7 +15,7 @@ interface Pending {
 }
 
 /**
- * The timeouts of requests that share a line. A request has time for all bytes that are ahead of it, and its time begins anew whenever an
+ * The timeouts of requests that share a line. A request has time for all bytes that are ahead of it, and its timeout restarts whenever an
  * earlier request is answered. Later requests do not count, since they could hide a dead connection for ever.
  */
 export class ProgressTimeouts {

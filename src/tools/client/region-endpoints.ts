@@ -132,7 +132,7 @@ export class RegionEndpoints {
     });
   }
 
-  /** Every cluster takes signatures for the region `local` as its own. */
+  /** Every cluster accepts signatures for the region `local` as its own. */
   async #exchange(
     unsigned: Pick<Post, 'headers' | 'body'> & { readonly method: string; readonly url: URL },
     signal: AbortSignal,

@@ -1,5 +1,5 @@
 const DELAY_MS_MIN = 50;
-/** The 95th percentile is computed anew from each run of this many responses. */
+/** The 95th percentile is computed again from each run of this many responses. */
 const SAMPLES = 200;
 const CALLS_PER_HEDGE = 100;
 const SAVED_HEDGES_MAX = 20;

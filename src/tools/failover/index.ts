@@ -31,7 +31,7 @@ export interface FailoverOptions {
 
 /**
  * Makes a `DynamoDBClient` spread its requests over the nodes of a cluster, and avoid those that are down or slow. Returns the same client.
- * Throws a `TypeError` if the client is not of the SDK v3, or an endpoint is no http or https URL.
+ * Throws a `TypeError` if the client is not of the SDK v3, or an endpoint is not an http or https URL.
  */
 export function withFailover<
   Client extends { readonly config: object; readonly middlewareStack: object },

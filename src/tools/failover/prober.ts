@@ -11,7 +11,7 @@ const IDLE_MS = 10_000;
  */
 export class Prober {
   readonly #config: SdkConfig;
-  /** By protocol. */
+  /** Keyed by protocol. */
   readonly #agents = new Map<string, http.Agent>();
 
   constructor(config: SdkConfig) {

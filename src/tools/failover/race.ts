@@ -2,7 +2,7 @@ import { type NodePool, PENALTY, type PoolMember, type Timers } from '../client/
 import { errorKind, type OperationKind } from './classify.ts';
 import type { HedgePolicy } from './hedge-policy.ts';
 
-/** How often a request without a response is looked at. */
+/** How often a request without a response is polled. */
 const WATCH_MS = 50;
 /** Its node is probed after the delay for hedges, but no later than this. */
 const SUSPECT_MS_MAX = 150;
@@ -198,8 +198,8 @@ class Race<T> {
   }
 
   /**
-   * The cluster refuses late attempts only of calls in which a retry has got the outcome (S8). If the first attempt has won and its copies are
-   * stuck on their way, one more attempt therefore fetches the remembered response.
+   * The cluster refuses late attempts only of calls in which a retry has got the outcome (S8). If the first attempt has won and its copies
+   * are stuck in transit, one more attempt therefore fetches the remembered response.
    */
   async #fenceCopies(winner: PoolMember, copies: readonly Attempt[]): Promise<void> {
     const outcomes = await Promise.all(copies.map((copy) => this.#getsOutcome(copy)));

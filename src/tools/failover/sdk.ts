@@ -1,6 +1,9 @@
 // The parts of the AWS SDK for JavaScript v3 that the middleware uses. They are described here, since the SDK is the application's.
 
-/** The SDK has one abort signal for a whole call. That of an attempt travels under this key of the headers, which signing copies and ignores. */
+/**
+ * The SDK has one abort signal for a whole call. The signal of an attempt travels under this key of the headers, which signing copies and
+ * ignores.
+ */
 const ATTEMPT = Symbol('attempt');
 
 interface AttemptControl {

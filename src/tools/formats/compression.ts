@@ -8,7 +8,7 @@ export type Compression = 'none' | 'gzip' | 'zstd';
 
 /** Real data shrinks to a tenth or a fiftieth. A file of one repeated byte shrinks to a thousandth with gzip, and further with zstd. */
 export const EXPANSION_MAX = 500;
-/** So much may come out of any file. */
+/** The decompressed size that is allowed for any file, whatever its compression ratio. */
 const FREE_BYTES = 32 * 1024 * 1024;
 const CHUNK_BYTES = 65_536;
 /** Small, so that what was taken from the source is close to what was decompressed. */

@@ -3,7 +3,7 @@ import { ByteQueue } from './byte-queue.ts';
 import type { ReadOptions } from './options.ts';
 import { type Bytes, FormatError } from './rows.ts';
 
-/** The beginnings of files that are no text, in Latin-1. */
+/** The beginnings of files that are not text, in Latin-1. */
 const OTHER_FILES = [
   ['PK\x03\x04', 'a ZIP archive or a workbook: unpack it, or save the sheet as CSV'],
   ['\xd0\xcf\x11\xe0', 'a workbook: save the sheet as CSV'],
@@ -18,7 +18,7 @@ const OTHER_FILES = [
 const UTF8_MARK = '\xef\xbb\xbf';
 const MARKS = [UTF8_MARK, '\xff\xfe', '\xfe\xff', '\0\0\xfe\xff'];
 
-/** Bytes are not valid in the encoding. They follow the text that was returned, and so many further lines. */
+/** Bytes are not valid in the encoding. They follow the text that was returned, and the given number of further lines. */
 export class Undecodable extends Error {
   readonly linesAhead: number;
 

@@ -14,7 +14,7 @@ const MORE_PAGES = ['LastEvaluatedKey', 'NextToken'];
 const SCAN_MEMBERS = ['Count', 'ScannedCount', 'ConsumedCapacity', '$metadata', ...MORE_PAGES];
 const BATCH_MEMBERS = ['ReturnConsumedCapacity', 'ReturnItemCollectionMetrics'];
 const REQUESTS = ['PutRequest', 'DeleteRequest'];
-/** An object that begins like the output of Scan or the input of BatchWriteItem, and is longer than this, is no item. */
+/** An object that begins like the output of Scan or the input of BatchWriteItem, and is longer than this, is not an item. */
 const PLAIN_ITEM_LENGTH_MAX = 1024 * 1024;
 
 /** Reads JSON or Ion: values in a row, each of which is an item, a list of items, the output of Scan or Query, or the input of BatchWriteItem. */
@@ -87,7 +87,9 @@ export class DocumentReader {
     return checkedRow(line, new ItemView(packed.item), keys);
   }
 
-  /** After a fault, a file with an item on each line goes on in the next line. In an indented one, nothing tells where to go on. */
+  /**
+   * After a fault, a file with an item on each line goes on in the next line. In an indented one, there is no way to know where to resume.
+   */
   #line(): Row {
     const window = this.#window;
     const { line } = window;
@@ -114,7 +116,7 @@ export class DocumentReader {
     }
   }
 
-  /** Whether the next object is no item, but has a list of them, which `toList` finds. */
+  /** Whether the next object is not an item, but has a list of them, which `toList` finds. */
   async #leadsToList(toList: (parser: JsonParser) => boolean): Promise<boolean> {
     const window = this.#window;
     const parses = (parse: (parser: JsonParser) => boolean) => {

@@ -28,7 +28,7 @@ export interface KeyAttribute {
   readonly bytesMax: number;
   /** An item may lack the key of an index. */
   readonly isOfIndex: boolean;
-  /** Set for the attribute of a vector index, which is a list of so many numbers. */
+  /** Set for the attribute of a vector index, which is a list of this many numbers. */
   readonly dimensions?: number;
   /** Set for a filter attribute of a vector index. */
   readonly mayBeEmpty?: boolean;
@@ -116,7 +116,7 @@ function vectorProblemOf(value: AttributeValue, dimensions: number): string | un
   return at < 0 ? undefined : `has no 32-bit floating-point number at position ${at}`;
 }
 
-/** The type of the column that has this attribute in CSV. Undefined: it is no key. */
+/** The type of the column that has this attribute in CSV. Undefined: it is not a key. */
 export function columnTypeOf(
   keys: readonly KeyAttribute[],
   name: string,

@@ -6,7 +6,7 @@ import { FormatError } from './rows.ts';
 /** A line of `manifest-files.json`. */
 export interface DataFile {
   readonly itemCount: number;
-  /** Of the compressed file, in Base64. */
+  /** The checksum of the compressed file, in Base64. */
   readonly md5Checksum: string;
   readonly etag: string;
   readonly dataFileS3Key: string;

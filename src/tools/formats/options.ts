@@ -14,7 +14,7 @@ export interface ReadOptions {
   readonly format: Format;
   /** See `keysOfTable`. */
   readonly keys: readonly KeyAttribute[];
-  /** Only UTF-8 is read, and nothing is guessed. In CSV, every attribute that is no key is a string. */
+  /** Only UTF-8 is read, and nothing is guessed. In CSV, every attribute that is not a key is a string. */
   readonly isStrict?: boolean | undefined;
   /** The most characters of a row. A row is parsed in one step, so that a server takes fewer than the default of 16 MiB. */
   readonly rowLengthMax?: number | undefined;
@@ -29,7 +29,7 @@ export interface ReadOptions {
   /** The types that the user has given to columns, and the mark in their numbers. Both are for `surveyColumns`. */
   readonly types?: ReadonlyMap<string, ColumnType> | undefined;
   readonly decimal?: DecimalMark | undefined;
-  /** The result of `surveyColumns`. Without it, columns that are no keys are strings. */
+  /** The result of `surveyColumns`. Without it, columns that are not keys are strings. */
   readonly columns?: ReadonlyMap<string, Column> | undefined;
   /** Gets one line for each thing that was passed over or renamed. The same line may come many times. */
   readonly notice?: ((message: string) => void) | undefined;

@@ -23,7 +23,7 @@ export class FormatError extends Error {
     this.column = column;
   }
 
-  /** The same error with the name of its file. */
+  /** Returns a copy of the error with the name of its file. */
   in(file: string): FormatError {
     return new FormatError(`${file}: ${this.message}`, undefined, this.remedy, this.column);
   }

@@ -58,7 +58,7 @@ export class TextWindow {
     }
   }
 
-  /** Reads until there are so many characters after `at`, or the file ends. This changes all positions. */
+  /** Reads until there are `length` characters after `at`, or the file ends. This changes all positions. */
   async fill(length: number): Promise<void> {
     let held = this.text.length - this.at;
     if (this.isComplete || held >= length) return;

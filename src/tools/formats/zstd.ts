@@ -12,7 +12,10 @@ const BLOCK_BYTES_MAX = 128 * 1024;
 const REPEATED_BYTE_BLOCK = 1;
 /** fzstd misreads longer distances. The levels up to 20 stay within this. */
 const WINDOW_BYTES_MAX = 32 * 1024 * 1024;
-/** fzstd moves the whole window for each block. It may move so many bytes for each byte of output, and so many for any file. */
+/**
+ * fzstd moves the whole window for each block. The bytes that it may move are limited for each byte of output, with a fixed allowance for
+ * any file.
+ */
 const MOVED_PER_BYTE_MAX = 50_000;
 const MOVED_BYTES_FREE = 2 ** 32;
 /** The event loop gets a turn after about 10 ms of that. */

@@ -90,7 +90,7 @@ class Reader {
   readonly #references: References;
   readonly #tables: readonly DeclaredTable[];
   readonly #ignored: Ignored;
-  /** By the logical ids of their functions. */
+  /** Keyed by the logical ids of their functions. */
   readonly #sources = new Map<string, Source[]>();
 
   constructor(

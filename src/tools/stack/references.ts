@@ -24,7 +24,7 @@ export class References {
     });
   }
 
-  /** Throws if the value is no ARN of a table's stream. */
+  /** Throws if the value is not the ARN of a table's stream. */
   tableOfStream(value: unknown): string {
     const arn = String(this.#withStreams.evaluate(value));
     const table = /^arn:[^:]*:dynamodb:[^:]*:[^:]*:table\/([^/]+)\/stream\//.exec(arn)?.[1];

@@ -15,9 +15,9 @@ import { environmentOf } from './environment.ts';
 import type { Mapping } from './mapping.ts';
 import type { Progress } from './progress.ts';
 
-/** For so long, in milliseconds, the end of a session waits for the calls in flight. */
+/** How long the end of a session waits for the calls in flight. */
 const GRACE_MS = 5_000;
-/** Of a single call of the API. */
+/** The retry policy of a single API call. */
 const RETRIES = { pauseMsFirst: 20, pauseMsMax: 400, waitMsMax: 5_000 };
 const NOT_REPORTED =
   'its batchItemFailures count as a success, as in Lambda, since the trigger lacks ReportBatchItemFailures';
@@ -34,7 +34,7 @@ export class Session {
   readonly #host: Host;
   readonly #triggers: Trigger[] = [];
   readonly #stopping = new AbortController();
-  /** Calls that fail after this were cut off. Their records must not be given up, and come again. */
+  /** Calls that fail after this were cut off. Their records must not be discarded, and come again. */
   readonly #abandoned = new AbortController();
   readonly #callUrl: ReturnType<typeof urlHandler> | undefined;
   #pool: HandlerPool | undefined;

@@ -27,7 +27,7 @@ export const TIME_TO_LIVE = 'TimeToLiveSpecification';
 /** The regions of a global table, in CloudFormation and in descriptions. Each takes a call of UpdateTable. */
 export const REPLICAS = 'Replicas';
 
-/** The members of a description that report the state of a table, and are no settings. */
+/** The members of a description that report the state of a table, and are not settings. */
 const REPORTED = [
   'TableStatus',
   'CreationDateTime',
@@ -56,7 +56,7 @@ export interface Definition {
   readonly input: Members;
   /** The attribute that has the time at which an item expires. */
   readonly timeToLive: string | undefined;
-  /** Those in the regions of the cluster, in their order. None unless one of them is in another region than the first. */
+  /** The replicas in the regions of the cluster, in their order. None unless one of them is in another region than the first. */
   readonly replicas: readonly DeclaredReplica[];
   /** The names of the settings that have no effect. */
   readonly ignored: readonly string[];

@@ -13,12 +13,12 @@ import { errorAt } from './error-at.ts';
 export const TABLES_PENDING = 'the tables are being created';
 
 const TABLES_IN_FLIGHT = 16;
-/** For each table. */
+/** The maximum number of items in flight for each table. */
 const ITEMS_IN_FLIGHT = 64;
 
 /**
  * Creates the tables that are missing, with their items, through the first of the nodes. Resolves when all nodes serve them. `notice` is
- * told of each table that exists with other keys or indexes. Resolves with the names of the tables that existed.
+ * called for each table that exists with other keys or indexes. Resolves with the names of the tables that existed.
  */
 export async function createTables(
   nodes: readonly ApiClient[],
@@ -165,7 +165,7 @@ async function whenIndexed(
   }
 }
 
-/** The same for vector indexes, which cannot be scanned. */
+/** Like `whenIndexed`, for vector indexes, which cannot be scanned. */
 async function whenSearchable(
   api: ApiClient,
   { name, input, items }: DeclaredTable,

@@ -8,7 +8,7 @@ const TABLES_IN_FLIGHT = 8;
 const BUSY = 'ResourceInUse';
 
 /**
- * Gives the tables of the first region the replicas that they lack, one after the other, and resolves when all are active. Those that exist
+ * Gives the tables of the first region the replicas that they lack, one after the other, and resolves when all are active. Existing replicas
  * keep their settings. `apis` has a client for each region.
  */
 export async function createReplicas(

@@ -39,7 +39,7 @@ export interface ExportOptions {
   readonly output: string | undefined;
   readonly isCompressed: boolean;
   readonly segments: number;
-  /** For CSV. By default, every attribute gets a column. */
+  /** The columns of a CSV file. By default, every attribute gets a column. */
   readonly columns?: readonly string[] | undefined;
   readonly delimiter?: string | undefined;
   readonly isVerbatim?: boolean | undefined;
@@ -201,7 +201,7 @@ function isPlain(value: AttributeValue): boolean {
   return ['S', 'N', 'BOOL', 'NULL'].includes(value.type);
 }
 
-/** Lets a file or directory be written under another name, so that a part of an export is never taken for the whole (M5). */
+/** Lets a file or directory be written under another name, so that a part of an export is never mistaken for the whole (M5). */
 async function whole(output: string, write: (path: string) => Promise<unknown>): Promise<void> {
   const path = existsSync(output) ? realpathSync(output) : resolve(output);
   const partial = `${path}.${process.pid}.partial`;

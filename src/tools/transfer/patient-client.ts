@@ -6,7 +6,7 @@ const TIMEOUT_MS = 60_000;
 const NOTICE_MS = 10_000;
 
 interface Patience {
-  /** For how long a call is repeated while the endpoint is away or throttles it. */
+  /** For how long a call is repeated while the endpoint is unreachable or throttles it. */
   readonly patienceMs: number;
   readonly stopping: AbortSignal;
   readonly notice: (message: string) => void;

@@ -6,7 +6,7 @@ import { type Members, membersOf, objectsOf } from '../formats/index.ts';
 
 /** A page of a scan ends at 1 MB. */
 const PAGE_UNITS_MAX = 256;
-/** A request has at most so many times the items of the last one, since the next items may be larger. */
+/** The maximum factor by which a request may have more items than the last one, since the next items may be larger. */
 const GROWTH_MAX = 8;
 /** Units come back when a request was cheaper than expected, so that a long wait is interrupted this often. */
 const WAIT_MS_MAX = 100;

@@ -31,8 +31,8 @@ interface Scanned {
 }
 
 /**
- * Scans the replicas of a global table side by side, so that memory does not grow with the table. Keys that differ are read again for so many
- * milliseconds, since their changes may be on their way.
+ * Scans the replicas of a global table side by side, so that memory does not grow with the table. Keys that differ are read again until a
+ * timeout, since their changes may be in flight.
  */
 export async function compareReplicas(
   TableName: string,

@@ -15,7 +15,7 @@ export class Table {
   readonly client: ApiClient;
   readonly name: string;
   readonly description: Members;
-  /** With those of its indexes. */
+  /** The key attributes of the table and of its indexes. */
   readonly keys: readonly KeyAttribute[];
 
   private constructor(client: ApiClient, name: string, description: Members) {

@@ -32,7 +32,7 @@ export class CatchUp {
     this.#at = Math.max(this.#at, at);
   }
 
-  /** The same by an estimate. It says nothing of a shard that has closed, which is caught up only at its end. */
+  /** Like `emptied`, but based on an estimate. It says nothing of a shard that has closed, which is caught up only at its end. */
   estimated(at: number): void {
     this.emptied(Math.min(at, this.openAt));
   }

@@ -3,7 +3,7 @@ import { performance } from '../../platform/timers/index.ts';
 import { type ApiClient, isRefusal, pause } from '../client/index.ts';
 import type { Checkpoints, Position, Progress, Start } from './checkpoints.ts';
 
-/** Another process takes over when it has seen no renewal for so long. The holder begins no delivery after the shorter time. */
+/** Another process takes over when it has seen no renewal for this long. The holder begins no delivery after the shorter time. */
 const LEASE_MS = 10_000;
 const HELD_MS = 8_000;
 const LEASE = 'lease';

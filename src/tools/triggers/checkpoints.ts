@@ -14,7 +14,7 @@ export type Position =
 export const OLDEST: Position = { kind: 'oldest' };
 export const END: Position = { kind: 'end' };
 
-/** The stream that a trigger reads. Those of its shards that have no checkpoint are read from their first record. */
+/** The stream that a trigger reads. Shards that have no checkpoint are read from their first record. */
 export interface Start {
   readonly streamArn: string;
 }
@@ -23,7 +23,7 @@ export interface Start {
 export interface Progress {
   /** Undefined before the first start. */
   start: Start | undefined;
-  /** By the ids of the shards. */
+  /** Keyed by the ids of the shards. */
   readonly shards: Map<string, Position>;
 }
 

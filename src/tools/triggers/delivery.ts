@@ -20,7 +20,7 @@ export interface DeliveryHost {
   assertHeld(): void;
   /** Waits before another attempt. Rejects if the shard is gone meanwhile, and its records with it. */
   backOff(ms: number): Promise<void>;
-  /** All records up to this one are delivered or given up. */
+  /** All records up to this one are delivered or discarded. */
   checkpoint(record: StreamRecord): Promise<void>;
 }
 
@@ -32,11 +32,11 @@ interface Failed {
   readonly reason: string;
 }
 
-/** Delivers a batch until each record is taken or given up (X5, X6). Rejects if the signal is aborted before that. */
+/** Delivers a batch until each record is taken or discarded (X5, X6). Rejects if the signal is aborted before that. */
 export async function deliver(batch: Records, host: DeliveryHost): Promise<void> {
   const { settings, signal } = host;
   let records = batch;
-  /** Those of the first record. */
+  /** The number of attempts for the first record. */
   let attempts = 0;
   let reason: string | undefined;
   const pass = async (count: number) => {

@@ -37,7 +37,7 @@ const CHANGE_MEMBERS = [
   'SizeBytes',
   'StreamViewType',
 ];
-/** A misspelt member would match no record, and all records would be skipped for good. */
+/** A misspelt member would match no record, and all records would be skipped permanently. */
 const KNOWN = new Map([
   ['', RECORD_MEMBERS],
   ['dynamodb', CHANGE_MEMBERS],

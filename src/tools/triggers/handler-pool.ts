@@ -23,7 +23,7 @@ export interface HandlerFile {
   /** What the context says of the function. */
   readonly arn?: string;
   readonly memory?: string | undefined;
-  /** The time for one call. As in Lambda, the start of a process is no part of it. */
+  /** The time for one call. As in Lambda, the start of a process is not part of it. */
   readonly timeoutMs: number;
 }
 

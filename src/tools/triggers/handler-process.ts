@@ -28,7 +28,7 @@ export interface Outcome {
   readonly isLast?: boolean;
 }
 
-/** For so long, in milliseconds, only an empty event loop ends a call that has no answer. */
+/** During this initial period, only an empty event loop ends a call that has no response. */
 const EMPTY_LOOP_MS = 100;
 const SILENCE =
   'flotilla: the handler has not answered, and timers or connections are open: return a promise or call the callback to end the call';
@@ -49,7 +49,7 @@ for (const kind of ['uncaughtException', 'unhandledRejection'])
     else crash(error);
   });
 
-/** The response that is owed, if there is one. It is empty until the outcome is known. */
+/** The pending response, if there is one. It is empty until the outcome is known. */
 let owed: { outcome?: Outcome } | undefined;
 let isCrashing = false;
 let inFlight: Invocation | undefined;
@@ -128,7 +128,7 @@ async function respond(work: () => Promise<unknown>, showsStack = false): Promis
   const response: typeof owed = {};
   owed = response;
   try {
-    // A result that is no JSON fails the call, as in Lambda.
+    // A result that is not JSON fails the call, as in Lambda.
     response.outcome = { result: JSON.parse(JSON.stringify(await work()) ?? 'null') };
   } catch (error) {
     if (showsStack && owed) console.error(error);

@@ -17,14 +17,14 @@ import { isLoadingFiles, PendingWork } from './pending-work.ts';
 
 export type Handler = TriggerOptions['handler'];
 
-/** Nothing tells when a timer or a socket ceases to keep a process alive, so that pending work is looked at this often, in milliseconds. */
+/** Nothing tells when a timer or a socket ceases to keep a process alive, so that pending work is polled this often, in milliseconds. */
 const POLL_MS = 10;
-/** After a callback, timers are waited for only so long, in milliseconds. Later ones are mostly those of idle pools and of watchdogs. */
+/** The maximum time to wait for timers after a callback. Later ones are mostly those of idle pools and of watchdogs. */
 const AFTER_CALLBACK_MS = 1_000;
-/** For so long, in milliseconds, a call without an answer also waits for files that others have begun to read. */
+/** During this initial period, a call without a response also waits for file reads that other code has started. */
 const LOADING_MS = 1_000;
 const NO_REASON = 'it gave no reason';
-/** A use of a member of the context that is no answer. */
+/** A use of a member of the context that does not respond to the call. */
 const CONTEXT_FACT =
   /[\w$]+\.(?:awsRequestId|function(?:Name|Version)|invokedFunctionArn|memoryLimitInMB|log(?:Group|Stream)Name|callbackWaitsForEmptyEventLoop|getRemainingTimeInMillis)\b/g;
 
@@ -194,7 +194,7 @@ export async function invoke(
   }
 }
 
-/** Whether the source of a function proves that it answers through no argument after so many. In doubt, it does not. */
+/** Whether the source of a function proves that it does not respond through any argument after the first `count`. In doubt, it does not. */
 export function ignoresArguments(handler: Handler, count: number): boolean {
   const [, head, body] = /^([^=()]*\([^=()'"`/]*\)|[\w$]+\s*=>)(.*)$/s.exec(String(handler)) ?? [];
   if (head === undefined || body === undefined) return false;

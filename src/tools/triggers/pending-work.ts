@@ -5,15 +5,15 @@ import { performance } from '../../platform/timers/index.ts';
 /** The members of Node's resources that tell whether they still wait for something. */
 interface Resource {
   hasRef?(): boolean;
-  /** Of a pipe. */
+  /** The file descriptor of a pipe. */
   readonly fd?: number;
-  /** Of a timer: the length of an interval. */
+  /** The period of an interval timer. */
   readonly _repeat?: number | null;
-  /** Of a timer: its length. */
+  /** The delay of a timer. */
   readonly _idleTimeout?: number;
-  /** Of a job of node:crypto that runs in the background. */
+  /** The completion callback of a background job of node:crypto. */
   readonly ondone?: unknown;
-  /** Of node:zlib: the bytes that it works on. */
+  /** The input that a job of node:zlib is processing. */
   readonly buffer?: unknown;
 }
 
@@ -101,7 +101,7 @@ export class PendingWork {
       if (OPERATION.test(type) || resource.ondone !== undefined) return true;
       if (type === 'ZLIB') return Boolean(resource.buffer);
       if (type === 'Timeout' && at + (resource._idleTimeout ?? 0) > timersUntil) return false;
-      // The standard streams are opened by whoever uses them first.
+      // The standard streams are opened lazily on their first use.
       if (type === 'TTYWRAP' || (type === 'PIPEWRAP' && (resource.fd ?? 0) <= STDERR)) return false;
       const isLasting =
         type === 'Timeout' ? resource._repeat : !['Immediate', 'PROCESSWRAP'].includes(type);

@@ -4,9 +4,9 @@ import { type ApiClient, isRefusal } from '../client/index.ts';
 import { END, OLDEST, type Position } from './checkpoints.ts';
 import type { ListedShard } from './streams.ts';
 
-/** DynamoDB often gives four or five empty pages before further records. After so many, a shard is taken to have no more. */
+/** DynamoDB often gives four or five empty pages before further records. After this many, a shard is assumed to have no more. */
 const EMPTY_PAGES = 12;
-/** By so many seconds the clock of another service may differ from ours: as a rule, and at most, since it refuses our signatures beyond that. */
+/** The usual and the maximum clock skew of another service, which refuses our signatures beyond that maximum. */
 const SKEW_SECONDS = { usual: 2, most: 900 };
 const RETENTION_SECONDS = 86_400;
 
@@ -33,8 +33,8 @@ export class ShardReader {
   /** The position after the records that were returned. */
   position: Position;
   /**
-   * An estimate for services whose empty pages prove nothing: the records were returned that the shard had at this monotonic time. It goes
-   * by the time of the last record, or by a long run of empty pages.
+   * An estimate for services whose empty pages prove nothing: the records were returned that the shard had at this monotonic time. It is
+   * based on the time of the last record, or on a long run of empty pages.
    */
   reachedAt = Number.NEGATIVE_INFINITY;
   readonly #client: ApiClient;

@@ -20,11 +20,11 @@ import {
   streamsOf,
 } from './streams.ts';
 
-/** The stream is described again this often, and whenever a shard has ended. In milliseconds. */
+/** The stream is described again this often, and whenever a shard has ended. */
 const DESCRIBE_MS = 10_000;
-/** The same while no shard is read, or shards are missing. */
+/** The interval while no shard is read, or shards are missing. */
 const IDLE_DESCRIBE_MS = 250;
-/** DynamoDB may list the children of a closed shard some seconds late. They are expected for so long. */
+/** DynamoDB may list the children of a closed shard some seconds late. They are expected for this long. */
 const CHILDREN_MS = 30_000;
 const RENEW_MS = 1_500;
 const MARKS_IN_FLIGHT = 16;
@@ -35,7 +35,7 @@ export interface FollowerHost {
   readonly checkpoints: Checkpoints;
   /** Every record is done that the table had at this monotonic time. */
   onCaughtUp(at: number): void;
-  /** The latest monotonic time for which somebody waits for `onCaughtUp`. */
+  /** The latest monotonic time for which a caller waits for `onCaughtUp`. */
   awaitedAt(): number;
   readonly onLoss?: (() => void) | undefined;
 }
@@ -94,7 +94,7 @@ export class StreamFollower {
     throw signal.reason;
   }
 
-  /** Must be called when somebody begins to wait for `onCaughtUp`. */
+  /** Must be called when a caller begins to wait for `onCaughtUp`. */
   wake(): void {
     this.#wake.abort();
   }
@@ -142,7 +142,7 @@ export class StreamFollower {
     if (this.#reading.size === 0 && !this.#lacksShards) await this.#goOn(stream, at);
   }
 
-  /** The open shards whose newest records somebody needs to know, since a shard that is written to steadily has no empty page. */
+  /** The open shards whose newest records a caller needs to know, since a shard that is written to steadily has no empty page. */
   #unmarked(): string[] {
     const awaitedAt = this.#host.awaitedAt();
     return this.#toMark.filter((id) => (this.#catchUps.get(id)?.markedAt ?? 0) < awaitedAt);
@@ -223,7 +223,7 @@ export class StreamFollower {
     settings.notice(`the stream of ${settings.table} has ended; going on with ${streamArn}`);
     this.#start = { streamArn };
     await checkpoints.saveStart(this.#start);
-    // The next look deletes the checkpoints of the old stream.
+    // The next poll deletes the checkpoints of the old stream.
     this.#wake.abort();
   }
 

@@ -16,11 +16,11 @@ import { firstStart, newestStream } from './first-start.ts';
 import { type Settings, settingsOf } from './settings.ts';
 import { StreamFollower } from './stream-follower.ts';
 
-/** A process that stands by looks at the lease this often, in milliseconds. */
+/** A standby process polls the lease at this interval. */
 const STANDBY_MS = 1_000;
 /** The longest pause after an error of the cluster. An error after a longer time without any counts as the first. */
 const PAUSE_MS_MAX = 5_000;
-/** Of a single call. */
+/** The retry policy of a single API call. */
 const RETRIES = { pauseMsFirst: 100, pauseMsMax: 400, attemptsMax: 4 };
 
 /** TypeScript and Babel use the second symbol for `await using` where the first is missing. */

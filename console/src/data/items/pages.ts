@@ -5,7 +5,7 @@ import { Store, useStore } from '../../store.ts';
 import type { Request } from '../code/snippets.ts';
 import { fromWire, type Item, type WireItem } from '../values/wire.ts';
 
-/** One step of loading ends with so many items or bytes, or after so many requests that found too few. */
+/** One step of loading ends with this many items or bytes, or after this many requests that found too few. */
 const STEP_ITEMS = 100;
 const STEP_BYTES = 4 * 1024 * 1024;
 const STEP_REQUESTS_MAX = 20;
@@ -45,7 +45,7 @@ export async function readPage(
 }
 
 export interface Results extends PageOfItems {
-  /** So many earlier items were dropped. */
+  /** The number of earlier items that were dropped. */
   readonly skipped: number;
   readonly bytes: number;
   readonly isLoading: boolean;

@@ -14,7 +14,7 @@ import { previewOf } from '../values/preview.ts';
 import { fromWire, type Item, picked, toWire, type WireItem } from '../values/wire.ts';
 
 const TOP_K = 10;
-/** So many attributes are shown besides the key. */
+/** The number of attributes that are shown besides the key. */
 const COLUMNS_MAX = 3;
 
 interface Found {

@@ -18,7 +18,7 @@ const PREVIEW_ITEMS = 20;
 const PROBLEMS_KEPT = 20;
 /** The keys of all rows are held to find duplicates. */
 const KEYS_LENGTH_MAX = 200_000_000;
-/** So many items are written at once. */
+/** The number of items that are written at once. */
 const WINDOW_ITEMS = 100;
 const WINDOW_BYTES = 2 * 1024 * 1024;
 /** The page gets a turn after each such part of a file. */

@@ -40,7 +40,7 @@ export function authorize(
   if (verdict !== 'allowed') throw denial(call, caller, action, arnOf(table.name, index), verdict);
 }
 
-/** The same for an operation on a table itself, with the action that operations.ts declares. */
+/** Authorizes an operation on a table itself, with the action that operations.ts declares. */
 export function authorizeTable(call: Call, table: Guarded, facts: Facts = {}): void {
   const [action] = call.access.actions;
   const overrides = mayOverride(call) && isAllowed(call, action, { ...table, policy: undefined });
@@ -57,8 +57,8 @@ function mayOverride({ access, caller, source }: Call): boolean {
 }
 
 /**
- * The same for an operation on the stream with this label. A right to the table is no right to its stream. The stream's own `policy` counts
- * together with that of the table.
+ * Authorizes an operation on the stream with this label. A permission on the table does not extend to its stream. The stream's own `policy`
+ * counts together with that of the table.
  */
 export function authorizeStream(
   call: Call,
@@ -101,7 +101,7 @@ export function mayUseStream(
 }
 
 /**
- * The same for an operation that shows all items of a table, or of the stream or backup whose ARN has this ending. The tags and policies of
+ * Authorizes an operation that shows all items of a table, or of the stream or backup whose ARN has this ending. The tags and policies of
  * `denying` can refuse it, but allow nothing.
  */
 export function authorizeItems(

@@ -36,22 +36,22 @@ export function tableName(): Shape<string> {
   return name(OF_ITEMS);
 }
 
-/** The same for UpdateItem. */
+/** The table name of UpdateItem. */
 export function updatedTableName(): Shape<string> {
   return name({ ...OF_ITEMS, told: 'pattern first' });
 }
 
-/** The same for an UpdateItem without key, which reports all errors. */
+/** The table name of an UpdateItem without key, which reports all errors. */
 export function keylessTableName(): Shape<string> {
   return name({ ...OF_ITEMS, told: 'pattern first', empty: tellEmpty, decisive: false });
 }
 
-/** The same for a member of a transaction. */
+/** The table name of a member of a transaction. */
 export function memberTableName(): Shape<string> {
   return name({ ...OF_ITEMS, empty: tellEmpty, decisive: false });
 }
 
-/** The same for operations on tables themselves. */
+/** The table name of operations on tables themselves. */
 export function managedTableName(): Shape<string> {
   const lengthOf = (text: string) => text.length;
   return name({ lengthOf, told: 'length first', empty: tellEmpty, decisive: true });

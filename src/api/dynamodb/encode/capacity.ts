@@ -9,7 +9,7 @@ import {
 export type ReturnConsumedCapacity = 'INDEXES' | 'TOTAL' | 'NONE';
 
 /**
- * The units of a read, by the sum of the sizes of the items that it looked at. A read that finds
+ * The units of a read, by the sum of the sizes of the items that it read. A read that finds
  * nothing costs as much as one small item.
  */
 export function readUnits(bytes: number, consistent: boolean): number {

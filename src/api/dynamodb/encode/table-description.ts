@@ -18,7 +18,7 @@ import { describeReplicas } from './replica-descriptions.ts';
 /** The counts of a table and its indexes, while the table can be used. */
 export interface Counted {
   readonly table: TableStatistics;
-  /** By the ids of the indexes. Those that are being created or deleted are left out. */
+  /** Keyed by the ids of the indexes. Indexes that are being created or deleted are left out. */
   readonly indexes: ReadonlyMap<TableId, TableStatistics>;
   /** In the order of the local indexes. */
   readonly local: readonly TableStatistics[];

@@ -14,7 +14,7 @@ const NAME_TOO_LARGE = `Attribute name is too large, must be less than ${NAME_BY
 /** With its mark (DynamoDB Developer Guide, "Quotas: Expression parameters"). */
 const PLACEHOLDER_BYTES_MAX = 255;
 
-/** DynamoDB's messages differ by operation. Those of a transaction are the newer ones, except for a name that is too large. */
+/** DynamoDB's messages differ by operation. Transactions use the newer ones, except for a name that is too large. */
 export type Wording = Reading | 'transaction';
 
 type Names = ReadonlyMap<string, string>;

@@ -43,7 +43,7 @@ export type Issue =
   | 'distinct'
   | 'operand-type';
 
-/** Errors in the order in which they are reported. Of those in one group, the first in the text is. */
+/** Errors in the order in which they are reported. Within one group, the error that comes first in the text is reported. */
 type Order = readonly (readonly Issue[])[];
 
 const OF_CONDITIONS: Order = [

@@ -70,7 +70,7 @@ export const deleteBackup = backupOperation(
     const backup = await describedBackup(call, parameters.BackupArn);
     if (backup.type === 'SYSTEM')
       throw validationError('A system backup cannot be deleted: it expires by itself');
-    // The right to the backup of one table is no right to those of the others.
+    // A permission on the backup of one table does not extend to the other tables.
     if (backup.tables > 1)
       throw validationError(
         `The backup has other tables, too: use flotilla backup delete ${backup.id}`,

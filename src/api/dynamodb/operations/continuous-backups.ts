@@ -33,7 +33,7 @@ import { tableNameOf } from '../plan/resource.ts';
 /** Tools such as Terraform describe the recovery of every table, and should not wait for a store that hangs. Milliseconds. */
 const HEAD_MS_MAX = 3_000;
 
-/** A new window has no whole second before the next round, which comes within so many milliseconds at the default interval. */
+/** A new window has no whole second before the next round, which comes within this many milliseconds at the default interval. */
 const ROUND_MS_MAX = 11_000;
 
 const LOOK_MS = 50;
@@ -100,7 +100,7 @@ async function withWholeSecond(
   }
 }
 
-/** The times are left out while there is nothing to restore. If the store is away, they are the last ones that this node has read. */
+/** The times are left out while there is nothing to restore. If the store is unavailable, they are the last ones that this node has read. */
 async function describePointInTime(
   { backups }: Call,
   table: Table,

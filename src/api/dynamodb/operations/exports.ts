@@ -26,7 +26,7 @@ import { optional, required, structure } from '../decode/collections.ts';
 import { type Decoded, oneOf, string, timestamp } from '../decode/shape.ts';
 import { ApiError, notBuilt, validationError } from '../errors.ts';
 
-/** The clock of a client that asks for the present may be ahead by so many milliseconds. */
+/** The tolerated clock skew of a client that asks for the present time. */
 const AHEAD_MS_MAX = 2_000;
 
 const input = structure('ExportTableToPointInTimeInput', {
@@ -176,7 +176,7 @@ function describe(place: Place, { job, request }: Transfer): object {
     ExportStatus: statusOf(job),
     TableArn: tableArn(place, job.tableName),
     TableId: job.uuid,
-    // While stamps are ahead of the clocks, many changes share a millisecond.
+    // While timestamps are ahead of the clocks, many changes share a millisecond.
     ExportTime: plan && plan.stamp / 1e6,
     ...describeTimes(job),
     ...describeFailure(job),

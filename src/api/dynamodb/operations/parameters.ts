@@ -24,7 +24,7 @@ export const expressionPlaceholders = {
 const RETURN_VALUES = ['ALL_NEW', 'UPDATED_OLD', 'ALL_OLD', 'NONE', 'UPDATED_NEW'] as const;
 const returnValues = oneOf(...RETURN_VALUES);
 
-/** The same with the message for requests that have an item or a key. */
+/** `returnValues` with the message for requests that have an item or a key. */
 const wordedReturnValues: typeof returnValues = {
   ...returnValues,
   check(value, _path, violations) {
@@ -53,7 +53,7 @@ export const writeParameters = {
 export const decisiveReturnValues = optional(decisive(wordedReturnValues));
 
 /**
- * Those parameters that can be wrong, for requests without item or key. Each operation reports them
+ * The parameters that can be wrong, for requests without item or key. Each operation reports them
  * in an order of its own.
  */
 export const incompleteParameters = {

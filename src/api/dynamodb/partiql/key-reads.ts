@@ -94,7 +94,7 @@ function rangeOf(source: Source, partition: AttributeValue, sort?: KeyCondition)
 }
 
 /**
- * The reads for conditions on the sort key that are no single range, such as `sk <> 'a'`. Each
+ * The reads for conditions on the sort key that are not a single range, such as `sk <> 'a'`. Each
  * partition is read once, and all of WHERE is the filter.
  */
 function readsOfPartitions(

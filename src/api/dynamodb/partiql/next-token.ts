@@ -37,7 +37,7 @@ export function encodeToken({ read, after }: Position, scope: TokenScope): strin
   return encodeBase64(utf8(`[${VERSION},"${digestOf(scope)}",${read},${key}]`));
 }
 
-/** Throws ValidationException for a text that is no token, and for the token of another request. */
+/** Throws ValidationException for a text that is not a token, and for the token of another request. */
 export function decodeToken(token: string, scope: TokenScope): Position {
   const decoded = decodeBase64(token);
   const parts = decoded.ok ? parseParts(decoded.bytes) : undefined;

@@ -40,7 +40,7 @@ interface ItemOptions {
   readonly returnsOld: boolean;
 }
 
-/** Plans a statement of a batch. Throws AccessDeniedException, or ValidationException if it is no read or write of the table. */
+/** Plans a statement of a batch. Throws AccessDeniedException, or ValidationException if it is not a read or write of the table. */
 export function planItem(
   call: Call,
   request: StatementRequest,

@@ -36,7 +36,7 @@ export type Expression = { readonly at: Place } & (
       readonly left: Expression;
       readonly right: Expression;
     }
-  /** A sign before something that is no number. */
+  /** A sign before something that is not a number. */
   | { readonly kind: 'sign'; readonly operator: '+' | '-'; readonly operand: Expression }
   | { readonly kind: 'like'; readonly left: Expression; readonly right: Expression }
   | { readonly kind: 'in'; readonly operand: Expression; readonly candidates: Expression }

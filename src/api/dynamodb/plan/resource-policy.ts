@@ -24,7 +24,7 @@ function invalidPolicy(mistake: string): ApiError {
 
 /**
  * Checks the policy against the level of the cluster. With authentication, it also binds the policy to the keys that it names, which must
- * exist (Z6). If the text is that of `old`, the policy is not new, and keys that were revoked since are no mistake. The caller must have
+ * exist (Z6). If the text is that of `old`, the policy is not new, and keys that were revoked since are not an error. The caller must have
  * been authorized, since the errors show which keys exist. Rejects with an ApiError.
  */
 export async function bindPolicy(

@@ -8,7 +8,7 @@ import { describedTable } from './table.ts';
 
 /**
  * The parameters of an operation on a resource. A request without one is refused before its other parameters are
- * looked at.
+ * examined.
  */
 export function ofResource<I extends { readonly ResourceArn: string }>(input: Shape<I>): Shape<I> {
   return {

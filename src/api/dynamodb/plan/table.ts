@@ -37,7 +37,7 @@ export function withTable<T>(
 }
 
 /**
- * The same for a read that may name an index. Another node may have shown the index as ACTIVE, while the map of this one is older.
+ * Like `withTable`, for a read that may name an index. Another node may have shown the index as ACTIVE, while the map of this one is older.
  * Therefore the controller is asked before an index counts as missing or incomplete.
  */
 export function withIndexedTable<T>(
@@ -70,7 +70,9 @@ function canRead(
   );
 }
 
-/** The same with several tables, by the names (or ARNs) that the request uses. Tables that may be missing are left out if they are. */
+/**
+ * Like `withTable`, for several tables, by the names (or ARNs) that the request uses. Tables that may be missing are left out if they are.
+ */
 export async function withTables<T>(
   call: Call,
   names: readonly string[],

@@ -9,7 +9,7 @@ import { validationError } from '../errors.ts';
 
 /**
  * Refuses an UpdateItem whose SET clauses could write too much. Their names and all values from the
- * request count, whether they are used or not, and the item is not looked at. The resulting item is
+ * request count, whether they are used or not, and the item is not read. The resulting item is
  * measured when the update is applied. Throws ValidationException.
  */
 export function checkUpdateSize(update: Update): void {

@@ -3,7 +3,7 @@ import type { Call } from '../call.ts';
 import { failureError } from '../plan/table.ts';
 import { newestStreams } from './find.ts';
 
-/** So many segments are asked for their bounds at a time. */
+/** The maximum number of concurrent requests for the bounds of segments. */
 const IN_FLIGHT = 16;
 
 /**

@@ -18,7 +18,7 @@ export async function describedStream(call: Call, arn: string): Promise<Stream> 
 }
 
 /**
- * The same for a stream and one of its segments, which is undefined if the stream has none that fits. The controller is asked only if the
+ * Finds a stream and one of its segments, which is undefined if the stream has none that fits. The controller is asked only if the
  * map of this node lacks them. With `id`, the stream is found without a search.
  */
 export async function findSegment(

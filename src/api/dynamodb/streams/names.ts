@@ -48,7 +48,7 @@ export function sequenceNumberOf({ shard, epoch }: ShardEpoch, position: number)
   return `1${digits(epoch, 9)}${digits(position, 15)}${digits(shard, 10)}`;
 }
 
-/** Undefined if the text is no sequence number of this segment. */
+/** Undefined if the text is not a sequence number of this segment. */
 export function positionIn(text: string, segment: ShardEpoch): number | undefined {
   const position = /^\d{35}$/.test(text) ? Number(text.slice(10, 25)) : undefined;
   return position !== undefined && sequenceNumberOf(segment, position) === text

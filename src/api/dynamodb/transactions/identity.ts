@@ -35,7 +35,7 @@ export function identityOf(
   const id = tokenOf(state);
   mix128(state, utf8(textOf(meaning, state)));
   const whole = tokenOf(state);
-  // Without an invocation id, a repeat cannot be told from a new call with the same token.
+  // Without an invocation id, a repeat cannot be distinguished from a new call with the same token.
   return {
     token: { id, fingerprint: whole.slice(0, FINGERPRINT_BYTES), retry },
     call: attempt ?? { token: whole, isFirst: false, isUnnamed: true },

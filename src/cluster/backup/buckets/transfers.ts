@@ -27,7 +27,7 @@ export type BeginOutcome =
   | { readonly kind: 'exists'; readonly tableName: string }
   | { readonly kind: 'too-many'; readonly reason: string };
 
-/** A client token lasts so long after the end of its job, in milliseconds. */
+/** How long a client token stays valid after its job has ended. */
 const TOKEN_MS = 8 * 60 * 60_000;
 /** How long the record of a job is kept, as in DynamoDB. */
 export const TRANSFER_RECORD_MS = 90 * DAY_MS;

@@ -53,7 +53,7 @@ import { type Allowance, type Drained, drainJournals, skipJournals } from './jou
 import type { SettingsChanges } from './settings-log.ts';
 import { SettingsSteps } from './settings-steps.ts';
 
-/** So many tables are read and uploaded at a time. */
+/** The maximum number of tables that are read and uploaded concurrently. */
 const TABLES_MAX = 4;
 
 /** What the work between the rounds has found: a run that replaces others, or the owner of a damaged file. */
@@ -74,10 +74,10 @@ export interface RoundInput {
   readonly isTakeover: boolean;
   /** A time that is safe for deleting. 0 if there is none. */
   readonly confirmed: number;
-  /** The stamps that the cluster's time has skipped or repeated. */
+  /** The timestamps that the cluster's time has skipped or repeated. */
   readonly gaps: readonly Window[];
   readonly allowance: Allowance;
-  /** The beginning of the names of new files. They are no garbage until the round has ended. */
+  /** The beginning of the names of new files. They are not garbage-collected until the round has ended. */
   readonly newOwner: (kind: string) => string;
 }
 
@@ -286,7 +286,7 @@ export class ArchiveRound {
       undefined,
     );
     const isFinal = !deletion || (unfinished ?? survey.obstacleFor(deletion.groups)) === undefined;
-    // Nothing changes any more, so that the archive is complete up to any stamp.
+    // Nothing changes any more, so that the archive is complete up to any timestamp.
     const stamps = [
       fromMs(time),
       ...index.runs.map(({ lastStamp }) => lastStamp),
@@ -353,7 +353,7 @@ export class ArchiveRound {
     return index;
   }
 
-  /** Changes whose stamps do not say when they were made lie between the last seal and the present (P17). */
+  /** Changes whose timestamps do not say when they were made lie between the last resolved timestamp and the present (P17). */
   #withGaps(old: ArchiveIndex, groups: readonly GroupId[], sealed: number): ArchiveIndex {
     const { survey, time } = this.#input;
     if (time === undefined || sealed === 0) return old;
@@ -377,7 +377,7 @@ export class ArchiveRound {
     return index;
   }
 
-  /** A copy whose files are not all there is given up, so that the next round begins another. */
+  /** A copy whose files are not all there is abandoned, so that the next round begins another. */
   async #withBase(
     index: ArchiveIndex,
     copy: TableCopy & { readonly kind: 'base' },

@@ -6,7 +6,7 @@ import { archiveFolder, DamagedError, Folder, idOf, numberOfName } from '../../b
 import type { JobContext } from '../job-context.ts';
 
 const READS_MAX = 8;
-/** A head names so many of the archives before its own. */
+/** The number of earlier archives that a head lists. */
 const ENDED_KEPT = 16;
 
 /** The archives as of a head that the controller has committed, or the beginning of a new archive. */
@@ -17,7 +17,7 @@ export interface ArchiveSnapshot {
   /** Both are undefined before the first round. */
   readonly head: Head | undefined;
   readonly settings: HeadSettings | undefined;
-  /** By the ids of the tables' archives. */
+  /** Keyed by the ids of the tables' archives. */
   readonly indexes: ReadonlyMap<number, ArchiveIndex>;
   /** What the first head takes over from the archives before. */
   readonly inherited?: Pick<Head, 'after' | 'passed'> | undefined;
@@ -82,7 +82,7 @@ export function newArchive(
   };
 }
 
-/** Whether some table's archive relies on the stamps that the groups have given so far. */
+/** Whether some table's archive relies on the timestamps that the groups have given so far. */
 export function hasSealed({ head }: ArchiveSnapshot): boolean {
   return head?.tables.some(({ sealed }) => sealed > 0) ?? false;
 }

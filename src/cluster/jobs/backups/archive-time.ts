@@ -14,13 +14,14 @@ export interface Judged {
   /** The archive that it continues, or a new one. */
   readonly before: ArchiveSnapshot;
   readonly survey: GroupSurvey;
-  /** The stamps that were given before their time. */
+  /** The timestamps that were given before their time. */
   readonly ahead: readonly Window[];
 }
 
 /**
- * Compares the archive and the stamps of the groups with the time, which is undefined if it is uncertain (P17). If the stamps are a little
- * ahead, the times up to them are left out. If they are far ahead, a new archive begins, which seals nothing until the groups are rewound.
+ * Compares the archive and the timestamps of the groups with the time, which is undefined if it is uncertain (P17). If the timestamps are a
+ * little ahead, the times up to them are left out. If they are far ahead, a new archive begins, whose resolved timestamp does not advance
+ * until the groups are rewound.
  */
 export function judged(
   context: Pick<JobContext, 'backups' | 'thresholds'>,

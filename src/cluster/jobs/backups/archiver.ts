@@ -25,19 +25,19 @@ import { SettingsLog } from './settings-log.ts';
 /** After a round that has left a table behind, as while a shard moves, the next one comes after this part of the interval. */
 const RETRY_SHARE = 1 / 5;
 const LOOK_MS = 1_000;
-/** So many rounds may follow each other at once while tables wait for their bases, with this pause between them. */
+/** The maximum number of rounds in quick succession while tables wait for their bases, and the pause between them. */
 const QUICK_ROUNDS = 10;
 const QUICK_MS = 40;
 /** The bounds for the bytes of records in a round. One that fails lowers the allowance, and one that succeeds doubles it. */
 const ALLOWANCE_MIN = 32 * 1024;
 const ALLOWANCE_MAX = 2 ** 40;
-/** The map is told of so many losses of one round. */
+/** The maximum number of losses that one round records in the map. */
 const FAILURES_MAX = 3;
 
 /**
- * On the controller's leader: keeps the archives of the tables that have point-in-time recovery (P5, P6). Each round seals the groups, moves
- * their records to the store, writes a head, and has the controller commit it. Only then do the groups learn that they may trim. Between
- * rounds, small runs are merged, files are checked, and unused ones are deleted.
+ * On the controller's leader: keeps the archives of the tables that have point-in-time recovery (P5, P6). Each round closes a timestamp in
+ * the groups, moves their records to the store, writes a head, and has the controller commit it. Only then do the groups learn that they
+ * may trim. Between rounds, small runs are merged, files are checked, and unused ones are deleted.
  */
 export class Archiver {
   readonly #node: LocalNode;
@@ -108,7 +108,7 @@ export class Archiver {
     return [CONTROLLER_GROUP];
   }
 
-  /** The next round begins at once, and so many more while some table cannot be restored. */
+  /** Starts the next round at once, and up to `quickRounds` more while some table cannot be restored. */
   #hurry(quickRounds: number): void {
     this.#quickRounds = Math.max(this.#quickRounds, quickRounds);
     this.#roundAt = 0;
@@ -174,7 +174,7 @@ export class Archiver {
     await this.#context.runner.pause(0);
   }
 
-  /** The archives stay as far as they were known to be. Those that this leader has never advanced count from now. */
+  /** The archives stay as far as they were known to be. Archives that this leader has never advanced count from now. */
   #reportFailure(obstacle: string): void {
     const { map, monitor, clusterClock } = this.#node;
     const known = new Map(monitor.backups.archives.map((report) => [report.table, report]));
@@ -304,8 +304,8 @@ export class Archiver {
   }
 
   /**
-   * Seals each group, and asks it afterwards. The stamp is not below that of any group, so that a restore to the latest time misses nothing.
-   * A time that is uncertain goes into no stamp.
+   * Closes a timestamp in each group, and then queries the group's state. The timestamp is not below that of any group, so that a restore to
+   * the latest time misses nothing. A time that is uncertain goes into no timestamp.
    */
   async #survey(map: ClusterMap, before: ArchiveSnapshot): Promise<GroupSurvey> {
     const { client } = this.#context;

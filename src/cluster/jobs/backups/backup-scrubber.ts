@@ -75,7 +75,7 @@ export class BackupScrubber {
     const damage = await this.#scrubber.pass(sets, () => this.#node.leadsController);
     if (damage.size > 0) await claim.check();
 
-    // Only its folder tells whose a manifest is that cannot be read.
+    // The owner of an unreadable manifest can be determined only from its folder.
     const unreadable = [...damaged, ...locked].map(({ file, message }) => ({
       id: nameOf(file),
       problem: message,

@@ -6,12 +6,12 @@ import { claimFolder, Folder, numberedName, numberOfName, randomHex } from '../.
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 
-/** A claim that is in use gets a new file after so many intervals of the archive. A store that lacks the claim is waited for as long. */
+/** A claim that is in use gets a new file after this many intervals of the archive. A store that lacks the claim is waited for as long. */
 const RENEWAL_INTERVALS = 6;
-/** A leader whose directory is a copy gives the other nodes so long to say the same of theirs, in milliseconds. */
+/** How long a leader whose directory is a copy waits for the other nodes to report whether theirs are copies too. */
 const ANNOUNCE_MS = 10_000;
 const LOOK_MS = 100;
-/** A claim that begins anew skips to a multiple of this number, so that its files differ from those that continue the former claim. */
+/** A claim that starts over skips to a multiple of this number, so that its files differ from those that continue the former claim. */
 const ERA = 10_000_000;
 
 const OTHER_STORE =
@@ -25,7 +25,7 @@ type Anew = NonNullable<Command<'claim-store'>['anew']>;
 /**
  * Keeps the cluster's claim in the backup store (P19). On the controller's leader, all work that writes heads or manifests, or deletes
  * anything, calls {@link check} first. A copy of the cluster thereby leaves the files to the original, and a store that was exchanged is not
- * taken for the old one. One instance serves all jobs of a node.
+ * mistaken for the old one. One instance serves all jobs of a node.
  */
 export class ClaimKeeper {
   readonly #node: LocalNode;
@@ -36,7 +36,7 @@ export class ClaimKeeper {
   #missingSince: number | undefined;
   #running: Promise<ClusterMap> | undefined;
 
-  /** `place` tells the node's data directory from its copies. */
+  /** `place` distinguishes the node's data directory from its copies. */
   constructor(
     node: LocalNode,
     context: Omit<JobContext, 'runner' | 'claim'>,
@@ -184,7 +184,9 @@ export class ClaimKeeper {
     await backups.map();
   }
 
-  /** Whether all nodes that run do so on copies of their directories. One that was moved to another disk is no reason to begin anew. */
+  /**
+   * Whether all nodes that run do so on copies of their directories. A single node that was moved to another disk does not start a new claim.
+   */
   async #isCopy(): Promise<boolean> {
     const { clock, client } = this.#context;
     for (const until = clock.monotonic() + ANNOUNCE_MS; ; await wait(clock, LOOK_MS)) {
@@ -201,7 +203,7 @@ export class ClaimKeeper {
   }
 }
 
-/** Names that sort before those of the map may be older ones of the cluster itself, unless they continue a claim that it has given up. */
+/** Names that sort before those of the map may be older ones of the cluster itself, unless they continue a claim that it has abandoned. */
 function isForeign(name: string, { files, former = [] }: StoreClaim): boolean {
   if (files.includes(name) || former.includes(name)) return false;
   const follows = (other: string) => (numberOfName(name) ?? 0) >= (numberOfName(other) ?? 0);

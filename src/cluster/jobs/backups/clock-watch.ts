@@ -6,7 +6,7 @@ const DRIFT = 1 / 4;
 
 /** Notices jumps of the cluster's time. The times that a jump has skipped, or shows a second time, do not name one state (P17). */
 export class ClockWatch {
-  /** In stamps, oldest first. The archives have yet to learn of them. */
+  /** In timestamps, oldest first. The archives have yet to learn of them. */
   gaps: readonly Window[] = [];
   #last: { readonly now: number; readonly at: number } | undefined;
   #jump: { readonly byMs: number; readonly from: number } | undefined;

@@ -5,7 +5,7 @@ import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { ShardRounds } from '../shard-rounds.ts';
 
-/** Saved images that nothing has announced are looked for so often, in milliseconds. A move can leave some behind. */
+/** The interval of the scan for orphaned saved images. A move can leave some behind. */
 const LOOK_MS = 30_000;
 
 /** Makes the groups that this node leads forget the cuts of backups that have ended, and deletes their saved images. */

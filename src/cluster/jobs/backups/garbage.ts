@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/ports/index.ts';
 
 /**
  * Files in the store that nothing names. Another node may be about to name one, or may still be reading it, so a file is deleted only when
- * it has been unused at every look for some time.
+ * it has been unused in every scan for some time.
  */
 export class Garbage {
   readonly #clock: Clock;

@@ -31,12 +31,12 @@ export class GroupSurvey {
     return [...this.#states.values()].reduce((highest, { stamp }) => Math.max(highest, stamp), 0);
   }
 
-  /** The same answers, with which no table advances. */
+  /** Returns a copy of this survey with which no table advances. */
   withObstacle(obstacle: string): GroupSurvey {
     return new GroupSurvey(this.#states, obstacle);
   }
 
-  /** Whether one of these groups has given a stamp above this one that does not say when its change was made. */
+  /** Whether one of these groups has given a timestamp above this one that does not say when its change was made. */
   hasMisdated(groups: readonly GroupId[], after: number): boolean {
     return groups.some((group) => (this.#states.get(group)?.misdated ?? 0) > after);
   }
@@ -52,7 +52,7 @@ export class GroupSurvey {
   }
 
   /**
-   * The stamp up to which the reported segments have all changes of the table (P5), or the reason why there is none. Each shard must be
+   * The timestamp up to which the reported segments have all changes of the table (P5), or the reason why there is none. Each shard must be
    * served exactly as the map says. Its predecessors have then written their last records before any group was asked.
    */
   resolved(

@@ -12,9 +12,9 @@ const RUN_BYTES = 8 * 1024 * 1024;
 /** What the journals had for one archive. */
 export interface Drained {
   readonly runs: readonly Run[];
-  /** To be told to the groups once a committed head names the runs. */
+  /** The positions to acknowledge to the groups once a committed head names the runs. */
   readonly positions: readonly (AcknowledgedPosition & { readonly group: GroupId })[];
-  /** Records were trimmed before they were read. None of them had a higher stamp. 0: none was. */
+  /** Records were trimmed before they were read. None of them had a higher timestamp. 0: none was. */
   readonly lostUpTo: number;
   /** A group that has stopped answering before its last record. */
   readonly silent: GroupId | undefined;
@@ -35,7 +35,7 @@ export function skipJournals(segments: readonly ReportedSegment[]): Drained {
   return { runs: [], positions, lostUpTo: 0, silent: undefined, isCutShort: false };
 }
 
-/** A segment as its group has reported it, together with the group's stamp at that moment. */
+/** A segment as its group has reported it, together with the group's timestamp at that moment. */
 export interface ReportedSegment {
   readonly group: GroupId;
   readonly stamp: number;

@@ -15,7 +15,7 @@ import type { LocalNode } from '../local-node.ts';
 import type { Finding } from './archive-round.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 
-/** So many merges run at a time, which is enough to keep up with the rounds. Each has one file of each of its inputs in memory. */
+/** The maximum number of concurrent merges, which is enough to keep up with the rounds. Each has one file of each of its inputs in memory. */
 const MERGES_MAX = 3;
 
 interface Merge {
@@ -38,7 +38,7 @@ export class RunMerger {
     this.#context = context;
   }
 
-  /** Their files are no garbage. */
+  /** The owners whose files must not be garbage-collected. */
   get owners(): Iterable<string> {
     return this.#begun.keys();
   }

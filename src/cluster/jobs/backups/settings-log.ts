@@ -4,7 +4,9 @@ import { recordChanges, recordWith } from '../../../state/controller/index.ts';
 import type { ClusterSettings, Dated, FlatSettings } from '../../backup/index.ts';
 import { definitionOf, flatSettings, settingsOf } from '../../backup/index.ts';
 
-/** A round takes the changes within seconds, unless the store is away. Those that are dropped before are dated by the next one. */
+/**
+ * A round takes the changes within seconds, unless the store is unavailable. Changes that are dropped earlier get the time of the next one.
+ */
 const CHANGES_MAX = 1_000;
 
 type Change = { readonly map: number; readonly stamp: number } & (
@@ -70,10 +72,10 @@ export class SettingsLog {
 }
 
 export interface SettingsChanges {
-  /** By the ids of the archives. */
+  /** Keyed by the ids of the archives. */
   readonly specs: ReadonlyMap<number, readonly Dated<TableSpec>[]>;
   readonly settings: readonly Dated<FlatSettings>[];
-  /** Set if there may have been further changes before this stamp, when the node started. */
+  /** Set if there may have been further changes before this timestamp, when the node started. */
   readonly unseenUntil: number | undefined;
 }
 

@@ -15,7 +15,7 @@ import type { SettingsChanges } from './settings-log.ts';
 /** Adds to the histories of an archive how the settings have changed since its last head (P18). */
 export class SettingsSteps {
   readonly #changes: SettingsChanges;
-  /** The stamps right after the last head, and of the next one. */
+  /** The timestamps right after the last head, and of the next one. */
   readonly #span: readonly [number, number];
 
   constructor(changes: SettingsChanges, lastTime: number, time: number) {
@@ -23,7 +23,7 @@ export class SettingsSteps {
     this.#span = [fromMs(lastTime) + 1, fromMs(time)];
   }
 
-  /** The keys, the schedule and the tables without archives, with their histories from the stamp `earliest` on. */
+  /** The keys, the schedule and the tables without archives, with their histories from the timestamp `earliest` on. */
   ofCluster(before: HeadSettings | undefined, map: ClusterMap, earliest: number): HeadSettings {
     const unarchived = map.tables
       .filter(

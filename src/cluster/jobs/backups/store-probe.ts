@@ -3,13 +3,14 @@ import { StoreError } from '../../../base/ports/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 
-/** In milliseconds. The store is looked at more often while something is wrong, but not for ever. */
+/** The store is polled more often while something is wrong, but not for ever. */
 const PROBE_MS = 60_000;
 const QUICK_PROBES = 10;
 
 /**
- * Writes a file for this node to the backup store once a minute, and looks for those of the others. This shows a store that is away before a
- * backup needs it, and a directory that the nodes do not share. It also keeps the cluster's claim while no other job uses the store.
+ * Writes a file for this node to the backup store once a minute, and looks for those of the others. This shows a store that is unavailable
+ * before a backup needs it, and a directory that the nodes do not share. It also keeps the cluster's claim while no other job uses the
+ * store.
  */
 export class StoreProbe {
   readonly #node: LocalNode;

@@ -2,14 +2,14 @@ import type { FileList, FileRef } from '../../../state/controller/index.ts';
 import { type Base, DamagedError, type Folder, filesOf, partsOf } from '../../backup/index.ts';
 import type { JobContext } from '../job-context.ts';
 
-/** A pass follows the last one after so many intervals of the archive, or later if it had to list and read much. */
+/** A pass follows the last one after this many intervals of the archive, or later if it had to list and read much. */
 const PASS_INTERVALS = 3;
 /** Each pass reads data files up to one of these limits. That is about 22 GB a day. */
 const PASS_FILES = 32;
 const PASS_BYTES = 8 * 1024 * 1024;
 /** A busy archive adds more files than a pass reads. One pass in this number therefore begins with the sets that have waited longest (Q3). */
 const OLDEST_FIRST_EACH = 3;
-/** A store charges for each request. A document counts as at least so many bytes, and a name in a listing as so many. */
+/** A store charges for each request. These are the minimum costs of a document and of a name in a listing, in bytes. */
 const DOCUMENT_BYTES = 32 * 1024;
 const NAME_BYTES = 100;
 

@@ -16,7 +16,7 @@ import type { LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner } from '../range-scan.ts';
 import { ScanVerifier } from '../scan-verifier.ts';
 
-/** A node copies so many shards at a time. Each has up to three files in memory. */
+/** The maximum number of shards that a node copies concurrently. Each has up to three files in memory. */
 const SHARDS_MAX = 2;
 
 /** Copies the shards that this node leads to the backup store, for backups and for the bases of archives. */

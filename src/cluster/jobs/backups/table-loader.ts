@@ -14,9 +14,9 @@ import { type RangeScan, RangeScanner } from '../range-scan.ts';
 import { servedHere } from '../served-shard.ts';
 import { isConfigured } from '../shard-steps.ts';
 
-/** A node loads so many shards at a time. Each has one file of the base in memory, and a bounded part of the runs. */
+/** The maximum number of shards that a node loads concurrently. Each has one file of the base in memory, and a bounded part of the runs. */
 const SHARDS_MAX = 2;
-/** One entry of the log has so many items or bytes. Applying it takes some milliseconds. */
+/** The maximum number of items and bytes in one log entry. Applying it takes some milliseconds. */
 const BATCH_ITEMS = 400;
 const BATCH_BYTES = 256 * 1024;
 const PAUSE_MS = 100;
@@ -91,7 +91,7 @@ export class TableLoader {
     let inFlight = Promise.resolve(true);
     return {
       step: async (_, first) => {
-        // The next batch is read while the last one is on its way through the log.
+        // The next batch is read while the last one is being replicated.
         const { value: items } = await batches.next();
         if (!(await inFlight)) return undefined;
         if (!items) return { next: undefined, bytes: 0 };
@@ -131,7 +131,7 @@ export class TableLoader {
   }
 }
 
-/** A batch is empty if much was read for it in vain. */
+/** A batch is empty if a long read has found no item for it. */
 async function* batchesOf(
   records: AsyncIterable<readonly KeyVersion[]>,
   table: TableId,

@@ -24,7 +24,7 @@ interface ExportState {
   readonly time: number;
 }
 
-/** A data file has as many bytes before its compression as so many files of the backup store. It is in memory until it is complete. */
+/** The uncompressed size of a data file, as a multiple of the file size of the backup store. It is in memory until it is complete. */
 const FILES_IN_ONE = 8;
 
 /** The items of an export in the archive. Undefined: the archive has not reached its time yet. */

@@ -23,12 +23,15 @@ interface ImportState {
   readonly runs: readonly ImportRun[];
 }
 
-/** The rows between two checkpoints are in memory, and have as many bytes as so many files of the backup store. */
+/** The size of the rows that are buffered between two checkpoints, as a multiple of the file size of the backup store. */
 const FILES_IN_A_RUN = 8;
-/** A row weighs so many bytes in addition to its size. An object weighs such a part of a run, so that small ones reach checkpoints, too. */
+/**
+ * The memory overhead of a row, which is added to its size. An object counts as a fixed share of a run, so that an import of small objects
+ * reaches checkpoints too.
+ */
 const ROW_BYTES = 200;
 const OBJECT_SHARE = 1 / 256;
-/** The store lists so many bad rows, and the response names as many as fit into so many characters. All are counted. */
+/** The maximum number of bad rows that the store lists, and the number of characters that the response spends on them. All are counted. */
 const LISTED_MAX = 100_000;
 const NAMED_LENGTH_MAX = 1_000;
 const MORE = '; …';
@@ -36,8 +39,8 @@ const PIECE_BYTES = 64 * 1024;
 
 /**
  * Reads the objects of an import, and sorts their items into runs in the backup store, from which the table is loaded like a restored one
- * (P11). The stamp of an item is the number of its row, so that the last one with a key wins. The places of the checkpoints follow from the
- * rows alone, so that a deposed leader writes the same lists of bad rows.
+ * (P11). The timestamp of an item is the number of its row, so that the last one with a key wins. The places of the checkpoints follow from
+ * the rows alone, so that a deposed leader writes the same lists of bad rows.
  */
 export class ImportReader {
   readonly #task: TransferTask;

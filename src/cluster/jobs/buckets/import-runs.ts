@@ -17,7 +17,7 @@ export interface ImportRun extends Run {
 }
 
 const FAN_IN = 16;
-/** So many records are sorted in one step. */
+/** The number of records that are sorted in one step. */
 const SLICE_RECORDS = 2_000;
 
 /** Writes records that are in any order. */

@@ -18,9 +18,9 @@ import { sourceOfExport, writeExport } from './export-writer.ts';
 import { ImportReader } from './import-reader.ts';
 import { Superseded, TransferTask } from './transfer-task.ts';
 
-/** So many exports and imports read or write files at a time. The others wait. */
+/** The maximum number of exports and imports that read or write files concurrently. The others wait. */
 const ACTIVE_MAX = 2;
-/** A job fails if its stores keep it at one checkpoint for so long, in milliseconds. An export would otherwise keep old archives for ever. */
+/** A job fails if errors of its stores keep it at one checkpoint for this long. An export would otherwise keep old archives for ever. */
 const PATIENCE_MS = 30 * 60_000;
 const PAUSE_MS = 100;
 

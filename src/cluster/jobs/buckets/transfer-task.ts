@@ -12,7 +12,7 @@ export class Superseded extends Error {
 
 type Advance = Pick<Command<'advance-transfer'>, 'source' | 'end'>;
 
-/** The work pauses after so many bytes or milliseconds. */
+/** The work pauses after this many bytes or milliseconds. */
 const SLICE_BYTES = 128 * 1024;
 const SLICE_MS = 5;
 
@@ -21,7 +21,7 @@ export class TransferTask {
   readonly context: JobContext;
   readonly folders: TransferFolders;
   readonly folder: Folder;
-  /** As of the last checkpoint. */
+  /** The state of the job at the last checkpoint. */
   job: TransferJob;
   readonly #node: LocalNode;
   #unpaid = 0;

@@ -18,7 +18,7 @@ const REFRESH_MS = 5_000;
 const VALID_MS = 30_000;
 
 interface Check {
-  /** By the monotonic clock. */
+  /** A time of the monotonic clock. */
   readonly at: number;
   /** The start of this region for which it holds. */
   readonly restartedAt: number | undefined;

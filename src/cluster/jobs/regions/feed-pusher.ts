@@ -105,7 +105,7 @@ export class FeedPusher {
     const waiting = segments
       .map((segment) => ({ segment, since: this.#oldestIn(segment, feed) }))
       .sort((a, b) => a.since - b.since);
-    // Nothing is read or copied for a region that is away, until it answers again.
+    // Nothing is read or copied for a region that is unreachable, until it answers again.
     const isAway = links.troubleOf(feed.peer.feed)?.failure.kind === 'unreachable';
     if (isAway && !(await links.send(feed, body))) return;
     const gaps = segments.filter((one) => one.trimmed > this.#progressIn(one).position);
@@ -229,7 +229,7 @@ export class FeedPusher {
         unheardMs: leadsController && !isCreating ? ageOf(heardAt) : undefined,
       };
     };
-    // The first copy for a new replica is no lag, since that takes no clients yet.
+    // The initial backfill of a new replica does not count as lag, since that replica serves no clients yet.
     const reports = Array.from(feeds.values(), (feed) =>
       reportOf(
         feed,

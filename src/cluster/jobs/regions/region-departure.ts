@@ -57,7 +57,7 @@ export class RegionDeparture {
       const table = recordWith((survey ?? this.#node).map.tables, id);
       if (!table?.replication || !isDraining(table)) return;
       if (!survey?.isDrained(table)) continue;
-      // A peer that has this report does not take the deletion for a loss. Its response may show that this is the last copy.
+      // A peer that has this report does not mistake the deletion for a loss. Its response may show that this is the last copy.
       await Promise.all(feedsOfTable(table).map((feed) => links.send(feed, reportFor(feed))));
       const view = viewOf(table.replication.members);
       const outcome = await controller.command({

@@ -37,7 +37,7 @@ interface Schedule {
 interface Delivery {
   /** The peer has all changes up to this timestamp, or will have them when its copy is done. */
   confirmed: number;
-  /** The same holds for `resolved` once the records of this survey are confirmed. */
+  /** `resolved` becomes the confirmed timestamp once the records of this survey are acknowledged. */
   awaited: { readonly survey: FeedSurvey; readonly resolved: number } | undefined;
 }
 
@@ -53,7 +53,7 @@ export class RegionProgress {
   readonly #deliveries = new Map<number, Delivery>();
   /** The newest report of each feed that has not been sent. */
   readonly #reports = new Map<number, () => Promise<unknown>>();
-  /** The peers of each table, as the operator was last told. */
+  /** The peers of each table, as they were last logged. */
   readonly #logged = new Map<TableId, string>();
   #wake: (() => void) | undefined;
 
@@ -179,7 +179,7 @@ export class RegionProgress {
     }
   }
 
-  /** A report that is made while another is on its way follows that one. */
+  /** A report that is made while another is in flight follows that one. */
   async #report(feed: number): Promise<void> {
     for (let send = this.#reports.get(feed); send; send = this.#reports.get(feed)) {
       this.#reports.delete(feed);

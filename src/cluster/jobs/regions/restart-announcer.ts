@@ -8,7 +8,8 @@ import type { LocalNode } from '../local-node.ts';
  * controller's leader therefore raises `restartedAt` of its members, and the peers copy what they may have lost (U4). No round runs until
  * then. After a restart of single nodes, the others say that the region has gone on.
  *
- * A snapshot with memory resumes without a start. It shows as a freeze of all nodes, or as a leap of the peers' clocks if those here stood still.
+ * A snapshot with memory resumes without a start. It shows as a freeze of all nodes, or as a jump of the peers' clocks if those here stood
+ * still.
  */
 export class RestartAnnouncer {
   readonly #node: LocalNode;

@@ -11,7 +11,10 @@ import {
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 
-/** While the GC threshold stands still, a shard's tombstones are counted again after a round, and after so many milliseconds for each of them. */
+/**
+ * While the GC threshold does not advance, a shard's tombstones are counted again after a round, and after this many milliseconds for each of
+ * them.
+ */
 const RECOUNT_MS_EACH = 1;
 
 interface Sweep {
@@ -19,7 +22,7 @@ interface Sweep {
   readonly bound: string | undefined;
   /** The number of tombstones that it has left. */
   readonly kept: number;
-  /** That of the shard when the sweep began. */
+  /** The shard's sequence number when the sweep began. */
   readonly sequence: number;
   readonly recountAt: number;
 }

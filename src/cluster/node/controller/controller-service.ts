@@ -66,7 +66,7 @@ export class ControllerService {
       return;
     }
     const { replica, machine } = held;
-    // A leader that hands over its leadership names no leader, because asking it again at once would be in vain.
+    // A leader that hands over its leadership names no leader, because asking it again at once would be pointless.
     const notLeader = (): ControllerReply => ({
       kind: 'not-leader',
       leader:

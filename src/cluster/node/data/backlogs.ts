@@ -11,12 +11,12 @@ import type { DataReplica } from '../hosting/replicas.ts';
 
 const MIB = 1024 * 1024;
 
-/** The changes that one table may have in a group for its global indexes, and the bytes that it may owe them. These bound an index's lag. */
+/** The limits on one table's backlog for its global indexes in a group, in changes and in bytes. These bound an index's lag. */
 const CHANGES_MAX = 50_000;
 const OWED_BYTES_MAX = 64 * MIB;
 /** A table whose outbox is smaller is not the cause of what the node holds in all, in bytes. */
 const OUTBOX_BYTES_MIN = 64 * 1024;
-/** Indexes store up to four bytes for each that they are owed, and the other nodes' groups owe them as much again. */
+/** Indexes store up to four bytes for each pending byte, and the groups of other nodes have as much pending again. */
 const SPACE_PER_OWED_BYTE = 8;
 /** Deletes are how a table gets out of a full disk, in which its indexes wait. They are refused only at this multiple of the limits. */
 const DELETES_FACTOR = 2;

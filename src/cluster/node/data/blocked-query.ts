@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/ports/index.ts';
 import type { Blocked, GroupReply } from '../../../state/store/index.ts';
 
-/** A query is blocked for so long at most, in milliseconds. Its sender has given up the attempt by then. */
+/** The maximum time for which a query blocks. The sender's attempt has timed out by then. */
 const BLOCKED_MS_MAX = 3_000;
-/** It is also looked at so often without progress, since its shard or the leadership may have gone. */
+/** A blocked query is also polled at this interval, since its shard may have moved or the leadership may be lost. */
 const LOOK_MS = 25;
 
 /** Calls `step` again until it has a reply, at most once a turn. */

@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../../base/ports/index.ts';
 import type { CutShardsCommand, DataCommand } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
 
-/** Writes wait for a cut for so long at most, in milliseconds. If they go on before it is taken, the cut is void and is tried again. */
+/** The maximum time for which writes wait for a cut. If they go on before it is taken, the cut is void and is tried again. */
 const HOLD_MS_MAX = 500;
 
 interface Hold {

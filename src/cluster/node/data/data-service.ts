@@ -153,7 +153,7 @@ export class DataService {
       decoded.kind === 'write' || decoded.kind === 'write-batch' || decoded.kind === 'prepare';
     this.#background.proposed(command.length, isOfClient);
     const settle = isOfClient ? this.#background.clients.timed('write', reply) : reply;
-    // The leader looks at the stored items to admit a client's write (E12).
+    // The leader reads the stored items to admit a client's write (E12).
     if ((isOfClient || decoded.kind === 'apply-changes') && replica.state.isCold) {
       const goOn = () => {
         if (replica.isClosed || !replica.isLeader) settle(this.#notLeader(replica));
@@ -176,7 +176,7 @@ export class DataService {
     return held.machine.responses.haveExpired(this.#proposer.sessionTime(held));
   }
 
-  /** A leader that hands over its leadership names no leader, because asking it again at once would be in vain. */
+  /** A leader that hands over its leadership names no leader, because asking it again at once would be pointless. */
   #notLeader(replica: Replica): GroupReply {
     const leader: NodeName | undefined = replica.isLeader
       ? undefined

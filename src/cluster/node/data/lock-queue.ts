@@ -20,12 +20,12 @@ import type { Replica } from '../../group/index.ts';
 /** A request is answered with `locked` after this time, in milliseconds. Its router asks again, and a transaction keeps its place by its age. */
 const WAIT_MS = 1_000;
 /**
- * A transaction that is in the way for this long is ended by force, in milliseconds. The first time is for one that an older transaction
- * waits for: every deadlock has such a pair. The second one is for a router that may be gone.
+ * A transaction that blocks a request for this long is pushed, which means that its outcome is forced. The first time is for one that an
+ * older transaction waits for: every deadlock has such a pair. The second one is for a router that may be gone.
  */
 const YOUNGER_MS = 10;
 const PATIENCE_MS = 500;
-/** A follower asks its leader for new entries so often while reads wait, in milliseconds. */
+/** The interval at which a follower asks its leader for new entries while reads wait. */
 const ASK_MS = 5;
 /** A waiting request counts as at least this large. */
 const WAITER_BYTES = 16 * 1024;
@@ -36,7 +36,7 @@ export type Reply = (reply: GroupReply) => void;
 export interface LockCounts {
   /** Requests that had to wait for a transaction. */
   waits: number;
-  /** Times that a transaction was in the way of a request for so long that it was ended by force. */
+  /** The number of times that a transaction was resolved by force because it blocked a request for too long. */
   conflicts: number;
 }
 
@@ -87,13 +87,13 @@ export class LockQueue {
   /** The items that proposed entries are about to lock, and the locks that such entries are about to free. */
   readonly #claimed = new Set<string>();
   readonly #freed = new Set<ItemRecord>();
-  /** Since when each lock is in the way of a request. */
+  /** When each lock began to block a request. */
   readonly #obstacles = new WeakMap<ItemRecord, number>();
   /** The highest age of a transaction that came here. */
   #age = 0;
   /**
    * The routers whose locks have just timed out. Their waiting attempts are answered with `locked`, so that only a router that is alive asks
-   * again. Those of a dead one would get the lock one after the other, and each would hold it until its own timeout.
+   * again. The attempts of a dead router would get the lock one after the other, and each would hold it until its own timeout.
    */
   readonly #overdueRouters = new Set<number>();
   #isDue = false;
@@ -315,7 +315,10 @@ export class LockQueue {
     return holder && answersFor(holder.place) ? holder : undefined;
   }
 
-  /** Has the holder's attempt ended if it was in the way for too long. It commits if all its items are prepared, and begins again otherwise. */
+  /**
+   * Pushes the lock holder's attempt if it has blocked a request for too long. It commits if all its items are prepared, and begins again
+   * otherwise.
+   */
   #press(holder: PreparedRecord, waiting: Attempt | undefined): void {
     const { clock, counts, buggify, onObstacle } = this.#options;
     const now = clock.monotonic();

@@ -170,7 +170,7 @@ export class Proposer {
     const { timeOfDay } = this.#options;
     if (timeOfDay.isCertain || supports(machine.level, 'wrong-clocks'))
       return withWallTime(bytes, timeOfDay.now(), timeOfDay.isCertain);
-    // The group would take a guess for the truth, so it gets a time that is known to have passed.
+    // The group would treat an estimate as exact, so it gets a time that is known to have passed.
     const passed = Math.max(timeOfDay.confirmed() ?? 0, machine.journal.time);
     return withWallTime(bytes, passed || timeOfDay.now());
   }

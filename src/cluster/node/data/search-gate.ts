@@ -3,9 +3,9 @@ import { hashBound } from '../../../state/item/index.ts';
 import { type GroupReply, type SearchRequest, scannedBytes } from '../../../state/store/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 
-/** A node scans so many bytes of codes in about a second. */
+/** A node scans this many bytes of codes in about a second. */
 const SCANNED_BYTES_MAX = 4 * 1024 ** 3;
-/** A search of a few vectors counts as so many, for its other work. */
+/** The minimum cost of a search, which accounts for its fixed overhead. */
 const SCANNED_BYTES_MIN = 1024 ** 2;
 const PLACE_BYTES = hashBound(0, { high: 0, low: 0 }).length;
 

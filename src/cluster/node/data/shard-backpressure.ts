@@ -2,19 +2,19 @@ import type { Clock } from '../../../base/ports/index.ts';
 import { storagePlace } from '../../../state/item/index.ts';
 import type { DataCommand, DataMachine, MoveCursor, Shard } from '../../../state/store/index.ts';
 
-/** A step copies or counts at least so many bytes, or so many items. It looks at ten times as many stored responses. */
+/** The minimum number of bytes or items that a step copies or counts. It scans ten times as many stored responses. */
 const STEP_BYTES = 128 * 1024;
 const STEP_ITEMS = 200;
 const STEP_RESPONSES = 2_000;
-/** Work may take twice the steps that the shard needed when it began, and so many more, before writes are limited. */
+/** Work may take twice the steps that the shard needed when it began, and this many more, before writes are limited. */
 const GRACE_STEPS = 64;
-/** The limit is set anew after so many steps. */
+/** The limit is recomputed after this many steps. */
 const ROUND_STEPS = 16;
 /** The lowest limit, in writes for each step. A write causes at most three steps: for its item, its response and its token. */
 const WRITES_MIN = 1 / 8;
-/** Writes may save up what so many steps allow. */
+/** Writes may burst up to the allowance of this many steps. */
 const BURST_STEPS = 4;
-/** Without a step for this long, the other side is away, and throttling would not help it. Milliseconds. */
+/** Without a step for this long, the other side is unreachable, and throttling would not help it. Milliseconds. */
 const LAPSE_MS = 3_000;
 
 /** The move or the split of one shard, as its leader has seen it. It goes on when a copy begins again. */

@@ -15,7 +15,7 @@ const LATE_MS = 1_000;
 /** No write waits longer. Its router gives an attempt 3 s, and cannot tell afterwards that nothing was done. */
 const WAIT_MS_MAX = 1_500;
 const LOOK_MS = 20;
-/** So many tables stay in the map without work. If a group has one write at a time, V8 would make a new hash table for each. */
+/** The number of idle tables that stay in the map. If a group has one write at a time, V8 would make a new hash table for each. */
 const TABLES_KEPT = 16;
 /** The memory that a waiting write takes besides its command, roughly. */
 const WAITING_OVERHEAD_BYTES = 1024;

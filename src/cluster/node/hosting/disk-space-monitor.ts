@@ -10,10 +10,10 @@ import type { DataReplica, Replicas } from './replicas.ts';
 
 /** A node that writes nothing asks for the free space once in this many ticks. */
 const IDLE_TICKS = 10;
-/** Peers are told the room for journals when it has changed by this part, and once in this many ticks besides. */
+/** The space for journals is reported to peers when it has changed by this fraction, and also at a fixed interval of ticks. */
 const ROOM_STEP = 1 / 16;
 const ROOM_TICKS = 50;
-/** For so many ticks, a full disk may only be waiting for a flush and for trimmed journals. */
+/** For this many ticks, a full disk may only be waiting for a flush and for trimmed journals. */
 const NEWLY_FULL_TICKS = 50;
 
 /** The size that the journal of a group may have, and the node whose disk allows no more. */
@@ -95,7 +95,7 @@ export class DiskSpaceMonitor {
     const { node, replicas, peers } = this.#options;
     let bound = { bytes: this.#roomBytes, node: node.identity.name };
     for (const { name } of replicas.roster.nodes) {
-      // An older build tells only when its disk is full.
+      // An older build reports only when its disk is full.
       const bytes = peers.journalRoom(name) ?? (peers.diskState(name) === 'full' ? 0 : bound.bytes);
       if (bytes < bound.bytes && replicas.replicaOn(group, name) !== undefined)
         bound = { bytes, node: name };
@@ -141,7 +141,7 @@ export class DiskSpaceMonitor {
     return this.isFull || states.reserve.isNear(log.segmentBytes);
   }
 
-  /** A node with a full disk, if the nodes that have free space are no majority of the group. */
+  /** A node with a full disk, if the nodes that have free space are not a majority of the group. */
   #missedBy(group: GroupId): NodeName | undefined {
     const { node, replicas, peers } = this.#options;
     const self = node.identity.name;

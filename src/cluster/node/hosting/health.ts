@@ -17,11 +17,11 @@ const LOOP_STALL_MS = 1_000;
 /** Shorter stalls count if there are several within `RECOVERY_MS`, because together they delay clients as much. Milliseconds. */
 const SHORT_STALL_MS = 300;
 const SHORT_STALLS_MAX = 3;
-/** How long a node has to be without trouble before it leads again, in milliseconds. */
+/** How long a node has to be healthy before it leads again, in milliseconds. */
 const RECOVERY_MS = 30_000;
 /** The links are compared at most this often, in milliseconds. That is every other tick, and each tick on a starved node. */
 const LINKS_INTERVAL_MS = 130;
-/** A trouble is lasting if it has come again and again for the first time, without a gap of the second one. Milliseconds. */
+/** A fault is persistent if it has recurred for `LASTING_MS`, with no gap as long as `EPISODE_GAP_MS`. Milliseconds. */
 const LASTING_MS = 6_000;
 const EPISODE_GAP_MS = 4_000;
 
@@ -42,7 +42,7 @@ export interface Verdict extends Trouble {
   readonly isSick: boolean;
 }
 
-/** A node with any other trouble passes requests on as well as its peers would, or has its clients nearby. */
+/** A node with any other fault passes requests on as well as its peers would, or has its clients nearby. */
 const SICKNESSES: ReadonlySet<Trouble['kind']> = new Set(['slow', 'cut-off', 'stalled', 'disk']);
 const DISK_FULL: Trouble = { kind: 'full', reason: 'the disk is full' };
 
@@ -64,13 +64,13 @@ export interface StatesView {
 
 /**
  * Decides whether this node can keep up as a leader (R8): its disk has free space and writes fast enough, its engine keeps up, its event loop
- * turns, and its links are as good as those of the others. A slow follower delays no request, since the others are a majority. A slow leader delays every request, and one with a full disk
- * refuses requests that others could serve (L4).
+ * turns, and its links are as good as those of the others. A slow follower delays no request, since the others are a majority. A slow
+ * leader delays every request, and one with a full disk refuses requests that others could serve (L4).
  *
  * The engine matters because a node that comes back has all entries in its log long before it has applied them. By its log alone it would
  * be made a leader, which could not answer while its engine frees space.
  *
- * The node calls `tick`, which looks at the log from outside, so that a write that never returns is noticed, too.
+ * The node calls `tick`, which observes the log from outside, so that a write that never returns is noticed, too.
  */
 export class Health {
   readonly #log: Pick<WriteAheadLog, 'inFlight' | 'writes' | 'isFull'>;
@@ -90,9 +90,9 @@ export class Health {
   #verdict: Verdict | undefined;
   #verdictAt = 0;
   #linksAt = -Infinity;
-  /** When the last episode of each kind of trouble began, and when it was last seen. */
+  /** When the last episode of each kind of fault began, and when it was last seen. */
   readonly #episodes = new Map<Trouble['kind'], { readonly since: number; readonly at: number }>();
-  /** The last trouble other than a disk on which only the reserve is left. */
+  /** The last fault other than a disk on which only the reserve is left. */
   #unfitAt = -Infinity;
   #inReserveSince: number | undefined;
   #lacksRoomMs: number | undefined = 0;
@@ -114,7 +114,7 @@ export class Health {
   }
 
   /**
-   * For how long only the reserve of the disk has been left, or 0. Undefined if the node has had any other trouble recently. This is the
+   * For how long only the reserve of the disk has been left, or 0. Undefined if the node has had any other fault recently. This is the
    * result of the last tick.
    */
   get lacksRoomMs(): number | undefined {
@@ -165,7 +165,7 @@ export class Health {
     this.#episodes.set(trouble.kind, { since, at: now });
     const isLasting = now - since >= LASTING_MS;
     const verdict = { ...trouble, isLasting, isSick: isLasting && SICKNESSES.has(trouble.kind) };
-    // A lasting trouble stays the verdict through its probation, unless a worse one follows.
+    // A persistent fault stays the verdict through its probation, unless a worse one follows.
     if (
       this.#verdict &&
       severityOf(verdict) < severityOf(this.#verdict) &&
@@ -197,7 +197,7 @@ export class Health {
   #diskTrouble(now: number, lateMs: number): string | undefined {
     const { inFlight, writes } = this.#log;
     // A write may have ended during a stall of the event loop without being noticed, so that its time starts again. Stalls that are
-    // frequent enough to hide a slow disk in this way are trouble by themselves.
+    // frequent enough to hide a slow disk in this way are a fault by themselves.
     if (!inFlight || writes !== this.#writing || lateMs >= SHORT_STALL_MS) {
       this.#writing = inFlight ? writes : -1;
       this.#writingSince = now;

@@ -1,12 +1,12 @@
-/** When the disk has been short of room for writes for so many looks, which one flush does not explain, each takes a part from the bound. */
+/** Once the disk has been short of space for this many ticks, which one flush does not explain, each further tick lowers the bound. */
 const PATIENT_LOOKS = 5;
 const YIELDED = 1 / 4;
-/** The journals may grow again when the disk has had room for so many looks. */
+/** The journals may grow again once the disk has had enough space for this many ticks. */
 const CALM_LOOKS = 300;
 
 /**
  * How large the journal of one group may be on this node's disk (Y5). All journals together take no more space than is still free, and the
- * largest ones give way first. They give way further while writes wait for the disk, since a stream must not throttle its table.
+ * largest ones are trimmed first. They are trimmed further while writes wait for the disk, since a stream must not throttle its table.
  */
 export class JournalRoom {
   #yieldedTo = Number.POSITIVE_INFINITY;

@@ -9,7 +9,7 @@ const POLL_MS = 20;
 /** How long a stopping node waits for others to take over its groups, in milliseconds. */
 const STEP_ASIDE_MS_MAX = 2_000;
 /**
- * How many ticks a node waits between the trouble and the handover. What stalled this node may have stalled others, too, and they need a
+ * How many ticks a node waits between the fault and the handover. What stalled this node may have stalled others, too, and they need a
  * moment to report it.
  */
 const STEP_DOWN_TICKS = 2;
@@ -21,7 +21,7 @@ const FULL_DISK_GRACE_MS = 3_000;
 const FULL_DISK_WITHOUT_MAJORITY_MS = 60_000;
 /**
  * A replica that catches up has the entries in its log long before it has applied them, and fills the memtables that all groups of its node
- * share. A leader on that node could not respond meanwhile. So a node takes over no group while it has a learner or more than so many bytes
+ * share. A leader on that node could not respond meanwhile. So a node takes over no group while it has a learner or more than this many bytes
  * wait to be applied, and for some milliseconds afterwards. It keeps those that it leads.
  */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
@@ -102,7 +102,7 @@ export class Leaders {
     }
   }
 
-  /** Hands over all groups for good. Resolves when others lead them, or after {@link STEP_ASIDE_MS_MAX}. */
+  /** Hands over all groups permanently. Resolves when others lead them, or after {@link STEP_ASIDE_MS_MAX}. */
   async stepAside(): Promise<void> {
     const { replicas, clock } = this.#options;
     this.#goes = true;

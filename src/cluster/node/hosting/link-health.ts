@@ -66,7 +66,7 @@ export class LinkHealth {
       .filter((one) => one !== undefined);
     this.#report(others, measured);
     this.#isIsolated = 2 * failing.length > others.length;
-    // Of two hosts, neither is the odd one out.
+    // With only two hosts, neither can be identified as the outlier.
     if (new Set(others.map(hostOf)).size < 2) return undefined;
     const isMost = ({ length }: readonly unknown[]) => 2 * length > others.length;
     if (isMost(others.filter(({ name }) => this.#peers.isSuspect(name))))

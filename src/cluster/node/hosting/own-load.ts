@@ -5,7 +5,9 @@ const TICKS = 50;
 /** A process that gets more than this part of a core is slow because of its work, and not for lack of a processor. */
 const BUSY_SHARE = 0.2;
 
-/** Tells a busy node from a starved one, since both respond late. Moving the work of a busy one elsewhere would only move the delay. */
+/**
+ * Distinguishes a busy node from a starved one, since both respond late. Moving the work of a busy one elsewhere would only move the delay.
+ */
 export class OwnLoad {
   readonly #processorMs: (() => number) | undefined;
   readonly #ticks: { readonly at: number; readonly usedMs: number; readonly lateMs: number }[] = [];

@@ -36,11 +36,11 @@ import {
 
 /** The time after which a step is tried again that found the disk full, in milliseconds. */
 const NO_ROOM_MS = 2_000;
-/** A node may open hundreds of replicas. It lets the event loop turn after so many milliseconds, so that its peers hear from it. */
+/** A node may open hundreds of replicas. It yields to the event loop at this interval, so that its peers still get heartbeats. */
 const OPENING_TURN_MS = 50;
 /** The delay of a map when a simulation makes it late, in milliseconds. */
 const LATE_MS = 700;
-/** The same for the opening of replicas. The groups that the node's return has woken are asleep again by then. */
+/** The simulated delay for the opening of replicas. The groups that the node's return has woken are asleep again by then. */
 const LATE_OPENING_MS = 3_000;
 
 /** The replica of a data group on this node. */
@@ -239,7 +239,7 @@ export class Replicas {
     if (this.#closed) return;
     await this.#clearOthers(this.#roster);
     // The members of all groups are known before the first replica runs. The controller's replica comes last, because it brings maps, which
-    // must find the others open. The preferred leaders come first, so that the followers give way to their replay.
+    // must find the others open. The preferred leaders come first, so that the followers yield to their replay.
     const rankOf = ({ id, replicas }: GroupRecord) =>
       id === CONTROLLER_GROUP ? 2 : Number(replicas[0]?.node !== this.#options.self);
     const groups = [...this.#roster.groups].sort((a, b) => rankOf(a) - rankOf(b));

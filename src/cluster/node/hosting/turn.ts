@@ -81,7 +81,7 @@ export class Turn {
     }
     slice.end();
     if (!slice.isOver) return;
-    // Those that got nothing of this turn come first in the next one.
+    // Replicas that were not served in this turn come first in the next one.
     for (const replica of due.slice(0, served))
       if (this.#due.delete(replica)) this.#due.add(replica);
   }

@@ -1,22 +1,22 @@
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, type Clock } from '../../../base/ports/index.ts';
 import type { ClockLag, HostName, NodeName } from '../../../state/controller/index.ts';
 
-/** Each node reads the clocks of at most so many others, so that the number of messages grows only linearly with the cluster. */
+/** Each node reads the clocks of at most this many others, so that the number of messages grows only linearly with the cluster. */
 const PEERS_MAX = 6;
-/** A reading counts for so long, in milliseconds. */
+/** How long a clock reading stays valid. */
 const READING_LIFE_MS = 5_000;
-/** If the median gains more than this on the monotonic clock between two readings, it has jumped. In milliseconds. */
+/** If the median gains more than this on the monotonic clock between two readings, it has jumped. */
 export const JUMP_MS = 2_000;
-/** A jump forwards is followed only when it has lasted so long, in milliseconds. */
+/** A forward jump is accepted only after it has persisted for this long. */
 export const JUMP_HOLD_MS = 60_000;
-/** Jobs notice a jump within two seconds, and need a moment to act on it. In milliseconds. */
+/** Jobs notice a jump within two seconds, and need a moment to act on it. */
 const SETTLE_MS = 4_000;
-/** After a start, work that needs the time waits for the first readings for at most so long, in milliseconds. */
+/** The maximum time after a start for which work that needs the time waits for the first clock readings. */
 const FIRST_READINGS_MS = 2_000;
 
 /** A peer's time must be further ahead than this to show a freeze, in milliseconds. Peers keep their connections through shorter ones. */
 const HIDDEN_FREEZE_MS = 5_000;
-/** After a freeze, the time of the peer that has revealed it stands in until the readings have caught up. In milliseconds. */
+/** After a freeze, the time of the peer that has revealed it stands in until the readings have caught up. */
 const CATCH_UP_MS = 2 * READING_LIFE_MS;
 
 /** A node's response, in milliseconds since the Unix epoch. */
@@ -44,16 +44,16 @@ interface Reading {
   readonly wall: number;
   /** The node's wall time minus the monotonic time here. */
   readonly offset: number;
-  /** The same for the cluster's time as the node remembers it. */
+  /** The offset of the cluster's time as the node remembers it. */
   readonly remembered?: number | undefined;
   /** The monotonic time of the response. */
   readonly at: number;
 }
 
 /**
- * The time of day in the cluster: the median of the hosts' wall clocks (X1). Of two clocks in the middle that disagree, the one counts that
- * continues the time which this node or another remembers. One wrong clock therefore never moves this time, even while a host is down.
- * If no node remembers a time, as after a restart of all, the time is uncertain until a further clock decides.
+ * The time of day in the cluster: the median of the hosts' wall clocks (X1). If the two middle clocks disagree, the one that is consistent
+ * with the time that some node remembers wins. One wrong clock therefore never moves this time, even while a host is down. If no node
+ * remembers a time, as after a restart of all, the time is uncertain until a further clock decides.
  *
  * A median cannot help a single host, or hosts that share a clock. For their sake a jump forwards is ignored until it has lasted for a
  * minute, and the time is uncertain meanwhile. A jump backwards is followed at once.
@@ -66,7 +66,7 @@ export class ClusterClock {
   readonly #asking = new Set<HostName>();
   /** The cluster's time minus the monotonic time. Undefined until it has been certain once. */
   #offset: number | undefined;
-  /** The same for the later of two clocks that disagree. It stands in for the time until that is set. */
+  /** The offset of the later of two clocks that disagree. It stands in for the time until that is set. */
   #guess: number | undefined;
   #isCertain = false;
   /** The monotonic time at which the jump was noticed that is being ignored. */
@@ -274,7 +274,7 @@ function isNear(one: number | undefined, other: number): boolean {
 /** The cluster's time as the parts of a node see it. */
 export type TimeOfDay = Pick<ClusterClock, 'now' | 'isCertain' | 'confirmed' | 'isAwaited'>;
 
-/** For a part that runs without a cluster. */
+/** The local wall clock, for a component that runs without a cluster. */
 export function ownTimeOfDay(clock: Pick<Clock, 'wall'>): TimeOfDay {
   const now = () => Math.floor(clock.wall());
   return { now, isCertain: true, confirmed: now, isAwaited: () => false };

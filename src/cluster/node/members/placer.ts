@@ -20,24 +20,24 @@ import type { NodeOptions } from '../options.ts';
 const REPLACE_AFTER_MS = 5 * 60_000;
 /** The interval at which the controller's leader looks for work, in milliseconds. */
 const LOOK_MS = 500;
-/** If a look comes later than this, this process was stalled and could not have heard any node (R10). Milliseconds. */
+/** If a poll comes later than this, this process was stalled and could not have heard from any node (R10). Milliseconds. */
 const STALL_MS = 2_000;
 
 export interface PlacerOptions {
   readonly node: Pick<NodeOptions, 'identity' | 'clock' | 'replaceAfterMs' | 'fatal'>;
   readonly replicas: Pick<Replicas, 'controller'>;
   readonly peers: Pick<Peers, 'isUp'>;
-  /** Whether any node can hear this one. */
+  /** Whether any node can reach this one. */
   readonly isHeard: (node: NodeName) => Promise<boolean>;
 }
 
 /**
- * Runs on the controller's leader. It finds out which nodes are away, and proposes the next steps that the placement of replicas needs
+ * Runs on the controller's leader. It finds out which nodes are unreachable, and proposes the next steps that the placement of replicas needs
  * (C5).
  *
- * A node is away while the connection to it is down. It is dead when that lasts for `replaceAfterMs` and no other node hears it either
- * (F11). Only time counts in which this leader could have heard it: after an election the time starts again, and a stall counts as one
- * look. The steps are computed when the command is applied, so that a new leader continues in the same way.
+ * A node is unreachable while the connection to it is down. It is dead when that lasts for `replaceAfterMs` and no other node reaches it
+ * either (F11). Only time counts in which this leader could have heard from it: after an election the time starts again, and a stall counts
+ * as one poll interval. The steps are computed when the command is applied, so that a new leader continues in the same way.
  */
 export class Placer {
   readonly #replicas: Pick<Replicas, 'controller'>;

@@ -45,8 +45,8 @@ export async function completeQuarantine(
 }
 
 /**
- * Adds the replicas of `damage` for good. Must be called before any of them runs. `own` are all replicas of this node; they are added where
- * the log cannot tell which ones are damaged.
+ * Adds the replicas of `damage` permanently. Must be called before any of them runs. `own` are all replicas of this node; they are added
+ * where the log cannot tell which ones are damaged.
  */
 export async function quarantine(
   disk: Disk,

@@ -62,7 +62,7 @@ export class BrokenReplicas {
   }
 }
 
-/** Tells the operator the reason. The entry has the form that `--skip-entry` of `flotilla start` accepts. */
+/** The message that explains the reason to the operator. The entry has the form that `--skip-entry` of `flotilla start` accepts. */
 export function brokenText({ id, group, unappliable }: Replica, reason: string): string {
   const stopped = `replica ${id} of group ${group} has stopped, and the other groups go on: ${reason}`;
   if (!unappliable) return stopped;

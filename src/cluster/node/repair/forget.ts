@@ -24,10 +24,10 @@ import { nameOf, newestRoster, planRescue, type Survey, type Surveys } from './r
 /** How long a command looks for the leader of the controller, and the pause between two nodes. Milliseconds. */
 const CONTROLLER_MS = 10_000;
 const POLL_MS = 50;
-/** So long after its start, every node that runs has dropped its old link to this one and has called again (wire/peers.ts). */
+/** This long after a node's start, every running peer has dropped its old link to it and has reconnected (wire/peers.ts). */
 const CONNECTED_MS = 8_000;
 const PART_LENGTH_MAX = 128 * 1024;
-/** A character of a part takes at most so many bytes in its command. */
+/** A character of a part takes at most this many bytes in its command. */
 const CHARACTER_BYTES = 6;
 
 export interface RescueHost extends InventoryHost {
@@ -39,7 +39,7 @@ export interface RescueHost extends InventoryHost {
   /** A random token of this attempt. */
   readonly attempt: string;
   readonly commandBytesMax: number;
-  /** Whether any node that this one reaches can hear the node. A node that is cut off from this one alone is not lost. */
+  /** Whether any node that this one reaches can reach the node. A node that is cut off from this one alone is not lost. */
   isHeard(node: NodeName): Promise<boolean>;
   /** Undefined if the node does not answer. */
   survey(node: NodeName): Promise<Survey | undefined>;
@@ -65,7 +65,7 @@ export interface Consent {
 }
 
 /**
- * Continues the cluster without nodes that are lost for good. `names` has theirs or those of their hosts, and all other nodes must be up.
+ * Continues the cluster without nodes that are lost permanently. `names` has theirs or those of their hosts, and all other nodes must be up.
  * Without `loseData` nothing is done, and the refusal says what would be lost. Repeating the command does no harm. Undefined: the
  * controller did not answer, and may have removed the nodes or not.
  */

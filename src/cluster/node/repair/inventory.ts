@@ -25,7 +25,7 @@ import { type IndivisibleShard, indivisibleShards } from '../status/large-partit
 
 // A recovery asks the nodes that are left for everything that they know about the map and the shards (C10).
 
-/** So many items of a shard are looked at to find the keys of a table. */
+/** The number of items of a shard that are sampled to infer the table's key schema. */
 const SAMPLE_ITEMS = 16;
 
 export interface InventoryRequest {

@@ -22,7 +22,7 @@ const DIGESTS: PeerService<GroupId, readonly StateDigest[]> = {
   response: json(),
 };
 
-/** Tells a node that its replica differs from the majority (S3). The response is ignored: a difference that remains is found again. */
+/** Notifies a node that its replica differs from the majority (S3). The response is ignored: a difference that remains is found again. */
 const DIFFERENCE: PeerService<Difference, undefined> = {
   number: 7,
   route: 'relayed',

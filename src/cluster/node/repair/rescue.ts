@@ -20,7 +20,7 @@ import type { Roster } from '../records/roster.ts';
 import { BOOLEAN, json, NOTHING, trailing } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
 
-// An operator can continue groups that have lost their majorities for good. The nodes that are left report their replicas, and each such
+// An operator can continue groups that have lost their majorities permanently. The nodes that are left report their replicas, and each such
 // group goes on with the replica that has the most up-to-date log (Raft paper §5.4.1). That replica has every committed entry that is left
 // anywhere.
 

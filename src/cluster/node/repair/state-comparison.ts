@@ -23,13 +23,13 @@ export interface StateComparisonOptions {
   readonly clock: Clock;
   /** Asks a node for the digests of its replica. Undefined if it does not answer. */
   readonly ask: (node: NodeName, group: GroupId) => Promise<readonly StateDigest[] | undefined>;
-  /** Tells the node that has the replica. This can be the leader's own node. */
+  /** Notifies the node that has the replica. This can be the leader's own node. */
   readonly tell: (node: NodeName, difference: Difference) => void;
 }
 
 /**
  * Finds replicas whose states have diverged (S3). Every few seconds the leader of a group asks the others for the digests of their states,
- * and compares digests of the same entry. The nodes of a minority that differs are told so, which can include the leader's own.
+ * and compares digests of the same entry. The nodes of a minority that differs are notified, which can include the leader's own.
  */
 export class StateComparison {
   readonly #options: StateComparisonOptions;

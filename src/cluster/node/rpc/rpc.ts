@@ -16,7 +16,7 @@ import type { Codec } from './codecs.ts';
 export interface Endpoint {
   /** Its number on the wire. The numbers 1 to 17 are taken, and none is ever used for another service. */
   readonly number: number;
-  /** `relayed` goes by way of a third node if need be (F11), and `direct` never does. `bulk` takes the connection for large messages. */
+  /** `relayed` goes through a third node if necessary (F11), and `direct` never does. `bulk` takes the connection for large messages. */
   readonly route: 'relayed' | 'direct' | 'bulk';
 }
 
@@ -120,7 +120,7 @@ export class Rpc {
     this.#receivers[number] = receiver;
   }
 
-  /** Whether this node, or any node that it reaches, can hear the node. */
+  /** Whether this node, or any node that it reaches, can reach the node. */
   isHeard(node: NodeName): Promise<boolean> {
     if (node === this.self) return Promise.resolve(true);
     return this.#relay.hears(node, PRESENCE.number, PRESENCE_TIMEOUT_MS);

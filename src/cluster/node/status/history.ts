@@ -4,7 +4,7 @@ import type { ClusterMap, NodeName } from '../../../state/controller/index.ts';
 import { json, VARINT } from '../rpc/codecs.ts';
 import type { PeerService, Rpc } from '../rpc/rpc.ts';
 
-/** Asks a node for the samples that it has taken in so many milliseconds. */
+/** Asks a node for the samples that it has taken in the given number of milliseconds. */
 export const HISTORY: PeerService<number, readonly Sample[]> = {
   number: 15,
   feature: 'history',

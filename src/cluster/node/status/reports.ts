@@ -32,9 +32,9 @@ import type { RoundTrip } from './vitals.ts';
 export interface StatusPage {
   /** Only the table with this name. */
   readonly table?: string | undefined;
-  /** At most so many, in the order of their names. */
+  /** The maximum number of tables, which are listed in the order of their names. */
   readonly limit?: number | undefined;
-  /** Those after this name, in the order of their names. */
+  /** Lists only the tables whose names sort after this one. */
   readonly after?: string | undefined;
   /** Only tables that are being created or deleted, or whose indexes or shards change. `after` does not apply. */
   readonly changing?: true | undefined;

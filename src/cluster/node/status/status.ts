@@ -35,7 +35,7 @@ import { type HotKey, hotKeysOf, type NodeVitals, nodeVitals, type RoundTrip } f
 export interface NodeStatus {
   /** Everything that was ever found wrong on its disk, with file and offset. */
   readonly damage: readonly string[];
-  /** The highest level that it knows. Undefined from the first released build, which does not report it. */
+  /** The highest level that it knows. Undefined from the level 1 build, which does not report it. */
   readonly level?: FeatureLevel;
   readonly diskFull?: boolean;
   readonly unfit?: Verdict | undefined;
@@ -56,20 +56,20 @@ export interface NodeStatus {
     /** The members in the configuration that this replica has. */
     readonly voters: readonly NodeName[];
     readonly learners: readonly NodeName[];
-    /** According to the map of this node. The first released build does not report it. */
+    /** According to the map of this node. The level 1 build does not report it. */
     readonly changing?: boolean;
     /** Why this replica does not vote or acknowledge, with file and offset. Empty if it does. */
     readonly quarantined: string;
     readonly behindSeconds?: Readonly<Record<NodeName, number>>;
     readonly indexLagMs?: number | undefined;
     readonly needSnapshots?: Readonly<Record<NodeName, number>>;
-    /** The sums of all shards that the group serves. Only leaders of data groups report them, and not those of the first released build. */
+    /** The sums of all shards that the group serves. Only leaders of data groups report them, and not those of the level 1 build. */
     readonly sums?: ShardWeight & { readonly items: number };
     /** Set by a leader of a group with items that has yet to measure its rates. */
     readonly isUnmeasured?: true;
     /** The size of the records of streams. Only leaders that have any report it. */
     readonly journalBytes?: number;
-    /** Those of the tables that were asked for. Only the report of the leader counts. */
+    /** The shards of the requested tables. Only the report of the leader counts. */
     readonly shards: readonly {
       readonly id: ShardId;
       readonly items: number;
@@ -121,7 +121,7 @@ export interface ClusterStatus {
     readonly receiving?: CopyProgress | undefined;
     /** Undefined unless the node is being drained. */
     readonly drain?: CopyProgress | undefined;
-    /** Since the start of the node. */
+    /** The lock counters since the node started. */
     readonly transactions: Readonly<LockCounts>;
     /** Null if the node did not answer, or its build measures nothing. */
     readonly vitals: NodeVitals | null;
@@ -166,7 +166,7 @@ export interface ClusterStatus {
     /** The tables that are being created or deleted, or whose indexes or shards change. */
     readonly changing: number;
     readonly shards: number;
-    /** In the groups whose leaders answered. */
+    /** The number of items in the groups whose leaders responded. */
     readonly items: number;
     readonly bytes: number;
   };

@@ -7,7 +7,7 @@ import { hashToHex } from '../../../state/item/index.ts';
 /** The largest TotalSegments of a Scan. */
 const SEGMENTS = 1_000_000n;
 const HOT_KEYS_MAX = 10;
-/** A key with fewer requests a second is no load worth naming. */
+/** A key with fewer requests a second is not reported as hot. */
 const HOT_PER_SECOND = 20;
 
 export interface NodeVitals extends Omit<Vitals, 'time' | 'hotKeys'> {

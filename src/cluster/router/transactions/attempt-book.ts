@@ -8,7 +8,9 @@ import type { RetryState } from '../retry-state.ts';
 /** A group counts as silent when a request has found no leader of it for this long, in milliseconds. */
 const SILENT_MS = 500;
 
-/** The state that the transactions of one router share: the numbers of their attempts, their logical time, and which groups are away. */
+/**
+ * The state that the transactions of one router share: the numbers of their attempts, their logical time, and which groups are unreachable.
+ */
 export class AttemptBook {
   /** Groups that did not answer lately. A transaction that needs one of them would keep its other items locked until it is back. */
   readonly silent = new Set<GroupId>();

@@ -43,7 +43,7 @@ import { isOneMoment, isUnchanged, readRound } from './read-round.ts';
 import { SeenTokens } from './seen-tokens.ts';
 import { TransactionResolver } from './transaction-resolver.ts';
 
-/** A read of several items is tried so many times without locks. */
+/** A read of several items is tried this many times without locks. */
 const OPTIMISTIC_READS = 2;
 /** The delay of a late commit in the simulator, in milliseconds. */
 const LATE_MS = 700;
@@ -142,7 +142,7 @@ export class Coordinator {
         const { votes, isUncertain } = preparation;
         if (preparation.failure && decisionOf(votes) !== 'abort') {
           if (!isUncertain && votes.every((vote) => !vote)) return preparation.failure;
-          // To be turned down is no vote. The other items may be freed only after a refusal is in a log.
+          // A rejected request does not count as a vote. The other items may be freed only after a refusal is in a log.
           await this.#resolver.refuse(attempt, votes);
         }
         const outcome = this.#conclude(attempt, preparation);
@@ -157,7 +157,7 @@ export class Coordinator {
     return UNAVAILABLE;
   }
 
-  /** Tells the items what the votes have decided, without waiting for them. Undefined: another attempt may follow. */
+  /** Sends the outcome of the vote to the participants, without waiting for them. Undefined: another attempt may follow. */
   #conclude(attempt: Attempt, { votes, failure }: Preparation): TransactionOutcome | undefined {
     const decision = decisionOf(votes);
     // The leaders of the items that are locked recover the attempt (jobs/transaction-reconciler.ts).

@@ -19,9 +19,9 @@ export interface Placed {
   readonly bytes: number;
 }
 
-/** The same question about many items. Its methods get the items that go to one group in one message. */
+/** One question that is asked about many items. Its methods get the items that go to one group in one message. */
 export interface Question<Item> {
-  /** The time of `RequestTime.now` at which the question is given up. */
+  /** The time of `RequestTime.now` at which the question times out. */
   readonly until: number;
   send(
     group: GroupId,
@@ -86,7 +86,7 @@ function destinationOf(routing: RoutingTable, { table, hash }: StoragePlace): De
     // Shards that are deleted leave gaps.
     const isAfter = route.end !== undefined && compareHash(hash, route.end) >= 0;
     if (isAfter || compareHash(hash, route.start) < 0) return { kind: 'gone', name: 'gone' };
-    // A split that the map has given up may have been made, and the two shards are deleted at different times.
+    // A split that the map has abandoned may have been made, and the two shards are deleted at different times.
     const name = `${id} ${hash.high} ${hash.low}`;
     if (movingTo === 0) return { kind: 'last', name, group, movingTo };
   }

@@ -34,7 +34,10 @@ export class Preparation implements Question<TransactionItem> {
   readonly #attempt: Attempt;
   readonly #identity: TransactionIdentity;
   readonly #begunAt: number;
-  /** Whether a message has waited for a lock in vain. Time that was lost in an outage is no reason to give up at the first lock. */
+  /**
+   * Whether a message has timed out while waiting for a lock. Time that was lost in an outage must not make the transaction give up at the
+   * first lock.
+   */
   #wasLocked = false;
 
   constructor(

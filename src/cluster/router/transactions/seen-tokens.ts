@@ -2,7 +2,7 @@ import { hash32, readU32, utf8 } from '../../../base/bytes/index.ts';
 import { type ClusterMap, recordWith, type TableId } from '../../../state/controller/index.ts';
 import { type RequestToken, TOKEN_WINDOW_MS } from '../../../state/store/index.ts';
 
-/** A generation has room for so many tokens. Under a high load, tokens are forgotten before their time. */
+/** The number of tokens in one generation. Under a high load, tokens are forgotten before their time. */
 const GENERATION_TOKENS = 100_000;
 
 interface Seen {

@@ -30,7 +30,7 @@ import { askPlaces, DONE, type Placed } from './places.ts';
  */
 const GATHER_MS = 1;
 const CLOSE_GATHER_MS = 100;
-/** A step costs as much as so many bytes, besides the items that it replaces and installs. */
+/** The fixed cost of a step, which is added to the size of the items that it replaces and installs. */
 const STEP_BYTES = 2_048;
 const UNKNOWN_ITEM_BYTES = 128 * 1024;
 
@@ -58,7 +58,7 @@ export class TransactionResolver {
     this.#owner = owner;
   }
 
-  /** Finds out or forces the outcome of an attempt, and tells all of its items. Does nothing if too few of them answer. */
+  /** Determines or forces the outcome of an attempt, and sends it to all participants. Does nothing if too few of them answer. */
   async recover(attempt: Attempt): Promise<void> {
     const votes = attempt.places.map((): Vote | undefined => undefined);
     await this.refuse(attempt, votes);

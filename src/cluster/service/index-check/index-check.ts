@@ -17,7 +17,7 @@ import {
 } from './index-reader.ts';
 import { whenFed } from './when-fed.ts';
 
-/** So many items are in memory at a time. Each may have 400 KB. */
+/** The number of items that are held in memory at a time. Each may have 400 KB. */
 const PAIRS_AT_ONCE = 8;
 
 export interface IndexName {
@@ -35,7 +35,7 @@ export interface SliceRequest extends IndexName {
   readonly after: Uint8Array | undefined;
 }
 
-/** `undecided` counts differences that may be changes on their way, because the index is behind. */
+/** `undecided` counts differences that may be changes in flight, because the index is behind. */
 export type Differences = Record<Difference | 'undecided', number>;
 
 export type SliceOutcome =

@@ -7,7 +7,7 @@ import { type ClusterClient, type SeenItem, whenDelivered } from '../../router/i
 const WAIT_MS = 5_000;
 const FIRST_PAUSE_MS = 20;
 const PAUSE_MS_MAX = 4_000;
-/** The clock of a leader may run so many times slower than that of this node. */
+/** The maximum factor by which a leader's clock may run slower than this node's. */
 const DRIFT = 2;
 
 /**

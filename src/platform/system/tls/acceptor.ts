@@ -21,7 +21,7 @@ interface Handshake {
   readonly finish: (ready: Socket) => void;
 }
 
-/** Tells TLS from plain connections on one port, and does the handshakes. */
+/** Distinguishes TLS from plain connections on one port, and does the handshakes. */
 export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
   /** By the addresses of both ends, which a TLS socket shares with the socket below it. Oldest first. */

@@ -24,7 +24,7 @@ export type TlsMode = (typeof TLS_MODES)[number];
 const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** Each handshake uses a file descriptor, which the node may need itself. */
 const HANDSHAKES_MAX = 64;
-/** Refused nodes dial again every second. Each period has every warning once, and only so many. */
+/** Refused nodes dial again every second. In each period, a warning is logged only once, and the number of warnings is limited. */
 const WARNING_PERIOD_MS = 60_000;
 const WARNINGS_MAX = 32;
 
@@ -40,7 +40,7 @@ export class TlsNetwork implements Network {
     this.#credentials = credentials;
     this.#mode = mode;
     this.#log = warn;
-    // Connections last for months. All are made anew, so that none rests on a removed CA.
+    // Connections last for months. All are re-established, so that none relies on a removed CA.
     credentials.onDistrust(() => {
       for (const socket of this.#sockets) socket.destroy();
     });

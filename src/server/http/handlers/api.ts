@@ -41,7 +41,7 @@ export function callApi(request: HttpRequest, api: Service): HttpReply | Promise
 }
 
 /**
- * Newer SDKs number their attempts in one header and older ones in another. Those for PHP and
+ * Newer SDKs number their attempts in one header and older ones in another. The SDKs for PHP and
  * Android have other names for the id and the number.
  */
 function invocationOf(request: HttpRequest): Pick<ApiRequest, 'invocationId' | 'attempt'> {

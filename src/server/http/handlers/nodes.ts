@@ -57,7 +57,7 @@ function machinesOf({ node }: Discovery, { health }: Service): ListedNode[] {
     const machines = new Map<string, ListedNode>();
     for (const member of node.map.nodes) {
       const name = member.host ?? member.name;
-      // A drained process may be gone for good while its machine serves on.
+      // A drained process may be gone permanently while its machine serves on.
       if (member.host !== undefined && member.draining) continue;
       const ready =
         name === own ? isReady : isWell(member.name) && machines.get(name)?.ready !== false;
@@ -66,7 +66,7 @@ function machinesOf({ node }: Discovery, { health }: Service): ListedNode[] {
     return [...machines.values()];
   };
   const fit = listBy((name) => node.isFit(name));
-  // Nodes stay unfit for a while after any trouble, and a minority must not get all the load meanwhile.
+  // Nodes stay unfit for a while after any fault, and a minority must not get all the load meanwhile.
   if (2 * fit.filter(({ ready }) => ready).length > fit.length) return fit;
   return listBy((name) => node.levelOf(name) !== undefined);
 }

@@ -6,7 +6,7 @@ import { type NodeName, OPERATOR_KINDS, type OperatorRequest } from '../../../st
 export type OperatorCommand =
   | OperatorRequest
   /**
-   * Continues without nodes that are lost for good and, with `loseData`, without the data that only
+   * Continues without nodes that are lost permanently and, with `loseData`, without the data that only
    * they had. `loseGroups` also gives up the groups of which no replica is left.
    */
   | {

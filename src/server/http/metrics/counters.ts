@@ -39,7 +39,7 @@ export class HttpCounters {
   connections = 0;
   /** Requests that the node failed to process. */
   failures = 0;
-  /** Requests that were refused before their operation was looked at. */
+  /** Requests that were refused before their operation was examined. */
   overloadRefusals = 0;
   readonly #operations = new Map<string, Outcomes>();
   #throttledBefore = { throttling: 0, refused: 0, limits: 0 };

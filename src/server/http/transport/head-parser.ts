@@ -66,8 +66,7 @@ interface KnownName {
 }
 
 /**
- * The known names by their length. Few names share a length, so that a look at a byte or two tells
- * them apart.
+ * The known names by their length. Few names share a length, so that one or two bytes distinguish them.
  */
 const BY_LENGTH: readonly (readonly KnownName[])[] = byLength([
   ...KEPT.map((name, place) => ({ bytes: ascii(name), place })),
@@ -235,7 +234,10 @@ function isPrintable(byte: number): boolean {
   return byte >= SPACE && byte < DELETE;
 }
 
-/** The same for four bytes. The lowest one that is outside the range gets its highest bit from the subtraction or the addition. */
+/**
+ * Whether all four bytes of the word are printable. The lowest one that is outside the range gets its highest bit from the subtraction or
+ * the addition.
+ */
 function arePrintable(word: number): boolean {
   return (((word - 0x2020_2020) | (word + 0x0101_0101)) & 0x8080_8080) === 0;
 }

@@ -22,12 +22,12 @@ export interface HttpLimits {
   /** The time that a connection may be without requests. */
   readonly keepAliveTimeoutMs: number;
   /**
-   * The time that a connection may stand still, for example because the client does not read its
+   * The time that a connection may stall, for example because the client does not read its
    * response.
    */
   readonly stallTimeoutMs: number;
   /**
-   * The same for clients that do not read, while more than half of `inFlightBytes` is taken and
+   * The stall timeout for clients that do not read, while more than half of `inFlightBytes` is taken and
    * others need the room.
    */
   readonly tightStallTimeoutMs: number;

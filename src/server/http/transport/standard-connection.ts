@@ -49,7 +49,7 @@ export class StandardConnection {
     return this.#open;
   }
 
-  /** Whether so many requests wait already that the next is refused. */
+  /** Whether the queue is full, so that the next request is refused. */
   get isOverrun(): boolean {
     return this.#waiting.length >= WAITING_FACTOR * this.#limits.pipelineRequests;
   }

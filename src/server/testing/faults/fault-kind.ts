@@ -15,7 +15,7 @@ export interface Surroundings {
   now(): number;
   /** Ends early if the rule is removed. */
   pause(ms: number): Promise<void>;
-  /** The same, but it also ends when the test moves the clock. */
+  /** Like `pause`, but it also ends when the test moves the clock. */
   elapse(ms: number): Promise<void>;
   /** Resolves when these indexes get no more changes. Removing the rule releases them, too. */
   hold(choice: IndexChoice): Promise<{ release(): Promise<void> }>;

@@ -21,7 +21,7 @@ const UNITS = [
   ['WriteUnitsPerSecond', 'WriteCapacityUnits', ON_DEMAND_WARM.write],
 ] as const;
 
-/** Refuses requests that DynamoDB refuses. The API itself must accept them, since released builds do. */
+/** Refuses requests that DynamoDB refuses. The API itself must accept them, since earlier versions did. */
 export const awsValidation: FaultKind = {
   members: ['operation', 'table'],
   operations: ['CreateTable', 'UpdateTable', 'UpdateTimeToLive', 'ListStreams'],

@@ -125,7 +125,7 @@ export function withoutArchive(table: Table): Table {
   return bare;
 }
 
-/** The same list if it has all of them. */
+/** Returns `groups` itself if it already contains all of `more`. */
 function withGroups(groups: readonly GroupId[], more: readonly GroupId[]): readonly GroupId[] {
   const added = more.filter((group) => group !== 0 && !groups.includes(group));
   return added.length === 0 ? groups : [...new Set([...groups, ...added])].sort((a, b) => a - b);

@@ -27,9 +27,9 @@ export type FileList = readonly DataFile[] | FileRef;
 export interface CopiedPart extends HashRange {
   readonly files: FileList;
   readonly items: number;
-  /** By DynamoDB's rules. */
+  /** The size according to DynamoDB's rules. */
   readonly bytes: number;
-  /** No item has a change with a higher stamp. */
+  /** No item has a change with a higher timestamp. */
   readonly stamp: number;
 }
 
@@ -42,7 +42,7 @@ export type TableCopy = {
   readonly parts: readonly CopiedPart[];
 } & (
   | { readonly kind: 'backup'; readonly space: number; readonly isCut: boolean }
-  /** The copy has all changes up to the stamp `after`. */
+  /** The copy has all changes up to the timestamp `after`. */
   | { readonly kind: 'base'; readonly after: number }
 );
 
@@ -71,7 +71,7 @@ export interface TableOrigin {
   readonly tableName: string;
   /** The id of the backup. Undefined: the table was restored to a point in time. */
   readonly backup?: string | undefined;
-  /** The instant that the items show, in milliseconds since the Unix epoch. A stamp may give it a fraction. */
+  /** The instant that the items show, in milliseconds since the Unix epoch. A timestamp may give it a fraction. */
   readonly time: number;
 }
 
@@ -102,7 +102,7 @@ export interface ArchivePointer {
   readonly head: string;
 }
 
-/** A backup or a restore that was given up. From level 5 on, also a loss in an archive, or a change of the store. */
+/** A backup or a restore that was aborted. From level 5 on, also a loss in an archive, or a change of the store. */
 export interface BackupFailure {
   readonly kind: 'backup' | 'restore' | 'archive' | 'store';
   /** The id of the backup or the archive, the name of the table of a restore, or the cluster's id in the store. */
@@ -119,7 +119,7 @@ export interface StoreClaim {
   readonly id: string;
   /** The names of the last files of the claim, oldest first. Each is in the map before it is written. */
   readonly files: readonly string[];
-  /** The same at the last times when the claim began anew in another store. The former stores may come back. */
+  /** The files that the claim had on the last occasions when it started over in another store. The former stores may come back. */
   readonly former?: readonly string[] | undefined;
   /** The newest of them that was found in the store. */
   readonly found?: string | undefined;
@@ -156,7 +156,7 @@ export interface TransferCounts {
   readonly items: number;
   /** The size of the valid items, by DynamoDB's rules. */
   readonly bytes: number;
-  /** The rows that are no valid items. */
+  /** The rows that are not valid items. */
   readonly errors: number;
 }
 

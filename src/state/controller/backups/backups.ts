@@ -149,7 +149,7 @@ export function backupCut({ map }: ControllerState, { cut, time }: Command<'back
   return { ...DONE, head, tables: changed(tables) };
 }
 
-/** Backups keep their rhythm, so that a daily one stays at its time of day. Those that were missed are left out. */
+/** Backups keep their rhythm, so that a daily one stays at its time of day. Missed backups are skipped. */
 function nextDue({ dueAt, everyMs }: NonNullable<BackupState['schedule']>, time: number): number {
   return dueAt + everyMs * Math.max(1, Math.floor((time - dueAt) / everyMs) + 1);
 }

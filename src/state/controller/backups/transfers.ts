@@ -62,7 +62,7 @@ export function beginTransfer(
   return { ...made, ...DONE, head: { ...made.head, ...head } };
 }
 
-/** Of two leaders that work on one job, only one gets its checkpoint in. */
+/** If two leaders work on one job, only one of them commits its checkpoint. */
 export function advanceTransfer(
   { map }: ControllerState,
   { id, from, set, source, end }: Command<'advance-transfer'>,

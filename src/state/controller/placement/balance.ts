@@ -112,7 +112,7 @@ function bestMove(
   return undefined;
 }
 
-/** Returns the shard that leaves the smallest difference. Of several, it is the first of those that spread their tables best. */
+/** Returns the shard that leaves the smallest difference. Ties go to the first of the shards that spread their tables best. */
 function bestShard(from: Load, to: Load): WeighedShard | undefined {
   const gap = from.weight - to.weight;
   let best: WeighedShard | undefined;

@@ -181,7 +181,7 @@ export function hasAddresses(known: NodeRecord, { http, peer, zone }: NodeRecord
   return known.http === http && known.peer === peer && known.zone === zone;
 }
 
-/** Removes nodes for good. If a data directory of such a node returns, it is refused with this reason. */
+/** Removes nodes permanently. If a data directory of such a node returns, it is refused with this reason. */
 function without(state: ControllerState, gone: readonly MemberRecord[]): Change {
   const { map } = state;
   const nodes = map.nodes.filter((node) => !gone.includes(node));

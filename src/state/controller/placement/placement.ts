@@ -17,7 +17,9 @@ import {
 export const REPLICAS = 3;
 /** A new table has this many shards if there are enough groups. It has more only in a larger cluster that has few shards. */
 const NARROW_TABLE_SHARDS = 8;
-/** A cluster has few shards until its nodes have so many each, on average. Thousands of small tables thus cost little more than narrow ones. */
+/**
+ * A cluster has few shards until its nodes have this many each, on average. Thousands of small tables thus cost little more than narrow ones.
+ */
 const FEW_SHARDS_PER_NODE = 32;
 
 type Layout = Pick<ClusterMap, 'nodes' | 'groups' | 'tables' | 'level'>;

@@ -18,7 +18,7 @@ import { REPLICAS } from './placement.ts';
 export interface Troubles {
   /** Nodes that get no new replicas. */
   readonly down: readonly NodeName[];
-  /** Those of them whose replicas are to be replaced, since they have been away for too long. */
+  /** The nodes among them whose replicas are to be replaced, since they have been away for too long. */
   readonly dead: readonly NodeName[];
 }
 
@@ -31,7 +31,10 @@ export type Step =
       readonly from: NodeName;
       readonly to: NodeName;
     }
-  /** The same while the replica on `to` is being moved away: it stays, and the new replica takes the place of the one on `from` instead. */
+  /**
+   * Replaces a replica while the replica on `to` is being moved away: it stays, and the new replica takes the place of the one on `from`
+   * instead.
+   */
   | {
       readonly kind: 'redirect';
       readonly group: GroupId;
@@ -68,7 +71,7 @@ export function nextSteps(map: ClusterMap, troubles: Troubles): readonly Step[] 
     if (step) board.take(step);
   }
   if (!board.followsData) addGroupsToLead(board);
-  // This copies nothing, and is needed most while a site is away.
+  // This copies nothing, and is needed most while a site is down.
   for (const step of stepsToLeaderZone(board)) board.take(step);
   // The placement is improved only if all nodes are up. Otherwise, there is more urgent work, and the missing nodes may return
   // soon.
@@ -139,7 +142,7 @@ function addGroupsToLead(board: Board): void {
     // The controller's group is among the groups.
     if (board.followsData && board.groups.length > board.takers.length) return;
     const nodes = nodesBeside(board, name);
-    // While a host is away, the group would begin with too few replicas, and shards would move there from groups that have all.
+    // While a host is down, the group would begin with too few replicas, and shards would move there from groups that have all.
     if (board.hasSharedHosts && nodes.length < board.replicasWanted) return;
     board.take({ kind: 'new-group', nodes });
   }
@@ -157,7 +160,7 @@ export function nodesOfNewGroup(
 }
 
 /**
- * Replicas that move only for the balance go to a node a few at a time: one for so many groups of the cluster. A drain that follows a join
+ * Replicas that move only for the balance go to a node a few at a time: one for this many groups of the cluster. A drain that follows a join
  * then finds most of them in their old places, so that the data is copied about once.
  */
 const GROUPS_PER_ARRIVAL = 16;
@@ -480,7 +483,7 @@ function evenStepBetween(board: Board, from: NodeName, to: NodeName): Step | und
   });
   // A replica that should lead moves only if the target has fewer such replicas.
   const wantsLead = board.leads(from) - board.leads(to) >= 2;
-  // Leading the controller is no work. Clusters without shared hosts must plan like released builds, which count it.
+  // Leading the controller does not count as load. Clusters without shared hosts must plan like older builds, which count it.
   const isLed = ({ id, nodes }: Seats) =>
     nodes[0] === from && !(board.hasSharedHosts && id === CONTROLLER_GROUP);
   const rank = (group: Seats) => (isLed(group) === wantsLead ? 0 : 1);

@@ -47,7 +47,7 @@ const SHARDS_PER_GROUP = 4;
 /** The part of `splitAfterMs` for a table that has fewer shards than the cluster has nodes. */
 const NARROW_WAIT = 1 / 6;
 
-/** Groups are added when they are so full on average, since they may differ by `TOLERANCE`. */
+/** Groups are added when they are this full on average, since they may differ by `TOLERANCE`. */
 const FULL = 0.8;
 /** The moves that may be in progress for the balance: to one group, and in all. A large cluster may have one for every two nodes. */
 const MOVES_PER_GROUP = 2;
@@ -118,7 +118,7 @@ export function tablesToWeigh(
   const lookup = lookupOf(tables);
   const joined = groups.filter((group) => group.joined);
   const mergeable = lookup.largerThan(shardsOfNewTable(map));
-  // The first released build reports no sums. Otherwise a group has no leader, and nothing moves without its weights.
+  // The level 1 build reports no sums. Otherwise a group has no leader, and nothing moves without its weights.
   if (joined.some(({ id }) => !sums.has(id)))
     return supports(level, 'partial-merges') ? mergeable : undefined;
   const loads = joined.map(

@@ -36,7 +36,7 @@ export interface HeldShard extends HashRange {
   readonly keys?: KeyCandidates | undefined;
 }
 
-/** The attributes that have the values of the storage keys in all items that were looked at. */
+/** The attributes that have the values of the storage keys in all items that were examined. */
 export interface KeyCandidates {
   readonly partition: readonly KeyAttribute[];
   /** Undefined if the table has no sort key. */

@@ -9,9 +9,9 @@ import { type Copy, highest, maximum, overlaps } from './holdings.ts';
 export interface Groups {
   /** The data groups that are left. */
   readonly left: ReadonlySet<GroupId>;
-  /** Those of them that went on with one replica, and may have lost the end of their history. */
+  /** The groups among them that continued with one replica, and may have lost the end of their history. */
   readonly rescued: ReadonlySet<GroupId>;
-  /** Those that take part in the distribution of shards. */
+  /** The groups that take part in the distribution of shards. */
   readonly lasting: readonly GroupId[];
 }
 

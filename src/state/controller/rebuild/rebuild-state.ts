@@ -150,7 +150,7 @@ function membersOf(remains: Remains): Pick<ClusterMap, 'nodes' | 'removed' | 'gr
   };
 }
 
-/** Ids above all that are in use, and above all that so many maps which the controller has not seen may have used (C6, S6). */
+/** Returns ids above all that are in use, with a margin for the given number of maps that the controller has not seen (C6, S6). */
 function freshIds(
   { controller, map, holdings, lastReplica, gone }: Remains,
   groups: readonly GroupRecord[],

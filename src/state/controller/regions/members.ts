@@ -135,7 +135,7 @@ export function withMembers(
   return withoutLosses({ ...replication, members, peers }, regions);
 }
 
-/** Remembers the peers that a change has cost, so that the operator hears that the table is no longer replicated there. */
+/** Records the peers that a change has removed, so that the operator learns that the table is no longer replicated there. */
 export function withLosses(
   before: TableReplication,
   next: TableReplication,

@@ -43,7 +43,7 @@ export type ReplicaCommand =
       readonly report: ReplicaReport;
     }
   | { readonly kind: 'advance-replicas'; readonly tables: readonly ReplicaProgress[] }
-  /** A feed has lost records. A copy that is in progress gets another pass, or begins anew below level 6. */
+  /** A feed has lost records. A copy that is in progress gets another pass, or starts over below level 6. */
   | { readonly kind: 'begin-copy'; readonly table: number; readonly feed: number }
   | ({
       readonly kind: 'range-copied';

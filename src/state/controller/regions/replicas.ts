@@ -60,11 +60,11 @@ export function replicationSettingsOf({ replication }: Table) {
 }
 
 /**
- * How a table takes a message of another region:
- * - `gone`: it is no replica of that global table, so that the sender removes it.
- * - `removed`: the sender is no member any more.
- * - `stranger`: the sender is not known yet. Only its sponsor takes its word, since it may have changes of a removed region that are below
- *   this one's GC threshold.
+ * Classifies a message from another region:
+ * - `gone`: the table is not a replica of that global table, so that the sender removes it.
+ * - `removed`: the sender is no longer a member.
+ * - `stranger`: the sender is not known yet. Only the member that added it (`sponsor`) accepts its messages, since it may hold changes of a
+ *   removed region that are below this region's GC threshold.
  */
 export function standingOf(
   table: Table,
@@ -153,7 +153,7 @@ export function hearReplica(
   return updated(state, { table: id, time }, (table, counters) => {
     const standing = standingOf(table, report);
     const known = replicationOf(table, region);
-    // The farewell of a replica may arrive after it was found to be gone.
+    // A replica's announcement of its removal may arrive after it was found to be gone.
     const leaver = report.members.find(
       ({ uuid, state }) => uuid === report.from && state === 'removed',
     );

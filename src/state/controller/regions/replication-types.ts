@@ -4,7 +4,7 @@ import type { HashRange } from '../backups/backup-types.ts';
 /** Stands for a timestamp that is not known yet. It is below 0, the timestamp of items that are older than their table's first replica. */
 export const NO_TIMESTAMP = -1;
 
-/** The states of a member, in the only order in which they follow each other. Of two opinions, the later state therefore holds. */
+/** The states of a member, in the only order in which they follow each other. When two regions disagree, the later state therefore wins. */
 export const MEMBER_STATES = ['creating', 'active', 'leaving', 'removed'] as const;
 
 /** One replica of a global table. A region that is added again is another member. */
@@ -46,7 +46,10 @@ export interface ReplicaCopy {
   readonly delivered?: Timestamp | undefined;
 }
 
-/** After a removal that may have left writes behind, both sides keep their tombstones, so that those writes can be told from outdated ones. */
+/**
+ * After a removal that may have left writes behind, both sides keep their tombstones, so that those writes can be distinguished from
+ * outdated ones.
+ */
 export interface TombstoneRetention {
   /** The former peers that have not been added again. */
   readonly regions: readonly string[];
@@ -73,7 +76,7 @@ export interface SharedSetting {
 
 /** The part of a table's record that makes it a replica of a global table. It stays when all other replicas are gone. */
 export interface TableReplication {
-  /** The same in all members. A replica that leaves takes another one. */
+  /** Identifies the global table, and is equal in all members. A replica that leaves takes another one. */
   readonly id: string;
   /** In the order of their uuids, with this replica and the removed ones. */
   readonly members: readonly ReplicaMember[];
@@ -82,9 +85,9 @@ export interface TableReplication {
   readonly peers: readonly ReplicaPeer[];
   /** Each stays until the region is a peer again, or a client deletes its replica. Undefined if there are none. */
   readonly lost?: readonly LostPeer[] | undefined;
-  /** From level 6 on. */
+  /** Only set from level 6 on. */
   readonly retention?: TombstoneRetention | undefined;
-  /** See `ReplicationSettings` in store/. These three never fall. */
+  /** The closed timestamp; see `ReplicationSettings` in store/. It and the next two never decrease. */
   readonly sealed: Timestamp;
   readonly floor: Timestamp;
   /** This region has all changes of all members up to this timestamp. */
@@ -93,7 +96,7 @@ export interface TableReplication {
   readonly shared: readonly SharedSetting[];
 }
 
-/** What each replica tells each other one in every round. */
+/** The report that each replica sends to every other one in each round. */
 export interface ReplicaReport
   extends Pick<TableReplication, 'id' | 'members' | 'sponsor' | 'complete' | 'shared'> {
   /** The uuid of the sender. */
@@ -107,7 +110,7 @@ export interface ReplicaReport
 /** What a round has found out about one table. */
 export interface ReplicaProgress {
   readonly table: number;
-  /** The lowest `sealed` among its shards, if all are known. */
+  /** The lowest closed timestamp among its shards, if all are known. */
   readonly resolved: Timestamp;
   /** The timestamp up to which they may be closed next. */
   readonly seal: Timestamp;

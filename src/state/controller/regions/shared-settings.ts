@@ -25,12 +25,12 @@ export interface SharedValues {
   readonly billing: SharedBilling;
   readonly class: TableSpec['tableClass'];
   readonly expiry: string | null;
-  /** From level 6 on. The key belongs to one region. */
+  /** Only set from level 6 on. The key belongs to one region. */
   readonly encryption: NonNullable<TableSpec['encryption']>['type'] | null;
-  /** From level 6 on. */
+  /** Only set from level 6 on. */
   readonly warm: NonNullable<TableSpec['warmThroughput']> | null;
   readonly [index: `index/${string}`]: SharedIndex | null;
-  /** By the uuid of the member. */
+  /** Keyed by the uuid of the member. */
   readonly [override: `override/${string}`]: ReplicaOverride;
 }
 
@@ -76,7 +76,7 @@ function valuesOf(spec: TableSpec): ReadonlyMap<string, string> {
   ]);
 }
 
-/** The same for the settings that are shared from level 6 on. */
+/** The values of the settings that are shared from level 6 on. */
 function newerValuesOf({ encryption, warmThroughput }: TableSpec): ReadonlyMap<string, string> {
   return new Map([
     ['encryption', textOf(encryption?.type ?? null)],

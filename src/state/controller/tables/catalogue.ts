@@ -78,7 +78,7 @@ export function deleteTable(
   if (table.status === 'DELETING' && table.deletion === deletion) {
     return { outcome: { kind: 'deleting', table } };
   }
-  // A restore or a new replica can be given up in any phase, since its source may never come back, and its indexes may not fit on the disks.
+  // A restore or a new replica can be aborted in any phase, since its source may never come back, and its indexes may not fit on the disks.
   const isUnfinished = table.restore || (isJoining(table) && table.status === 'CREATING');
   if (
     !isUnfinished &&

@@ -4,7 +4,7 @@ import type { ClockLag } from '../types.ts';
 
 /** The map keeps this many of the newest lags. */
 const LAGS_MAX = 16;
-/** Nodes notice the same jump at slightly different times, and measure it slightly differently. In milliseconds. */
+/** Nodes notice the same jump at slightly different times, and measure it slightly differently. */
 const TOLERANCE_MS = 2_000;
 
 export function hasLag(lags: readonly ClockLag[] | undefined, { byMs, at }: ClockLag): boolean {

@@ -148,7 +148,7 @@ export function withServedIndexes(table: Table): Table {
   return { ...table, spec: { ...table.spec, globalIndexes: served } };
 }
 
-/** The same ranges; undefined if they have all hashes. */
+/** Returns the ranges, or undefined if they cover all hashes. */
 function unlessComplete(filled: readonly HashRange[]): readonly HashRange[] | undefined {
   const isComplete = filled[0]?.hashStart === FIRST_HASH && filled[0].hashEnd === '';
   return isComplete ? undefined : filled;
@@ -172,7 +172,7 @@ export function missingIn(
   return { hashStart: from, hashEnd: to };
 }
 
-/** The same hashes in as few ranges as possible, in order. */
+/** Merges adjacent and overlapping ranges, and sorts them. */
 export function united(ranges: readonly HashRange[]): readonly HashRange[] {
   const all: HashRange[] = [];
   for (const range of [...ranges].sort((a, b) => (a.hashStart < b.hashStart ? -1 : 1))) {

@@ -91,7 +91,7 @@ class TableLookup {
     return inOrder(this.#replicated);
   }
 
-  /** The tables that have more than so many shards, in the order of their ids. */
+  /** The tables that have more than the given number of shards, in the order of their ids. */
   largerThan(shards: number): Table[] {
     const isAny = [...this.#sizes.keys()].some((size) => size > shards);
     return isAny ? this.#tables.filter((table) => table.shards.length > shards) : [];

@@ -4,7 +4,7 @@ const DAY_MS = 86_400_000;
 /** This bounds the table's record. DynamoDB allows only 27 decreases in a day. */
 const DECREASES_MAX = 100;
 
-/** Returns `next` with its changes of provisioned throughput recorded. A switch of the billing mode is no such change. */
+/** Returns `next` with its changes of provisioned throughput recorded. A switch of the billing mode does not count as one. */
 export function withThroughputHistory(before: Table, next: Table, time: number): Table {
   if ([before, next].some(({ spec }) => spec.billingMode !== 'PROVISIONED')) return next;
   const earlier = throughputsOf(before);

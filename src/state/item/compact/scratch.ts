@@ -1,11 +1,11 @@
 const KEPT_BYTES_MAX = 2 * 1024 * 1024;
 
-/** Memory that one conversion after the other uses. That of an unusually large one is released at the next. */
+/** Memory that one conversion after the other uses. The memory of an unusually large conversion is released at the next. */
 export class Scratch {
   bytes = new Uint8Array(4096);
   view = new DataView(this.bytes.buffer);
 
-  /** Makes room for so many bytes. Returns true if what was written before is lost. */
+  /** Makes room for `length` bytes. Returns true if what was written before is lost. */
   reserve(length: number): boolean {
     const has = this.bytes.length;
     if (has >= length && (has <= KEPT_BYTES_MAX || length > has / 4)) return false;

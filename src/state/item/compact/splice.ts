@@ -15,7 +15,7 @@ const PUNCTUATION_BYTES = 4;
 /**
  * Returns the item with `changed` in the place of its attributes `replaced`, and copies the bytes of all others. Attributes keep their
  * positions, and new ones come last. The result is what `pack` makes of the changed item. Undefined: the maps in the changed attributes
- * have other names than before, so that the item has to be packed anew.
+ * have other names than before, so that the item has to be packed again.
  */
 export function splice(item: CompactItem, replaced: Item, changed: Item): CompactItem | undefined {
   const { layout, bytes } = item;

@@ -310,7 +310,7 @@ function writeHead(tag: number, from: number): number {
   return from + (head[3] as number);
 }
 
-/** Writes a value that is no string, number or binary, from its type on. */
+/** Writes a value that is not a string, number or binary, from its type on. */
 function writeOther(tag: number, at: number, end: number, from: number, level: number): number {
   const { bytes } = source;
   let to = writeHead(tag, from);

@@ -52,7 +52,7 @@ export function spaceOf(key: Uint8Array): number | undefined {
   return table < FIRST_SPACE ? undefined : table - FIRST_SPACE;
 }
 
-/** The same storage key in another table. */
+/** Translates a storage key to another table. */
 export function inTable(table: number, key: Uint8Array): Uint8Array {
   const other = copyBytes(key);
   writeU32(other, 0, table);

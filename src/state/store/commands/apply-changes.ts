@@ -28,13 +28,13 @@ export interface ApplyChangesCommand {
   readonly kind: 'apply-changes';
   /** The id of this region's feed for the sender. A shard without it takes nothing, so that a removed region is shut out (U6). */
   readonly feed: number;
-  /** Of one table, in the order of their storage keys. */
+  /** The changes of one table, in the order of their storage keys. */
   readonly changes: readonly ReplicatedChange[];
   /** From level 6 on: this region's time in milliseconds. An expiry of an item that is not due by then is ignored (U10). */
   readonly now?: number | undefined;
 }
 
-/** From level 6 on, this `feed` marks the unsent writes of a removed region. Those that are newer become writes of this region. */
+/** From level 6 on, this `feed` marks the unsent writes of a removed region. The newer ones become writes of this region. */
 export const RECOVERED = 0;
 
 export const applyChanges: CommandKind<ApplyChangesCommand> = {

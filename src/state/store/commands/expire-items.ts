@@ -7,7 +7,7 @@ import { isRetired } from '../expiry/expiry-index.ts';
 import { ItemChange } from '../item-change.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
-/** One entry reads about so many bytes at most (E9). The leader aims at less, but items may have grown since it looked. */
+/** One entry reads about this many bytes at most (E9). The leader aims at less, but items may have grown since it looked. */
 const STEP_BYTES = 1024 * 1024;
 
 /**

@@ -2,7 +2,7 @@ import { FIRST_LEVEL } from '../../../base/levels/index.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
-/** The group stops serving the shard for good. Another group fetches the rest, and serves the shard under the next epoch. */
+/** The group stops serving the shard permanently. Another group fetches the rest, and serves the shard under the next epoch. */
 export interface FenceShardCommand extends ShardEpoch {
   readonly kind: 'fence-shard';
 }

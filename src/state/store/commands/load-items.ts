@@ -73,7 +73,7 @@ export const loadItems: CommandKind<LoadItemsCommand> = {
       change.effect = { kind: 'put', item };
       change.install(group, writes, 'service');
     }
-    // A restore is no load that will last. Moving or splitting shards because of it would only slow it down.
+    // A restore is temporary load, which must not cause a split. Moving or splitting shards because of it would only slow it down.
     group.shards.summed.ignoreWrites(id);
     return done(group, writes);
   },

@@ -181,7 +181,7 @@ function candidates(
   return fresh;
 }
 
-/** Why the items cannot vote now. This is no "no": the router may ask again under the same id (T6). */
+/** Why the items cannot vote now. This is not a vote to abort: the router may ask again under the same id (T6). */
 function hindranceOf(
   { deadline, givesUp }: PrepareCommand,
   items: readonly Candidate[],

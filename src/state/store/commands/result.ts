@@ -24,7 +24,7 @@ export type CommandResult =
       readonly kind: 'done';
       readonly sessionTime: number;
       readonly outcome: WriteOutcome | undefined;
-      /** That of the change, if its table is archived. */
+      /** The timestamp of the change, if its table is archived. */
       readonly stamp?: number | undefined;
       /** Undefined for a member that was left out. */
       readonly members?: readonly (MemberOutcome | undefined)[];
@@ -49,9 +49,9 @@ export interface MemberOutcome {
 
 /** The length of status and session time. The outcome follows them. */
 const HEADER_BYTES = 9;
-/** A stamp follows this byte, with which no outcome begins. It is remembered as a part of the outcome. */
+/** A timestamp follows this byte, with which no outcome begins. It is remembered as a part of the outcome. */
 const STAMPED = 0x7f;
-/** The same for the outcomes of a batch, each with its length, which is 0 if there is none. */
+/** This byte precedes the outcomes of a batch, each with its length, which is 0 if there is none. */
 const BATCH = 0x7e;
 
 const STATUSES = [

@@ -12,7 +12,7 @@ import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-s
 const LIMIT: StepLimit = { bytes: 256 * 1024, measure: (value) => value.length };
 
 /**
- * The group looks at up to `keys` more items of a shard, and stores those in the compact form that are still JSON. They keep their contents
+ * The group scans up to `keys` more items of a shard, and stores those in the compact form that are still JSON. They keep their contents
  * and versions, so that streams, archives, indexes and transactions see no change.
  */
 export type RewriteItemsCommand = ScanCommand<'rewrite-items'>;

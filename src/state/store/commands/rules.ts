@@ -10,7 +10,7 @@ export function checksOverlaps({ level }: GroupState): boolean {
 }
 
 /**
- * From level 2 on, a replica stops at the entry that takes more out of a shard than was counted (V7). The released build goes on until it
+ * From level 2 on, a replica stops at the entry that takes more out of a shard than was counted (V7). The level 1 build continues until it
  * encodes the shard's record for a digest or a flush, and the count may be right again by then.
  */
 export function checksCounts({ level }: GroupState): boolean {
@@ -18,7 +18,7 @@ export function checksCounts({ level }: GroupState): boolean {
 }
 
 /**
- * From level 2 on, a step of a split ends after so many bytes. The leader chooses the number of its keys by the mean size of the items, and
+ * From level 2 on, a step of a split ends after this many bytes. The leader chooses the number of its keys by the mean size of the items, and
  * some may be much larger (E9).
  */
 export function splitStepBytes({ level }: GroupState): number {

@@ -4,14 +4,16 @@ import { consumerOf, readSegmentId, type SegmentId, writeSegmentId } from '../jo
 import { type CommandKind, done } from './command-kind.ts';
 
 /**
- * Every later write and prepare of the group gets a stamp above this one, so that the archives can be complete up to it (P5). One entry
- * serves all tables of the group. It also says which records are in the backup store by now.
+ * Closes a timestamp: every later write and prepare of the group gets a timestamp above this one, so that the archives can be complete up
+ * to it (P5). One entry serves all tables of the group. It also says which records are in the backup store by now.
  */
 export interface SealJournalCommand {
   readonly kind: 'seal-journal';
   readonly stamp: number;
   readonly acknowledged: readonly AcknowledgedPosition[];
-  /** From level 5 on: a stamp that lies in the future goes back first. Only an archive that has sealed nothing may ask for it (P17). */
+  /**
+   * From level 5 on: a timestamp that lies in the future goes back first. Only an archive without a resolved timestamp may ask for it (P17).
+   */
   readonly rewinds?: true | undefined;
 }
 

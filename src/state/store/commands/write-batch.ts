@@ -20,8 +20,8 @@ import { encodeBatchResult, encodeOutcome } from './result.ts';
 import { readWriteHead, type WriteHead, writeWriteHead } from './write-head.ts';
 
 /**
- * A command has items of so many bytes at most, and ends when it has replaced as many. It is therefore never more work than the write of
- * one large item (E9).
+ * The maximum size of the items in a command. The command also ends once it has replaced items of this size. It is therefore never more
+ * work than the write of one large item (E9).
  */
 export const BATCH_BYTES_MAX = 64 * 1024;
 const MEMBERS_MAX = 25;

@@ -20,7 +20,7 @@ export interface WriteCommand extends WriteHead {
   /** Storage key (item/key.ts). */
   readonly key: Uint8Array;
   readonly operation: WriteOperation;
-  /** The newest stamp that the router has seen, which that of the write must exceed (P5). Only set for tables that are archived. */
+  /** The newest timestamp that the router has seen, which that of the write must exceed (P5). Only set for tables that are archived. */
   readonly after?: number | undefined;
 }
 

@@ -23,7 +23,7 @@ export function unlistedOf(
   return keys.sort(compareBytes)[0];
 }
 
-/** The same for a shard of whose items nothing is known. */
+/** The value of `Shard.unlisted` for a shard of whose items nothing is known. */
 export function allUnlisted({ expiry }: ShardSettings): Uint8Array | undefined {
   return expiry && FIRST;
 }

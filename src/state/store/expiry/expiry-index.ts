@@ -4,7 +4,7 @@ import type { ShardSettings } from '../settings.ts';
 import type { Layouts } from '../stored-value.ts';
 import { changeEntry, entriesFromSetting, entryIn } from './entries.ts';
 
-/** The part of a shard that is looked at here. */
+/** The members of a shard that this file uses. */
 export interface ExpiringShard {
   readonly table: number;
   readonly settings: ShardSettings;
@@ -35,7 +35,7 @@ export class ExpiryIndex {
     this.#layouts = layouts;
   }
 
-  /** Those of the settings that shards have, and of earlier settings that still have entries. */
+  /** The schedules of the settings that shards have, and of earlier settings that still have entries. */
   schedules(): Iterable<ExpirySchedule> {
     return this.#schedules.values();
   }

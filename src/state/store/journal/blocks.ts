@@ -41,12 +41,12 @@ export function* blocksAfter(
   if (tail) yield tail;
 }
 
-/** What {@link blocksAfter} will read for so many bytes (E12). */
+/** What {@link blocksAfter} will read for this many bytes (E12). */
 export function wantedAfter(id: SegmentId, position: number, bytes: number): WantedRange {
   return { ...journalBlocksAfter(id, position), keys: BLOCKS_MAX, bytes };
 }
 
-/** One step of a query reads at most so many blocks. */
+/** One step of a query reads at most this many blocks. */
 export const BLOCKS_MAX = 256;
 
 function blockOf(bytes: Uint8Array, isTail: boolean): Block {

@@ -3,7 +3,7 @@ import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, fromMs } from '../../../base/ports/index
 
 /**
  * The time of day as the entries of a group have brought it, and the hybrid clock that orders the changes of archived tables (P5). Times are
- * in milliseconds since the Unix epoch, and stamps in microseconds.
+ * in milliseconds since the Unix epoch, and timestamps in microseconds.
  */
 export class GroupClock {
   /** Whether the group has the level at which it recovers from wrong clocks. Below it, every time is believed. */
@@ -24,19 +24,19 @@ export class GroupClock {
   }
 
   /**
-   * No change of an archived table has a higher stamp, and every later write or prepare gets a higher one, unless the clock is rewound.
+   * No change of an archived table has a higher timestamp, and every later write or prepare gets a higher one, unless the clock is rewound.
    * 0: the group never had such a table.
    */
   get stamp(): number {
     return this.#stamp;
   }
 
-  /** The time as a stamp. 0: it is not certain. */
+  /** The time as a timestamp. 0: it is not certain. */
   get present(): number {
     return this.#isCertain ? fromMs(this.#time) : 0;
   }
 
-  /** The newest stamp that keeps the order of its change, but does not say when it was made (P17). 0: there was none. */
+  /** The newest timestamp that keeps the order of its change, but does not say when it was made (P17). 0: there was none. */
   get misdated(): number {
     return this.#misdated;
   }
@@ -70,8 +70,8 @@ export class GroupClock {
   }
 
   /**
-   * The stamp of a commit whose votes have agreed on this one. If some were given before a rewind, the commit gets a new stamp. Otherwise
-   * transactions would carry the wrong time from group to group for ever.
+   * The timestamp of a commit whose votes have agreed on this one. If some were given before a rewind, the commit gets a new timestamp.
+   * Otherwise transactions would carry the wrong time from group to group for ever.
    */
   stampOfCommit(agreed: number): number {
     const isFromBefore =
@@ -88,7 +88,7 @@ export class GroupClock {
     this.#stamp = Math.max(this.#stamp, least);
   }
 
-  /** Brings a stamp that a wrong clock has left in the future back to the present. No archive may rely on the stamps before. */
+  /** Brings a timestamp that a wrong clock has left in the future back to the present. No archive may rely on the timestamps before. */
   rewind(): void {
     if (!this.#isCertain || !this.#isAhead(this.#stamp, CLOCK_ERROR_MS)) return;
     this.#stamp = fromMs(this.#time);

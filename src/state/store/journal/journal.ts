@@ -16,9 +16,9 @@ import {
   type SegmentId,
 } from './segment.ts';
 
-/** The records of a block differ by at most so many milliseconds, so that those of a quiet table expire in time, too. */
+/** The records of a block differ by at most this many milliseconds, so that those of a quiet table expire in time, too. */
 export const BLOCK_SPAN_MS = 10 * 60_000;
-/** When the tails of all segments together exceed the size of so many blocks, each becomes a block. This bounds their memory. */
+/** When the tails of all segments together exceed the size of this many blocks, each becomes a block. This bounds their memory. */
 const TAIL_BLOCKS_MAX = 32;
 
 /** The oldest records of a segment, as the leader has found them. */
@@ -50,7 +50,7 @@ export class Journal {
   readonly clock: GroupClock;
   readonly #has: (feature: Feature) => boolean;
   readonly #blockBytes: number;
-  /** By the ids of their shards. */
+  /** Keyed by the ids of their shards. */
   readonly #segments = new Map<number, Segment[]>();
   /** The segments whose records in the engine may be older. */
   readonly #changed = new Set<Segment>();

@@ -21,7 +21,7 @@ export interface JournalRecord<Image = Uint8Array> {
   readonly position: number;
   /** Milliseconds since the Unix epoch. Within a segment, it falls only after a clock was wrong by more than a minute. */
   readonly time: number;
-  /** The shard's sequence number of the change (S5). In the segments of an archive, it is the stamp. */
+  /** The shard's sequence number of the change (S5). In the segments of an archive, it is the timestamp. */
   readonly version: number;
   readonly existed: boolean;
   readonly exists: boolean;

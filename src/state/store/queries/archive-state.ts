@@ -15,7 +15,7 @@ export interface ArchiveStateRequest {
 
 export interface ArchiveState {
   readonly kind: 'archive-state';
-  /** See `GroupClock`. Only groups of level 5 have misdated stamps, so that older builds are never sent one. */
+  /** See `GroupClock`. Only groups of level 5 have misdated timestamps, so that older builds are never sent one. */
   readonly stamp: Timestamp;
   readonly misdated: Timestamp;
   /** The archived shards that the group serves. */
@@ -25,7 +25,7 @@ export interface ArchiveState {
 
 export interface ResolvedShard extends ShardEpoch {
   readonly archive: number;
-  /** No change of the shard that is still to come has this stamp or a lower one. */
+  /** No change of the shard that is still to come has this timestamp or a lower one. */
   readonly resolved: Timestamp;
 }
 
@@ -34,8 +34,8 @@ export type ArchiveSegment = SegmentId &
 
 const stateOfArchives: Query<ArchiveState> = ({ shards, ledger, journal }) => {
   const { stamp, misdated } = journal.clock;
-  // A transaction commits with a stamp that is at least that of each of its votes.
-  // A vote from before a rewind says nothing about the stamp of its commit.
+  // A transaction commits with a timestamp that is at least that of each of its votes.
+  // A vote from before a rewind says nothing about the timestamp of its commit.
   const belowLocks = lowestPrepared({ shards, ledger }, (voted) =>
     voted > stamp ? 0 : Math.max(0, voted - 1),
   );

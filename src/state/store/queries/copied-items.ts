@@ -7,7 +7,9 @@ import type { Shard, Shards } from '../shards.ts';
 import { type Layouts, openStoredValue } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
-/** The items of a backup are read as of its cut. Those for the base of an archive are read as they are, since the journal corrects them. */
+/**
+ * The items of a backup are read as of its cut. The items for the base of an archive are read as they are, since the journal corrects them.
+ */
 export type CopyView = { readonly cut: number } | { readonly archive: number };
 
 export interface CopiedSlice {
@@ -15,7 +17,7 @@ export interface CopiedSlice {
   readonly items: readonly (StoredItem & { readonly key: Uint8Array })[];
   /** The storage key from which to go on. Undefined at the end of the shard. */
   readonly next: Uint8Array | undefined;
-  /** No item has a change with a higher stamp. */
+  /** No item has a change with a higher timestamp. */
   readonly stamp: number;
 }
 
@@ -114,7 +116,7 @@ export function imagesFrom(space: number): Uint8Array {
   return tableEnd(imageTable(space) - 1);
 }
 
-/** The first saved images from a storage key on, whose keys have about so many bytes. Undefined: there is none. */
+/** The first saved images from a storage key on, whose keys have about `bytesMax` bytes. Undefined: there is none. */
 export function savedImages(first: Uint8Array, bytesMax: number): Query<FoundImages | undefined> {
   const range = { from: itemKey(first), to: itemKey(tableEnd(0xffff_fffe)), keysOnly: true };
   return withAhead(

@@ -12,7 +12,7 @@ import {
 } from '../expiry/entries.ts';
 import { type Query, withAhead } from './query.ts';
 
-/** One slice looks at so many entries at most (E7). */
+/** The maximum number of entries that one slice scans (E7). */
 const SLICE_ENTRIES = 1_000;
 
 /** A place in the entries of one setting. Without a key, it is the beginning of the second. */
@@ -94,7 +94,7 @@ export interface Unexpirable {
   readonly tooFar: number;
 }
 
-/** Counts the served items that never expire, in slices. It looks at `countMax` entries of each kind at most. */
+/** Counts the served items that never expire, in slices. It scans `countMax` entries of each kind at most. */
 export function countUnexpirable(
   id: number,
   now: number,

@@ -20,7 +20,7 @@ export interface FeedStateRequest {
 
 export interface FeedState {
   readonly kind: 'feed-state';
-  /** Those that the group serves. */
+  /** The shards that the group serves. */
   readonly shards: readonly ClosedShard[];
   readonly segments: readonly FeedSegment[];
   /** The served shards that take no more writes and have no prepared ones. There are none below level 6. */

@@ -16,7 +16,7 @@ export interface PendingEntries {
   /** The id of the change. */
   readonly change: Uint8Array;
   readonly isLastOfItem: boolean;
-  /** Undefined: the shard is on its way to another group, which takes the change over. */
+  /** Undefined: the shard is moving to another group, which takes the change over. */
   readonly entries: readonly GlobalEntry[] | undefined;
   /** The size of everything that was read and made for this change and those before it, in bytes. */
   readonly bytes: number;

@@ -3,7 +3,7 @@ import type { Trim } from '../journal/journal.ts';
 import type { SegmentId } from '../journal/segment.ts';
 import { type Query, withAhead } from './query.ts';
 
-/** One command trims about so many bytes at most. */
+/** One command trims about this many bytes at most. */
 const STEP_BYTES = 2 * 1024 * 1024;
 
 /**

@@ -31,7 +31,7 @@ const FIRST_FETCHED_ITEMS = 16;
 /** To pass a deleted key costs a tenth of an item, or less. */
 const DELETED_PER_ITEM = 10;
 /**
- * A page ends early after so many slices full of deleted keys. This is more than memtables have, unless they cannot be flushed, since many
+ * A page ends early after this many slices full of deleted keys. This is more than memtables have, unless they cannot be flushed, since many
  * clients take an empty page for the end.
  */
 const EMPTY_SLICES_MAX = 50;

@@ -56,7 +56,7 @@ export interface QueryKind<
   /**
    * - `linearizable`: after the leader has confirmed a read index (R6).
    * - `eventual`: on any replica that has caught up since it was opened.
-   * - `leader`: on a replica that takes itself for the leader and has applied all earlier terms.
+   * - `leader`: on a replica that considers itself the leader and has applied all earlier terms.
    * - `any`: on any replica.
    */
   consistency(request: Request): 'linearizable' | 'eventual' | 'leader' | 'any';

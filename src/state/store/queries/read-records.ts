@@ -5,7 +5,7 @@ import { copyAsJson, layoutsIn } from '../journal/record.ts';
 import { readSegmentId, type SegmentId, writeSegmentId } from '../journal/segment.ts';
 import { type Query, type QueryKind, withAhead } from './query.ts';
 
-/** A page has at most so many bytes, unless its only record is larger. */
+/** A page has at most this many bytes, unless its only record is larger. */
 const PAGE_BYTES = 1024 * 1024;
 
 /** Reads a page of a segment of the journal. */

@@ -77,7 +77,7 @@ export interface TombstoneSlice extends VersionSlice {
   readonly kept: number;
 }
 
-/** The tombstones of a shard that may be deleted, from a storage key on. Undefined: it is no served shard of a global table. */
+/** The tombstones of a shard that may be deleted, from a storage key on. Undefined: it is not a served shard of a global table. */
 export function tombstonesFrom(id: number, first: Uint8Array): Query<TombstoneSlice | undefined> {
   const ahead = aheadOf(id, first, (table) => [tombstoneTable(table)]);
   return withAhead(ahead, ({ shards, sliceItems = SLICE_KEYS }, state) => {

@@ -66,7 +66,7 @@ export function isVacant(range: ShardRange): Query<boolean> {
   return ({ shards }) => shards.overlapping(range).length === 0;
 }
 
-/** The contents that a shard on its way here will hold after this part, which is the next one. Undefined: no such shard is on its way. */
+/** The contents that an incoming shard will hold after this part, which is the next one. Undefined: no such shard is being received. */
 export function contentsWith(id: number, { pieces }: ShardPart): Query<Contents | undefined> {
   return ({ shards }, state) => {
     const shard = shards.get(id);

@@ -10,7 +10,7 @@ const SLICE_BYTES = 256 * 1024;
 
 /**
  * Finds the `excess` of `divide-shard`. Undefined: the group is not dividing the shard at this hash. The count is kept in `Shard.tally`,
- * which is no part of the replicated state, so that writes between two slices change it.
+ * which is not part of the replicated state, so that writes between two slices change it.
  */
 export function splitExcessOf(
   split: Parameters<typeof splittable>[0],

@@ -3,7 +3,7 @@ import type { RetryEntry } from '../retry-generation.ts';
 import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
 import type { ShardSection } from './section.ts';
 
-/** The number of remembered responses that one part looks at. They include those for other shards of the group. */
+/** The number of remembered responses that one part scans. They include those for other shards of the group. */
 const LOOKED_AT_MAX = 2_000;
 /** The size of a remembered response besides its outcome, at most, in bytes. */
 const OVERHEAD_BYTES = 48;

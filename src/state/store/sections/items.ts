@@ -21,7 +21,7 @@ import type { CopySource, PartRoom, PurgeTarget, ShardSection } from './section.
 
 /** The number of items in one part, which is made and applied within 5 ms (E7). */
 export const PART_ITEMS = 200;
-/** A part looks at so many changes, or at so many bytes of their keys, to find the items that change again. */
+/** The lookahead, in changes and in bytes of their keys, with which a part finds the items that change again. */
 const CHANGES_AHEAD = 500;
 const CHANGE_BYTES_AHEAD = 128 * 1024;
 

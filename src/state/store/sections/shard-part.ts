@@ -14,7 +14,7 @@ import {
 } from './sections.ts';
 
 /**
- * A part of a shard on its way from one group to another (C3). The group that serves the shard makes the parts, and the other group takes
+ * A part of a shard that moves from one group to another (C3). The group that serves the shard makes the parts, and the other group takes
  * them in as entries of its log, one after the other. Each part says where the next one begins, so that new leaders of both groups can go
  * on anywhere. An item that is in a part twice, or again in a later part, does no harm, because the newest value comes last.
  */
@@ -31,7 +31,7 @@ export interface ShardEnd extends Readonly<Contents> {
   readonly sequence: number;
   /** The other group takes them over if they are newer than its own, because it continues what they say (K2). */
   readonly settings: ShardSettings;
-  /** Set if the shard has cuts or is archived. The other group's stamps go on above that of this one. */
+  /** Set if the shard has cuts or is archived. The other group's timestamps go on above that of this one. */
   readonly backups?: { readonly cuts: readonly Cut[]; readonly stamp: number } | undefined;
 }
 
@@ -48,7 +48,7 @@ export function encodeShardPart({ pieces, next, end }: ShardPart): Uint8Array {
     writer.varint(end.sequence);
     writeContents(writer, end);
     if (end.backups) writeCuts(writer.u8(OF_BACKUPS), end.backups.cuts).varint(end.backups.stamp);
-    // The released build knows no settings, and shards of tables without indexes have none.
+    // The level 1 build knows no settings, and shards of tables without indexes have none.
     if (end.settings.map > 0) writeSettings(writer, end.settings);
   }
   return writer.take();

@@ -1,11 +1,11 @@
 import type { StoragePlace } from '../../item/index.ts';
 
-/** The partition keys of a group share so many slots. Must be a power of two. */
+/** The number of slots that the partition keys of a group share. Must be a power of two. */
 const SLOTS = 256;
 
 /**
  * Knows up to which entry of the log an item may have been deleted. A transaction that finds no item twice needs this to know that there
- * was none in between (T5). It is no part of the replicated state: a replica that does not know names a later entry, which is safe.
+ * was none in between (T5). It is not part of the replicated state: a replica that does not know names a later entry, which is safe.
  */
 export class Deletions {
   #slots: Float64Array | undefined;

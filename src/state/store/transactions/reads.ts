@@ -96,7 +96,7 @@ function locksOnKeys(ledger: LedgerView, keys: readonly Uint8Array[]): PreparedR
   });
 }
 
-/** The same for a page of a table. A page of a local index waits for all locks in the partitions that it touches. */
+/** Like `locksOnKeys`, for a page of a table. A page of a local index waits for all locks in the partitions that it touches. */
 function locksOnPage(
   ledger: LedgerView,
   table: number,

@@ -15,11 +15,11 @@ const KINDS = [
   'failed',
   // Another transaction has locked the item for too long.
   'conflict',
-  // The same, and that transaction has the same ClientRequestToken.
+  // Like `conflict`, but the other transaction has the same ClientRequestToken.
   'in-progress',
   // An earlier request with this token has taken effect.
   'replayed',
-  // The same, but it had other parameters.
+  // Like `replayed`, but the earlier request had other parameters.
   'mismatch',
   // The table is being deleted.
   'no-table',

@@ -34,7 +34,7 @@ export interface Held {
   usedAt: number;
 }
 
-/** The memory for the codes of all vector indexes on a node. It is no part of the replicated state, and no result depends on it. */
+/** The memory for the codes of all vector indexes on a node. It is not part of the replicated state, and no result depends on it. */
 export class VectorCache {
   readonly clock: VectorCacheOptions['clock'];
   readonly work: VectorCacheOptions['work'];
@@ -69,7 +69,7 @@ export class VectorCache {
     return { activeBytes, maxBytes: this.bytesMax };
   }
 
-  /** Drops idle blocks until so many more bytes fit. Returns whether they do. */
+  /** Evicts idle blocks until `bytes` more bytes fit. Returns whether they do. */
   makeRoom(bytes: number): boolean {
     const idleSince = this.clock.monotonic() - this.#keptMs;
     for (const held of this.#held) {
@@ -85,7 +85,7 @@ export class VectorCache {
     this.#held.add(held);
   }
 
-  /** Counts so many more bytes for the block, if they fit without dropping any. */
+  /** Charges `bytes` more bytes to the block, if they fit without an eviction. */
   grow(held: Held, bytes: number): boolean {
     if (this.#bytes + bytes > this.bytesMax) return false;
     this.#bytes += bytes;

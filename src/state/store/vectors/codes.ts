@@ -26,7 +26,7 @@ const SLACK = 1e-9;
 const NORM_SLACK = Math.sqrt(SLACK);
 const FLOAT_MAX = (2 - 2 ** -23) * 2 ** 127;
 
-/** The number of codes of a vector. Those after its last dimension are 0. */
+/** The number of codes of a vector. The codes after its last dimension are 0. */
 export function strideOf(dimensions: number): number {
   return Math.ceil(dimensions / STEP_DIMENSIONS) * STEP_DIMENSIONS;
 }
@@ -195,7 +195,7 @@ export class QuantizedQuery {
   }
 
   /**
-   * Those of the rows whose cost may be below `costMax`. This is the lower bound solved for the dot product, which spares most rows its
+   * Returns the rows whose cost may be below `costMax`. This is the lower bound solved for the dot product, which spares most rows its
    * roots and roundings. The last of the rows must be the centre.
    */
   prune(rows: readonly number[], dots: Int32Array, stats: CodeStats, costMax: number): number[] {

@@ -13,14 +13,14 @@ import { type Layouts, openStoredValue } from '../stored-value.ts';
 export interface VectorEntry {
   /** It is valid until the next entry is read. */
   readonly vector: Float64Array;
-  /** Those of the filter attributes that the entry has. */
+  /** The filter attributes that the entry has. */
   readonly filters: Item;
   attributes(): Item;
 }
 
 const NO_FILTERS: Item = new Map();
 
-/** Decodes the entries of one vector index. Attributes that a search does not look at are skipped. */
+/** Decodes the entries of one vector index. Attributes that a search does not need are skipped. */
 export class EntryReader {
   readonly #settings: VectorSettings;
   readonly #reader: PathReader;

@@ -37,7 +37,7 @@ export interface SearchOperation {
   readonly filter: Condition | undefined;
   /** The attributes that hits have. Undefined: all except the vector. */
   readonly names: readonly string[] | undefined;
-  /** Hits beyond so many bytes come without their attributes. Undefined: the limit of a response. */
+  /** Hits beyond this many bytes come without their attributes. Undefined: the limit of a response. */
   readonly bytesMax?: number | undefined;
 }
 
@@ -51,8 +51,8 @@ export interface SearchOutcome {
 }
 
 /**
- * A shard responds with what it has after so many milliseconds, and is asked again for the rest. No attempt of a router then runs into
- * its time limit, and the work for a search that was given up ends soon.
+ * A shard responds with what it has after this many milliseconds, and is asked again for the rest. No attempt of a router then runs into
+ * its time limit, and the work for a search that was abandoned ends soon.
  */
 export const SEARCH_PART_MS = 1_000;
 
@@ -186,7 +186,10 @@ export class Search {
     return compareBytes(storageKeyOf(this.#at), this.#operation.from) > 0;
   }
 
-  /** So many entries with lower keys have this cost at most, that no other one with this cost or more can be among the best. */
+  /**
+   * The pruning bound: enough entries with lower keys have at most this cost that no further entry with this cost or more can be among the
+   * best.
+   */
   #costMax(): number {
     return Math.min(this.#ranking.costMax, this.#promised?.last ?? Number.POSITIVE_INFINITY);
   }

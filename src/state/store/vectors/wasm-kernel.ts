@@ -1,9 +1,9 @@
 // The source of the SIMD kernel. It is assembled when a node searches for the first time, so that a build needs no tool for it. The
 // encodings are those of the WebAssembly Core Specification 2.0, chapter 5.
 
-/** The kernel takes so many rows together, which share each load of the query. */
+/** The number of rows that the kernel processes together, which share each load of the query. */
 export const ROWS_AT_ONCE = 4;
-/** It takes so many dimensions in one step. Rows are padded to a multiple of this. */
+/** The number of dimensions that it processes in one step. Rows are padded to a multiple of this. */
 export const STEP_DIMENSIONS = 16;
 export const PAGE_BYTES = 64 * 1024;
 
@@ -123,7 +123,7 @@ const list = (...members: readonly Code[]): Code => [members.length, ...members.
 const name = (text: string) => sized(Array.from(text, (letter) => letter.charCodeAt(0)));
 const section = (id: number, ...members: readonly Code[]): Code => [id, ...sized(list(...members))];
 
-/** A module that exports the function `dots` and a `memory` of so many pages, which never grows. */
+/** A module that exports the function `dots` and a `memory` of the given number of pages, which never grows. */
 export function assembleKernel(pages: number): Uint8Array {
   const locals = list([I32_LOCALS, I32], [V128_LOCALS, V128]);
   return Uint8Array.from([

@@ -7,7 +7,7 @@ import { type CsvRecord, type Dialect, recordAt } from './records.ts';
 import { unprotectedText } from './write.ts';
 
 const DELIMITERS = [',', ';', '\t', '|'];
-/** The header is looked for in so many lines. */
+/** The number of lines that are searched for the header. */
 const LINES_MAX = 100;
 /** Excel's way to name the delimiter. */
 const DELIMITER_LINE = /^"?sep=(.)"?\s*$/i;

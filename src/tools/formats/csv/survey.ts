@@ -28,7 +28,7 @@ class Tally {
   hasInteger = false;
   hasDottedDate = false;
   readonly numbers = { point: 0, comma: 0 };
-  /** The first cell that is no number with this mark. */
+  /** The first cell that is not a number with this mark. */
   readonly other: Partial<Record<DecimalMark, Example>> = {};
   /** The first cell that is a different number with each mark, such as 1,234. */
   ambiguous: Example | undefined;

@@ -9,7 +9,7 @@ import { Input, type InputOptions } from './input.ts';
 import { Progress } from './progress.ts';
 import { type Source, sourcesAt } from './sources.ts';
 
-/** Rows are written in groups of at most so many rows or characters. */
+/** Rows are written in groups of at most this many rows or characters. */
 const GROUP_ROWS_MAX = 100;
 const GROUP_LENGTH_MAX = 1_000_000;
 const GROUPS_IN_FLIGHT = 8;
@@ -30,7 +30,7 @@ export interface ImportOptions extends Omit<InputOptions, 'keys' | 'notice'> {
   readonly skipsBadRows: boolean;
   readonly duplicates?: 'first' | 'last' | undefined;
   readonly isDryRun: boolean;
-  /** The check ends after so many bad rows, unless they are skipped. */
+  /** The check ends after this many bad rows, unless they are skipped. */
   readonly badRowsMax: number;
   readonly progressFile: string;
   /** The file to which the caller writes the problems. */

@@ -12,7 +12,7 @@ import {
 import type { Source } from './sources.ts';
 
 export interface InputOptions extends Omit<ReadOptions, 'format' | 'columns' | 'isStrict'> {
-  /** By default, each file's name or beginning tells. */
+  /** By default, it is detected from each file's name or first bytes. */
   readonly format?: Format | undefined;
   readonly expansionMax?: number | undefined;
   readonly stopping: AbortSignal;
@@ -20,7 +20,7 @@ export interface InputOptions extends Omit<ReadOptions, 'format' | 'columns' | '
 
 /** The rows of all files of an import. Each pass gives the same ones. */
 export class Input {
-  /** Of the pass that is running, before decompression. */
+  /** The bytes that the current pass has read, before decompression. */
   bytesRead = 0;
   readonly sources: readonly Source[];
   readonly #options: InputOptions;

@@ -8,7 +8,7 @@ import type { Pair } from './pair.ts';
 import type { State } from './state.ts';
 
 const BATCH_SIZE = 1_000;
-/** The disk may stall, and a call that is given up would go on beside its repetition. */
+/** The disk may stall, and a call that is abandoned would go on beside its repetition. */
 const APPEND_MS_MAX = 86_400_000;
 const PROBE_MS = 500;
 /** `Saved.currentAt` is rounded down to this, so that an idle migration seldom writes its state. */
@@ -92,7 +92,7 @@ export class Follower {
         client: source.client,
         checkpoints: this.#state.checkpoints(),
         onLoss: () => onGap('the stream was trimmed before it was read'),
-        // The client has been patient already.
+        // The client has already exhausted its retries.
         onError: onFailure,
       },
     );
@@ -126,7 +126,7 @@ export class Follower {
     return Math.max(0, Math.floor((RealDate.now() - this.#currentAt) / 1000));
   }
 
-  /** Replays the next part of the spool, which must not be empty. Of several changes of an item, only the last is written. */
+  /** Replays the next part of the spool, which must not be empty. If an item has several changes, only the last is written. */
   async replay(): Promise<void> {
     const { saved, spool } = this.#state;
     const from = saved.replayed;

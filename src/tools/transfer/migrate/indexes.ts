@@ -14,7 +14,7 @@ function updatesOf({ definition }: GlobalIndex): string {
   return definition['VectorAttribute'] ? 'VectorIndexUpdates' : 'GlobalSecondaryIndexUpdates';
 }
 
-/** By the names of the indexes. */
+/** Keyed by the names of the indexes. */
 type Statuses = ReadonlyMap<unknown, unknown>;
 
 /**
@@ -32,7 +32,7 @@ export class Indexes {
     this.#notice = notice;
   }
 
-  /** Those that the target has now, and for which it refuses the item. */
+  /** The indexes that the target has now, and for which it refuses the item. */
   async refusing(item: Members): Promise<GlobalIndex[]> {
     const { GlobalSecondaryIndexes, VectorIndexes, AttributeDefinitions } = definitionOf(
       await this.#described(),

@@ -17,7 +17,7 @@ export class Pair {
   readonly target: Table;
   readonly indexes: Indexes;
   readonly #writer: BatchWriter;
-  /** Of all reads of the source. */
+  /** The rate limit for all reads of the source. */
   readonly #limit: ReadLimit | undefined;
   /** Items that were refused are written one at a time, since they may change the indexes. */
   readonly #turn = new Semaphore(1);
@@ -64,7 +64,7 @@ export class Pair {
     return readEach(this.source, keys, {}, (items) => this.write(items), this.#limit);
   }
 
-  /** Those of these items of the source that the target does not have in the same form. */
+  /** Returns the given source items that the target does not have in the same form. */
   async differing(items: Items): Promise<Items> {
     const differing = new Map<string, Members | undefined>();
     await readEach(this.target, [...items.keys()], {}, (copies) => {
@@ -74,7 +74,7 @@ export class Pair {
     return differing;
   }
 
-  /** Those of these keys of the target for which the source has no item. */
+  /** Returns the given target keys for which the source has no item. */
   async extra(keys: readonly string[]): Promise<Items> {
     const extra = new Map<string, undefined>();
     const take = (found: Items) => {
@@ -84,7 +84,7 @@ export class Pair {
     return extra;
   }
 
-  /** Those of these keys under which the tables differ now. `repairs`: the target is given the items of the source. */
+  /** Returns the given keys under which the tables differ now. `repairs`: the target is given the items of the source. */
   async stillDiffering(keys: readonly string[], repairs = false): Promise<string[]> {
     const left: string[] = [];
     const take = async (items: Items) => {

@@ -85,7 +85,7 @@ function lengthOf(value: unknown): number {
   return JSON.stringify(value ?? null).length;
 }
 
-/** Sends the actions in their order. Those for the members of one map share requests. */
+/** Sends the actions in their order. The actions for the members of one map share requests. */
 async function update(table: Table, Key: Members, actions: Iterable<Action>): Promise<void> {
   let request: UpdateRequest | undefined;
   for (const action of actions) {

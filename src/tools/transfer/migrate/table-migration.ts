@@ -25,7 +25,7 @@ import { type Pass, State } from './state.ts';
 const IDLE_MS = 50;
 /** This often, the source is asked whether its stream is still the same. */
 const CHECK_MS = 5_000;
-/** So many differences are looked at again, since items go on expiring in the source. */
+/** The maximum number of differences that are rechecked, since items keep expiring in the source. */
 const SUSPECTS_MAX = 10_000;
 const RECHECKS = 3;
 const EXAMPLES_MAX = 10;
@@ -93,7 +93,7 @@ export class TableMigration {
   #suspects: string[] = [];
   /** The number of writes that the follower had read when the comparison began. */
   #writesBefore: number | undefined;
-  /** Of the items that the comparison has read. */
+  /** The fingerprint of the items that the comparison has read. */
   #fingerprint: Fingerprint | undefined;
 
   private constructor(pair: Pair, state: State, options: TableOptions) {
