@@ -5,7 +5,7 @@
  * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (the Raft paper); Ongaro, "Consensus:
  * Bridging Theory and Practice" (the thesis); and etcd's raft, which divides the work in the same way.
  *
- * examples/raft-host.mjs is a working host, and docs/library.md explains every option.
+ * examples/raft-host.mjs is a working host, and docs/internals/raft-host.md explains every option.
  *
  * ## The host's duties
  *

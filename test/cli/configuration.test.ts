@@ -71,6 +71,13 @@ test('docs/configuration.md has the options and the limits of the code', () => {
   else expect(text).toBe(generated);
 });
 
+test('docs/test-failures.md names each command of flotilla test', () => {
+  const page = readFileSync('docs/test-failures.md', 'utf8');
+  const commands = program.commands.find((one) => one.name() === 'test')?.commands ?? [];
+  expect(commands.length).toBeGreaterThan(0);
+  for (const one of commands) expect(page).toMatch(new RegExp(`\`(flotilla test )?${one.name()}\``));
+});
+
 function optionsTable(name: string): string {
   const command = program.commands.find((one) => one.name() === name);
   const rows = optionsOf(command).map((option) => {
@@ -80,13 +87,13 @@ function optionsTable(name: string): string {
   return table(['option', 'default', 'meaning'], rows);
 }
 
-/** Every command but `dev` and `start`, which have tables of their own. */
+/** Every command but `dev`, `start` and `test`, which have tables of their own. */
 function commandsTable(): string {
   const commands = program.commands.flatMap((one) =>
     one.commands.length > 0 ? one.commands : one,
   );
   const rows = commands
-    .filter((one) => !['dev', 'start'].includes(one.name()))
+    .filter((one) => !['dev', 'start'].includes(one.name()) && one.parent?.name() !== 'test')
     .map((one) => {
       const parent = one.parent === program ? '' : `${one.parent?.name()} `;
       const places = one.registeredArguments.map(

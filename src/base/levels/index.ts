@@ -5,7 +5,7 @@
  *
  * Code never compares a level with a number: it asks whether the level {@link supports} a feature. A new format or rule is a row of
  * {@link FEATURES}, at the newest level if that is not released yet. A release adds at most one level. The table of levels in
- * docs/upgrading.md is generated from these rows.
+ * docs/internals/levels.md is generated from these rows.
  */
 export type FeatureLevel = number;
 

@@ -19,7 +19,7 @@ function simulate(seed: number): Promise<{ readonly stdout: string }> {
   return promisify(execFile)(process.execPath, [program, String(seed)]);
 }
 
-test('the parts of programs in docs/library.md are parts of the examples', () => {
+test('the parts of programs in docs/internals/raft-host.md are parts of the examples', () => {
   const parts = BLOCKS.filter((block) => block.language === 'js' && !PROGRAMS.includes(block));
   expect(parts.length).toBeGreaterThan(0);
   const examples = exampleLines();
@@ -28,9 +28,7 @@ test('the parts of programs in docs/library.md are parts of the examples', () =>
 
 test.each([
   ['in-tests.md', 'jest/ships.test.js'],
-  ['in-tests.md', 'vitest/ships.test.js'],
   ['in-tests.md', 'vitest/template.yaml'],
-  ['test-failures.md', 'jest/failures.test.js'],
   ['test-failures.md', 'vitest/failures.test.js'],
   ['test-failures.md', 'python/test_failures.py'],
 ])('docs/%s shows examples/%s as it is', async (page, file) => {
@@ -38,8 +36,8 @@ test.each([
   expect(blockWith(page, text)).toBe(text);
 });
 
-test('docs/library.md has each option of a replica, with the value that the error for a missing one suggests', () => {
-  const [, options = ''] = PAGE.split('### Options\n');
+test('docs/internals/raft-host.md has each option of a replica, with the value that the error for a missing one suggests', () => {
+  const [, options = ''] = PAGE.split('## Options\n');
   const rows = [...options.matchAll(/^\| `(\w+)` \| (.*?) \| /gm)];
   const values = new Map(rows.map(([, name, value]) => [name, value]));
   for (const [name, { suggested }] of Object.entries(OPTION_RULES)) {
