@@ -22,7 +22,7 @@ import { namesakeText, type Plan, peersOf, settingsOfProcess } from './plan.ts';
 
 /** The pause before a restart doubles from the first value to the second one, in milliseconds. */
 const BACKOFF_MS = [100, 10_000] as const;
-/** After a run of this length, the next pause is the shortest one again. Milliseconds. */
+/** After a run of this length, the next pause is the shortest one again. */
 const STABLE_MS = 30_000;
 
 /** One process of the host, through all its restarts. */

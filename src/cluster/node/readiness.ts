@@ -10,7 +10,7 @@ import type { Peers } from '../wire/index.ts';
 import type { Health } from './hosting/health.ts';
 import type { Replicas } from './hosting/replicas.ts';
 
-/** Requests wait for an election, so that a node stays ready for this long without leaders. Milliseconds. */
+/** Requests wait for an election, so that a node stays ready for this long without leaders. */
 const ELECTION_MS = 3_000;
 
 export interface ReadinessOptions {

@@ -16,13 +16,13 @@ const COMMAND_CHANGES = 100;
 const COMMAND_BYTES = 128 * 1024;
 /** The maximum number of commands of a message in flight to one group. */
 const COMMANDS_IN_FLIGHT = 4;
-/** Locks and moves usually end sooner. Then the sender is told to try again. Milliseconds. */
+/** Locks and moves usually end sooner. Then the sender is told to try again. */
 const TIMEOUT_MS = 2_000;
 const PAUSE_MS = 20;
 
 type Changes = readonly ReplicatedChange[];
 
-/** Gives the changes of another region to the groups that have their keys. Resolves with the reason if some may not have arrived. */
+/** Routes the changes of another region to the groups that own their keys. Resolves with the reason if some may not have arrived. */
 export async function applyChanges(
   client: ClusterClient,
   table: TableId,
@@ -93,7 +93,7 @@ function expiredItemsIn(changes: Changes, newest: Changes): Changes {
   );
 }
 
-/** Deletions have commands of their own, which a full disk still takes (L4). */
+/** Deletions have commands of their own, which a full disk still accepts (L4). */
 function commandsByGroup(
   { routing }: ClusterClient,
   table: TableId,

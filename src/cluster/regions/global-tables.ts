@@ -35,7 +35,7 @@ const POLL_MS = 50;
 const DELETE_ATTEMPTS = 3;
 const DELETE_RETRY_MS = 1_000;
 
-/** `needed`: the replica has data that another region lacks, and stays. */
+/** `needed`: the replica has data that another region lacks, and is kept. */
 export type DeleteReplicaOutcome =
   | DeleteTableOutcome
   | { readonly kind: 'needed'; readonly reason: string };
@@ -43,7 +43,7 @@ export type DeleteReplicaOutcome =
 /**
  * - `exists`: the other region has a table of this name.
  * - `protected`: the replica is protected against deletion.
- * - `refused`: the other region has refused, and `unavailable`: a region has not answered. It may have been done or not.
+ * - `refused`: the other region has refused, and `unavailable`: a region has not answered. In that case the outcome is unknown.
  */
 export type ReplicaOutcome =
   | { readonly kind: 'done'; readonly table: Table }
@@ -138,7 +138,7 @@ export class GlobalTables {
     }
   }
 
-  /** Records a later state of a member, and what it has instead of the shared settings. */
+  /** Records a later state of a member, and its overrides of the shared settings. */
   change(
     table: Table,
     member: ReplicaMember,

@@ -1,10 +1,11 @@
 /**
- * Global tables: what the clusters of different regions say to each other, and the requests that add and remove replicas.
+ * Global tables: the protocol between the clusters of different regions, and the requests that add and remove replicas.
  *
  * In: messages of other regions, which the caller has authenticated, and the requests of the API. Out: their responses, and messages through
  * the port `Regions`.
- * Assumed: nothing about a message. It may be malformed, lost, late or doubled.
- * Promised: a message that is malformed or comes from no member changes nothing (U8). `jobs/regions/` sends the changes, copies and reports.
+ * Assumed: nothing about a message. It may be malformed, lost, delayed or duplicated.
+ * Promised: a message that is malformed or comes from a non-member changes nothing (U8). `jobs/regions/` sends the changes, copies and
+ * reports.
  */
 export { drainFeeds, FeedSurvey, surveyFeeds } from './feed-survey.ts';
 export { type Feed, feedsOf, feedsOfTable } from './feeds.ts';

@@ -63,7 +63,7 @@ export interface Address extends Pick<ReplicaReport, 'id' | 'from' | 'sponsor'> 
 
 type Members = Pick<ReplicaReport, 'members' | 'shared'>;
 
-/** `to` is the uuid of the member that is meant. */
+/** `to` is the uuid of the addressed member. */
 export type Body =
   /** Asks for a new replica. `time` is the sender's, in milliseconds since the Unix epoch. */
   | ({ readonly kind: 'create'; readonly spec: ReplicaSpec; readonly time: number } & Members)
@@ -72,7 +72,7 @@ export type Body =
       Pick<ReplicaReport, 'delivered' | 'complete' | 'heard'>)
   /** Asks the member to delete its table. */
   | { readonly kind: 'delete'; readonly to: string; readonly time?: number | undefined }
-  /** Asks for the member's time and for the age of its time to live. */
+  /** Asks for the member's time and for the timestamp of its TTL setting. */
   | { readonly kind: 'status'; readonly to: string };
 
 export interface Message {

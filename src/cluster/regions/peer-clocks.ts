@@ -1,6 +1,6 @@
 import { CLOCK_SKEW_MS, type Clock } from '../../base/ports/index.ts';
 
-/** Two working clocks drift apart by less than this part of the time. */
+/** The maximum relative drift between two working clocks. */
 const DRIFT = 1 / 1_000;
 
 /** A peer's clock has shown `time` at some moment between two monotonic times of this node. */

@@ -23,11 +23,11 @@ import { reportFor } from './reports.ts';
 import { SendWindow } from './send-window.ts';
 import { type SentChange, sentBytes } from './sent-changes.ts';
 
-/** The pauses before a message follows one that has failed, in milliseconds. */
+/** The backoff after a failed message. */
 const BACKOFF_MS = 50;
 const BACKOFF_MS_MAX = 2_000;
 
-/** How the last messages of a feed have fared on this node. */
+/** The failure and backoff state of a feed on this node. */
 export interface Trouble {
   readonly failure: Response | RegionFailure;
   readonly failures: number;
@@ -35,7 +35,7 @@ export interface Trouble {
   readonly retryAt: number;
 }
 
-/** Sends the messages of this node to other regions, and draws the consequences of their responses. */
+/** Sends the messages of this node to other regions, and acts on their responses. */
 export class RegionLinks {
   /** Undefined if the node has no peers. */
   readonly regions: Regions | undefined;

@@ -30,7 +30,7 @@ import type { RegionLinks } from './region-links.ts';
 import { receivedChange } from './sent-changes.ts';
 import { tableSpecOf } from './table-shapes.ts';
 
-/** The sender of a deletion must not time out, since it would take this region for unreachable. */
+/** The sender of a deletion must not time out, since it would consider this region unreachable. */
 const DELETE_WAIT_MS = 1_000;
 const DONE: Response = { kind: 'done' };
 const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
@@ -38,7 +38,7 @@ const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not
 /** What a message would do to its table. A report is a change of `settings` only if it has news about them or about the members. */
 export type Intent = 'create' | 'delete' | 'settings' | 'write' | 'read';
 
-/** Decides whether a message is carried out. It gets the table's record if there is one. */
+/** Authorizes a message. It gets the table's record if there is one. */
 export type Gate = (
   name: string,
   table: Table | undefined,
@@ -62,7 +62,7 @@ export class RegionReceiver {
     this.#shards = shards;
   }
 
-  /** The bytes must stay as they are until the response is there. Resolves with undefined if the gate says no. */
+  /** The caller must not modify the bytes until the promise settles. Resolves with undefined if the gate denies the message. */
   async receive(bytes: Uint8Array, gate: Gate, origin?: Origin): Promise<Uint8Array | undefined> {
     let response: Response;
     try {
@@ -222,7 +222,7 @@ function invalid(reason: string): Response {
   return { kind: 'invalid', reason };
 }
 
-/** The table that is meant, if the sender may speak to it. */
+/** Returns the addressed table if the sender is one of its members. */
 function memberIn(
   { tables }: ClusterMap,
   address: Address,
@@ -232,7 +232,7 @@ function memberIn(
   if (table?.uuid !== body.to) return { kind: 'gone' };
   const standing = standingOf(table, address);
   const isFarewell = body.kind === 'report' && stateOf(body, address.from) === 'removed';
-  // The copies after the sender's restart may have passed these keys, so that no other region would get them.
+  // The backfills after the sender's restart may have passed these keys, so that no other region would get them.
   const isLate =
     table.replication && (address.restartedAt ?? 0) < restartOf(table.replication, address.from);
   if (standing === 'member' && isLate) return RESTARTED;

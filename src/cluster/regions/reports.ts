@@ -4,7 +4,7 @@ import type { Body } from './messages.ts';
 
 /**
  * The report for the peer of a feed. `confirmed` is a timestamp up to which the feed was confirmed before this map was read. It counts only
- * without a copy, since a position also moves over records that were lost (U4).
+ * while no backfill is in progress, since a position also advances over records that were lost (U4).
  */
 export function reportFor(
   { replication: { members, shared, complete }, peer }: Feed,

@@ -3,13 +3,13 @@ import type { Clock } from '../../base/ports/index.ts';
 const KIB = 1024;
 const WINDOW_BYTES = { min: 64 * KIB, first: 256 * KIB, max: 8192 * KIB };
 const BATCH_BYTES = { min: 16 * KIB, max: 1024 * KIB };
-/** The window grows while messages are confirmed within the first time, and shrinks beyond the second. */
+/** The window grows while messages are acknowledged within `FAST_MS`, and shrinks when they take longer than the second limit. */
 const FAST_MS = 750;
 const SLOW_MS = 1_500;
-/** After this time without a full batch, the size of the window says nothing about the line. */
+/** After this time without a full batch, the size of the window no longer reflects the link's bandwidth. */
 const STALE_MS = 10_000;
 
-/** The room for one message. */
+/** The share of the window that is reserved for one message. */
 export interface Reservation {
   /** The batch must end with the change that reaches this size. */
   readonly bytes: number;
@@ -21,8 +21,9 @@ export interface Reservation {
 }
 
 /**
- * Bounds the bytes in flight from one node to one region, over all tables. It follows the round trips, so that the queue before a thin line
- * stays far below any timeout, also if several nodes share the line. Senders are served in their order.
+ * Bounds the bytes in flight from one node to one region, over all tables. Like a congestion window, it adapts to the round-trip time, so
+ * that the queueing delay on a slow link stays far below any timeout, even if several nodes share the link. Senders are served first in,
+ * first out.
  */
 export class SendWindow {
   readonly #clock: Pick<Clock, 'monotonic'>;

@@ -50,7 +50,7 @@ export function sentChange({ key, timestamp, date, item }: ReplicatedChange): Se
   return { partition, sort, timestamp, date, json: item ? itemJson(item) : NO_JSON };
 }
 
-/** About its length in a message. */
+/** Estimates the encoded size of a change. */
 export function sentBytes({ partition, sort, json }: SentChange): number {
   return 16 + partition.length + sort.length + json.length;
 }

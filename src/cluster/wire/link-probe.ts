@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes/index.ts';
 
-/** A frame that leaves anyway has a probe if the last one is this old, in milliseconds. */
+/** A probe is piggybacked on an outgoing frame if the last probe is at least this old. */
 const INTERVAL_MS = 50;
 /** A link is watched for this many ticks of the node after it has carried something that clients may wait for. */
 const WATCHED_TICKS = 10;
@@ -10,7 +10,7 @@ const SILENT_TICKS = 5;
 const PEER_SILENT_TICKS_MAX = 3;
 const TRIP_MS_PER_TICK = 25;
 
-/** A probe can wait for two turns of an event loop on each of its ways. */
+/** A probe can wait for two turns of an event loop in each direction. */
 export const TURNS_PER_TRIP = 4;
 /** A longer time between two ticks is a stall of the event loop. It is remembered, and fades by this factor with each tick. */
 const TICK_MS_MAX = 120;
@@ -27,7 +27,7 @@ const SLOTS = 16;
 const SLOW_SLOTS = 4;
 /** A link with two retransmissions in this time is lossy, and its typical delay is at least that of one. A much longer silence was a cut. */
 const LOSS = { memoryMs: 30_000, delayMs: 250, cutMs: 1_000 };
-/** On a thin link, this much data delays the probes behind it by tens of milliseconds. */
+/** On a low-bandwidth link, this much data delays the probes behind it by tens of milliseconds. */
 const LARGE_BYTES = 32 * 1024;
 
 const IS_WATCHED = 1;
@@ -94,7 +94,7 @@ export class LinkProbe {
     this.#tickedAt = now;
   }
 
-  /** Whether this node does not hear the peer, or the peer has said that it does not hear this node. */
+  /** Whether this node receives nothing from the peer, or the peer has reported the same about this node. */
   get isSuspect(): boolean {
     return this.#isDeaf || this.#isPeerDeaf;
   }

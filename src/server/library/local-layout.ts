@@ -80,7 +80,7 @@ export function reachedAt(host: string): string {
   return OF_WILDCARDS.get(host) ?? host;
 }
 
-/** The archives of a cluster on one machine follow the writes closely, since tests restore what they have just written. Milliseconds. */
+/** The archives of a cluster on one machine follow the writes closely, since tests restore what they have just written. */
 export const LOCAL_ARCHIVE_MS = 1_000;
 
 /** The stream of a small table has one open shard in DynamoDB, and simple readers look for no other. */

@@ -5,7 +5,7 @@ import { SimRandom } from '../random.ts';
 import { VirtualTime } from '../virtual-time.ts';
 import { World, type WorldOptions } from '../world.ts';
 
-/** A request of the API ends sooner. Milliseconds. */
+/** A request of the API ends sooner. */
 const TIMEOUT_MS = 12_000;
 /** It is shorter than in production, so that a region often gives up a message that is still being carried out. */
 const MESSAGE_TIMEOUT_MS = 2_000;

@@ -2,7 +2,7 @@
 const BYTES_PER_UNIT = 512;
 /** Expensive writes are admitted while applying takes less than this part of the node's time, so that slower followers keep up. */
 const APPLY_SHARE = 0.6;
-/** Applying may exceed its share by this long, and the rest after a replay or a stall is not longer than the maximum. Milliseconds. */
+/** Applying may exceed its share by this long, and the rest after a replay or a stall is not longer than the maximum. */
 const BURST_MS = 20;
 const REST_MS_MAX = 250;
 

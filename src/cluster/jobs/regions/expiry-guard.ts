@@ -13,14 +13,17 @@ import { feedsOfTable } from '../../regions/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 
-/** While items are due, the peers are asked again after the first time. Expiry waits for them after the second. */
+/**
+ * While items are due, the peers' status is refreshed after `REFRESH_MS`. Once it is older than the second limit, expiry blocks on the
+ * refresh.
+ */
 const REFRESH_MS = 5_000;
 const VALID_MS = 30_000;
 
 interface Check {
   /** A time of the monotonic clock. */
   readonly at: number;
-  /** The start of this region for which it holds. */
+  /** The restart of this region for which the check is valid. */
   readonly restartedAt: number | undefined;
   /** The newest setting for time to live that a peer has named. Undefined: none has. */
   readonly newest: Timestamp | undefined;
@@ -52,7 +55,7 @@ export class ExpiryGuard {
     const ageMs = clock.monotonic() - (check?.at ?? Number.NEGATIVE_INFINITY);
     if (ageMs > REFRESH_MS) runner.begin(`${id} peers`, () => this.#ask(table));
     if (!check || ageMs > VALID_MS) return undefined;
-    // A region that has run all along goes on without its peers. One that returns must hear from them first.
+    // A region that has been running continuously proceeds without its peers. A restarted region must contact them first.
     const isOutdated =
       check.newest === undefined ? isUnconfirmed(table) : check.newest > expiryTimestampOf(table);
     return isOutdated ? undefined : Math.min(now, links.clocks.latestOf(peers) ?? now);

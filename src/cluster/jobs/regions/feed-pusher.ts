@@ -33,14 +33,17 @@ import { shardsServedHere } from '../served-shard.ts';
 const BATCH_CHANGES = 4_000;
 /** The minimum time between two messages, so that near regions get batches, too. */
 const BATCH_MS = 10;
-/** While changes keep coming, the group learns this often what is confirmed. After the last one, it does so sooner. Milliseconds. */
+/**
+ * The interval at which acknowledged positions are checkpointed in the group while changes keep coming. After the last change, the
+ * checkpoint comes sooner.
+ */
 const CHECKPOINT_MS = 1_000;
 const IDLE_MS = 50;
 
-/** How far this leader has come in a segment. The group knows it only up to the last checkpoint. */
+/** This leader's position in a segment. The group knows it only up to the last checkpoint. */
 interface Progress {
   position: number;
-  /** About the time of the record after the position, once that has been looked for. */
+  /** The approximate time of the next record, once it has been looked up. */
   nextAt: number | undefined;
   /** Whether this leader has sent records. Later ones are then noticed as they come. */
   hasSent?: true;
@@ -72,7 +75,7 @@ export class FeedPusher {
     }
   }
 
-  /** Works until the group knows that everything is confirmed, or another node leads it. */
+  /** Runs until the group has checkpointed all records as acknowledged, or this node loses the leadership. */
   async #push(id: GroupId, feedId: number): Promise<void> {
     const { clock, runner, links } = this.#context;
     let [checkpointAt, sentAt] = [clock.monotonic(), clock.monotonic()];
@@ -145,7 +148,10 @@ export class FeedPusher {
     return { changes, reached, bytes };
   }
 
-  /** Records were trimmed before they were sent. The copy is in the map before the position moves, so that no leader can overlook them. */
+  /**
+   * Records were trimmed before they were sent. The backfill is recorded in the map before the position advances, so that no leader can
+   * miss them.
+   */
   async #resync({ table, peer }: Feed, segments: readonly Readonly<Segment>[]): Promise<void> {
     const { controller, notice } = this.#context;
     const lost = segments.map((segment) => [this.#progressIn(segment), segment.trimmed] as const);

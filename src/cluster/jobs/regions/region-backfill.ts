@@ -13,7 +13,7 @@ const SCANS_MAX = 4;
 
 /**
  * Sends a peer all items and tombstones that it may lack: because it is new, because its feed has lost records, or after the removal or
- * the restart of a region (U4). The feed goes on meanwhile, and the newer version wins wherever both meet.
+ * the restart of a region (U4). The feed keeps running meanwhile, and the newer version wins if both deliver a key.
  */
 export class RegionBackfill {
   readonly #node: LocalNode;
@@ -70,7 +70,7 @@ export class RegionBackfill {
     first: Uint8Array,
   ): ReturnType<RangeScan['step']> {
     const feed = feedsOf(this.#node.map).get(feedId);
-    // A deposed leader may lack the very changes that the copy is to replace.
+    // A deposed leader may lack the very changes that the backfill is to replace.
     if (!feed || !(await group.isCurrent())) return undefined;
     return this.#context.links.sendBatch(feed, (bytes) =>
       readBatch(group, shard, feed, first, bytes),

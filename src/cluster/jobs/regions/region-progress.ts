@@ -20,7 +20,7 @@ import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { RegionDeparture } from './region-departure.ts';
 
-/** After a change of a table, its next round comes at once. The pauses then double from this one on. Milliseconds. */
+/** After a change of a table, its next round comes at once. The interval then doubles, starting from this value. */
 const FIRST_PAUSE_MS = 50;
 const POLL_MS = 1_000;
 /** A round reads the clocks of peers whose last reading is older than this, and waits as long for them. */
@@ -42,8 +42,9 @@ interface Delivery {
 }
 
 /**
- * On the controller's leader: the rounds of the global tables. Each asks the groups, raises the closed timestamp, `complete` and the GC threshold in the map, and
- * sends every peer a report (U3, U5). Items do not wait for rounds: these only spread members and settings, and let tombstones go.
+ * On the controller's leader: the rounds of the global tables. Each surveys the groups, raises the closed timestamp, `complete` and the GC
+ * threshold in the map, and sends every peer a report (U3, U5). Replication of items does not wait for rounds, which only propagate members
+ * and settings and allow tombstones to be collected.
  */
 export class RegionProgress {
   readonly #node: LocalNode;
@@ -141,7 +142,7 @@ export class RegionProgress {
     return this.#node.continuity.isKnown && !this.#context.links.hasMissedTime;
   }
 
-  /** After a snapshot with memory, only the clocks of the peers may show that time has passed. */
+  /** After a virtual machine resumes from a snapshot, only the clocks of the peers may show that time has passed. */
   async #readClocks(): Promise<void> {
     const { links, clock } = this.#context;
     if (links.regions?.local) return;
@@ -166,7 +167,7 @@ export class RegionProgress {
       return [];
     });
     if (tables.length > 0) await controller.command({ kind: 'advance-replicas', tables });
-    // A copy that has replaced lost records is in this map, since it was recorded before their position moved.
+    // A backfill that has replaced lost records is in this map, since it was recorded before their position moved.
     const map = await client.refreshMap();
     if (!map) return;
     const feeds = feedsOf(map);
@@ -209,7 +210,7 @@ export class RegionProgress {
     };
   }
 
-  /** The closed timestamp never falls, so that it must not follow a clock that is far ahead of all peers. */
+  /** The closed timestamp never regresses, so it must not follow a clock that is far ahead of all peers. */
   #plausibleTime(table: Table): number {
     const now = this.#node.clusterClock.now();
     const ofPeers = this.#context.links.clocks.latestOf(table.replication?.peers ?? []);
@@ -230,7 +231,7 @@ export class RegionProgress {
   }
 }
 
-/** Changes whenever the peers should hear from this region soon, or a new replica may have come nearer to its end. */
+/** A fingerprint that changes whenever the peers need a prompt report, or the backfill of a new replica may have advanced. */
 function situationOf({ status, replication, shards }: Table): string {
   const peers = replication?.peers.map(({ copy, delivered }) => [
     copy?.attempt,

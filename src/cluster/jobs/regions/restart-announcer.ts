@@ -6,10 +6,10 @@ import type { LocalNode } from '../local-node.ts';
 /**
  * A region that starts as a whole cannot know whether its disks are recent copies, which lack changes that it has confirmed or sent. The
  * controller's leader therefore raises `restartedAt` of its members, and the peers copy what they may have lost (U4). No round runs until
- * then. After a restart of single nodes, the others say that the region has gone on.
+ * then. After a restart of single nodes, the others confirm that the region has kept running.
  *
- * A snapshot with memory resumes without a start. It shows as a freeze of all nodes, or as a jump of the peers' clocks if those here stood
- * still.
+ * A virtual machine that resumes from a memory snapshot does not restart its processes. It shows as a freeze of all nodes, or as a jump of
+ * the peers' clocks if the local clocks were stopped.
  */
 export class RestartAnnouncer {
   readonly #node: LocalNode;
@@ -38,7 +38,7 @@ export class RestartAnnouncer {
       });
   }
 
-  /** Resolves with whether all tables have the new start. */
+  /** Resolves with whether all tables have recorded the restart. */
   async #announce(): Promise<boolean> {
     const { links, client } = this.#context;
     const map = await client.refreshMap();
@@ -46,7 +46,7 @@ export class RestartAnnouncer {
     for (const table of new Set(Array.from(feedsOf(map).values(), (feed) => feed.table))) {
       const own = ownMember(table);
       if (!own || !table.replication) continue;
-      // A count would repeat the value of a start that the disks have forgotten.
+      // A counter could repeat a value after the disks were rolled back.
       const restartedAt = Math.max((own.restartedAt ?? 0) + 1, Math.round(client.timeOfDay()));
       const members = [{ ...own, restartedAt }];
       if (!(await links.changeMembers(table, table.replication, members))) return false;

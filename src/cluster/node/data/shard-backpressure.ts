@@ -14,7 +14,7 @@ const ROUND_STEPS = 16;
 const WRITES_MIN = 1 / 8;
 /** Writes may burst up to the allowance of this many steps. */
 const BURST_STEPS = 4;
-/** Without a step for this long, the other side is unreachable, and throttling would not help it. Milliseconds. */
+/** Without a step for this long, the other side is unreachable, and throttling would not help it. */
 const LAPSE_MS = 3_000;
 
 /** The move or the split of one shard, as its leader has seen it. It goes on when a copy begins again. */

@@ -3,25 +3,24 @@ import { OwnLoad } from './own-load.ts';
 
 /**
  * How long one write to the log may take, or the engine may keep entries from being applied. Anything longer delays everything that this
- * node leads. Milliseconds.
+ * node leads.
  */
 const DISK_STALL_MS = 500;
-/** How long writes to the log may take on average, over a window in which there was always one in flight. Milliseconds. */
+/** How long writes to the log may take on average, over a window in which there was always one in flight. */
 const SLOW_WRITE_MS = 100;
 const WINDOW_MS = 2_000;
 /**
- * An event loop that stood still for this long was most likely noticed by the followers, because it is their shortest election timeout.
- * Milliseconds.
+ * An event loop that was blocked for this long was most likely noticed by the followers, because it is their shortest election timeout.
  */
 const LOOP_STALL_MS = 1_000;
-/** Shorter stalls count if there are several within `RECOVERY_MS`, because together they delay clients as much. Milliseconds. */
+/** Shorter stalls count if there are several within `RECOVERY_MS`, because together they delay clients as much. */
 const SHORT_STALL_MS = 300;
 const SHORT_STALLS_MAX = 3;
 /** How long a node has to be healthy before it leads again, in milliseconds. */
 const RECOVERY_MS = 30_000;
 /** The links are compared at most this often, in milliseconds. That is every other tick, and each tick on a starved node. */
 const LINKS_INTERVAL_MS = 130;
-/** A fault is persistent if it has recurred for `LASTING_MS`, with no gap as long as `EPISODE_GAP_MS`. Milliseconds. */
+/** A fault is persistent if it has recurred for `LASTING_MS`, with no gap as long as `EPISODE_GAP_MS`. */
 const LASTING_MS = 6_000;
 const EPISODE_GAP_MS = 4_000;
 
@@ -121,7 +120,7 @@ export class Health {
     return this.#lacksRoomMs;
   }
 
-  /** Why the node is unfit to lead, as of the last tick. Undefined if it is well. */
+  /** Why the node is unfit to lead, as of the last tick. Undefined if it is healthy. */
   get verdict(): Verdict | undefined {
     return this.#verdict;
   }

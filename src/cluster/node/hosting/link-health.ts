@@ -10,7 +10,9 @@ import type { Trouble } from './health.ts';
 /** A link is slow if its delay exceeds that of the peer's other links by this factor and margin. */
 const OUTLIER_FACTOR = 3;
 const OUTLIER_MARGIN_MS = 40;
-/** When all links slow down, the peers' reports of that come later than the own measurements: by this much and half a round trip. Milliseconds. */
+/**
+ * When all links slow down, the peers' reports of that come later than this node's measurements: by this much and half a round trip.
+ */
 const REPORT_DELAY_MS = 400;
 
 interface Measured {
@@ -77,7 +79,7 @@ export class LinkHealth {
       ms - workMs - queuedMs > OUTLIER_FACTOR * peerDelayMs + OUTLIER_MARGIN_MS;
     const slow = measured.filter((one) => exceeds(one.delayMs, one));
     const typical = lowerMedian(slow.sort((a, b) => a.delayMs - b.delayMs));
-    // A lossy link is slow, suspect and replaced in turn.
+    // A lossy link alternates between being slow, suspect and reconnected.
     const isOutlier = typical !== undefined && isMost([...slow, ...failing]);
     this.#outlierSince = isOutlier ? (this.#outlierSince ?? now) : undefined;
     if (!typical || now - (this.#outlierSince ?? now) < REPORT_DELAY_MS + typical.tripMs / 2)

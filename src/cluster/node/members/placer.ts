@@ -20,7 +20,7 @@ import type { NodeOptions } from '../options.ts';
 const REPLACE_AFTER_MS = 5 * 60_000;
 /** The interval at which the controller's leader looks for work, in milliseconds. */
 const LOOK_MS = 500;
-/** If a poll comes later than this, this process was stalled and could not have heard from any node (R10). Milliseconds. */
+/** If a poll comes later than this, this process was stalled and could not have heard from any node (R10). */
 const STALL_MS = 2_000;
 
 export interface PlacerOptions {

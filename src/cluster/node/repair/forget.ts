@@ -21,7 +21,7 @@ import { nameOf, newestRoster, planRescue, type Survey, type Surveys } from './r
 // `nodes forget`, as the node that was asked carries it out (C10). `rescue.ts` continues single groups, `remains.ts` collects what is
 // left, and controller/rebuild/ makes the new map of it.
 
-/** How long a command looks for the leader of the controller, and the pause between two nodes. Milliseconds. */
+/** How long a command looks for the leader of the controller, and the pause between two nodes. */
 const CONTROLLER_MS = 10_000;
 const POLL_MS = 50;
 /** This long after a node's start, every running peer has dropped its old link to it and has reconnected (wire/peers.ts). */

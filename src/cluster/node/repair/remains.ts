@@ -12,7 +12,7 @@ import {
 import type { Inventory, InventoryRequest, ReplicaHoldings } from './inventory.ts';
 import { newestRoster, type Plan, type Surveys, survivorsOf } from './rescue.ts';
 
-/** How long a recovery waits for the leaders of the groups, and how often it asks. Milliseconds. */
+/** How long a recovery waits for the leaders of the groups, and how often it asks. */
 const LEADERS_MS = 6_000;
 const POLL_MS = 200;
 

@@ -24,7 +24,7 @@ import type { PeerService } from '../rpc/rpc.ts';
 // group goes on with the replica that has the most up-to-date log (Raft paper §5.4.1). That replica has every committed entry that is left
 // anywhere.
 
-/** How long a node waits until a replica leads alone, and how often it looks. Milliseconds. */
+/** How long a node waits until a replica leads alone, and how often it looks. */
 const PATIENCE_MS = 5_000;
 const POLL_MS = 50;
 

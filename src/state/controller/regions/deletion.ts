@@ -8,7 +8,7 @@ import { lookupOf } from '../tables/table-lookup.ts';
 import type { Table } from '../types.ts';
 import { dependentOf, isDraining, isJoining, mergedMembers, viewOf } from './members.ts';
 
-// A replica is deleted in two steps: it drains its feeds, and then goes like any table (U9).
+// A replica is deleted in two steps: it drains its feeds, and then is deleted like any table (U9).
 
 export function deleteOrDrain(state: ControllerState, command: Command<'delete-table'>): Change {
   const { deletion } = command;

@@ -15,7 +15,7 @@ export interface Departure {
   readonly isForced?: boolean | undefined;
 }
 
-/** Protects the writes that may be left on either side when peers go (U9). */
+/** Protects the writes that may be left on either side when peers leave (U9). */
 export function afterDepartures(
   table: Table,
   next: TableReplication,

@@ -7,7 +7,7 @@ import {
   type TableReplication,
 } from './replication-types.ts';
 
-// Each region has its own list of the members. Lists are merged, and a removal is final, so that all come to agree without a leader (U6).
+// Each region has its own list of the members. Lists are merged, and a removal is final, so that they converge without a leader (U6).
 
 /** Whether the table is a new replica that lacks items. It is CREATING until it has them all. */
 export function isJoining({ uuid, replication }: Pick<Table, 'uuid' | 'replication'>): boolean {
@@ -62,7 +62,7 @@ export function restartOf({ members }: Pick<TableReplication, 'members'>, uuid: 
   return members.find((member) => member.uuid === uuid)?.restartedAt ?? 0;
 }
 
-/** Names who is a member since which start, and who has been one. */
+/** Identifies the membership view: the current members with their last restarts, and the former members. */
 export function viewOf(members: readonly ReplicaMember[]): string {
   return mergedMembers([], members)
     .map(({ uuid, state, restartedAt = 0 }) =>
@@ -99,9 +99,9 @@ export interface Counters {
 }
 
 /**
- * Takes what another list says. A new peer gets a feed and a copy. After a removal all peers get one, since the lost region may have reached
- * only some of them. The same holds after the restart of a peer, which may have lost changes. What was reported as delivered says nothing
- * about such changes.
+ * Merges the member list of another region. A new peer gets a feed and a backfill. After a removal all peers get one, since the lost region
+ * may have reached only some of them. The same holds after the restart of a peer, which may have lost changes. What was reported as
+ * delivered says nothing about such changes.
  */
 export function withMembers(
   uuid: string,

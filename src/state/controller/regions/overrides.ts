@@ -26,7 +26,7 @@ export function mergedOverride(
   return { ...known, ...set, indexes: indexes.length > 0 ? indexes : undefined };
 }
 
-/** The throughput that holds in a replica. */
+/** The throughput that is in effect for a replica. */
 export function overridden<T extends Throughput>(
   common: T,
   override: ReadOverride | undefined,

@@ -32,7 +32,7 @@ export type ReplicaCommand =
       readonly isLoss?: boolean | undefined;
       /** Set if the removed member could not be reached. It has no effect below level 6. */
       readonly isForced?: boolean | undefined;
-      /** A client has deleted the replica of this region, so that it is not missed. */
+      /** A client has deleted the replica of this region, so that it is not reported as lost. */
       readonly dismissed?: string | undefined;
       readonly override?: { readonly uuid: string; readonly set: ReplicaOverride } | undefined;
     }
@@ -43,7 +43,7 @@ export type ReplicaCommand =
       readonly report: ReplicaReport;
     }
   | { readonly kind: 'advance-replicas'; readonly tables: readonly ReplicaProgress[] }
-  /** A feed has lost records. A copy that is in progress gets another pass, or starts over below level 6. */
+  /** A feed has lost records. A backfill that is in progress gets another pass, or starts over below level 6. */
   | { readonly kind: 'begin-copy'; readonly table: number; readonly feed: number }
   | ({
       readonly kind: 'range-copied';

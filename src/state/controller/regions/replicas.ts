@@ -162,7 +162,7 @@ export function hearReplica(
     const unwanted = unwantedSender(known, report);
     if (unwanted)
       return withMembers(table.uuid, known, [{ ...unwanted, state: 'removed' }], counters);
-    // This region has returned to disks so old that the others may have collected the tombstones that it lacks.
+    // This region was rolled back to disks so old that the others may have collected the tombstones that it lacks.
     if (report.heard > known.complete)
       return withLosses(known, alone(table.uuid, known, counters.map), time);
     const members = report.members.map((one) =>
@@ -196,7 +196,7 @@ function unwantedSender(known: TableReplication, report: ReplicaReport): Replica
   return isOutdated ? sender : undefined;
 }
 
-/** Others may know more of this replica than it does, if it has returned to older disks. */
+/** Peers may know a later state of this replica than it does itself, if its disks were rolled back. */
 function ownAsHeard(table: Table, heard: ReplicaMember): ReplicaMember {
   // Only a round ends the creation, since the table must become ACTIVE with it.
   const state = isJoining(table) && heard.state !== 'removed' ? 'creating' : heard.state;

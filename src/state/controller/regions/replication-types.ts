@@ -13,7 +13,10 @@ export interface ReplicaMember {
   readonly uuid: string;
   readonly region: string;
   readonly state: (typeof MEMBER_STATES)[number];
-  /** About when its region last started as a whole, perhaps on older disks, in milliseconds since the Unix epoch. It rises with each such start. */
+  /**
+   * The approximate time at which its region last started as a whole, perhaps on older disks, in milliseconds since the Unix epoch. It
+   * rises with each such start.
+   */
   readonly restartedAt?: number | undefined;
   /** From level 6 on: it leaves because its table is being deleted. */
   readonly isDeleting?: boolean | undefined;
@@ -32,11 +35,11 @@ export interface ReplicaPeer extends Pick<ReplicaMember, 'uuid' | 'region'> {
   readonly refuses?: true | undefined;
 }
 
-/** All items and tombstones above the peer's `complete` are being sent to it, since its feed may lack some. */
+/** A backfill in progress: all items and tombstones above the peer's `complete` are being sent to it, since its feed may lack some. */
 export interface ReplicaCopy {
   /** The number of the map in which it began. */
   readonly attempt: number;
-  /** In order. They do not touch each other. */
+  /** The completed ranges, in ascending order. They do not touch each other. */
   readonly done: readonly HashRange[];
   /** From level 6 on: the lowest closed timestamp that those ranges had when they were read. */
   readonly closed?: Timestamp | undefined;
@@ -70,7 +73,7 @@ export interface LostPeer {
 export interface SharedSetting {
   readonly name: string;
   readonly stamp: Timestamp;
-  /** JSON. See shared-settings.ts. */
+  /** The value as JSON. See shared-settings.ts. */
   readonly value: string;
 }
 
@@ -121,7 +124,7 @@ export interface ReplicaProgress {
 /** The limit for the reads of a table or an index in one replica. Each holds only with its billing mode. */
 export interface ReadOverride {
   readonly readCapacity?: number | undefined;
-  /** On demand. -1: there is none. */
+  /** The limit for on-demand billing, or -1 for none. */
   readonly readMaximum?: number | undefined;
 }
 
@@ -129,7 +132,7 @@ export interface IndexOverride extends ReadOverride {
   readonly name: string;
 }
 
-/** What one replica has for itself, or instead of the shared values. */
+/** The settings that are local to one replica, or override the shared values. */
 export interface ReplicaOverride extends ReadOverride {
   readonly indexes?: readonly IndexOverride[] | undefined;
   readonly tableClass?: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS' | undefined;

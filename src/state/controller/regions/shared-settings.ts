@@ -128,7 +128,7 @@ export function mergedSettings(own: Shared, others: Shared): Shared {
   return [...merged.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The new value beats every one that this region has seen. `time` is in milliseconds since the Unix epoch. */
+/** The new value supersedes every one that this region has seen. `time` is in milliseconds since the Unix epoch. */
 export function withSetting(shared: Shared, name: string, value: unknown, time = 0): Shared {
   const stamp = Math.max(fromMs(time), (shared.find((one) => one.name === name)?.stamp ?? 0) + 1);
   return mergedSettings(shared, [{ name, stamp, value: textOf(value) }]);

@@ -5,9 +5,10 @@ import { feedStream } from '../journal/segment.ts';
 import type { Shard } from '../shards.ts';
 import type { ReplicatedChange } from './versions.ts';
 
-// A record of a feed has the timestamp as its version. A deletion has no size, and has there by how much its date exceeds its timestamp.
+// A record of a feed has the timestamp as its version. A deletion has no size, and uses that field for the difference between its date and
+// its timestamp.
 
-/** Gives a change that was made in this region to the feeds of all others. */
+/** Appends a change that was made in this region to the feeds of all others. */
 export function appendToFeeds(
   { id: shard, epoch, settings }: Shard,
   { key, timestamp, date, item }: ReplicatedChange,

@@ -22,7 +22,7 @@ export interface PendingChange {
   readonly received: Version | undefined;
 }
 
-/** The effect of a successful action that has changed nothing. It must still beat the earlier writes of other regions (U2). */
+/** The effect of a successful action that has changed nothing. It must still supersede the earlier writes of other regions (U2). */
 export function effectOfUnchanged(
   { kind }: Action,
   current: StoredItem | undefined,
@@ -52,7 +52,7 @@ export function timestampChange(
   return version.timestamp;
 }
 
-/** A write beats whatever it replaces, so that a fast clock wins concurrent conflicts and nothing else (U2). */
+/** A write gets a higher timestamp than the version that it replaces, so a fast clock wins only between concurrent writes (U2). */
 function localVersion(
   { item, isExpiry, preparedAt }: PendingChange,
   replaced: number,

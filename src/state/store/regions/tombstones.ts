@@ -15,9 +15,9 @@ import {
 import type { Version } from './versions.ts';
 
 /**
- * A tombstone remembers the deletion of an item in a global table, until no older change can arrive (U5). It lies among the items, under the
- * id of its table plus this number, so that moves carry it like an item. Its value is that of an empty item, with its date as the version.
- * A key never has both an item and a tombstone.
+ * A tombstone remembers the deletion of an item in a global table, until no older change can arrive (U5). It is stored among the items,
+ * under the id of its table plus this number, so that moves carry it like an item. Its value is that of an empty item, with its date as the
+ * version. A key never has both an item and a tombstone.
  */
 const FIRST_TOMBSTONE_TABLE = 0x4000_0000;
 const NO_ITEM = { json: new Uint8Array(0), size: 0 };
