@@ -75,7 +75,8 @@ test('docs/test-failures.md names each command of flotilla test', () => {
   const page = readFileSync('docs/test-failures.md', 'utf8');
   const commands = program.commands.find((one) => one.name() === 'test')?.commands ?? [];
   expect(commands.length).toBeGreaterThan(0);
-  for (const one of commands) expect(page).toMatch(new RegExp(`\`(flotilla test )?${one.name()}\``));
+  for (const one of commands)
+    expect(page).toMatch(new RegExp(`\`(flotilla test )?${one.name()}\``));
 });
 
 function optionsTable(name: string): string {

@@ -6,15 +6,109 @@ type NodeStatus = ClusterStatus['nodes'][number];
 
 /** The type check fails unless the list has every member of `T`. */
 function membersOf<T>() {
-  return <const Name extends keyof T>(...names: Name[] & ([keyof T] extends [Name] ? unknown : { missing: Exclude<keyof T, Name> })): Name[] => names;
+  return <const Name extends keyof T>(
+    ...names: Name[] & ([keyof T] extends [Name] ? unknown : { missing: Exclude<keyof T, Name> })
+  ): Name[] => names;
 }
 
 const TABLES = [
-['## Status', membersOf<ClusterStatus>()('cluster', 'configNumber', 'level', 'backgroundLimit', 'leaderZone', 'masterKeys', 'tablesWithSse', 'nodes', 'groups', 'tables', 'holes', 'largePartitions', 'backups', 'recovering', 'hotKeys', 'totals', 'next')],
-['A node:', membersOf<NodeStatus>()('name', 'zone', 'host', 'http', 'peer', 'state', 'diskFull', 'unfit', 'receiving', 'drain', 'unreached', 'transactions', 'damage', 'level', 'vitals')],
-['member of `vitals`', membersOf<NonNullable<NodeStatus['vitals']>>()('clock', 'disk', 'logWrites', 'scrub', 'files', 'certificates', 'jobs', 'expiry', 'regions', 'backupStore', 'archives', 'damagedBackups', 'access', 'vectorCache', 'slowRequests')],
-['A group:', membersOf<ClusterStatus['groups'][number]>()('id', 'joined', 'leader', 'term', 'commit', 'applied', 'voters', 'learners', 'lag', 'changing', 'behindSeconds', 'indexLagMs', 'quarantined', 'stopped')],
-['A table has', membersOf<ClusterStatus['tables'][number]['shards'][number]>()('id', 'hashStart', 'hashEnd', 'group', 'movingTo', 'progress', 'becomes', 'state', 'items', 'bytes', 'perSecond')],
+  [
+    '## Status',
+    membersOf<ClusterStatus>()(
+      'cluster',
+      'configNumber',
+      'level',
+      'backgroundLimit',
+      'leaderZone',
+      'masterKeys',
+      'tablesWithSse',
+      'nodes',
+      'groups',
+      'tables',
+      'holes',
+      'largePartitions',
+      'backups',
+      'recovering',
+      'hotKeys',
+      'totals',
+      'next',
+    ),
+  ],
+  [
+    'A node:',
+    membersOf<NodeStatus>()(
+      'name',
+      'zone',
+      'host',
+      'http',
+      'peer',
+      'state',
+      'diskFull',
+      'unfit',
+      'receiving',
+      'drain',
+      'unreached',
+      'transactions',
+      'damage',
+      'level',
+      'vitals',
+    ),
+  ],
+  [
+    'member of `vitals`',
+    membersOf<NonNullable<NodeStatus['vitals']>>()(
+      'clock',
+      'disk',
+      'logWrites',
+      'scrub',
+      'files',
+      'certificates',
+      'jobs',
+      'expiry',
+      'regions',
+      'backupStore',
+      'archives',
+      'damagedBackups',
+      'access',
+      'vectorCache',
+      'slowRequests',
+    ),
+  ],
+  [
+    'A group:',
+    membersOf<ClusterStatus['groups'][number]>()(
+      'id',
+      'joined',
+      'leader',
+      'term',
+      'commit',
+      'applied',
+      'voters',
+      'learners',
+      'lag',
+      'changing',
+      'behindSeconds',
+      'indexLagMs',
+      'quarantined',
+      'stopped',
+    ),
+  ],
+  [
+    'A table has',
+    membersOf<ClusterStatus['tables'][number]['shards'][number]>()(
+      'id',
+      'hashStart',
+      'hashEnd',
+      'group',
+      'movingTo',
+      'progress',
+      'becomes',
+      'state',
+      'items',
+      'bytes',
+      'perSecond',
+    ),
+  ],
 ] as const;
 
 test.each(TABLES)('docs/administration-api.md lists every member after "%s"', (lead, members) => {

@@ -73,9 +73,7 @@ export function record<T>(members: { readonly [Name in keyof T]-?: Shape<T[Name]
   const names = Object.keys(members);
   const closed = shape<Readonly<Record<string, unknown>>>(
     `an object with no other members than ${names.join(', ')}`,
-    (value) =>
-isObject(value) &&
-      Object.keys(value).every((name) => names.includes(name)),
+    (value) => isObject(value) && Object.keys(value).every((name) => names.includes(name)),
   );
   return (value, place) => {
     const given = closed(value, place);

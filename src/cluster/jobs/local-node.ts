@@ -9,8 +9,8 @@ import type {
   NodeName,
   NodeRecord,
   ShardId,
-  TableId,
   ShardThresholds,
+  TableId,
   Weighing,
 } from '../../state/controller/index.ts';
 import type {

@@ -3,9 +3,9 @@ import {
   canSplit,
   heavinessOf,
   type ShardId,
+  type ShardThresholds,
   splitWaitMs,
   type Table,
-  type ShardThresholds,
 } from '../../state/controller/index.ts';
 import { splitPointOf } from '../../state/store/index.ts';
 import type { ControllerClient } from '../router/index.ts';

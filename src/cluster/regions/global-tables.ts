@@ -15,9 +15,9 @@ import {
   visibleStatus,
 } from '../../state/controller/index.ts';
 import {
+  type Catalogue,
   type ClusterClient,
   ControllerClient,
-  type Catalogue,
   type DeleteTableOutcome,
   newUuid,
   type OldNodes,

@@ -9,14 +9,6 @@ import {
 } from '../../base/bytes/index.ts';
 import type { Timestamp } from '../../base/ports/index.ts';
 import {
-  isNewerSetting,
-  MEMBER_STATES,
-  NO_TIMESTAMP,
-  type ReplicaMember,
-  type ReplicaReport,
-} from '../../state/controller/index.ts';
-import { readSentChange, type SentChange, writeSentChange } from './sent-changes.ts';
-import {
   boolean,
   checkedText,
   integer,
@@ -29,6 +21,14 @@ import {
   type Shape,
   text,
 } from '../../base/schema/index.ts';
+import {
+  isNewerSetting,
+  MEMBER_STATES,
+  NO_TIMESTAMP,
+  type ReplicaMember,
+  type ReplicaReport,
+} from '../../state/controller/index.ts';
+import { readSentChange, type SentChange, writeSentChange } from './sent-changes.ts';
 import {
   memberId,
   type ReplicaSpec,

@@ -1,6 +1,16 @@
 import { MalformedError, readU32, utf8, utf8Text } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import type { Timestamp } from '../../base/ports/index.ts';
+import {
+  checkedText,
+  integer,
+  listOf,
+  oneOf,
+  optional,
+  parsedJson,
+  record,
+  text,
+} from '../../base/schema/index.ts';
 import { lookupOf, NO_TIMESTAMP, type Table } from '../../state/controller/index.ts';
 import {
   attributeMapText,
@@ -15,16 +25,6 @@ import { isExpiry, RECOVERED, type ReplicatedChange } from '../../state/store/in
 import type { ClusterClient } from '../router/index.ts';
 import { applyChanges } from './change-router.ts';
 import { receivedChange, sentChange } from './sent-changes.ts';
-import {
-  checkedText,
-  integer,
-  listOf,
-  oneOf,
-  optional,
-  parsedJson,
-  record,
-  text,
-} from '../../base/schema/index.ts';
 import { TIMESTAMP_MAX, tableName } from './table-shapes.ts';
 
 // The requests with which `flotilla regions` finds and imports the writes that a removed region has not sent. They are JSON, and their

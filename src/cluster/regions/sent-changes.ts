@@ -6,6 +6,7 @@ import {
 } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import type { Timestamp } from '../../base/ports/index.ts';
+import { checkedText, parsedJson } from '../../base/schema/index.ts';
 import { type KeyAttribute, localIndexesOf, type Table } from '../../state/controller/index.ts';
 import {
   attributeMapText,
@@ -25,7 +26,6 @@ import {
   wellFormed,
 } from '../../state/item/index.ts';
 import { itemJson, type ReplicatedChange } from '../../state/store/index.ts';
-import { checkedText, parsedJson } from '../../base/schema/index.ts';
 import { TIMESTAMP_MAX } from './table-shapes.ts';
 
 /**

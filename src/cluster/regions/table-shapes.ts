@@ -1,18 +1,5 @@
 import { MalformedError } from '../../base/bytes/index.ts';
 import {
-  type IndexOverride,
-  type IndexProjection,
-  type IndexThroughput,
-  type KeyAttribute,
-  type LocalIndexSpec,
-  type ReplicaOverride,
-  type SharedIndex,
-  type SharedSetting,
-  sharedIndexesOf,
-  type TableSpec,
-} from '../../state/controller/index.ts';
-import { DIMENSIONS_MAX, type VectorSettings } from '../../state/item/index.ts';
-import {
   boolean,
   integer,
   listOf,
@@ -25,6 +12,19 @@ import {
   type Shape,
   text,
 } from '../../base/schema/index.ts';
+import {
+  type IndexOverride,
+  type IndexProjection,
+  type IndexThroughput,
+  type KeyAttribute,
+  type LocalIndexSpec,
+  type ReplicaOverride,
+  type SharedIndex,
+  type SharedSetting,
+  sharedIndexesOf,
+  type TableSpec,
+} from '../../state/controller/index.ts';
+import { DIMENSIONS_MAX, type VectorSettings } from '../../state/item/index.ts';
 
 // The settings of a table as other regions send them.
 

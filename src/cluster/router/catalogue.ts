@@ -1,6 +1,24 @@
 import { InvariantError } from '../../base/invariant/index.ts';
 import { type Feature, levelFor, supports } from '../../base/levels/index.ts';
-import { type ControllerCommand, type ControllerOutcome, featureOf, type GlobalIndexSpec, type GroupId, hasVectorIndex, type IndexThroughput, type Insights, lookupOf, type NamedKey, type Stream, type Table, type TableId, type TablePolicy, type TableSettings, type TableSpec, type Tag } from '../../state/controller/index.ts';
+import {
+  type ControllerCommand,
+  type ControllerOutcome,
+  featureOf,
+  type GlobalIndexSpec,
+  type GroupId,
+  hasVectorIndex,
+  type IndexThroughput,
+  type Insights,
+  lookupOf,
+  type NamedKey,
+  type Stream,
+  type Table,
+  type TableId,
+  type TablePolicy,
+  type TableSettings,
+  type TableSpec,
+  type Tag,
+} from '../../state/controller/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
@@ -8,7 +26,18 @@ import { oldNodesOf } from './old-nodes.ts';
 import { AGAIN, type RetriedRequest } from './retried-request.ts';
 import { NO_TABLE, UNAVAILABLE } from './shard-request.ts';
 import { tableSettled } from './table-settled.ts';
-import type { AlterTableOutcome, Catalogue, CreateTableOutcome, DeleteTableOutcome, Failure, OldNodes, Origin, SetPolicyOutcome, TableStatistics, TagTableOutcome } from './types.ts';
+import type {
+  AlterTableOutcome,
+  Catalogue,
+  CreateTableOutcome,
+  DeleteTableOutcome,
+  Failure,
+  OldNodes,
+  Origin,
+  SetPolicyOutcome,
+  TableStatistics,
+  TagTableOutcome,
+} from './types.ts';
 import { newUuid } from './uuid.ts';
 
 type Submitted = Extract<ControllerOutcome, { kind: 'done' | 'refused' }> | OldNodes | Failure;
@@ -86,14 +115,7 @@ export class ClusterCatalogue implements Catalogue {
     const request = this.#uuid();
     return this.#alter(
       spec.name,
-      { kind: 'alter-table',
-        request,
-        table,
-        set,
-        clear,
-        indexes,
-        time: this.#client.timeOfDay(),
-      },
+      { kind: 'alter-table', request, table, set, clear, indexes, time: this.#client.timeOfDay() },
       origin,
     );
   }
@@ -170,12 +192,7 @@ export class ClusterCatalogue implements Catalogue {
     const request = this.#uuid();
     const outcome = await this.#alter(
       spec.name,
-      { kind: 'set-table-policy',
-        request,
-        table,
-        policy,
-        expected,
-      },
+      { kind: 'set-table-policy', request, table, policy, expected },
       origin,
     );
     if (outcome.kind === 'altered') return { kind: 'done', revision };

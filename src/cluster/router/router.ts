@@ -1,8 +1,14 @@
-import { ClusterCatalogue } from './catalogue.ts';
 import type { HotKeys, IndexReadCounts } from '../../base/monitor/index.ts';
 import { isDraining, lookupOf, type Table, type TableId } from '../../state/controller/index.ts';
-import type { ItemKey, PageOperation, PageOutcome, WriteOperation, WriteOutcome } from '../../state/item/index.ts';
+import type {
+  ItemKey,
+  PageOperation,
+  PageOutcome,
+  WriteOperation,
+  WriteOutcome,
+} from '../../state/item/index.ts';
 import type { ClientAttempt, SearchOperation } from '../../state/store/index.ts';
+import { ClusterCatalogue } from './catalogue.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { GroupSessions } from './group-session.ts';
 import { IndexWaits } from './index-waits.ts';
@@ -15,7 +21,23 @@ import type { RetryState } from './retry-state.ts';
 import { NO_TABLE, type RouterMemory, UNAVAILABLE } from './shard-request.ts';
 import { StreamReader } from './stream-reader.ts';
 import { Coordinator } from './transactions/coordinator.ts';
-import type { BatchWrite, Catalogue, Database, Failure, Found, Hits, ItemAction, ItemAddress, OldNodes, OnBackoff, Origin, Page, ReadTogetherOutcome, TransactionIdentity, TransactionOutcome } from './types.ts';
+import type {
+  BatchWrite,
+  Catalogue,
+  Database,
+  Failure,
+  Found,
+  Hits,
+  ItemAction,
+  ItemAddress,
+  OldNodes,
+  OnBackoff,
+  Origin,
+  Page,
+  ReadTogetherOutcome,
+  TransactionIdentity,
+  TransactionOutcome,
+} from './types.ts';
 import { VectorSearches } from './vector-searches.ts';
 import { writeBatch } from './write-batch.ts';
 import { WriteRequest } from './write-request.ts';
@@ -222,5 +244,4 @@ export class Router extends ClusterCatalogue implements Database {
     const table = lookupOf(map.tables).named(name);
     return table?.status === 'ACTIVE' && !isDraining(table) ? table : NO_TABLE;
   }
-
 }

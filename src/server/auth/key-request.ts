@@ -1,6 +1,16 @@
-import { checked, integer, optional, orMessage, parsedJson, record, type Shape, string, text } from '../../base/schema/index.ts';
-import { MalformedError } from '../../base/bytes/index.ts';
 import { policyMistake, ROOT } from '../../api/policy/index.ts';
+import { MalformedError } from '../../base/bytes/index.ts';
+import {
+  checked,
+  integer,
+  optional,
+  orMessage,
+  parsedJson,
+  record,
+  type Shape,
+  string,
+  text,
+} from '../../base/schema/index.ts';
 import type { Credentials } from '../../platform/sigv4/index.ts';
 
 /** A request of an operator about access keys. `rate` is in requests a second on each node, and 0 means unlimited. */
@@ -48,7 +58,10 @@ const count: Shape<number> = (value, place) => integer(0, 1_000_000_000)(value, 
 const credentials: Shape<Credentials> = (value) =>
   checked(
     value,
-    record<Pick<Credentials, 'accessKeyId' | 'secretAccessKey'>>({ accessKeyId: text(/^FLOT[0-9A-F]{16}$/), secretAccessKey: text(/^[A-Za-z0-9+/]{40}$/) }),
+    record<Pick<Credentials, 'accessKeyId' | 'secretAccessKey'>>({
+      accessKeyId: text(/^FLOT[0-9A-F]{16}$/),
+      secretAccessKey: text(/^[A-Za-z0-9+/]{40}$/),
+    }),
     'credentials: they must be as flotilla keys create --json has printed them',
   );
 

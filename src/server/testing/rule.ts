@@ -1,5 +1,5 @@
-import { integer, oneOf, orMessage, type Shape, shape } from '../../base/schema/index.ts';
 import { OPERATIONS } from '../../api/dynamodb/index.ts';
+import { integer, oneOf, orMessage, type Shape, shape } from '../../base/schema/index.ts';
 import type { FaultRule, StreamValue } from '../../public-types.ts';
 import type { FaultKind, RuleMember } from './faults/fault-kind.ts';
 import { FAULT_KINDS, type SingleFault } from './faults/kinds.ts';
@@ -17,15 +17,24 @@ const MS_MAX = 2 ** 31 - 1;
 const NAME = shape('a name', (value) => typeof value === 'string' && value !== '');
 
 const MEMBERS: Readonly<Record<RuleMember, Shape<unknown>>> = {
-  operation: shape('the name of an operation, or a list of them', (value) => [value].flat().length > 0),
+  operation: shape(
+    'the name of an operation, or a list of them',
+    (value) => [value].flat().length > 0,
+  ),
   table: NAME,
   index: NAME,
-  key: shape(`an object with strings, numbers or bytes, such as {"id": "a"} or {"id": {"S": "a"}}`, (value) => {
+  key: shape(
+    `an object with strings, numbers or bytes, such as {"id": "a"} or {"id": {"S": "a"}}`,
+    (value) => {
       const values = Object.values(objectOf(value));
       return values.length > 0 && values.every((one) => typedOf(one) !== undefined);
-  }),
+    },
+  ),
   times: integer(1),
-  probability: shape('above 0 and at most 1', (value) => typeof value === 'number' && value > 0 && value <= 1),
+  probability: shape(
+    'above 0 and at most 1',
+    (value) => typeof value === 'number' && value > 0 && value <= 1,
+  ),
   seed: integer(0),
   when: oneOf('before', 'after'),
   limit: oneOf(...THROTTLING_LIMITS),

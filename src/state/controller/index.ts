@@ -178,6 +178,13 @@ export {
 } from './tables/indexes.ts';
 export { hasExpiredSegments, isOn, isUnsettled } from './tables/streams.ts';
 export { lookupOf } from './tables/table-lookup.ts';
+export {
+  type BackupThresholds,
+  type ShardThresholds,
+  THRESHOLDS,
+  type Thresholds,
+  withGroupBytes,
+} from './thresholds.ts';
 export type { AccessKey, ClockLag, KeySettings, SealedSecret, TableRestore } from './types.ts';
 export {
   type ClusterMap,
@@ -219,4 +226,3 @@ export {
   type TableSpec,
   type Tag,
 } from './types.ts';
-export { type BackupThresholds, type ShardThresholds, THRESHOLDS, type Thresholds, withGroupBytes } from './thresholds.ts';

@@ -63,7 +63,11 @@ export interface RegionThresholds {
 const REGIONS: RegionThresholds = { replicaRoundMs: 30_000 };
 
 /** The thresholds of all background jobs. They share one flat record, which `flotilla/sim` exposes as `World.thresholds`. */
-export interface Thresholds extends ShardThresholds, JournalThresholds, BackupThresholds, RegionThresholds {}
+export interface Thresholds
+  extends ShardThresholds,
+    JournalThresholds,
+    BackupThresholds,
+    RegionThresholds {}
 
 export const THRESHOLDS: Thresholds = { ...SHARDS, ...JOURNALS, ...BACKUPS, ...REGIONS };
 

@@ -5,7 +5,9 @@ import { join } from 'node:path';
 export const REPOSITORY = join(import.meta.dirname, '../../..');
 export const EXAMPLES = join(REPOSITORY, 'examples');
 
-export const PAGE = ['docs/library.md', 'docs/internals/raft-host.md'].map((page) => readFileSync(join(REPOSITORY, page), 'utf8')).join('\n');
+export const PAGE = ['docs/library.md', 'docs/internals/raft-host.md']
+  .map((page) => readFileSync(join(REPOSITORY, page), 'utf8'))
+  .join('\n');
 
 export interface Block {
   readonly language: string;

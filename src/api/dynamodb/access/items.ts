@@ -106,7 +106,9 @@ export function authorizeWrite(
     if (returnsOld || returnValues.startsWith('ALL_')) {
       return { ...read, attributes: EVERY, select: 'ALL_ATTRIBUTES' };
     }
-    const returnedByUpdate = call.database.catalogue.supports('wider-policies') ? returnValues : undefined;
+    const returnedByUpdate = call.database.catalogue.supports('wider-policies')
+      ? returnValues
+      : undefined;
     return { ...read, attributes, select: 'SPECIFIC_ATTRIBUTES', returnedByUpdate };
   });
 }

@@ -11,8 +11,12 @@ type Equality = readonly [attribute: string, value: unknown];
  * has written it. An invalid expression has no equalities.
  */
 export function keyEqualitiesOf(expression: string, names: Json, values: Json): Equality[] {
-  const texts = new Map(Object.entries(names).map(([key, name]) => [key, typeof name === 'string' ? name : '']));
-  const parsed = new Map(Object.entries(values).map(([key, json]) => [key, parseAttributeValue(json, 'older')]));
+  const texts = new Map(
+    Object.entries(names).map(([key, name]) => [key, typeof name === 'string' ? name : '']),
+  );
+  const parsed = new Map(
+    Object.entries(values).map(([key, json]) => [key, parseAttributeValue(json, 'older')]),
+  );
   const written = new Map([...parsed].map(([key, one]) => [one.ok && one.value, values[key]]));
 
   function equalitiesIn(condition: Condition): Equality[] {
@@ -26,7 +30,9 @@ export function keyEqualitiesOf(expression: string, names: Json, values: Json): 
 
   try {
     const placeholders = new Placeholders(texts.size > 0 ? texts : undefined, parsed);
-    return equalitiesIn(parseCondition('KeyConditionExpression', expression, placeholders).condition);
+    return equalitiesIn(
+      parseCondition('KeyConditionExpression', expression, placeholders).condition,
+    );
   } catch (error) {
     if (error instanceof ApiError) return [];
     throw error;

@@ -50,7 +50,13 @@ export const updateTimeToLive = operation(
     const outcome =
       (await database.catalogue.oldNodes('time-to-live')) ??
       (await (Enabled
-        ? database.catalogue.alterTable(table, { timeToLive: { attribute, id: 0 } }, [], undefined, call)
+        ? database.catalogue.alterTable(
+            table,
+            { timeToLive: { attribute, id: 0 } },
+            [],
+            undefined,
+            call,
+          )
         : database.catalogue.alterTable(table, {}, ['timeToLive'], undefined, call)));
     if (outcome.kind === 'old-nodes') throw oldNodesError('Expiring items', outcome);
     if (outcome.kind === 'busy') throw tableInUse(outcome.table);

@@ -113,7 +113,8 @@ async function change(
       await database.catalogue.createIndex(table, create, call),
       create.vector && 'Vector indexes',
     );
-  if (remove !== undefined) altered = changed(await database.catalogue.deleteIndex(table, remove, call));
+  if (remove !== undefined)
+    altered = changed(await database.catalogue.deleteIndex(table, remove, call));
   return altered;
 }
 

@@ -39,7 +39,8 @@ export async function policyHolderOf(call: Call, arn: string): Promise<PolicyHol
       feature: 'Resource policies of streams',
       isReplaceable: (policy) =>
         mayUseStream(call, guardOf(call, stream), streamLabel(stream), policy),
-      store: (policy, expected) => database.catalogue.setStreamPolicy(stream, policy, expected, call),
+      store: (policy, expected) =>
+        database.catalogue.setStreamPolicy(stream, policy, expected, call),
     };
   }
   const table = await describedTable(call, tableNameOf(arn));

@@ -34,7 +34,8 @@ export async function bindPolicy(
 ): Promise<TablePolicy> {
   const unready = needs.replicates && (await database.catalogue.oldNodes('global-tables'));
   if (unready) throw oldNodesError('Policies for other regions', unready);
-  const oldNodes = needs.wider !== undefined && (await database.catalogue.oldNodes('wider-policies'));
+  const oldNodes =
+    needs.wider !== undefined && (await database.catalogue.oldNodes('wider-policies'));
   if (oldNodes) {
     const level = levelFor('wider-policies');
     throw oldNodesError(`Policies with ${needs.wider} begin at level ${level} and`, oldNodes);

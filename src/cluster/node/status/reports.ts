@@ -5,9 +5,9 @@ import {
   type GroupId,
   lookupOf,
   type NodeName,
+  type ShardThresholds,
   type Table,
   THRESHOLDS,
-  type ShardThresholds,
   tablesToWeigh,
   type Weighing,
 } from '../../../state/controller/index.ts';

@@ -1,5 +1,19 @@
-import { checked, integer, listOf, matches, optional, orMessage, parsedJson, pick, refine, type Shape, shape, string, text } from '../../../base/schema/index.ts';
 import { MalformedError, utf8Text } from '../../../base/bytes/index.ts';
+import {
+  checked,
+  integer,
+  listOf,
+  matches,
+  optional,
+  orMessage,
+  parsedJson,
+  pick,
+  refine,
+  type Shape,
+  shape,
+  string,
+  text,
+} from '../../../base/schema/index.ts';
 import type { BackupRequest, ClusterSource } from '../../../cluster/backup/index.ts';
 import { DAY_MS, isId } from '../../../cluster/backup/index.ts';
 
@@ -9,12 +23,14 @@ const TABLES = optional(listOf(NAME, 1, Infinity));
 /** A time is in milliseconds, with the microseconds of a timestamp as its fraction. */
 const TIME = shape<number | 'latest'>(
   'a time',
-  (value) => value === 'latest' || (typeof value === 'number' && value >= 1 && value <= 2 ** 53 / 1000),
+  (value) =>
+    value === 'latest' || (typeof value === 'number' && value >= 1 && value <= 2 ** 53 / 1000),
 );
 const SCHEDULE = pick({ everyMs: integer(1_000, 366 * DAY_MS), keep: integer(1, 100_000) });
 const BACKUP = pick({ backup: ID });
 const ARCHIVE = pick({ archive: ID, head: NAME, stamp: integer(1) });
-const SOURCE: Shape<ClusterSource> = (value, place) => (matches(value, BACKUP) ? BACKUP : ARCHIVE)(value, place);
+const SOURCE: Shape<ClusterSource> = (value, place) =>
+  (matches(value, BACKUP) ? BACKUP : ARCHIVE)(value, place);
 
 /** Reads a request from a body of JSON, without members that do not belong to it. If it is malformed, the result says in one line why. */
 export function readBackupRequest(body: Uint8Array): BackupRequest | string {
@@ -36,7 +52,8 @@ function requestOf(given: Readonly<Record<string, unknown>>): BackupRequest {
     }
     case 'schedule': {
       if (schedule === undefined || schedule === null) return { kind };
-      const message = 'a schedule needs everyMs, from a second to a year, and keep, from 1 to 100000';
+      const message =
+        'a schedule needs everyMs, from a second to a year, and keep, from 1 to 100000';
       return { kind, schedule: checked(schedule, SCHEDULE, message) };
     }
     case 'plan': {
@@ -44,7 +61,9 @@ function requestOf(given: Readonly<Record<string, unknown>>): BackupRequest {
       if (time === undefined && matches(backup, NAME)) return { ...common, backup };
       if (backup === undefined && matches(time, TIME) && matches(archive, optional(ID)))
         return { ...common, time, archive };
-      throw new MalformedError('a restore needs the id or name of a backup, or a time and perhaps the id of an archive');
+      throw new MalformedError(
+        'a restore needs the id or name of a backup, or a time and perhaps the id of an archive',
+      );
     }
     case 'restore-keys':
       return { kind, source: checked(source, SOURCE, 'restore-keys needs the source of a plan') };
@@ -54,6 +73,8 @@ function requestOf(given: Readonly<Record<string, unknown>>): BackupRequest {
       return { kind, ...members, suffix, withTtl: given['withTtl'] === true };
     }
     default:
-      throw new MalformedError('kind must be create, delete, schedule, plan, restore-keys or restore-table');
+      throw new MalformedError(
+        'kind must be create, delete, schedule, plan, restore-keys or restore-table',
+      );
   }
 }

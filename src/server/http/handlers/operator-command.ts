@@ -1,6 +1,23 @@
-import { checked, integer, listOf, nullable, object, oneOf, orMessage, parsedJson, pick, type Shape, string, text } from '../../../base/schema/index.ts';
 import { utf8Text } from '../../../base/bytes/index.ts';
-import { type NodeName, OPERATOR_KINDS, type OperatorRequest } from '../../../state/controller/index.ts';
+import {
+  checked,
+  integer,
+  listOf,
+  nullable,
+  object,
+  oneOf,
+  orMessage,
+  parsedJson,
+  pick,
+  type Shape,
+  string,
+  text,
+} from '../../../base/schema/index.ts';
+import {
+  type NodeName,
+  OPERATOR_KINDS,
+  type OperatorRequest,
+} from '../../../state/controller/index.ts';
 
 /** The commands that operators may send. The controller's other commands come from nodes only. */
 export type OperatorCommand =
@@ -36,9 +53,20 @@ export function readOperatorCommand(body: Uint8Array): OperatorCommand | string 
 
 function commandOf(body: unknown): OperatorCommand {
   const given = checked(body, object, 'the body is not an object');
-  const kind = checked(given['kind'], oneOf(...KINDS), `kind must be ${KINDS.slice(0, -1).join(', ')} or ${KINDS.at(-1)}`);
-  const needs = <T>(members: { readonly [Name in keyof T]: Shape<T[Name]> }, wanted: string) =>
-    checked(given, pick<T>(members), `${kind} needs ${Object.keys(members).join(' and ')}: ${wanted}`);
+  const kind = checked(
+    given['kind'],
+    oneOf(...KINDS),
+    `kind must be ${KINDS.slice(0, -1).join(', ')} or ${KINDS.at(-1)}`,
+  );
+  const needs = <T>(
+    members: { readonly [Name in keyof T]: Shape<T[Name]> },
+    wanted: string,
+  ): NoInfer<T> =>
+    checked(
+      given,
+      pick<T>(members),
+      `${kind} needs ${Object.keys(members).join(' and ')}: ${wanted}`,
+    );
   switch (kind) {
     case 'join': {
       const { groups } = needs({ groups: listOf(object, 1, GROUPS_MAX) }, 'a list of {id, nodes}');

@@ -90,7 +90,11 @@ export function canSplit(
 }
 
 /** How long a shard must be busy before it is split. A table that cannot use all nodes yet has several doublings ahead, and waits less. */
-export function splitWaitMs(map: ClusterMap, id: ShardId, { splitAfterMs }: ShardThresholds): number {
+export function splitWaitMs(
+  map: ClusterMap,
+  id: ShardId,
+  { splitAfterMs }: ShardThresholds,
+): number {
   const shards = findShard(map, id)?.table.shards.length ?? 0;
   return shards < map.nodes.length ? NARROW_WAIT * splitAfterMs : splitAfterMs;
 }
