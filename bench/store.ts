@@ -17,8 +17,8 @@ import {
   storageKey,
 } from '../src/state/item/index.ts';
 import { countIn, countOut, itemHash, noContents } from '../src/state/store/contents.ts';
-import { IdempotencyStore } from '../src/state/store/idempotency-store.ts';
 import { DataMachine, encodeCommand } from '../src/state/store/index.ts';
+import { IdempotencyStore } from '../src/state/store/retries/idempotency-store.ts';
 import { encodeJsonValue } from '../src/state/store/stored-value.ts';
 import {
   MemoryEngine,

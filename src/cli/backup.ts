@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { BackupAnswers, BackupListing, BackupRequest } from '../cluster/backup/index.ts';
-import { timeText } from '../cluster/backup/index.ts';
+import type { BackupAnswers, BackupListing, BackupRequest } from '../cluster/backups/index.ts';
+import { timeText } from '../cluster/backups/index.ts';
 import { isoTime } from '../server/doctor/index.ts';
 import type { CommandAnswer } from '../server/http/index.ts';
 import type { BackupProgress } from '../state/controller/index.ts';

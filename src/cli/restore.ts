@@ -1,4 +1,4 @@
-import { timeText } from '../cluster/backup/index.ts';
+import { timeText } from '../cluster/backups/index.ts';
 import { askBackups, awaitProgress, progressPrinter } from './backup.ts';
 import { percent } from './backup-status.ts';
 import { fetchStatus } from './endpoint.ts';

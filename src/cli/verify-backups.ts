@@ -8,7 +8,7 @@ import {
   type Verification,
   verifyArchive,
   verifyBackup,
-} from '../cluster/backup/index.ts';
+} from '../cluster/backups/index.ts';
 import { EncryptedStore } from '../platform/object-store/index.ts';
 import { nodeClock, nodeRandom } from '../platform/system/index.ts';
 import type { MasterKeys } from '../server/auth/index.ts';

@@ -7,7 +7,7 @@ import {
   type Random,
   type Regions,
 } from '../base/ports/index.ts';
-import type { Backups } from '../cluster/backup/index.ts';
+import type { Backups } from '../cluster/backups/index.ts';
 import type { EntryName } from '../cluster/group/index.ts';
 import { type Node, type NodeLimits, type PeerAddress, StartError } from '../cluster/node/index.ts';
 import type { RegionReceiver } from '../cluster/regions/index.ts';

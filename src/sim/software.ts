@@ -3,7 +3,7 @@ import { BatchReads, handle } from '../api/dynamodb/index.ts';
 import { budgetsOf } from '../base/budgets/index.ts';
 import { type FeatureLevel, NEWEST_LEVEL } from '../base/levels/index.ts';
 import { type Clock, DiskError, StoreError } from '../base/ports/index.ts';
-import { BackupRefusal } from '../cluster/backup/index.ts';
+import { BackupRefusal } from '../cluster/backups/index.ts';
 import { StartError } from '../cluster/node/index.ts';
 import { openService, type Service } from '../cluster/service/index.ts';
 import { EngineDamagedError } from '../storage/engine/index.ts';

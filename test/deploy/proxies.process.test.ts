@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { withFailover } from '../../src/tools/failover/index.ts';
-import { patientClient } from '../../src/tools/transfer/patient-client.ts';
+import { patientClient } from '../../src/tools/transfer/retrying-client.ts';
 import { Pace } from '../process/pace.ts';
 import {
   type ClusterNode,

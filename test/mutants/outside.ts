@@ -12,7 +12,7 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
   {
     name: 'outside: groups are not rewound',
     rule: 'P17',
-    file: 'state/store/commands/seal-journal.ts',
+    file: 'state/store/commands/close-timestamp.ts',
     from: 'if (rewinds) group.journal.clock.rewind();',
     to: 'void rewinds;',
   },
@@ -40,7 +40,7 @@ export const OUTSIDE_MUTANTS: readonly Mutant[] = [
   {
     name: 'outside: a base that is damaged stays in its index',
     rule: 'P20',
-    file: 'cluster/backup/archive-index.ts',
+    file: 'cluster/backups/archive-index.ts',
     from: 'index.bases.filter((base) => base.owner !== owner);',
     to: 'index.bases;',
   },

@@ -5,7 +5,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'starvation: the index feeder returns to skipped changes only when no newer one waits',
     rule: 'Q3',
-    file: 'cluster/jobs/outbox-cursor.ts',
+    file: 'cluster/jobs/indexes/outbox-cursor.ts',
     from: 'const LIMITS = { retryMs: 500, passFactor: 2 };',
     to: 'const LIMITS = { retryMs: Infinity, passFactor: Infinity };',
     worlds: 'steady',
@@ -13,7 +13,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'starvation: expiry waits as long as clients keep the indexes behind',
     rule: 'Q3',
-    file: 'cluster/jobs/outbox-share.ts',
+    file: 'cluster/jobs/indexes/outbox-share.ts',
     from: 'return !isBehind || this.#credit > 0;',
     to: 'return !isBehind;',
     test: { file: 'test/worlds/expiry.test.ts', name: 'while clients keep the global indexes' },

@@ -53,7 +53,7 @@ export const STREAM_LOSS_MUTANTS: readonly Mutant[] = [
   {
     name: 'streams: a replica that is behind returns an empty page',
     rule: 'Y6',
-    file: 'cluster/router/segment-request.ts',
+    file: 'cluster/router/streams/segment-request.ts',
     from: 'if (this.#read.consistent && !this.#hasLeft) return',
     to: 'if (!this.#hasLeft) return',
   },

@@ -21,7 +21,7 @@ export const VECTOR_MUTANTS: readonly Mutant[] = [
   {
     name: 'a vector search skips a shard that has moved or split',
     rule: 'I9',
-    file: 'cluster/router/vector-search.ts',
+    file: 'cluster/router/vectors/vector-search.ts',
     from: 'this.#read.hear(reply, attempts);',
     to: `this.#read.hear(reply, attempts);
       if (reply.kind === 'wrong-shard') reply = { kind: 'hits', hits: [] };`,

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { ApiRequest } from '../../src/api/dynamodb/index.ts';
-import { BackupAdministration, type Backups, Catalogue } from '../../src/cluster/backup/index.ts';
+import { BackupAdministration, type Backups, Catalogue } from '../../src/cluster/backups/index.ts';
 import { checkBackups } from '../../src/server/doctor/backup-checks.ts';
 import { type Image, SimStore, type World, type WorldOptions } from '../../src/sim/index.ts';
 import { mapOf } from './nodes.ts';

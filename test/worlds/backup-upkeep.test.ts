@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../src/base/ports/index.ts';
-import type { ArchiveIndex, RestorePlan } from '../../src/cluster/backup/index.ts';
-import { archiveFolder, Folder, verifyArchive } from '../../src/cluster/backup/index.ts';
+import type { ArchiveIndex, RestorePlan } from '../../src/cluster/backups/index.ts';
+import { archiveFolder, Folder, verifyArchive } from '../../src/cluster/backups/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import type { ArchivePointer, KeySettings } from '../../src/state/controller/index.ts';
 import { BackupWorld, ON } from '../support/backups.ts';

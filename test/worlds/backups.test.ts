@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { ArchiveIndex, RestorePlan } from '../../src/cluster/backup/index.ts';
+import type { ArchiveIndex, RestorePlan } from '../../src/cluster/backups/index.ts';
 import {
   archiveFolder,
   DAY_MS,
   Folder,
   verifyArchive,
   verifyBackup,
-} from '../../src/cluster/backup/index.ts';
+} from '../../src/cluster/backups/index.ts';
 import { checkBackups } from '../../src/server/doctor/backup-checks.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import type { ArchivePointer, FileRef } from '../../src/state/controller/index.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { BackupRequest, RestorePlan } from '../../src/cluster/backup/index.ts';
-import { Folder, headsFolder } from '../../src/cluster/backup/index.ts';
+import type { BackupRequest, RestorePlan } from '../../src/cluster/backups/index.ts';
+import { Folder, headsFolder } from '../../src/cluster/backups/index.ts';
 import { SimStore } from '../../src/sim/index.ts';
 import { BackupWorld, ON } from '../support/backups.ts';
 import { forget, mapOf } from '../support/nodes.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RestorePlan } from '../../src/cluster/backup/index.ts';
-import { DAY_MS } from '../../src/cluster/backup/index.ts';
+import type { RestorePlan } from '../../src/cluster/backups/index.ts';
+import { DAY_MS } from '../../src/cluster/backups/index.ts';
 import { BackupWorld, findingsOf, ON } from '../support/backups.ts';
 import { mapOf } from '../support/nodes.ts';
 

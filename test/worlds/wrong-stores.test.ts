@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../src/base/ports/index.ts';
-import type { RestorePlan } from '../../src/cluster/backup/index.ts';
-import { planDrill } from '../../src/cluster/backup/index.ts';
+import type { RestorePlan } from '../../src/cluster/backups/index.ts';
+import { planDrill } from '../../src/cluster/backups/index.ts';
 import { type Backup, SimStore } from '../../src/sim/index.ts';
 import { storeIdOf } from '../../src/state/controller/index.ts';
 import { BackupWorld, findingsOf, ON } from '../support/backups.ts';

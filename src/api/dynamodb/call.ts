@@ -1,5 +1,5 @@
 import type { TestSettings } from '../../base/ports/index.ts';
-import type { Backups } from '../../cluster/backup/index.ts';
+import type { Backups } from '../../cluster/backups/index.ts';
 import type { GlobalTables } from '../../cluster/regions/index.ts';
 import type { CallRegistry, Database, Origin } from '../../cluster/router/index.ts';
 import type { Caller, DynamoDbAction, EvaluationBudget, Place, Source } from '../policy/index.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { utf8Text } from '../../base/bytes/index.ts';
 import { MissingKeyError, StoreError } from '../../base/ports/index.ts';
-import type { DrilledTable, StoreAccess, TableSnapshot } from '../../cluster/backup/index.ts';
+import type { DrilledTable, StoreAccess, TableSnapshot } from '../../cluster/backups/index.ts';
 import {
   ALL_HASHES,
   BackupRefusal,
@@ -12,7 +12,7 @@ import {
   planDrill,
   recordedFault,
   timeText,
-} from '../../cluster/backup/index.ts';
+} from '../../cluster/backups/index.ts';
 import { EncryptedStore, OverlayStore } from '../../platform/object-store/index.ts';
 import { prepareRuntime } from '../../platform/system/index.ts';
 import { StartError, storeInMemory } from '../../server/startup/index.ts';

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { BackupStore } from '../../base/ports/index.ts';
-import { type Backups, restoredSpec, type TableSnapshot } from '../../cluster/backup/index.ts';
+import { type Backups, restoredSpec, type TableSnapshot } from '../../cluster/backups/index.ts';
 import { nodeRandom } from '../../platform/system/index.ts';
 import { newMasterKey } from '../../server/auth/index.ts';
 import { type LocalNode, layOut } from '../../server/library/index.ts';

@@ -6,9 +6,9 @@
  * A new job is a class in a file of its own, and a line in the table of start.ts. It gives its tasks to a `JobRunner`, which
  * owns pace, backoff, cancellation and progress. `RangeScanner` goes through the items of a table resumably.
  */
-export { IndexFeeder } from './index-feeder.ts';
+export { IndexFeeder } from './indexes/index-feeder.ts';
 export type { JobContext } from './job-context.ts';
 export type { LedGroup, LocalNode } from './local-node.ts';
-export { ShardMover } from './shard-mover.ts';
-export { ShardReconciler } from './shard-reconciler.ts';
+export { ShardMover } from './shards/shard-mover.ts';
+export { ShardReconciler } from './shards/shard-reconciler.ts';
 export { type CatchUp, type JobOptions, type JobProgress, startJobs } from './start.ts';

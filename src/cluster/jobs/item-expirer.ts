@@ -12,12 +12,12 @@ import {
   lacksExpiryEntries,
 } from '../../state/store/index.ts';
 import { heldIndexesOf } from '../router/index.ts';
+import { OutboxShare } from './indexes/outbox-share.ts';
 import type { JobContext } from './job-context.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
-import { OutboxShare } from './outbox-share.ts';
 import { pacedQuery } from './paced-query.ts';
 import { ExpiryGuard } from './regions/expiry-guard.ts';
-import { ShardSteps } from './shard-steps.ts';
+import { ShardSteps } from './shards/shard-steps.ts';
 
 const MIB = 1024 * 1024;
 /** The schedules are polled this often while a group has any, in milliseconds. */

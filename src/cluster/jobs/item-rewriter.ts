@@ -2,7 +2,7 @@ import type { Table } from '../../state/controller/index.ts';
 import { isRewritable } from '../../state/store/index.ts';
 import type { JobContext } from './job-context.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
-import { ShardSteps } from './shard-steps.ts';
+import { ShardSteps } from './shards/shard-steps.ts';
 
 /**
  * Rewrites the items that were stored as JSON before their group reached the level of the compact form. It takes one shard of each group

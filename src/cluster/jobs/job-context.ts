@@ -1,6 +1,6 @@
 import type { Buggify, Clock } from '../../base/ports/index.ts';
 import type { ClusterMap, Thresholds } from '../../state/controller/index.ts';
-import type { Backups } from '../backup/index.ts';
+import type { Backups } from '../backups/index.ts';
 import type { RegionLinks } from '../regions/index.ts';
 import type { ClusterClient, ControllerClient } from '../router/index.ts';
 import type { JobRunner } from './job-runner.ts';

@@ -9,7 +9,7 @@ import {
   wait,
 } from '../../base/ports/index.ts';
 import { EngineDamagedError } from '../../storage/engine/index.ts';
-import { BackupRefusal, DamagedError } from '../backup/index.ts';
+import { BackupRefusal, DamagedError } from '../backups/index.ts';
 
 /** The backoff after a task has failed, in milliseconds. It doubles with each failure of the job in a row. */
 const BACKOFF_MS = 2_000;

@@ -6,10 +6,9 @@ import {
   THRESHOLDS,
   type Thresholds,
 } from '../../state/controller/index.ts';
-import type { Backups } from '../backup/index.ts';
+import type { Backups } from '../backups/index.ts';
 import type { RegionLinks } from '../regions/index.ts';
 import { type ClusterClient, ControllerClient } from '../router/index.ts';
-import { AddressReconciler } from './address-reconciler.ts';
 import { Archiver } from './backups/archiver.ts';
 import { BackupReconciler } from './backups/backup-reconciler.ts';
 import { BackupScrubber } from './backups/backup-scrubber.ts';
@@ -19,27 +18,28 @@ import { StoreProbe } from './backups/store-probe.ts';
 import { TableCopier } from './backups/table-copier.ts';
 import { TableLoader } from './backups/table-loader.ts';
 import { TransferReconciler } from './buckets/transfer-reconciler.ts';
-import { IndexBackfill } from './index-backfill.ts';
-import { IndexFeeder } from './index-feeder.ts';
+import { IndexBackfill } from './indexes/index-backfill.ts';
+import { IndexFeeder } from './indexes/index-feeder.ts';
 import { ItemExpirer } from './item-expirer.ts';
 import { ItemRewriter } from './item-rewriter.ts';
 import type { JobContext } from './job-context.ts';
 import { type FailureOptions, JobRunner } from './job-runner.ts';
-import { JournalTrimmer } from './journal-trimmer.ts';
-import { LevelReconciler } from './level-reconciler.ts';
 import type { LocalNode } from './local-node.ts';
-import { MemberReconciler } from './member-reconciler.ts';
+import { AddressReconciler } from './members/address-reconciler.ts';
+import { LevelReconciler } from './members/level-reconciler.ts';
+import { MemberReconciler } from './members/member-reconciler.ts';
 import { FeedPusher } from './regions/feed-pusher.ts';
 import { RegionBackfill } from './regions/region-backfill.ts';
 import { RegionProgress } from './regions/region-progress.ts';
 import { RestartAnnouncer } from './regions/restart-announcer.ts';
 import { TombstoneSweeper } from './regions/tombstone-sweeper.ts';
 import { ResponseSweeper } from './response-sweeper.ts';
-import { ShardBalancer } from './shard-balancer.ts';
-import { ShardMover } from './shard-mover.ts';
-import { ShardReconciler } from './shard-reconciler.ts';
-import { ShardSplitter } from './shard-splitter.ts';
-import { StreamReconciler } from './stream-reconciler.ts';
+import { ShardBalancer } from './shards/shard-balancer.ts';
+import { ShardMover } from './shards/shard-mover.ts';
+import { ShardReconciler } from './shards/shard-reconciler.ts';
+import { ShardSplitter } from './shards/shard-splitter.ts';
+import { JournalTrimmer } from './streams/journal-trimmer.ts';
+import { StreamReconciler } from './streams/stream-reconciler.ts';
 import { TransactionReconciler } from './transaction-reconciler.ts';
 
 interface Job {

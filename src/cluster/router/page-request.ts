@@ -3,7 +3,7 @@ import { supports } from '../../base/levels/index.ts';
 import type { ClusterMap, Table } from '../../state/controller/index.ts';
 import type { PageOperation } from '../../state/item/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
-import type { IndexWait } from './index-waits.ts';
+import type { IndexWait } from './indexes/index-waits.ts';
 import { onlyHash, type PagePart, type Piece, pieceFor } from './page-parts.ts';
 import { ReplicaRead } from './replica-read.ts';
 import { type RetriedRequest, STALE, type Verdict } from './retried-request.ts';

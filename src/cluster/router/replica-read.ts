@@ -2,7 +2,7 @@ import type { Hash64 } from '../../base/bytes/index.ts';
 import type { NodeName, ShardRecord } from '../../state/controller/index.ts';
 import type { GroupReply } from '../../state/store/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import type { IndexWait } from './index-waits.ts';
+import type { IndexWait } from './indexes/index-waits.ts';
 import type { OwnWrites } from './own-writes.ts';
 import type { RetryState } from './retry-state.ts';
 import type { RouterMemory } from './shard-request.ts';

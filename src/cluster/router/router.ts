@@ -11,7 +11,7 @@ import type { ClientAttempt, SearchOperation } from '../../state/store/index.ts'
 import { ClusterCatalogue } from './catalogue.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { GroupSessions } from './group-session.ts';
-import { IndexWaits } from './index-waits.ts';
+import { IndexWaits } from './indexes/index-waits.ts';
 import { OwnWrites } from './own-writes.ts';
 import { afterPiece, joinPages, onlyHash, type PagePart, withinTable } from './page-parts.ts';
 import { PageRequest } from './page-request.ts';
@@ -19,7 +19,7 @@ import { ReadRequest } from './read-request.ts';
 import { ResponseRelease } from './response-release.ts';
 import type { RetryState } from './retry-state.ts';
 import { NO_TABLE, type RouterMemory, UNAVAILABLE } from './shard-request.ts';
-import { StreamReader } from './stream-reader.ts';
+import { StreamReader } from './streams/stream-reader.ts';
 import { Coordinator } from './transactions/coordinator.ts';
 import type {
   BatchWrite,
@@ -38,7 +38,7 @@ import type {
   TransactionIdentity,
   TransactionOutcome,
 } from './types.ts';
-import { VectorSearches } from './vector-searches.ts';
+import { VectorSearches } from './vectors/vector-searches.ts';
 import { writeBatch } from './write-batch.ts';
 import { WriteRequest } from './write-request.ts';
 

@@ -7,7 +7,7 @@ import {
   memberAttempt,
 } from '../../state/store/index.ts';
 import { type BatchOutcome, BatchRequest } from './batch-request.ts';
-import type { IndexWaits } from './index-waits.ts';
+import type { IndexWaits } from './indexes/index-waits.ts';
 import type { RetryState } from './retry-state.ts';
 import type { RoutingTable } from './routing-table.ts';
 import { type RouterMemory, UNAVAILABLE } from './shard-request.ts';

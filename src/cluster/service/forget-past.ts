@@ -1,5 +1,5 @@
 import { backupsOf, type ClusterMap, ownMember, storeIdOf } from '../../state/controller/index.ts';
-import { type Backups, TransferFolders } from '../backup/index.ts';
+import { type Backups, TransferFolders } from '../backups/index.ts';
 import { newUuid } from '../router/index.ts';
 
 /**

@@ -2,7 +2,7 @@ import { BackgroundBudget, budgetsOf } from '../../base/budgets/index.ts';
 import { type HostVitals, Monitor } from '../../base/monitor/index.ts';
 import type { BackupStore, Regions, TestSettings } from '../../base/ports/index.ts';
 import type { Engine } from '../../storage/engine/index.ts';
-import { Backups, type TransferPorts } from '../backup/index.ts';
+import { Backups, type TransferPorts } from '../backups/index.ts';
 import { type CatchUp, type JobOptions, startJobs } from '../jobs/index.ts';
 import { Node, type NodeStartOptions, openIdentity } from '../node/index.ts';
 import { GlobalTables, RegionLinks, RegionReceiver } from '../regions/index.ts';

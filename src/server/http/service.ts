@@ -1,7 +1,7 @@
 import type { ApiRequest, ApiResponse } from '../../api/dynamodb/index.ts';
 import type { Place } from '../../api/policy/index.ts';
 import type { TestSettings } from '../../base/ports/index.ts';
-import type { BackupAdministration } from '../../cluster/backup/index.ts';
+import type { BackupAdministration } from '../../cluster/backups/index.ts';
 import type { Node, StatusPage } from '../../cluster/node/index.ts';
 import type { RegionReceiver } from '../../cluster/regions/index.ts';
 import type { IndexCheck } from '../../cluster/service/index.ts';

@@ -3,7 +3,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { Semaphore } from '../../base/budgets/index.ts';
 import { type FeatureLevel, supports } from '../../base/levels/index.ts';
 import type { BackupStore, Bucket } from '../../base/ports/index.ts';
-import { MemoryStore } from '../../cluster/backup/index.ts';
+import { MemoryStore } from '../../cluster/backups/index.ts';
 import { StartError } from '../../cluster/node/index.ts';
 import type { ServicePorts } from '../../cluster/service/index.ts';
 import { EncryptedStore, NODE_CODEC, openStore } from '../../platform/object-store/index.ts';

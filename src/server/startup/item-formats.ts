@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { ItemFormats } from '../../cluster/backup/index.ts';
+import type { ItemFormats } from '../../cluster/backups/index.ts';
 import { RealDate } from '../../platform/timers/index.ts';
 
 /** An item of 400 KB takes up to 3.7 million characters in a line of DynamoDB's JSON. */

@@ -2,7 +2,7 @@ import { type ApiRequest, type ApiResponse, handle } from '../../api/dynamodb/in
 import { REGION } from '../../api/policy/index.ts';
 import { FIRST_LEVEL } from '../../base/levels/index.ts';
 import { type Regions, wait } from '../../base/ports/index.ts';
-import { BackupAdministration, type Backups } from '../../cluster/backup/index.ts';
+import { BackupAdministration, type Backups } from '../../cluster/backups/index.ts';
 import type { Node } from '../../cluster/node/index.ts';
 import { forgetPast, IndexCheck, openService, type Service } from '../../cluster/service/index.ts';
 import { nodeClock, nodeNetwork, nodeRandom } from '../../platform/system/index.ts';

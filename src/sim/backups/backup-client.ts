@@ -2,7 +2,12 @@ import { defaultArn } from '../../api/dynamodb/index.ts';
 import { utf8Text } from '../../base/bytes/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { StoreError } from '../../base/ports/index.ts';
-import type { ArchiveIndex, Manifest, NamedHead, StoreAccess } from '../../cluster/backup/index.ts';
+import type {
+  ArchiveIndex,
+  Manifest,
+  NamedHead,
+  StoreAccess,
+} from '../../cluster/backups/index.ts';
 import {
   ALL_HASHES,
   archiveFolder,
@@ -15,7 +20,7 @@ import {
   itemsFrom,
   latestStamp,
   readRun,
-} from '../../cluster/backup/index.ts';
+} from '../../cluster/backups/index.ts';
 import { lookupOf, type RestoreSource, type Table } from '../../state/controller/index.ts';
 import { consumerOf, imagesFrom, savedImages } from '../../state/store/index.ts';
 import { WALL_ORIGIN } from '../process.ts';

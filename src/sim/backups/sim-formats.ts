@@ -1,6 +1,6 @@
 import { concatBytes, utf8, utf8Text } from '../../base/bytes/index.ts';
 import type { FileCodec } from '../../base/ports/index.ts';
-import type { FileRow, ItemFormats } from '../../cluster/backup/index.ts';
+import type { FileRow, ItemFormats } from '../../cluster/backups/index.ts';
 import { attributeMapText, parseAttributeMap } from '../../state/item/index.ts';
 
 /** The real formats need Node.js and its threads. In the simulator, every file has lines of DynamoDB's JSON, and is not compressed. */

@@ -1,7 +1,7 @@
 import { hexU32, mix128, state128 } from '../../base/bytes/index.ts';
 import type { BackupStore, Clock, FileCodec } from '../../base/ports/index.ts';
 import { StoreError, wait } from '../../base/ports/index.ts';
-import { type ItemFormats, MemoryStore } from '../../cluster/backup/index.ts';
+import { type ItemFormats, MemoryStore } from '../../cluster/backups/index.ts';
 import { SimRandom } from '../random.ts';
 import { simFormats } from './sim-formats.ts';
 

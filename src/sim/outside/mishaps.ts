@@ -1,4 +1,4 @@
-import { DAY_MS } from '../../cluster/backup/index.ts';
+import { DAY_MS } from '../../cluster/backups/index.ts';
 import type { SimStore } from '../backups/sim-store.ts';
 import { InvariantError } from '../check/raft-invariants.ts';
 import type { Backup, Machine } from '../machine.ts';

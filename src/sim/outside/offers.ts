@@ -15,7 +15,7 @@ import {
   type StoreAccess,
   verifyArchive,
   verifyBackup,
-} from '../../cluster/backup/index.ts';
+} from '../../cluster/backups/index.ts';
 import { lookupOf, type RestoreSource, storeIdOf } from '../../state/controller/index.ts';
 import { itemsText, type LedgerItem } from '../backups/ledger.ts';
 import { InvariantError } from '../check/raft-invariants.ts';

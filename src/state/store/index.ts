@@ -20,6 +20,7 @@
 
 export type { Mark } from './backups/mark.ts';
 export { RECOVERED } from './commands/apply-changes.ts';
+export type { AcknowledgedPosition } from './commands/close-timestamp.ts';
 export type { CutShardsCommand, CutTable } from './commands/cut-shards.ts';
 export {
   applicable,
@@ -44,7 +45,6 @@ export {
   type MemberOutcome,
 } from './commands/result.ts';
 export { isRewritable } from './commands/rewrite-items.ts';
-export type { AcknowledgedPosition } from './commands/seal-journal.ts';
 export type { SettleCommand, SettleStep } from './commands/settle.ts';
 export type { WriteCommand } from './commands/write.ts';
 export { BATCH_BYTES_MAX, type BatchMember } from './commands/write-batch.ts';
@@ -54,16 +54,15 @@ export { DataMachine, type StateDigest } from './data-machine.ts';
 export { dueSeconds } from './expiry/entries.ts';
 export { type ExpirySchedule, type ExpiryView, isRetired } from './expiry/expiry-index.ts';
 export { expiryFaults } from './expiry/faults.ts';
-export type { GlobalEntry } from './global-indexes.ts';
 export type { MachineLimits } from './group-state.ts';
-export { RETRY_WINDOW_MS } from './idempotency-store.ts';
-export type { OutboxView } from './index-outbox.ts';
-export { ENTRIES_MAX } from './index-tombstones.ts';
+export type { GlobalEntry } from './indexes/global-indexes.ts';
+export type { OutboxView } from './indexes/index-outbox.ts';
+export { ENTRIES_MAX } from './indexes/index-tombstones.ts';
+export type { RestOfChange } from './indexes/pending-changes.ts';
 export { BLOCK_SPAN_MS, type JournalView } from './journal/journal.ts';
 export { type JournalRecord, readRecords } from './journal/record.ts';
 export { consumerOf, feedOf, type Segment, type SegmentId } from './journal/segment.ts';
 export { isStorable, RESTORED_RANGES } from './keys.ts';
-export type { RestOfChange } from './pending-changes.ts';
 export {
   type GroupReply,
   type GroupRequest,
@@ -117,23 +116,28 @@ export { splitPointOf } from './queries/split-point-finder.ts';
 export { type FeedRecord, readFeedRecords } from './regions/feeds.ts';
 export { collectableUpTo } from './regions/tombstones.ts';
 export { compareVersions, isExpiry, itemJson, type ReplicatedChange } from './regions/versions.ts';
+export { RETRY_WINDOW_MS } from './retries/idempotency-store.ts';
 export {
   type ClientAttempt,
   memberAttempt,
   RETRY_TOKEN_BYTES,
   type RetryToken,
   tokenOf,
-} from './retry-token.ts';
+} from './retries/retry-token.ts';
+export {
+  DEADLINE_AHEAD_MAX_MS,
+  LARGE_RESPONSE_BYTES,
+  type SessionTag,
+} from './retries/sessions.ts';
 export { isSamePlace, type MoveCursor, START } from './sections/sections.ts';
 export { decodeShardPart, encodeShardPart } from './sections/shard-part.ts';
-export { DEADLINE_AHEAD_MAX_MS, LARGE_RESPONSE_BYTES, type SessionTag } from './sessions.ts';
 export {
   featureOf,
   haveSameTaggedSettings,
   NO_SETTINGS,
   type TaggedSettings,
-} from './settings.ts';
-export { type Counts, isIncomplete, lacksIndexSizes, type Shard } from './shards.ts';
+} from './shards/settings.ts';
+export { type Counts, isIncomplete, lacksIndexSizes, type Shard } from './shards/shards.ts';
 export {
   type Attempt,
   compareAges,

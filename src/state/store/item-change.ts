@@ -26,20 +26,20 @@ import {
 import { saveImages } from './backups/cuts.ts';
 import type { Mark } from './backups/mark.ts';
 import { checksCounts } from './commands/rules.ts';
+import type { LayoutDictionary } from './compact/layout-dictionary.ts';
 import { assertCounted, countIn, countOut, itemHash } from './contents.ts';
-import { changedIndex } from './global-indexes.ts';
 import type { GroupState } from './group-state.ts';
-import { assertEntriesCounted, countEntries } from './index-sizes.ts';
-import { indexedAttributesOf } from './indexed-attributes.ts';
+import { changedIndex } from './indexes/global-indexes.ts';
+import { assertEntriesCounted, countEntries } from './indexes/index-sizes.ts';
+import { indexedAttributesOf } from './indexes/indexed-attributes.ts';
+import { indexWrites, itemIn } from './indexes/local-indexes.ts';
 import { changeFor } from './journal/change.ts';
 import { archiveStream } from './journal/segment.ts';
 import { itemKey } from './keys.ts';
-import type { LayoutDictionary } from './layout-dictionary.ts';
-import { indexWrites, itemIn } from './local-indexes.ts';
 import { effectOfUnchanged, timestampChange } from './regions/timestamping.ts';
 import type { Version } from './regions/versions.ts';
-import type { StreamSettings } from './settings.ts';
-import { countersOf, type Shard } from './shards.ts';
+import type { StreamSettings } from './shards/settings.ts';
+import { countersOf, type Shard } from './shards/shards.ts';
 import { type Layouts, openStoredValue, uncheckedItem, weightOf } from './stored-value.ts';
 
 /** An item before and after a change, with the indexes of its table. */

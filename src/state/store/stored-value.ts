@@ -17,7 +17,7 @@ import {
   varintAt,
   varintBytes,
 } from '../item/index.ts';
-import type { NameDictionary } from './name-dictionary.ts';
+import type { NameDictionary } from './compact/name-dictionary.ts';
 
 /**
  * An item as a value of the engine (E4): a header of 16 bytes, and the item in one of four forms.

@@ -12,7 +12,7 @@ import {
 import type { DataCommand } from './commands/kinds.ts';
 import { READ_BYTES_MAX } from './commands/prepare.ts';
 import { itemKey } from './keys.ts';
-import type { Shards } from './shards.ts';
+import type { Shards } from './shards/shards.ts';
 import { weightOf } from './stored-value.ts';
 
 /** One item that a command of a client writes or checks. */

@@ -14,8 +14,8 @@ export { readSaved, replaceFile } from './files.ts';
 export { Import, type ImportOptions, type Problem } from './import/import.ts';
 export { Migration } from './migrate/migration.ts';
 export type { TableStatus } from './migrate/table-migration.ts';
-export { patientClient } from './patient-client.ts';
 export { type Comparison, compareReplicas } from './replica-comparison.ts';
+export { patientClient } from './retrying-client.ts';
 export {
   importUnsent,
   type RecoveryClient,

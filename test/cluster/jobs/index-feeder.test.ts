@@ -21,7 +21,7 @@ import {
   type PendingEntries,
   type Query,
 } from '../../../src/state/store/index.ts';
-import type { IndexOutbox } from '../../../src/state/store/index-outbox.ts';
+import type { IndexOutbox } from '../../../src/state/store/indexes/index-outbox.ts';
 import { install, TestReplica, WHOLE, write } from '../../state/store/machine.ts';
 import { keyOf } from '../../support/world.ts';
 import { FakeCluster, mapOf, tableOf } from '../router/fake-cluster.ts';

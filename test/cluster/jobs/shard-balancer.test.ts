@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { JobContext, LocalNode } from '../../../src/cluster/jobs/index.ts';
-import { ShardBalancer } from '../../../src/cluster/jobs/shard-balancer.ts';
+import { ShardBalancer } from '../../../src/cluster/jobs/shards/shard-balancer.ts';
 import { type ControllerCommand, THRESHOLDS } from '../../../src/state/controller/index.ts';
 import { waitingClock } from '../../support/waiting-clock.ts';
 import { drain } from '../../support/world.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { JobContext, LocalNode } from '../../../src/cluster/jobs/index.ts';
-import { ShardSplitter } from '../../../src/cluster/jobs/shard-splitter.ts';
+import { ShardSplitter } from '../../../src/cluster/jobs/shards/shard-splitter.ts';
 import { THRESHOLDS } from '../../../src/state/controller/index.ts';
 import { waitingClock } from '../../support/waiting-clock.ts';
 import { drain } from '../../support/world.ts';

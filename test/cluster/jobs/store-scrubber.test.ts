@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Folder } from '../../../src/cluster/backup/index.ts';
+import { Folder } from '../../../src/cluster/backups/index.ts';
 import { type FileSet, StoreScrubber } from '../../../src/cluster/jobs/backups/store-scrubber.ts';
 import type { JobContext } from '../../../src/cluster/jobs/index.ts';
 import { nodeHost } from '../../../src/platform/system/index.ts';

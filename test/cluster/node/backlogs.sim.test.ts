@@ -6,7 +6,7 @@ import { Backlogs } from '../../../src/cluster/node/data/backlogs.ts';
 import type { DataReplica } from '../../../src/cluster/node/hosting/replicas.ts';
 import { encodeStoredItem, storageKey } from '../../../src/state/item/index.ts';
 import type { DataCommand } from '../../../src/state/store/index.ts';
-import { IndexOutbox } from '../../../src/state/store/index-outbox.ts';
+import { IndexOutbox } from '../../../src/state/store/indexes/index-outbox.ts';
 import { install, TestReplica, write } from '../../state/store/machine.ts';
 import { keyOf } from '../../support/world.ts';
 

@@ -9,7 +9,7 @@ import {
   encodeResult,
   type SessionTag,
 } from '../../../src/state/store/index.ts';
-import { Sessions } from '../../../src/state/store/sessions.ts';
+import { Sessions } from '../../../src/state/store/retries/sessions.ts';
 import { WRITTEN } from './fake-cluster.ts';
 
 const SHARDS = 6;

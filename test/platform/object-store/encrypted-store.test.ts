@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { BackupStore } from '../../../src/base/ports/index.ts';
 import { MissingKeyError, StoreError } from '../../../src/base/ports/index.ts';
-import { DamagedError, Folder, MemoryStore } from '../../../src/cluster/backup/index.ts';
+import { DamagedError, Folder, MemoryStore } from '../../../src/cluster/backups/index.ts';
 import {
   EncryptedStore,
   NODE_CODEC,

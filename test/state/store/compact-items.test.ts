@@ -11,8 +11,8 @@ import {
   storageKey,
   type WriteOperation,
 } from '../../../src/state/item/index.ts';
+import { LayoutDictionary } from '../../../src/state/store/compact/layout-dictionary.ts';
 import { encodeShardPart, NO_SETTINGS, pendingEntries } from '../../../src/state/store/index.ts';
-import { LayoutDictionary } from '../../../src/state/store/layout-dictionary.ts';
 import { partOf } from '../../../src/state/store/queries/read-part.ts';
 import { recordsAfter } from '../../../src/state/store/queries/read-records.ts';
 import { itemsOf, recount } from '../../../src/state/store/queries/shard-contents.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../../src/state/item/index.ts';
 import type { DataCommand, GlobalEntry } from '../../../src/state/store/index.ts';
 import { entriesFrom, itemsOf, pendingEntries } from '../../../src/state/store/index.ts';
-import { ENTRY_LIFE_MS } from '../../../src/state/store/index-tombstones.ts';
+import { ENTRY_LIFE_MS } from '../../../src/state/store/indexes/index-tombstones.ts';
 import { contentOf, install, TestReplica, write } from './machine.ts';
 
 const INDEX: SecondaryIndex = {

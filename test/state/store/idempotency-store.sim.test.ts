@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { equalBytes, toHex } from '../../../src/base/bytes/index.ts';
-import { IdempotencyStore } from '../../../src/state/store/idempotency-store.ts';
 import { type DataCommand, RETRY_WINDOW_MS as WINDOW_MS } from '../../../src/state/store/index.ts';
+import { IdempotencyStore } from '../../../src/state/store/retries/idempotency-store.ts';
 import { MemoryEngine, type Write } from '../../../src/storage/engine/index.ts';
 import { Prng } from '../../support/prng.ts';
 import { snapshotOf, sourceOf } from '../../support/snapshots.ts';

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { mix128, state128, toHex, utf8 } from '../../../src/base/bytes/index.ts';
 import { NEWEST_LEVEL } from '../../../src/base/levels/index.ts';
 import { FINISHED_CALLS_MAX, FinishedCalls } from '../../../src/state/controller/finished-calls.ts';
-import { RetriedCalls } from '../../../src/state/store/retried-calls.ts';
-import { tokenOf } from '../../../src/state/store/retry-token.ts';
+import { RetriedCalls } from '../../../src/state/store/retries/retried-calls.ts';
+import { tokenOf } from '../../../src/state/store/retries/retry-token.ts';
 import type { Reader, Write } from '../../../src/storage/engine/index.ts';
 import { cursorOver } from '../../support/cursors.ts';
 

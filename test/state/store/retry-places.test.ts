@@ -1,7 +1,7 @@
 // Tokens are no cryptographic hashes, so that requests of two callers for different items can have the same one.
 import { expect, test, vi } from 'vitest';
 import { equalBytes } from '../../../src/base/bytes/index.ts';
-import { IdempotencyStore } from '../../../src/state/store/idempotency-store.ts';
+import { IdempotencyStore } from '../../../src/state/store/retries/idempotency-store.ts';
 import type { Write } from '../../../src/storage/engine/index.ts';
 import { counted, install, TestReplica, write } from './machine.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ByteWriter } from '../../../src/base/bytes/index.ts';
 import { DEADLINE_AHEAD_MAX_MS } from '../../../src/state/store/index.ts';
 import { SESSION_RANGE } from '../../../src/state/store/keys.ts';
-import { Sessions } from '../../../src/state/store/sessions.ts';
+import { Sessions } from '../../../src/state/store/retries/sessions.ts';
 import { MemoryEngine } from '../../../src/storage/engine/index.ts';
 import { cursorOver } from '../../support/cursors.ts';
 import { counted, install, TestReplica, write } from './machine.ts';

@@ -4,8 +4,8 @@ import type {
   Backups,
   FoundBackup,
   TableDefinition,
-} from '../../../cluster/backup/index.ts';
-import { BackupRefusal, DamagedError, isId } from '../../../cluster/backup/index.ts';
+} from '../../../cluster/backups/index.ts';
+import { BackupRefusal, DamagedError, isId } from '../../../cluster/backups/index.ts';
 import type { Table } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { authorizeItems } from '../access/authorize.ts';

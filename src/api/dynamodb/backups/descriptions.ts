@@ -1,4 +1,4 @@
-import type { BackupEntry, FoundBackup } from '../../../cluster/backup/index.ts';
+import type { BackupEntry, FoundBackup } from '../../../cluster/backups/index.ts';
 import type { TableSpec } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';

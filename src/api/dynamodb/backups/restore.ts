@@ -1,4 +1,4 @@
-import { restoredSpec, type TableSnapshot } from '../../../cluster/backup/index.ts';
+import { restoredSpec, type TableSnapshot } from '../../../cluster/backups/index.ts';
 import {
   type GlobalIndexSpec,
   type IndexProjection,

@@ -1,6 +1,6 @@
 import { toHex, utf8 } from '../../../base/bytes/index.ts';
-import type { Backups, Transfer, TransferDraft } from '../../../cluster/backup/index.ts';
-import { Transfers } from '../../../cluster/backup/index.ts';
+import type { Backups, Transfer, TransferDraft } from '../../../cluster/backups/index.ts';
+import { Transfers } from '../../../cluster/backups/index.ts';
 import type { ClusterMap, TransferJob, TransferKind } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { tableArn } from '../arn.ts';

@@ -1,4 +1,4 @@
-import type { BackupEntry } from '../../../cluster/backup/index.ts';
+import type { BackupEntry } from '../../../cluster/backups/index.ts';
 import { backupsOf, obstacleToBackup } from '../../../state/controller/index.ts';
 import {
   backupArn,

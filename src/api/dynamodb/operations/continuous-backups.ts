@@ -13,7 +13,7 @@ import {
   type TableSnapshot,
   tablesAt,
   wholeSeconds,
-} from '../../../cluster/backup/index.ts';
+} from '../../../cluster/backups/index.ts';
 import { recordWith, type Table } from '../../../state/controller/index.ts';
 import {
   authorizeStored,

@@ -1,11 +1,11 @@
 import { fromMs, isKeyPrefix, toMs, wait } from '../../../base/ports/index.ts';
-import type { Backups, ExportPlan, Transfer } from '../../../cluster/backup/index.ts';
+import type { Backups, ExportPlan, Transfer } from '../../../cluster/backups/index.ts';
 import {
   exportFolderOf,
   isRestorableTo,
   nextSecond,
   SECOND,
-} from '../../../cluster/backup/index.ts';
+} from '../../../cluster/backups/index.ts';
 import type { ClusterMap, Table } from '../../../state/controller/index.ts';
 import type { Place } from '../../policy/index.ts';
 import { authorizeBucket } from '../access/authorize.ts';

@@ -1,5 +1,5 @@
 import { isListedPrefix } from '../../../base/ports/index.ts';
-import type { ImportPlan, Transfer } from '../../../cluster/backup/index.ts';
+import type { ImportPlan, Transfer } from '../../../cluster/backups/index.ts';
 import { newUuid } from '../../../cluster/router/index.ts';
 import { BAD_ROWS, type KeyAttribute, type TableSpec } from '../../../state/controller/index.ts';
 import {

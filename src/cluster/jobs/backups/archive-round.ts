@@ -45,7 +45,7 @@ import {
   withLoss,
   withoutDamaged,
   withoutExpired,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';
 import type { GroupSurvey } from './group-survey.ts';

@@ -1,4 +1,4 @@
-import { archiveFolder, Folder, ownerOf } from '../../backup/index.ts';
+import { archiveFolder, Folder, ownerOf } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import type { Finding } from './archive-round.ts';

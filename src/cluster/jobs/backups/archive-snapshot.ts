@@ -1,8 +1,8 @@
 import { Semaphore } from '../../../base/budgets/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import type { ArchivePointer, ClusterMap } from '../../../state/controller/index.ts';
-import type { ArchiveIndex, EndedArchive, Head, HeadSettings } from '../../backup/index.ts';
-import { archiveFolder, DamagedError, Folder, idOf, numberOfName } from '../../backup/index.ts';
+import type { ArchiveIndex, EndedArchive, Head, HeadSettings } from '../../backups/index.ts';
+import { archiveFolder, DamagedError, Folder, idOf, numberOfName } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 
 const READS_MAX = 8;

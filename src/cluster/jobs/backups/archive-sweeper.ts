@@ -8,7 +8,7 @@ import {
   ownerOfCopy,
   ownersOf,
   sourcesIn,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import type { ArchiveSnapshot } from './archive-snapshot.ts';

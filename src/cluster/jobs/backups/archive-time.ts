@@ -1,7 +1,7 @@
 import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, fromMs, toMs } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
-import { afterSetback, aheadSince, timeText, type Window, wasBehind } from '../../backup/index.ts';
+import { afterSetback, aheadSince, timeText, type Window, wasBehind } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import { type ArchiveSnapshot, hasSealed, newArchive } from './archive-snapshot.ts';
 import type { GroupSurvey } from './group-survey.ts';

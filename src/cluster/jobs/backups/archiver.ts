@@ -9,7 +9,7 @@ import {
   isCopied,
 } from '../../../state/controller/index.ts';
 import type { AcknowledgedPosition, ArchiveState } from '../../../state/store/index.ts';
-import { type ArchivedTable, isDoneIn, nextSecond, randomHex } from '../../backup/index.ts';
+import { type ArchivedTable, isDoneIn, nextSecond, randomHex } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { ArchiveRound, isExpired } from './archive-round.ts';

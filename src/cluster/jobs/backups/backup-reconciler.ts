@@ -19,7 +19,7 @@ import {
   isBeingRestored,
   isId,
   putBase,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import { REQUEST_TIMEOUT_MS } from '../../router/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';

@@ -2,7 +2,7 @@ import { supports } from '../../../base/levels/index.ts';
 import { StoreError, wait } from '../../../base/ports/index.ts';
 import type { ClusterMap, Command, StoreClaim } from '../../../state/controller/index.ts';
 import { claimOf, isSamePlace } from '../../../state/controller/index.ts';
-import { claimFolder, Folder, numberedName, numberOfName, randomHex } from '../../backup/index.ts';
+import { claimFolder, Folder, numberedName, numberOfName, randomHex } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 

@@ -1,5 +1,5 @@
 import { CLOCK_SKEW_MS, fromMs } from '../../../base/ports/index.ts';
-import type { Window } from '../../backup/index.ts';
+import type { Window } from '../../backups/index.ts';
 
 /** The monotonic clock may gain or lose this share on the time of day. */
 const DRIFT = 1 / 4;

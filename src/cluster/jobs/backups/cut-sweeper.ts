@@ -3,7 +3,7 @@ import { lookupOf, recordWith } from '../../../state/controller/index.ts';
 import { encodeCommand, imagesFrom, savedImages } from '../../../state/store/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
-import { ShardRounds } from '../shard-rounds.ts';
+import { ShardRounds } from '../shards/shard-rounds.ts';
 
 /** The interval of the scan for orphaned saved images. A move can leave some behind. */
 const LOOK_MS = 30_000;

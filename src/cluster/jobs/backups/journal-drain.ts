@@ -1,8 +1,8 @@
 import type { GroupId } from '../../../state/controller/index.ts';
 import type { AcknowledgedPosition, ArchiveSegment } from '../../../state/store/index.ts';
 import { readRecords } from '../../../state/store/index.ts';
-import type { KeyVersion, Run, RunWriter } from '../../backup/index.ts';
-import { compareVersions, withoutTable } from '../../backup/index.ts';
+import type { KeyVersion, Run, RunWriter } from '../../backups/index.ts';
+import { compareVersions, withoutTable } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 
 /** The records of one run are sorted in one turn, and are in memory together. */

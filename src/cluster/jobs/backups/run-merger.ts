@@ -9,7 +9,7 @@ import {
   randomHex,
   readRun,
   runsToMerge,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import type { Finding } from './archive-round.ts';

@@ -1,8 +1,8 @@
 import { fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap, TableSpec } from '../../../state/controller/index.ts';
 import { recordChanges, recordWith } from '../../../state/controller/index.ts';
-import type { ClusterSettings, Dated, FlatSettings } from '../../backup/index.ts';
-import { definitionOf, flatSettings, settingsOf } from '../../backup/index.ts';
+import type { ClusterSettings, Dated, FlatSettings } from '../../backups/index.ts';
+import { definitionOf, flatSettings, settingsOf } from '../../backups/index.ts';
 
 /**
  * A round takes the changes within seconds, unless the store is unavailable. Changes that are dropped earlier get the time of the next one.

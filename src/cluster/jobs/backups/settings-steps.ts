@@ -1,6 +1,6 @@
 import { fromMs } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
-import type { ArchiveIndex, Dated, HeadSettings, Undo } from '../../backup/index.ts';
+import type { ArchiveIndex, Dated, HeadSettings, Undo } from '../../backups/index.ts';
 import {
   commonSettings,
   commonSpec,
@@ -9,7 +9,7 @@ import {
   unarchivedUndos,
   undosFrom,
   withUndos,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import type { SettingsChanges } from './settings-log.ts';
 
 /** Adds to the histories of an archive how the settings have changed since its last head (P18). */

@@ -1,5 +1,5 @@
 import type { FileList, FileRef } from '../../../state/controller/index.ts';
-import { type Base, DamagedError, type Folder, filesOf, partsOf } from '../../backup/index.ts';
+import { type Base, DamagedError, type Folder, filesOf, partsOf } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 
 /** A pass follows the last one after this many intervals of the archive, or later if it had to list and read much. */

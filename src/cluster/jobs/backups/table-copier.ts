@@ -9,8 +9,8 @@ import type {
 } from '../../../state/controller/index.ts';
 import { firstNotBelow, lookupOf, recordWith, united } from '../../../state/controller/index.ts';
 import { type CopiedSlice, copiedItems } from '../../../state/store/index.ts';
-import type { KeyVersion } from '../../backup/index.ts';
-import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backup/index.ts';
+import type { KeyVersion } from '../../backups/index.ts';
+import { DraftFolder, hashOf, ownerOfCopy, RunWriter, withoutTable } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner } from '../range-scan.ts';

@@ -6,13 +6,13 @@ import type { HashRange, Table, TableId } from '../../../state/controller/index.
 import { lookupOf, missingIn, recordWith } from '../../../state/controller/index.ts';
 import { inForm, jsonLengthOf } from '../../../state/item/index.ts';
 import { encodeCommand, type LoadItemsCommand, type Shard } from '../../../state/store/index.ts';
-import type { KeyVersion } from '../../backup/index.ts';
-import { DamagedError, hashOf, itemsFrom, withoutTable, withTable } from '../../backup/index.ts';
+import type { KeyVersion } from '../../backups/index.ts';
+import { DamagedError, hashOf, itemsFrom, withoutTable, withTable } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { type RangeScan, RangeScanner } from '../range-scan.ts';
 import { servedHere } from '../served-shard.ts';
-import { isConfigured } from '../shard-steps.ts';
+import { isConfigured } from '../shards/shard-steps.ts';
 
 /** The maximum number of shards that a node loads concurrently. Each has one file of the base in memory, and a bounded part of the runs. */
 const SHARDS_MAX = 2;

@@ -4,7 +4,7 @@ import { invariant } from '../../../base/invariant/index.ts';
 import { CLOCK_ERROR_MS, fromMs, toMs } from '../../../base/ports/index.ts';
 import { type ClusterMap, type RestoreSource, shareOf } from '../../../state/controller/index.ts';
 import { decodeBase64, decodeStoredItem, encodeBase64 } from '../../../state/item/index.ts';
-import type { ExportedFile, ExportPlan, KeyVersion } from '../../backup/index.ts';
+import type { ExportedFile, ExportPlan, KeyVersion } from '../../backups/index.ts';
 import {
   ALL_HASHES,
   archiveFolder,
@@ -13,7 +13,7 @@ import {
   isRestorableTo,
   itemsFrom,
   TransferError,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import type { TransferTask } from './transfer-task.ts';
 
 interface ExportState {

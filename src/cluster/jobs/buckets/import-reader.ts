@@ -9,8 +9,8 @@ import {
   storageKey,
   storedFormOf,
 } from '../../../state/item/index.ts';
-import type { FileRow, ImportPlan, KeyVersion, NamedBucket } from '../../backup/index.ts';
-import { withoutTable } from '../../backup/index.ts';
+import type { FileRow, ImportPlan, KeyVersion, NamedBucket } from '../../backups/index.ts';
+import { withoutTable } from '../../backups/index.ts';
 import { deleteRuns, dueRuns, type ImportRun, mergedRun, sortedRun } from './import-runs.ts';
 import type { TransferTask } from './transfer-task.ts';
 

@@ -1,4 +1,4 @@
-import type { KeyVersion, Run } from '../../backup/index.ts';
+import type { KeyVersion, Run } from '../../backups/index.ts';
 import {
   ALL_HASHES,
   compareVersions,
@@ -6,7 +6,7 @@ import {
   merged,
   RunWriter,
   readRun,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import type { TransferTask } from './transfer-task.ts';
 
 // The external sort of an import. Each run that is read has one file in memory, so that their number is bounded.

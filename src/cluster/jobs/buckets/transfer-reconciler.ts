@@ -10,7 +10,7 @@ import {
   TransferFolders,
   type TransferRequest,
   timeOfId,
-} from '../../backup/index.ts';
+} from '../../backups/index.ts';
 import { Garbage } from '../backups/garbage.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';

@@ -1,7 +1,7 @@
 import type { Command, TransferJob } from '../../../state/controller/index.ts';
 import { storeIdOf, transfersOf } from '../../../state/controller/index.ts';
-import type { Folder, ItemFormats } from '../../backup/index.ts';
-import { BackupRefusal, NamedBucket, TransferError, TransferFolders } from '../../backup/index.ts';
+import type { Folder, ItemFormats } from '../../backups/index.ts';
+import { BackupRefusal, NamedBucket, TransferError, TransferFolders } from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 

@@ -14,8 +14,8 @@ import {
   string,
   text,
 } from '../../../base/schema/index.ts';
-import type { BackupRequest, ClusterSource } from '../../../cluster/backup/index.ts';
-import { DAY_MS, isId } from '../../../cluster/backup/index.ts';
+import type { BackupRequest, ClusterSource } from '../../../cluster/backups/index.ts';
+import { DAY_MS, isId } from '../../../cluster/backups/index.ts';
 
 const NAME = text(/^[a-zA-Z0-9_.-]{3,255}$/);
 const ID = refine(string, 'an id', isId);

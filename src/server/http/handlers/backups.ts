@@ -1,6 +1,6 @@
 import { mayAdminister } from '../../../api/policy/index.ts';
 import { MissingKeyError, StoreError } from '../../../base/ports/index.ts';
-import { BackupRefusal, DamagedError } from '../../../cluster/backup/index.ts';
+import { BackupRefusal, DamagedError } from '../../../cluster/backups/index.ts';
 import { errorReply, jsonReply } from '../replies.ts';
 import type { HttpReply, HttpRequest } from '../request.ts';
 import type { AdminService } from '../service.ts';

@@ -17,7 +17,7 @@ export interface Holdings {
   readonly shards: readonly HeldShard[];
 }
 
-/** A copy of a shard, as its group records it (store/shards.ts). */
+/** A copy of a shard, as its group records it (store/shards/shards.ts). */
 export interface HeldShard extends HashRange {
   readonly id: ShardId;
   readonly table: TableId;

@@ -2,8 +2,8 @@ import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
 import { copyBytes, MalformedError, readU32, writeU32 } from '../../../base/bytes/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { readList } from '../../item/index.ts';
-import type { ChangeLog, ChangeReaders } from '../change-log.ts';
 import { itemKey } from '../keys.ts';
+import type { ChangeLog, ChangeReaders } from '../shards/change-log.ts';
 import { encodeJsonValue, type Layouts, selfContained } from '../stored-value.ts';
 import type { Mark } from './mark.ts';
 

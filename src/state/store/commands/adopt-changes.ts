@@ -7,7 +7,7 @@ import {
   readChanges,
   type StoredChange,
   writeChanges,
-} from '../pending-changes.ts';
+} from '../indexes/pending-changes.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 

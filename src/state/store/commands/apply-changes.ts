@@ -15,7 +15,7 @@ import {
   versionOfItem,
   writeChanges,
 } from '../regions/versions.ts';
-import type { ShardSettings } from '../settings.ts';
+import type { ShardSettings } from '../shards/settings.ts';
 import { type Layouts, stampIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { READ_BYTES_MAX } from './prepare.ts';

@@ -1,7 +1,7 @@
 import { levelFor, supports } from '../../../base/levels/index.ts';
 import { unlistedOf } from '../expiry/backfill.ts';
-import { noEntries } from '../index-sizes.ts';
-import { featureOf, readSettings, type ShardSettings, writeSettings } from '../settings.ts';
+import { noEntries } from '../indexes/index-sizes.ts';
+import { featureOf, readSettings, type ShardSettings, writeSettings } from '../shards/settings.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows } from './planned.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';

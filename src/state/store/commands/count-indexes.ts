@@ -1,8 +1,8 @@
 import { levelFor } from '../../../base/levels/index.ts';
-import { countEntries, noEntries } from '../index-sizes.ts';
+import { countEntries, noEntries } from '../indexes/index-sizes.ts';
+import { itemIn } from '../indexes/local-indexes.ts';
 import { storageKeyOf } from '../keys.ts';
-import { itemIn } from '../local-indexes.ts';
-import { lacksIndexSizes } from '../shards.ts';
+import { lacksIndexSizes } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';

@@ -2,7 +2,7 @@ import { MalformedError } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
 import { readList } from '../../item/index.ts';
 import { type Cut, imageTable } from '../backups/cuts.ts';
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 

@@ -14,8 +14,8 @@ import {
   noEntries,
   readIndexSizes,
   writeIndexSizes,
-} from '../index-sizes.ts';
-import type { Counts } from '../shards.ts';
+} from '../indexes/index-sizes.ts';
+import type { Counts } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readHash } from './new-shard.ts';
 import { follows, type Planned } from './planned.ts';

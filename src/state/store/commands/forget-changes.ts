@@ -1,6 +1,6 @@
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
-import type { RestOfChange } from '../pending-changes.ts';
+import type { RestOfChange } from '../indexes/pending-changes.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
 /** Global indexes have applied these changes (`PendingChange`), except those that are named. */

@@ -1,6 +1,7 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { adoptChanges } from './adopt-changes.ts';
 import { applyChanges } from './apply-changes.ts';
+import { sealJournal } from './close-timestamp.ts';
 import type { CommandKind } from './command-kind.ts';
 import { configureShard } from './configure-shard.ts';
 import { countIndexes } from './count-indexes.ts';
@@ -26,7 +27,6 @@ import { reclaimShards } from './reclaim-shards.ts';
 import { recountShard } from './recount-shard.ts';
 import { releaseResponses } from './release-responses.ts';
 import { rewriteItems } from './rewrite-items.ts';
-import { sealJournal } from './seal-journal.ts';
 import { settle } from './settle.ts';
 import { splitShard } from './split-shard.ts';
 import { trimJournal } from './trim-journal.ts';

@@ -1,7 +1,7 @@
 import { levelFor } from '../../../base/levels/index.ts';
 import type { Write } from '../../../storage/engine/index.ts';
 import { storageKeyOf } from '../keys.ts';
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';

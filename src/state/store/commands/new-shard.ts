@@ -1,6 +1,6 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
 import type { GroupState } from '../group-state.ts';
-import type { ShardState } from '../shards.ts';
+import type { ShardState } from '../shards/shards.ts';
 import { type Applied, done, refused } from './command-kind.ts';
 import { follows } from './planned.ts';
 import { checksOverlaps } from './rules.ts';

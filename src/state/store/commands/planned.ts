@@ -1,4 +1,4 @@
-import type { Shards } from '../shards.ts';
+import type { Shards } from '../shards/shards.ts';
 
 /** A command that follows from the controller's map. `config` is the number of that map. */
 export interface Planned {

@@ -12,7 +12,7 @@ import { unitedMarks } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
+import { RETRY_TOKEN_BYTES } from '../retries/retry-token.ts';
 import { type Attempt, readAttempt, writeAttempt } from '../transactions/attempt.ts';
 import { ballot, type Candidate, evaluateTogether } from '../transactions/ballot.ts';
 import { commitItem, newMark } from '../transactions/commit.ts';

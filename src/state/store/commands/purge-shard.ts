@@ -4,7 +4,7 @@ import type { StoragePlace } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { changesAfter, shardKey } from '../keys.ts';
 import { type MoveCursor, SECTION_LIST, START } from '../sections/sections.ts';
-import { beginPurge, isIncomplete, type Shard } from '../shards.ts';
+import { beginPurge, isIncomplete, type Shard } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { follows, type Planned } from './planned.ts';
 import { checksOverlaps } from './rules.ts';

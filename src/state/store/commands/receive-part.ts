@@ -4,7 +4,7 @@ import type { Write } from '../../../storage/engine/index.ts';
 import { NO_CUTS } from '../backups/cuts.ts';
 import { contentsText, isCounted, isSameContents, noContents } from '../contents.ts';
 import { unlistedOf } from '../expiry/backfill.ts';
-import { isMiscounted } from '../index-sizes.ts';
+import { isMiscounted } from '../indexes/index-sizes.ts';
 import { isStorable } from '../keys.ts';
 import {
   isSamePlace,
@@ -15,8 +15,8 @@ import {
   writeMoveCursor,
 } from '../sections/sections.ts';
 import { decodeShardPart, type ShardEnd } from '../sections/shard-part.ts';
-import { newerSettings } from '../settings.ts';
-import { beginPurge, type Shard } from '../shards.ts';
+import { newerSettings } from '../shards/settings.ts';
+import { beginPurge, type Shard } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { checksOverlaps } from './rules.ts';
 

@@ -1,7 +1,7 @@
 import { levelFor } from '../../../base/levels/index.ts';
 import { readList } from '../../item/index.ts';
-import { NO_SETTINGS, newerSettings } from '../settings.ts';
-import { beginPurge } from '../shards.ts';
+import { NO_SETTINGS, newerSettings } from '../shards/settings.ts';
+import { beginPurge } from '../shards/shards.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type NewShard, readNewShard, writeNewShard } from './new-shard.ts';
 import { follows } from './planned.ts';

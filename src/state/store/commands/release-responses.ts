@@ -1,5 +1,5 @@
 import { levelFor } from '../../../base/levels/index.ts';
-import type { SessionTag } from '../sessions.ts';
+import type { SessionTag } from '../retries/sessions.ts';
 import { type CommandKind, done } from './command-kind.ts';
 
 /**

@@ -4,7 +4,7 @@ import type { Pair, Write } from '../../../storage/engine/index.ts';
 import { countIn, countOut, itemHashIn } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
 import { storageKeyOf } from '../keys.ts';
-import { countersOf, type Shard } from '../shards.ts';
+import { countersOf, type Shard } from '../shards/shards.ts';
 import { isJsonValue, openStoredValue, stampIn, versionIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { type ScanCommand, type StepLimit, scanCodec, scanStep } from './shard-scan.ts';

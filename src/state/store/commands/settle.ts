@@ -5,7 +5,7 @@ import { readList, type StoragePlace } from '../../item/index.ts';
 import { type Mark, readMark, writeMark } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import { ItemChange } from '../item-change.ts';
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 import {
   type ItemId,
   readItemId,

@@ -10,9 +10,9 @@ import {
 } from '../../item/index.ts';
 import { assertCounted, countIn, countOut, itemHashIn } from '../contents.ts';
 import type { GroupState } from '../group-state.ts';
-import { ENTRIES_MAX, type ENTRY_LIFE_MS } from '../index-tombstones.ts';
+import { ENTRIES_MAX, type ENTRY_LIFE_MS } from '../indexes/index-tombstones.ts';
 import { isStorable, itemKey } from '../keys.ts';
-import { countersOf, type Shard } from '../shards.ts';
+import { countersOf, type Shard } from '../shards/shards.ts';
 import { versionIn } from '../stored-value.ts';
 import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';

@@ -1,6 +1,6 @@
 import { type ByteReader, type ByteWriter, MalformedError } from '../../../base/bytes/index.ts';
-import { RETRY_TOKEN_BYTES, type RetryToken } from '../retry-token.ts';
-import type { SessionTag } from '../sessions.ts';
+import { RETRY_TOKEN_BYTES, type RetryToken } from '../retries/retry-token.ts';
+import type { SessionTag } from '../retries/sessions.ts';
 
 /** The header of a single write or a batch: the shard, and the session and retry token that make it take effect once (S1). */
 export interface WriteHead extends SessionTag {

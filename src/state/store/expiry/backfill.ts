@@ -1,5 +1,5 @@
 import { compareBytes } from '../../../base/bytes/index.ts';
-import type { ShardSettings } from '../settings.ts';
+import type { ShardSettings } from '../shards/settings.ts';
 
 // Each shard records from which storage key on its items may lack their entries in the expiry index.
 

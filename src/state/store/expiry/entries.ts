@@ -2,7 +2,7 @@ import { equalBytes, readU64, writeU64 } from '../../../base/bytes/index.ts';
 import { type Range, STATE_KEY_BYTES_MAX, type Write } from '../../../storage/engine/index.ts';
 import { PathReader } from '../../item/index.ts';
 import { EXPIRY } from '../keys.ts';
-import type { ExpirySettings } from '../settings.ts';
+import type { ExpirySettings } from '../shards/settings.ts';
 import { type Layouts, openStoredValue, weightOf } from '../stored-value.ts';
 
 // The expiry index has one entry for each item that has the attribute for its time to live (X3):

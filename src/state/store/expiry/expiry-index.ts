@@ -1,6 +1,6 @@
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { storagePlace } from '../../item/index.ts';
-import type { ShardSettings } from '../settings.ts';
+import type { ShardSettings } from '../shards/settings.ts';
 import type { Layouts } from '../stored-value.ts';
 import { changeEntry, entriesFromSetting, entryIn } from './entries.ts';
 

@@ -1,7 +1,7 @@
 import { equalBytes, toHex } from '../../../base/bytes/index.ts';
 import { storagePlace } from '../../item/index.ts';
+import { pairsIn } from '../indexes/local-indexes.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
-import { pairsIn } from '../local-indexes.ts';
 import type { Query } from '../queries/query.ts';
 import { entriesFromSetting, entryIn, entryOf } from './entries.ts';
 

@@ -1,5 +1,5 @@
 import type { StoredItem } from '../../item/index.ts';
-import type { StreamSettings } from '../settings.ts';
+import type { StreamSettings } from '../shards/settings.ts';
 import type { Change } from './record.ts';
 
 /** What a stream keeps of a write. */

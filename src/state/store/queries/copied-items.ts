@@ -3,7 +3,7 @@ import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/eng
 import { CompactItem, type StoredItem, tableEnd } from '../../item/index.ts';
 import { imageTable, inTable, spaceOf } from '../backups/cuts.ts';
 import { itemKey, storageKeyOf } from '../keys.ts';
-import type { Shard, Shards } from '../shards.ts';
+import type { Shard, Shards } from '../shards/shards.ts';
 import { type Layouts, openStoredValue } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 

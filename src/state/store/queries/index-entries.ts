@@ -6,9 +6,9 @@ import {
   type FilledPart,
   type FillLimits,
   type GlobalEntry,
-} from '../global-indexes.ts';
+} from '../indexes/global-indexes.ts';
 import { itemKey } from '../keys.ts';
-import { NO_SETTINGS } from '../settings.ts';
+import { NO_SETTINGS } from '../shards/settings.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** A change that global indexes have yet to apply, and what they have to apply because of it. */

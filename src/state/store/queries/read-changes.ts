@@ -1,6 +1,11 @@
 import { ByteReader, copyBytes } from '../../../base/bytes/index.ts';
 import { levelFor } from '../../../base/levels/index.ts';
-import { readChanges, type StoredChange, storedChanges, writeChanges } from '../pending-changes.ts';
+import {
+  readChanges,
+  type StoredChange,
+  storedChanges,
+  writeChanges,
+} from '../indexes/pending-changes.ts';
 import { type Query, type QueryKind, WRONG_SHARD } from './query.ts';
 
 /** Asks for what global indexes have yet to apply of a shard that the group has fenced: some changes after the one with this id. */

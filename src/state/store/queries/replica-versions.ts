@@ -5,7 +5,7 @@ import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
 import { collectableUpTo, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
 import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
-import type { Shard, Shards } from '../shards.ts';
+import type { Shard, Shards } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 

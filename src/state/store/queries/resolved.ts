@@ -1,6 +1,6 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
 import type { GroupState } from '../group-state.ts';
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 
 // Archives and global tables both compute a resolved timestamp: one that no later change of a table can have. Each has its own clock.
 

@@ -3,7 +3,12 @@ import { levelFor } from '../../../base/levels/index.ts';
 import { readCondition, readList, writeCondition } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { itemKey } from '../keys.ts';
-import { readNames, readVectorSettings, writeNames, writeVectorSettings } from '../settings.ts';
+import {
+  readNames,
+  readVectorSettings,
+  writeNames,
+  writeVectorSettings,
+} from '../shards/settings.ts';
 import { blockRowsOf } from '../vectors/block.ts';
 import { strideOf } from '../vectors/codes.ts';
 import { SEARCH_BYTES_MAX } from '../vectors/ranking.ts';

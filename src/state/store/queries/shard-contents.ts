@@ -1,10 +1,10 @@
 import type { StoredItem } from '../../item/index.ts';
 import { type Contents, countIn, itemHashIn, noContents } from '../contents.ts';
+import { indexFaults, pairsIn } from '../indexes/local-indexes.ts';
 import { storageKeyOf } from '../keys.ts';
-import { indexFaults, pairsIn } from '../local-indexes.ts';
 import { takeItems } from '../sections/items.ts';
 import type { ShardPart } from '../sections/shard-part.ts';
-import type { ShardRange } from '../shards.ts';
+import type { ShardRange } from '../shards/shards.ts';
 import { decodeStoredValue, isJsonValue } from '../stored-value.ts';
 import type { Query } from './query.ts';
 

@@ -1,7 +1,7 @@
 import { SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { countsWithout } from '../commands/divide-shard.ts';
 import { countMore, isDividing, splittable, uncountedPart } from '../commands/split-shard.ts';
-import type { Counts } from '../shards.ts';
+import type { Counts } from '../shards/shards.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 
 /** The number of items and of bytes in one slice, which takes less than 5 ms (E7). */

@@ -2,7 +2,7 @@ import { afterKey, type Hash64 } from '../../../base/bytes/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { compareHash, hashToHex, storagePlace } from '../../item/index.ts';
 import { storageKeyOf } from '../keys.ts';
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 import { sizeIn } from '../stored-value.ts';
 import { type Ahead, type Query, withAhead } from './query.ts';
 

@@ -1,5 +1,5 @@
 import { FIRST_LEVEL } from '../../../base/levels/index.ts';
-import { completeSizes } from '../index-sizes.ts';
+import { completeSizes } from '../indexes/index-sizes.ts';
 import type { QueryKind } from './query.ts';
 
 /** Asks for the number and size of the items that the group has of a table. */

@@ -2,7 +2,7 @@ import type { Write } from '../../../storage/engine/index.ts';
 import type { GroupState } from '../group-state.ts';
 import { type JournalRecord, readRecords } from '../journal/record.ts';
 import { feedStream } from '../journal/segment.ts';
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 import type { ReplicatedChange } from './versions.ts';
 
 // A record of a feed has the timestamp as its version. A deletion has no size, and uses that field for the difference between its date and

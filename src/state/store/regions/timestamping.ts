@@ -1,8 +1,8 @@
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import type { Action, StoredItem, WriteEffect } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
-import type { ReplicationSettings } from '../settings.ts';
-import type { Shard } from '../shards.ts';
+import type { ReplicationSettings } from '../shards/settings.ts';
+import type { Shard } from '../shards/shards.ts';
 import { stampIn } from '../stored-value.ts';
 import { appendToFeeds } from './feeds.ts';
 import { setTombstone, tombstoneOf } from './tombstones.ts';

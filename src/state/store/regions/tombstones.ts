@@ -2,9 +2,9 @@ import { readU32 } from '../../../base/bytes/index.ts';
 import type { Timestamp } from '../../../base/ports/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
-import type { ChangeLog, ChangeReaders } from '../change-log.ts';
 import { itemKey } from '../keys.ts';
-import type { ShardSettings } from '../settings.ts';
+import type { ChangeLog, ChangeReaders } from '../shards/change-log.ts';
+import type { ShardSettings } from '../shards/settings.ts';
 import {
   decodeStoredValue,
   encodeJsonValue,

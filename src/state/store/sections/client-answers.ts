@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
-import type { RetryEntry } from '../retry-generation.ts';
-import { RETRY_TOKEN_BYTES } from '../retry-token.ts';
+import type { RetryEntry } from '../retries/retry-generation.ts';
+import { RETRY_TOKEN_BYTES } from '../retries/retry-token.ts';
 import type { ShardSection } from './section.ts';
 
 /** The number of remembered responses that one part scans. They include those for other shards of the group. */

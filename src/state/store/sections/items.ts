@@ -12,9 +12,9 @@ import {
   type Write,
 } from '../../../storage/engine/index.ts';
 import { type Contents, countIn, countOut, itemHashIn } from '../contents.ts';
-import { countEntries } from '../index-sizes.ts';
+import { countEntries } from '../indexes/index-sizes.ts';
+import { indexWrites, itemIn } from '../indexes/local-indexes.ts';
 import { changesAfter, itemKey, sequenceIn, storageKeyOf } from '../keys.ts';
-import { indexWrites, itemIn } from '../local-indexes.ts';
 import { isKeyOfItem, noteTombstones } from '../regions/tombstones.ts';
 import { isJsonValue, type Layouts, selfContained, weightOf } from '../stored-value.ts';
 import type { CopySource, PartRoom, PurgeTarget, ShardSection } from './section.ts';

@@ -1,4 +1,4 @@
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 import type { CopySource } from './section.ts';
 import { type MoveCursor, type Pieces, SECTION_LIST, type SectionName } from './sections.ts';
 import type { ShardPart } from './shard-part.ts';

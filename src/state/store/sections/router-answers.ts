@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
 import { encodeAgain, outcomeOf } from '../commands/result.ts';
-import type { MovedAnswer } from '../sessions.ts';
+import type { MovedAnswer } from '../retries/sessions.ts';
 import type { ShardSection } from './section.ts';
 
 /** The size of a remembered response besides its result, at most, in bytes. */

@@ -1,12 +1,12 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
 import type { Range, Reader, Write } from '../../../storage/engine/index.ts';
 import type { StoragePlace } from '../../item/index.ts';
+import type { LayoutDictionary } from '../compact/layout-dictionary.ts';
 import type { Contents } from '../contents.ts';
 import type { ExpiringShard, ExpiryIndex } from '../expiry/expiry-index.ts';
-import type { IdempotencyStore } from '../idempotency-store.ts';
-import type { IndexSizes } from '../index-sizes.ts';
-import type { LayoutDictionary } from '../layout-dictionary.ts';
-import type { Sessions } from '../sessions.ts';
+import type { IndexSizes } from '../indexes/index-sizes.ts';
+import type { IdempotencyStore } from '../retries/idempotency-store.ts';
+import type { Sessions } from '../retries/sessions.ts';
 import type { Ledger } from '../transactions/ledger.ts';
 
 /**

@@ -1,7 +1,12 @@
 import { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
 import { type Cut, readCuts, writeCuts } from '../backups/cuts.ts';
 import { type Contents, readContents, writeContents } from '../contents.ts';
-import { NO_SETTINGS, readSettings, type ShardSettings, writeSettings } from '../settings.ts';
+import {
+  NO_SETTINGS,
+  readSettings,
+  type ShardSettings,
+  writeSettings,
+} from '../shards/settings.ts';
 import {
   type MoveCursor,
   type Pieces,

@@ -10,8 +10,8 @@ import {
   type WriteOutcome,
 } from '../../item/index.ts';
 import type { GroupState } from '../group-state.ts';
-import type { PlacedToken } from '../retry-generation.ts';
-import type { RetryToken } from '../retry-token.ts';
+import type { PlacedToken } from '../retries/retry-generation.ts';
+import type { RetryToken } from '../retries/retry-token.ts';
 import {
   type Attempt,
   countedBytes,

@@ -4,7 +4,7 @@ import { voidOpenCuts } from '../backups/cuts.ts';
 import { type Mark, NO_MARK } from '../backups/mark.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ItemChange } from '../item-change.ts';
-import type { Shard } from '../shards.ts';
+import type { Shard } from '../shards/shards.ts';
 import type { RequestToken } from './request-token.ts';
 
 export interface CommittedItem {

@@ -6,9 +6,9 @@ import {
   state128,
   writeU32,
 } from '../../../base/bytes/index.ts';
-import type { RetryKind } from '../idempotency-store.ts';
 import { TOKEN_KEYS } from '../keys.ts';
-import { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from '../retry-token.ts';
+import type { RetryKind } from '../retries/idempotency-store.ts';
+import { type ClientAttempt, RETRY_TOKEN_BYTES, type RetryToken } from '../retries/retry-token.ts';
 
 /** A ClientRequestToken: the transaction takes effect once, however many requests have it (T7). */
 export interface RequestToken {

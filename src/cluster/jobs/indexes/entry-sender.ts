@@ -1,0 +1,180 @@
+import { nameOf } from '../../../base/bytes/index.ts';
+import { supports } from '../../../base/levels/index.ts';
+import { wait } from '../../../base/ports/index.ts';
+import { type GroupId, recordWith, type ShardRecord } from '../../../state/controller/index.ts';
+import { inForm, jsonLengthOf, storagePlace } from '../../../state/item/index.ts';
+import {
+  type CommandResult,
+  decodeResult,
+  ENTRIES_MAX,
+  encodeCommand,
+  type GlobalEntry,
+} from '../../../state/store/index.ts';
+import { type ClusterClient, heldBeside, type RoutingTable } from '../../router/index.ts';
+
+/** The size of the entries in one command, roughly, since an entry is never divided. */
+const COMMAND_BYTES = 256 * 1024;
+
+/** A group whose disk is full gets only removals for this long, in milliseconds. */
+export const DISK_FULL_MS = 1_000;
+
+/** The delay of a late entry in the simulator, in milliseconds. */
+const LATE_MS = 2_000;
+
+/** The entries of one command, which go to one shard of an index. */
+interface Batch {
+  readonly shard: ShardRecord;
+  readonly entries: Omit<GlobalEntry, 'index'>[];
+  /** Their keys, by `nameOf`. */
+  readonly names: string[];
+  bytes: number;
+}
+
+export interface Sent {
+  /** The keys of the entries that were applied, by `nameOf`. It grows until {@link Sent.late} resolves. */
+  readonly taken: ReadonlySet<string>;
+  /**
+   * A group has refused entries only because the sender did not know its session time. It is known
+   * now, so that the next message succeeds.
+   */
+  readonly isExpired: boolean;
+  /** New entries were held back, because the disk of their group is full (L4). */
+  readonly isDiskFull: boolean;
+  /** Resolves when the groups have answered that did not in time. Undefined: all have. */
+  readonly late: Promise<void> | undefined;
+}
+
+/** Sends entries of global indexes to the groups that have them (I2). */
+export class EntrySender {
+  readonly #known: Known;
+
+  /** `patienceMs` is how long one message waits for the responses of the groups. Without it, a message waits for all of them. */
+  constructor(client: ClusterClient, patienceMs?: number) {
+    this.#known = { client, patienceMs, times: new Map(), silent: new Set(), fullUntil: new Map() };
+  }
+
+  /** Must be called before the items are read. */
+  begin(): Sending {
+    return new Sending(this.#known);
+  }
+}
+
+/** The values that all messages of a sender have in common. */
+interface Known {
+  readonly client: ClusterClient;
+  readonly patienceMs: number | undefined;
+  /** For each group, a session time that it has reached. */
+  readonly times: Map<GroupId, number>;
+  /** Groups that have yet to answer an earlier message. They get no other one meanwhile. */
+  readonly silent: Set<GroupId>;
+  /** The monotonic time until which each group is considered full. */
+  readonly fullUntil: Map<GroupId, number>;
+}
+
+/**
+ * One message to the indexes. Their groups have to refuse it if it comes so late that a newer one may be forgotten. Therefore the map and the
+ * session times are those from before the items were read: a shard that has moved since refuses its epoch, and a group in which much time has
+ * passed refuses the time.
+ */
+class Sending {
+  readonly #known: Known;
+  readonly #routing: RoutingTable;
+  readonly #times: ReadonlyMap<GroupId, number>;
+
+  constructor(known: Known) {
+    this.#known = known;
+    this.#routing = known.client.routing;
+    this.#times = new Map(known.times);
+  }
+
+  /**
+   * Sends the newest version of each entry. `map` is the number of a map that had the indexes: if
+   * one is missing in a newer map, it was deleted and needs nothing any more.
+   */
+  async send(entries: Iterable<GlobalEntry>, map: number): Promise<Sent> {
+    const newest = new Map<string, GlobalEntry>();
+    for (const entry of entries) {
+      const name = nameOf(entry.key);
+      if (entry.version > (newest.get(name)?.version ?? 0)) newest.set(name, entry);
+    }
+    const now = this.#known.client.clock.monotonic();
+    const isCompact = supports(this.#routing.map.level, 'compact-changes');
+    let isDiskFull = false;
+    const taken = new Set<string>();
+    const batches: Batch[] = [];
+    const open = new Map<number, Batch>();
+    for (const [name, entry] of newest) {
+      const shard = this.#routing.route(entry.index, storagePlace(entry.key).hash)?.shard;
+      if (!shard || this.#isDeleted(entry.index)) {
+        if (this.#routing.map.number >= map) taken.add(name);
+        continue;
+      }
+      if (this.#known.silent.has(shard.group)) continue;
+      if (heldBeside(this.#known.client, entry.index).includes(entry.index)) continue;
+      if (entry.item && now < (this.#known.fullUntil.get(shard.group) ?? now)) {
+        isDiskFull = true;
+        continue;
+      }
+      let batch = open.get(shard.id);
+      if (!batch || batch.entries.length === ENTRIES_MAX || batch.bytes >= COMMAND_BYTES) {
+        batch = { shard, entries: [], names: [], bytes: 0 };
+        open.set(shard.id, batch);
+        batches.push(batch);
+      }
+      const { key, version, item } = entry;
+      batch.entries.push({ key, version, item: item && inForm(item, isCompact) });
+      batch.names.push(name);
+      batch.bytes += key.length + (item ? jsonLengthOf(item) : 0);
+    }
+    let isExpired = false;
+    const waiting = new Set(batches);
+    const answers = batches.map(async (batch) => {
+      const result = await this.#sendBatch(batch);
+      if (result === 'done') for (const name of batch.names) taken.add(name);
+      if (result === 'expired') isExpired = true;
+      waiting.delete(batch);
+    });
+    const all = Promise.all(answers);
+    await this.#patiently(all);
+    if (waiting.size === 0) return { taken, isExpired, isDiskFull, late: undefined };
+    const { silent } = this.#known;
+    const groups = Array.from(waiting, ({ shard }) => shard.group);
+    for (const group of groups) silent.add(group);
+    const late = all.then(() => {
+      for (const group of groups) silent.delete(group);
+    });
+    return { taken, isExpired, isDiskFull, late };
+  }
+
+  /** Resolves when all groups have responded, or at the sender's timeout. */
+  #patiently(all: Promise<unknown>): Promise<unknown> {
+    const { client, patienceMs } = this.#known;
+    if (patienceMs === undefined) return all;
+    const ms = client.buggify('jobs: an index is not waited for') ? 0 : patienceMs;
+    return new Promise<unknown>((resolve, reject) => {
+      const timer = client.clock.after(ms, () => resolve(undefined));
+      all.finally(() => timer.cancel()).then(resolve, reject);
+    });
+  }
+
+  #isDeleted(index: number): boolean {
+    return recordWith(this.#routing.map.tables, index)?.status === 'DELETING';
+  }
+
+  async #sendBatch({
+    shard: { id: shard, epoch, group },
+    entries,
+  }: Batch): Promise<CommandResult['kind'] | undefined> {
+    const readAfter = this.#times.get(group) ?? 0;
+    const { client, times, fullUntil } = this.#known;
+    const { buggify, clock } = client;
+    if (buggify('jobs: an entry of an index comes late')) await wait(clock, LATE_MS);
+    const command = encodeCommand({ kind: 'update-entries', shard, epoch, readAfter, entries });
+    const reply = await client.askLeader({ kind: 'propose', group, command });
+    if (reply?.kind === 'disk-full') fullUntil.set(group, clock.monotonic() + DISK_FULL_MS);
+    if (reply?.kind !== 'result') return undefined;
+    const { kind, sessionTime } = decodeResult(reply.result);
+    times.set(group, Math.max(sessionTime, times.get(group) ?? 0));
+    return kind;
+  }
+}

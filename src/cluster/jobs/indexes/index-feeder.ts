@@ -1,0 +1,217 @@
+import { Semaphore } from '../../../base/budgets/index.ts';
+import { nameOf } from '../../../base/bytes/index.ts';
+import type { Clock } from '../../../base/ports/index.ts';
+import { type GroupId, recordWith, type TableId } from '../../../state/controller/index.ts';
+import {
+  encodeCommand,
+  type GlobalEntry,
+  owesOthersThan,
+  type PendingEntries,
+  pendingEntries,
+  type RestOfChange,
+} from '../../../state/store/index.ts';
+import { type ClusterClient, heldIndexesOf } from '../../router/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { JobRunner } from '../job-runner.ts';
+import type { LedGroup, LocalNode } from '../local-node.ts';
+import { DISK_FULL_MS, EntrySender } from './entry-sender.ts';
+import { OutboxCursor, type StepItems } from './outbox-cursor.ts';
+
+/** The longest pause after messages that came too late, in milliseconds. */
+const CONGESTED_MS_MAX = 5_000;
+
+/** The limits of one step: numbers of changes and of entries, and the size in bytes of all that is read and sent. One change may exceed them. */
+const CHANGES_MAX = 1_000;
+const ENTRIES_MAX = 2_000;
+const STEP_BYTES = 1024 * 1024;
+/** The steps that all tables of the node have in flight together. */
+const STEPS_MAX = 8;
+/**
+ * If a step has delivered at least this many entries and a small backlog has come meanwhile, the table is written steadily. The next step
+ * then waits for more changes, so that they share its four entries of the log. A reader cuts that short.
+ */
+const STEADY_ENTRIES = 16;
+const GATHER_MS = 40;
+/** The pause after a step in which some index has not applied everything, in milliseconds. */
+const PAUSE_MS = 50;
+/** The pause while a reader waits for the changes (D3). */
+const AWAITED_PAUSE_MS = 5;
+/** The pause grows by this multiple of the time spent reading the changes, since retries may fail for a long time. */
+const PAUSE_SHARE = 4;
+/** After this timeout, an unresponsive index no longer delays the delivery to the other indexes. */
+const PATIENCE_MS = 500;
+
+/**
+ * Brings the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends what the
+ * indexes have to apply, and notes which of them have done so. The next leader continues with the rest. A change that is sent again does no
+ * harm. Each table has steps of its own, so that a backlog of one does not delay the indexes of another (Q1).
+ */
+export class IndexFeeder {
+  readonly #node: LocalNode;
+  readonly #clock: Clock;
+  readonly #sender: EntrySender;
+  readonly #client: ClusterClient;
+  readonly #runner: JobRunner;
+  readonly #slots = new Semaphore(STEPS_MAX);
+  /** Ends the pause of a task, if it is one that a reader may cut short. */
+  readonly #resumes = new Map<string, () => void>();
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#clock = context.clock;
+    this.#sender = new EntrySender(context.client, PATIENCE_MS);
+    this.#client = context.client;
+    this.#runner = context.runner;
+    node.onPendingChange(() => this.run());
+  }
+
+  run(): void {
+    for (const { id, outbox } of this.#node.led()) {
+      for (const table of outbox.tables()) {
+        this.#runner.begin(`${id} ${table}`, () => this.#feed(id, table));
+        if (outbox.isAwaited(table)) this.#resumes.get(`${id} ${table}`)?.();
+      }
+    }
+  }
+
+  behind(): readonly GroupId[] {
+    const { tables } = this.#node.map;
+    const isOwing = (group: LedGroup, table: TableId) => {
+      const held = heldIndexesOf(this.#client, table);
+      if (held.length === 0) return true;
+      const isAll = held.length === recordWith(tables, table)?.spec.globalIndexes?.length;
+      return !isAll && group.query(owesOthersThan(table, held));
+    };
+    const groups = [...this.#node.led()].filter((group) =>
+      [...group.outbox.tables()].some((table) => isOwing(group, table)),
+    );
+    return groups.map(({ id }) => id);
+  }
+
+  /** Works until the table has no change left or another node leads the group. */
+  async #feed(id: GroupId, table: TableId): Promise<void> {
+    const cursor = new OutboxCursor();
+    let expiries = 0;
+    const isAwaited = () => this.#led(id)?.outbox.isAwaited(table) ?? false;
+    for (;;) {
+      const from = cursor.next(this.#clock.monotonic(), isAwaited());
+      const step = await this.#slots.run(() => this.#step(id, table, from));
+      const items = this.#led(id)?.outbox.itemsOf(table) ?? 0;
+      if (!step || items === 0) return;
+      const { sent, left, isExpired, isDiskFull, readMs } = step;
+      cursor.advance(step, items);
+      expiries = isExpired ? expiries + 1 : 0;
+      if (left === 0 && sent >= STEADY_ENTRIES && this.#mayGather(id, table))
+        await this.#pause(`${id} ${table}`, GATHER_MS);
+      if (left === 0 || expiries % 2 === 1) continue;
+      // The second message knew the time and came too late. More of them at once would keep a congested connection congested.
+      if (isExpired) await this.#runner.pause(Math.min(PAUSE_MS * expiries, CONGESTED_MS_MAX));
+      // The controller may be away, and the changes do not need it (C4).
+      this.#runner.begin('map', () => this.#client.refreshMap());
+      const isFull = isDiskFull && cursor.isAtStart;
+      await this.#runner.pause((isFull ? DISK_FULL_MS : AWAITED_PAUSE_MS) + PAUSE_SHARE * readMs);
+      if (!isFull && !isAwaited()) await this.#pause(`${id} ${table}`, PAUSE_MS - AWAITED_PAUSE_MS);
+    }
+  }
+
+  #mayGather(id: GroupId, table: TableId): boolean {
+    const outbox = this.#led(id)?.outbox;
+    if (!outbox || outbox.isAwaited(table)) return false;
+    const { changes, owedBytes } = outbox.sizeOf(table);
+    return 4 * changes < CHANGES_MAX && owedBytes < STEP_BYTES;
+  }
+
+  #pause(task: string, ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const resume = () => {
+        timer.cancel();
+        this.#resumes.delete(task);
+        resolve();
+      };
+      const timer = this.#clock.after(ms, resume);
+      this.#resumes.set(task, resume);
+    });
+  }
+
+  #led(id: GroupId): LedGroup | undefined {
+    for (const group of this.#node.led()) if (group.id === id) return group;
+    return undefined;
+  }
+
+  /** Undefined: another node leads the group. */
+  async #step(id: GroupId, table: TableId, skipped: number): Promise<Step | undefined> {
+    const group = this.#led(id);
+    if (!group) return undefined;
+    const sending = this.#sender.begin();
+    // Another leader may have newer items.
+    if (!(await group.isCurrent()))
+      return { sent: 0, visited: 1, left: 1, isExpired: false, isDiskFull: false, readMs: 0 };
+    const began = this.#clock.monotonic();
+    const changes = changesOf(group.query(pendingEntries(table, skipped)));
+    const readMs = this.#clock.monotonic() - began;
+    const entries = changes.flatMap((change) => change.entries ?? []);
+    await this.#runner.spend('index', changes.at(-1)?.bytes ?? 0);
+    const { taken, isExpired, isDiskFull, late } = await sending.send(
+      entries,
+      group.newestSettings(),
+    );
+    // The responses of slow indexes count as well.
+    late?.then(() => forget(group, changes, taken)).catch((error) => this.#runner.failed(error));
+    const left = await forget(group, changes, taken);
+    const visited = Math.max(1, changes.filter(({ isLastOfItem }) => isLastOfItem).length);
+    return { sent: entries.length, visited, left, isExpired, isDiskFull, readMs };
+  }
+}
+
+interface Step extends StepItems {
+  /** The number of entries. */
+  readonly sent: number;
+  /** See `Sent`. */
+  readonly isExpired: boolean;
+  readonly isDiskFull: boolean;
+  /** How long the processor was busy reading, in milliseconds. */
+  readonly readMs: number;
+}
+
+/** Notes which indexes have applied the changes. Returns the number of items with changes that some index has yet to apply. */
+async function forget(
+  group: LedGroup,
+  changes: readonly PendingEntries[],
+  taken: ReadonlySet<string>,
+): Promise<number> {
+  const done: RestOfChange[] = [];
+  let left = 0;
+  let isItemLeft = false;
+  for (const { change: id, entries, isLastOfItem } of changes) {
+    const rest = entries?.filter(({ key }) => !taken.has(nameOf(key)));
+    if (rest?.length !== 0 && !isItemLeft) left++;
+    isItemLeft = !isLastOfItem && (isItemLeft || rest?.length !== 0);
+    if (!entries || !rest) continue;
+    const indexes = idsOf(rest);
+    if (indexes.length === 0 || indexes.length < idsOf(entries).length) done.push({ id, indexes });
+  }
+  if (done.length === 0) return left;
+  // After a refusal the changes are still there, and the next step must not follow at once.
+  const isNoted = await group.propose(encodeCommand({ kind: 'forget-changes', changes: done }));
+  return isNoted ? left : Math.max(left, 1);
+}
+
+function idsOf(entries: readonly GlobalEntry[]): readonly number[] {
+  return [...new Set(entries.map(({ index }) => index))];
+}
+
+/** The changes of one step. It ends within an item's changes only if they are very many, because the next step would send the item again. */
+function changesOf(pending: Iterable<PendingEntries>): readonly PendingEntries[] {
+  const changes: PendingEntries[] = [];
+  let entries = 0;
+  let keyBytes = 0;
+  for (const change of pending) {
+    changes.push(change);
+    keyBytes += change.change.length;
+    for (const { key } of change.entries ?? []) keyBytes += key.length;
+    entries += change.entries?.length ?? 0;
+    if (changes.length === CHANGES_MAX || entries >= ENTRIES_MAX || keyBytes >= STEP_BYTES) break;
+    if (change.isLastOfItem && change.bytes >= STEP_BYTES) break;
+  }
+  return changes;
+}

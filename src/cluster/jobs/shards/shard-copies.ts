@@ -1,0 +1,46 @@
+import {
+  overlaps,
+  type ShardRecord,
+  successors,
+  type Table,
+} from '../../../state/controller/index.ts';
+import { hashFromHex, storageKey } from '../../../state/item/index.ts';
+import { isIncomplete, type Shard } from '../../../state/store/index.ts';
+import type { ClusterClient } from '../../router/index.ts';
+
+/** Any key in the range of a shard shows whether the shard is served. */
+const PROBE = Uint8Array.of(0);
+
+/**
+ * Whether every hash of a copy is served by a shard of the map, so that the copy may be purged (C11). That the map does not name the copy
+ * is not enough: after the loss of a majority, the map may be older than the copy, or a group may have missed the shards that replace it.
+ * The groups are asked by eventually consistent reads, which every build answers at every level.
+ */
+export async function isServedElsewhere(
+  copy: Readonly<Shard>,
+  table: Table,
+  client: ClusterClient,
+): Promise<boolean> {
+  const isServed = async ({ id: shard, epoch, group, hashStart }: ShardRecord) => {
+    if (group === 0 || (epoch <= copy.epoch && !isIncomplete(copy))) return false;
+    const place = { partition: PROBE, sort: undefined, hash: hashFromHex(hashStart) };
+    const key = storageKey(table.id, place);
+    const reply = await client.askLeader({
+      kind: 'read',
+      group,
+      shard,
+      epoch,
+      key,
+      consistent: true,
+    });
+    return reply?.kind === 'item';
+  };
+  for (const record of table.shards.filter((one) => overlaps(one, copy))) {
+    if (await isServed(record)) continue;
+    // A move, a split or a merge may be done before the map says so.
+    const next = successors(table.shards).filter((one) => overlaps(one, record));
+    if (next.includes(record)) return false;
+    for (const one of next) if (!(await isServed(one))) return false;
+  }
+  return true;
+}

@@ -1,0 +1,214 @@
+import { ITEM_COST_BYTES, type Priority, Semaphore } from '../../../base/budgets/index.ts';
+import { levelFor, supports } from '../../../base/levels/index.ts';
+import type { Buggify } from '../../../base/ports/index.ts';
+import {
+  type GroupId,
+  globalIndexesOf,
+  isDraining,
+  localIndexesOf,
+  replicationSettingsOf,
+  type ShardEpoch,
+  type ShardId,
+  type ShardRecord,
+  streamSettingsOf,
+  type Table,
+} from '../../../state/controller/index.ts';
+import {
+  type DataCommand,
+  encodeCommand,
+  featureOf,
+  haveSameTaggedSettings,
+  isIncomplete,
+  isRewritable,
+  lacksExpiryEntries,
+  lacksIndexSizes,
+  type PurgeShardCommand,
+  type Shard,
+  type TaggedSettings,
+} from '../../../state/store/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { JobRunner } from '../job-runner.ts';
+import type { LedGroup } from '../local-node.ts';
+
+const MIB = 1024 * 1024;
+/**
+ * The amount of data that one log entry deletes, or counts for a split. Applying it takes some
+ * milliseconds. Bytes count, too, because large items are large reads.
+ */
+const STEP_BYTES = MIB / 4;
+const STEP_KEYS = 500;
+/** The maximum number of steps for large shards in flight in one group, however many shards are deleted at once. */
+const STEPS_IN_FLIGHT = 2;
+
+/**
+ * The delay of a late purge in the simulator, in milliseconds. In production, a large shard takes
+ * minutes.
+ */
+const LATE_MS = 15_000;
+
+function taggedSettingsOf(table: Table): TaggedSettings {
+  return {
+    expiry: table.spec.timeToLive,
+    stream: streamSettingsOf(table),
+    archive: table.archive?.id,
+    replication: replicationSettingsOf(table),
+    ...(isDraining(table) && { isDraining: true }),
+    ...(table.replication?.retention && { retainedAfter: table.replication.retention.after }),
+  };
+}
+
+/** Whether the group has the settings of the table for the shard. */
+export function isConfigured(group: LedGroup, table: Table, shard: ShardId): boolean {
+  const settings = group.shard(shard)?.settings;
+  if (!settings || settings.localIndexes.length !== localIndexesOf(table).length) return false;
+  if (!haveSameTaggedSettings(settings, taggedSettingsOf(table))) return false;
+  const ids = (indexes: readonly { readonly id: number }[]) => indexes.map(({ id }) => id).join();
+  return ids(settings.globalIndexes) === ids(globalIndexesOf(table));
+}
+
+/** Whether the group should count the entries of the shard's local indexes. */
+export function isUncounted(group: LedGroup, id: ShardId): boolean {
+  const shard = group.shard(id);
+  return !!shard && lacksIndexSizes(shard) && supports(group.level, 'local-index-sizes');
+}
+
+/**
+ * Work on a whole shard that takes many entries of its group's log. Each entry continues where the
+ * one before it ended.
+ */
+export class ShardSteps {
+  readonly #runner: JobRunner;
+  readonly #buggify: Buggify;
+  readonly #slots = new Map<GroupId, Semaphore>();
+
+  constructor({ runner, buggify }: Pick<JobContext, 'runner' | 'buggify'>) {
+    this.#runner = runner;
+    this.#buggify = buggify;
+  }
+
+  /**
+   * Gives the shard the settings of its table, as of the map with this number. Resolves with false
+   * if the group has not taken them yet. Nothing may be written to a new shard before.
+   */
+  async configure(
+    group: LedGroup,
+    table: Table,
+    { shard, epoch }: ShardEpoch,
+    config: number,
+  ): Promise<boolean> {
+    if (isConfigured(group, table, shard)) return true;
+    const settings = {
+      map: config,
+      ...taggedSettingsOf(table),
+      localIndexes: localIndexesOf(table),
+      globalIndexes: globalIndexesOf(table),
+    };
+    // The cluster has the level, or the table would have no such setting. In a new cluster, the group may be about to follow.
+    const feature = featureOf(settings);
+    if (feature && !supports(group.level, feature))
+      await group.propose(encodeCommand({ kind: 'raise-level', level: levelFor(feature) }));
+    const command = { kind: 'configure-shard', shard, epoch, settings } as const;
+    return (await group.propose(encodeCommand(command))) && isConfigured(group, table, shard);
+  }
+
+  /**
+   * Splits or merges a shard. Resolves with true when the group no longer holds it under this
+   * epoch, and with false if a command was lost or refused.
+   */
+  reshape(
+    group: LedGroup,
+    shard: ShardEpoch,
+    command: (keys: number) => DataCommand,
+  ): Promise<boolean> {
+    return this.#take(group, shard, command);
+  }
+
+  /** Counts the items of a shard that the group has reclaimed. Resolves with true when that is done. */
+  recount(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'recount-shard', ...shard, keys }) as const;
+    return this.#take(group, shard, command, ({ state }) => state === 'reclaiming');
+  }
+
+  /** Counts the entries of local indexes of a shard that had items before its group counted them (I8). */
+  countIndexes(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'count-indexes', ...shard, keys }) as const;
+    return this.#take(group, shard, command, lacksIndexSizes);
+  }
+
+  /** Lists the items in the expiry index that a shard had before it got its time to live (X3). */
+  listExpiry(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'list-expiry', ...shard, keys }) as const;
+    return this.#take(group, shard, command, lacksExpiryEntries);
+  }
+
+  /** Gives the items of a shard that are stored as JSON the compact form. */
+  rewrite(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
+    const command = (keys: number) => ({ kind: 'rewrite-items', ...shard, keys }) as const;
+    // Nothing waits for a rewrite, since items are read in both forms.
+    return this.#take(group, shard, command, isRewritable, 'deferrable');
+  }
+
+  /**
+   * Deletes the items of a shard, then the shard itself. `config` is the number of the map that the
+   * decision is based on.
+   */
+  async purge(group: LedGroup, shard: ShardId, epoch: number, config: number): Promise<boolean> {
+    return this.#purge(group, { kind: 'purge-shard', shard, epoch, config });
+  }
+
+  /** Deletes a shard of a table that is being deleted, unless its move has gone too far to be abandoned. */
+  async empty(
+    group: LedGroup,
+    { id: shard, epoch, movingTo }: ShardRecord,
+    config: number,
+  ): Promise<boolean> {
+    const sparesFenced = movingTo === 0 ? undefined : true;
+    return this.#purge(group, { kind: 'purge-shard', shard, epoch, config, sparesFenced });
+  }
+
+  /** Deletes a copy of a shard that is not complete. */
+  async discard(group: LedGroup, shard: ShardId, epoch: number, config: number): Promise<boolean> {
+    const isCopy = supports(group.level, 'copy-purges') ? true : undefined;
+    return this.#purge(group, { kind: 'purge-shard', shard, epoch, config, isCopy }, isIncomplete);
+  }
+
+  async #purge(
+    group: LedGroup,
+    command: Omit<PurgeShardCommand, 'keys'>,
+    isDue?: (shard: Readonly<Shard>) => boolean,
+  ): Promise<boolean> {
+    if (this.#buggify('jobs: a late purge')) await this.#runner.pause(LATE_MS);
+    const commandOf = (keys: number) => ({ ...command, keys });
+    const isDone = await this.#take(group, command, commandOf, isDue);
+    return isDone && !group.shard(command.shard);
+  }
+
+  async #take(
+    group: LedGroup,
+    { shard: id, epoch }: ShardEpoch,
+    command: (keys: number) => DataCommand,
+    isDue: (shard: Readonly<Shard>) => boolean = () => true,
+    priority: Priority = 'bulk',
+  ): Promise<boolean> {
+    const held = () => {
+      const shard = group.shard(id);
+      return shard?.epoch === epoch && isDue(shard) ? shard : undefined;
+    };
+    const slots = this.#slots.get(group.id) ?? new Semaphore(STEPS_IN_FLIGHT);
+    this.#slots.set(group.id, slots);
+    for (let shard = held(); shard; shard = held()) {
+      const itemBytes = ITEM_COST_BYTES + shard.bytes / Math.max(shard.items, 1);
+      const keys = this.#keys(itemBytes);
+      const bytes = Math.min(keys, Math.max(shard.items, 0)) * itemBytes;
+      const propose = () => group.propose(encodeCommand(command(keys)));
+      if (!(await (bytes < STEP_BYTES / 16 ? propose() : slots.run(propose)))) return false;
+      if (held()) await this.#runner.spend(priority, bytes);
+    }
+    return true;
+  }
+
+  #keys(itemBytes: number): number {
+    if (this.#buggify('jobs: a small step')) return 1;
+    return Math.min(Math.max(Math.floor(STEP_BYTES / itemBytes), 1), STEP_KEYS);
+  }
+}

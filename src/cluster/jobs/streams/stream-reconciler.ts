@@ -1,0 +1,138 @@
+import { supports } from '../../../base/levels/index.ts';
+import { olderThan } from '../../../base/ports/index.ts';
+import {
+  CONTROLLER_GROUP,
+  type GroupId,
+  hasExpiredSegments,
+  hasLag,
+  isOn,
+  isUnsettled,
+  recordWith,
+  type Stream,
+} from '../../../state/controller/index.ts';
+import type { ControllerClient } from '../../router/index.ts';
+import type { JobContext } from '../job-context.ts';
+import type { JobRunner } from '../job-runner.ts';
+import type { LedGroup, LocalNode } from '../local-node.ts';
+import { ShardSteps } from '../shards/shard-steps.ts';
+import { FutureDates } from './future-dates.ts';
+
+/** The number of times per retention period that the controller's leader checks for expired segments. */
+const LOOKS_PER_RETENTION = 1_440;
+
+/**
+ * Tells the controller when the shards of this node's groups have begun to write to a stream that is being enabled, and when they have
+ * stopped writing to one that is being disabled (Y4). On the controller's leader, it also has closed segments removed from the map when
+ * their records have expired, and has jumps of the clocks recorded there (Y8).
+ */
+export class StreamReconciler {
+  readonly #node: LocalNode;
+  readonly #controller: ControllerClient;
+  readonly #steps: ShardSteps;
+  readonly #runner: JobRunner;
+  readonly #context: JobContext;
+  readonly #ahead: FutureDates;
+  #known: readonly Stream[] = [];
+  #changing: readonly Stream[] = [];
+  #expiresAt = 0;
+
+  constructor(node: LocalNode, context: JobContext) {
+    this.#node = node;
+    this.#controller = context.controller;
+    this.#steps = new ShardSteps(context);
+    this.#runner = context.runner;
+    this.#context = context;
+    this.#ahead = new FutureDates(context.clock, context.thresholds.journalMs);
+  }
+
+  run(): void {
+    const { streams } = this.#node.map;
+    if (!streams) return;
+    if (streams !== this.#known) {
+      this.#known = streams;
+      this.#changing = streams.filter(
+        ({ status }) => status === 'ENABLING' || status === 'DISABLING',
+      );
+    }
+    for (const stream of this.#changing) {
+      const waiting = stream.segments.filter((segment) => isUnsettled(stream, segment));
+      for (const { id } of this.#node.led()) {
+        if (!waiting.some(({ group }) => group === id)) continue;
+        this.#runner.begin(`${stream.id} ${id} ${stream.status}`, () =>
+          this.#settle(stream.id, id),
+        );
+      }
+    }
+    if (!this.#node.leadsController) return;
+    this.#expire(streams);
+    this.#recordLag();
+  }
+
+  /** This does not wait until the jump is followed, since a node that restarts follows it without noticing it. */
+  #recordLag(): void {
+    const { map, clusterClock } = this.#node;
+    const { lag } = clusterClock;
+    if (lag && supports(map.level, 'clock-lags') && !hasLag(map.clockLags, lag))
+      this.#runner.begin('lag', () => this.#controller.command({ kind: 'record-clock-lag', lag }));
+  }
+
+  async #settle(id: number, groupId: GroupId): Promise<void> {
+    const { number, streams = [], tables } = this.#node.map;
+    const stream = recordWith(streams, id);
+    const table = recordWith(tables, stream?.table);
+    const group = [...this.#node.led()].find((one) => one.id === groupId);
+    if (!stream || !group || table?.status !== 'ACTIVE') return;
+    const waiting = new Set(
+      stream.segments.flatMap((segment) => (isUnsettled(stream, segment) ? segment.shard : [])),
+    );
+    // The successors of a shard that splits or merges are configured instead.
+    const due = table.shards
+      .filter((one) => one.group === groupId && waiting.has(one.id))
+      .filter(({ state, becomes }) => state === 'serving' && !becomes)
+      .map(({ id: shard, epoch }) => ({ shard, epoch }));
+    await Promise.all(due.map((shard) => this.#steps.configure(group, table, shard, number)));
+    const shards = due.filter(({ shard, epoch }) => isSettled(group, stream, shard, epoch));
+    if (shards.length === 0) return;
+    const time = this.#node.clusterClock.now();
+    await this.#controller.command({
+      kind: 'segments-settled',
+      stream: id,
+      isOn: isOn(stream),
+      shards,
+      time,
+    });
+  }
+
+  behind(): readonly GroupId[] {
+    if (!this.#node.leadsController) return [];
+    this.#expiresAt = 0;
+    return this.#expire(this.#node.map.streams ?? []) ? [CONTROLLER_GROUP] : [];
+  }
+
+  /** Returns whether some segments are due. */
+  #expire(streams: readonly Stream[]): boolean {
+    const { clock, thresholds, client } = this.#context;
+    const now = this.#node.clusterClock.confirmed();
+    if (now === undefined || clock.monotonic() < this.#expiresAt) return false;
+    this.#expiresAt = clock.monotonic() + thresholds.journalMs / LOOKS_PER_RETENTION;
+    const before = olderThan(thresholds.journalMs, now, client.tests());
+    const ends = streams.flatMap(({ segments }) =>
+      segments.flatMap(({ closedAt }) => closedAt ?? []),
+    );
+    const old = this.#ahead.outlived(ends, now);
+    const misdated =
+      old.length > 0 && supports(this.#node.map.level, 'wrong-clocks') ? old : undefined;
+    if (!streams.some((stream) => hasExpiredSegments(stream, before, misdated))) return false;
+    this.#runner.begin('expire', () =>
+      this.#controller.command({ kind: 'expire-segments', before, misdated }),
+    );
+    return true;
+  }
+}
+
+/** A shard that is fenced may have passed its older settings on to its next group. */
+function isSettled(group: LedGroup, stream: Stream, id: number, epoch: number): boolean {
+  const shard = group.shard(id);
+  if (shard?.epoch !== epoch || shard.state !== 'serving') return false;
+  return (shard.settings.stream?.id === stream.id) === isOn(stream);
+}

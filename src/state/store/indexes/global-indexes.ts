@@ -1,0 +1,172 @@
+import { afterKey, nameOf } from '../../../base/bytes/index.ts';
+import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
+import {
+  copyOfItem,
+  encodeStoredItem,
+  entryOf,
+  globalEntryKey,
+  haveSameKeys,
+  type Item,
+  isIndexed,
+  jsonLengthOf,
+  type SecondaryIndex,
+  type StoredItem,
+  splitStorageKey,
+} from '../../item/index.ts';
+import type { IndexEntry } from '../commands/update-entries.ts';
+import { itemKey, storageKeyOf } from '../keys.ts';
+import type { ShardSettings } from '../shards/settings.ts';
+import { type Layouts, openStoredValue, versionIn, weightOf } from '../stored-value.ts';
+import {
+  attributesFor,
+  type IndexedAttributes,
+  indexedAttributesOf,
+} from './indexed-attributes.ts';
+import type { ChangedIndex, PendingChange } from './pending-changes.ts';
+
+/** An entry of a global index, with the id of the index. */
+export interface GlobalEntry extends IndexEntry {
+  readonly index: number;
+}
+
+/** The change that the index has to apply when an item changes. `key` is the item's storage key. */
+export function changedIndex(
+  index: SecondaryIndex,
+  key: Uint8Array,
+  before: Item | undefined,
+  after: Item | undefined,
+): ChangedIndex {
+  const stays = before && after && haveSameKeys(index, before, after) && isIndexed(index, after);
+  const left = before && !stays ? globalEntryKey(index, splitStorageKey(key), before) : undefined;
+  return { index: index.id, left };
+}
+
+/** An item as it is stored, with the attributes that the indexes need. */
+interface FoundItem {
+  /** The storage key of the item. */
+  readonly key: Uint8Array;
+  readonly version: number;
+  readonly stored: StoredItem;
+  readonly item: Item;
+}
+
+/** Finds what indexes have to apply because of changes. An item that has changed often is read once. */
+export class ChangeReader {
+  readonly #state: Reader;
+  readonly #layouts: Layouts;
+  /** The entries of the items that were read, by the names of the items' keys and the ids of the indexes. */
+  readonly #items = new Map<
+    string,
+    { found: FoundItem | undefined; entries: Map<number, GlobalEntry | undefined> }
+  >();
+  /** The size of everything that was read and made, in bytes. */
+  bytes = 0;
+
+  constructor(state: Reader, layouts: Layouts) {
+    this.#state = state;
+    this.#layouts = layouts;
+  }
+
+  /** The entry that the item has left, and the one that it has, in each index. */
+  entriesAfter(change: PendingChange, settings: ShardSettings): readonly GlobalEntry[] {
+    const entries: GlobalEntry[] = [];
+    for (const { index: id, left } of change.indexes) {
+      const index = settings.globalIndexes.find((one) => one.id === id);
+      // The index was deleted.
+      if (!index) continue;
+      if (left) entries.push({ index: id, key: left, version: change.version, item: undefined });
+      const entry = this.#entry(index, change.item, settings);
+      if (entry) entries.push(entry);
+    }
+    return entries;
+  }
+
+  #entry(index: SecondaryIndex, key: Uint8Array, settings: ShardSettings): GlobalEntry | undefined {
+    const name = nameOf(key);
+    let read = this.#items.get(name);
+    if (!read) {
+      const value = this.#state.get(itemKey(key));
+      this.bytes += value ? weightOf(value) : 0;
+      read = {
+        found: value && foundItem(key, value, this.#layouts, indexedAttributesOf(settings)),
+        entries: new Map(),
+      };
+      this.#items.set(name, read);
+    }
+    const { found, entries } = read;
+    if (!entries.has(index.id)) {
+      const entry = found && entryFor(index, found);
+      this.bytes += entry?.item ? jsonLengthOf(entry.item) : 0;
+      entries.set(index.id, entry);
+    }
+    return entries.get(index.id);
+  }
+}
+
+function foundItem(
+  key: Uint8Array,
+  value: Uint8Array,
+  layouts: Layouts,
+  { read }: IndexedAttributes,
+): FoundItem {
+  const stored = openStoredValue(value, layouts);
+  return { key, version: versionIn(value), stored, item: read(stored) };
+}
+
+/** The entry that the item has in the index; undefined if it is not in the index. */
+function entryFor(
+  index: SecondaryIndex,
+  { key, version, stored, item }: FoundItem,
+): GlobalEntry | undefined {
+  const entry = globalEntryKey(index, splitStorageKey(key), item);
+  const content = entry && entryOf(index, item);
+  if (!content) return undefined;
+  return {
+    index: index.id,
+    key: entry,
+    version,
+    item: content === item ? copyOfItem(stored) : encodeStoredItem(content),
+  };
+}
+
+/** The part of a range of items that was read for a new index. */
+export interface FilledPart {
+  readonly entries: readonly GlobalEntry[];
+  /** The storage key from which the next part continues. Undefined: the range is complete. */
+  readonly next: Uint8Array | undefined;
+}
+
+export interface FillLimits {
+  readonly items: number;
+  readonly bytes: number;
+}
+
+/** The entries that a new index needs for the items of a range (I5). */
+export function entriesIn(
+  range: Range,
+  index: SecondaryIndex,
+  limits: FillLimits,
+  state: Reader,
+  layouts: Layouts,
+): FilledPart {
+  const entries: GlobalEntry[] = [];
+  const attributes = attributesFor([index]);
+  const cursor = state.range({ ...range, deletedMax: SLICE_DELETED_MAX });
+  try {
+    for (let items = 0, bytes = 0; ; items++) {
+      const record = cursor.lend();
+      if (!record) {
+        const { pausedAt } = cursor;
+        return { entries, next: pausedAt && afterKey(storageKeyOf(pausedAt)) };
+      }
+      const key = storageKeyOf(record.key());
+      if (items === limits.items || bytes >= limits.bytes) return { entries, next: key.slice() };
+      const value = record.bytes.subarray(record.start, record.end);
+      const entry = entryFor(index, foundItem(key, value, layouts, attributes));
+      if (entry) entries.push(entry);
+      bytes += weightOf(value);
+    }
+  } finally {
+    cursor.close();
+  }
+}

@@ -1,0 +1,91 @@
+import { ByteWriter, readU32, readU64 } from '../../../base/bytes/index.ts';
+import type { Reader, Write } from '../../../storage/engine/index.ts';
+import { removedBefore, removedKey } from '../keys.ts';
+
+/**
+ * A message with entries for a global index is refused when it is applied this long after its sender asked for the group's session time, in
+ * milliseconds.
+ */
+export const ENTRY_LIFE_MS = 20_000;
+
+/**
+ * The maximum number of entries that a command changes. Each log entry deletes as many old records, so that they cannot pile up.
+ */
+export const ENTRIES_MAX = 512;
+
+/**
+ * Entries that were removed from global indexes, with the versions of the changes that removed them (I2). A message that was in flight may
+ * bring an older version of the entry, which must not revive it. After {@link ENTRY_LIFE_MS} no such message is accepted any more, and the
+ * version is deleted.
+ *
+ * The records are in periods of that length, so that the old ones are at the beginning.
+ */
+export class IndexTombstones {
+  /** {@link ENTRY_LIFE_MS}, or less in a simulation. */
+  readonly #lifeMs: number;
+  /** The period of the first record. Undefined: there is none. */
+  #first: number | undefined;
+  /** All records before this key are deleted. */
+  #from = removedBefore(0).from;
+
+  constructor(lifeMs = ENTRY_LIFE_MS) {
+    this.#lifeMs = lifeMs;
+  }
+
+  /** Whether a message must be refused whose sender knew this session time before it read the items. */
+  isExpired(readAfter: number, time: number): boolean {
+    return time - readAfter > this.#lifeMs;
+  }
+
+  restore(state: Reader): void {
+    this.#from = removedBefore(0).from;
+    this.#first = undefined;
+    const cursor = state.range(removedBefore(LAST_PERIOD));
+    const pair = cursor.next();
+    if (pair) this.#first = readU32(pair.key, 1);
+    cursor.close();
+  }
+
+  /** The version with which the entry was removed lately. 0: it was not. */
+  version(entry: Uint8Array, time: number, state: Reader): number {
+    if (this.#first === undefined) return 0;
+    const period = this.#periodOf(time);
+    let version = 0;
+    for (let one = Math.max(0, period - 1); one <= period; one++) {
+      const value = state.get(removedKey(one, entry));
+      if (value) version = Math.max(version, readU64(value, 0));
+    }
+    return version;
+  }
+
+  add(entry: Uint8Array, version: number, time: number, writes: Write[]): void {
+    const period = this.#periodOf(time);
+    writes.push({ key: removedKey(period, entry), value: new ByteWriter(8).u64(version).take() });
+    this.#first ??= period;
+  }
+
+  /** Adds the writes that delete old records. Must be called with each entry of the log, before its command is applied. */
+  advance(time: number, state: Reader, writes: Write[]): void {
+    const end = this.#periodOf(time) - 1;
+    if (this.#first === undefined || this.#first >= end) return;
+    const { to } = removedBefore(LAST_PERIOD);
+    const cursor = state.range({ from: this.#from, to, keysOnly: true });
+    this.#first = undefined;
+    for (let left = ENTRIES_MAX, pair = cursor.next(); pair; left--, pair = cursor.next()) {
+      const period = readU32(pair.key, 1);
+      if (left === 0 || period >= end) {
+        this.#first = period;
+        break;
+      }
+      this.#from = pair.key.slice();
+      writes.push({ key: this.#from, value: undefined });
+    }
+    cursor.close();
+  }
+
+  #periodOf(time: number): number {
+    return Math.floor(time / this.#lifeMs);
+  }
+}
+
+const LAST_PERIOD = 0xffff_ffff;

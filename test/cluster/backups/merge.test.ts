@@ -1,0 +1,56 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, it } from 'vitest';
+import type { FileCodec } from '../../../src/base/ports/index.ts';
+import type { Run } from '../../../src/cluster/backups/index.ts';
+import {
+  ALL_HASHES,
+  Folder,
+  itemsFrom,
+  MemoryStore,
+  RunWriter,
+} from '../../../src/cluster/backups/index.ts';
+import { nodeClock, nodeRandom } from '../../../src/platform/system/index.ts';
+
+const MIB = 1024 * 1024;
+
+/** Like gzip, it gives each reader bytes of its own, but takes little time. */
+const CODEC: FileCodec = {
+  compress: async (bytes) => bytes,
+  decompress: async (bytes) => bytes.slice(),
+  sha256: async ({ length }) => `${length}`,
+};
+
+function liveBytes(): number {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  // Buffers are freed in the background, which the next collection waits for.
+  collect();
+  collect();
+  return process.memoryUsage().arrayBuffers;
+}
+
+it('[P5] a restore from many runs holds a part of each, and has the newest version of every key', async () => {
+  const access = { store: new MemoryStore(CODEC), clock: nodeClock, random: nodeRandom };
+  const folder = new Folder(access, 'runs');
+  const [RUNS, KEYS] = [48, 100];
+  const runs: Run[] = [];
+  for (let stamp = 1; stamp <= RUNS; stamp++) {
+    const writer = new RunWriter(folder, `run-${stamp}`, 2 * MIB);
+    // The run with this stamp is the last that has the key with the same number.
+    const keys = Array.from({ length: KEYS - stamp }, (_, i) => stamp + i);
+    const json = new Uint8Array(Math.floor((2 * MIB - 4096) / keys.length)).fill(stamp);
+    await writer.add(keys.map((n) => ({ key: new Uint8Array(9).fill(n), stamp, size: 1, json })));
+    runs.push(await writer.run());
+  }
+  const source = { folder: folder.path, runs: await folder.putDocument('runs', runs) };
+  const before = liveBytes();
+  let held: number | undefined;
+  const found: (number | undefined)[][] = [];
+  for await (const items of itemsFrom(access, source, ALL_HASHES)) {
+    held ??= liveBytes() - before;
+    found.push(...items.map(({ key, json }) => [key[0], json.at(-1)]));
+  }
+  expect(found).toEqual(Array.from({ length: KEYS - 1 }, (_, i) => [i + 1, Math.min(i + 1, RUNS)]));
+  expect(held).toBeLessThan(48 * MIB);
+});
