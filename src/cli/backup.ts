@@ -14,7 +14,7 @@ import { table } from './table.ts';
 
 const PATH = '/_flotilla/backups';
 /** How long the command keeps waiting while no node responds. */
-const PATIENCE_MS = 60_000;
+const UNREACHABLE_TIMEOUT_MS = 60_000;
 
 interface Asking {
   readonly endpoint: string;
@@ -41,7 +41,7 @@ export async function awaitProgress(
       answeredAt = Date.now();
       const progress = JSON.parse(answer.text) as BackupProgress;
       if (isDone(progress)) return progress;
-    } else if (answer?.status === 403 || Date.now() - answeredAt > PATIENCE_MS) {
+    } else if (answer?.status === 403 || Date.now() - answeredAt > UNREACHABLE_TIMEOUT_MS) {
       fail(
         `${endpoint} ${answer ? `answers ${answer.status}` : 'does not answer'}; the cluster goes on, and flotilla backup list shows how far it is`,
       );

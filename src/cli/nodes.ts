@@ -7,8 +7,8 @@ import { progressText } from './progress.ts';
 import { styled } from './style.ts';
 import { table } from './table.ts';
 
-const LOOK_MS = 1_000;
-const LOOKS_FOR_MAP = 5;
+const POLL_MS = 1_000;
+const POLLS_FOR_MAP = 5;
 
 interface Asked {
   readonly endpoint: string;
@@ -48,13 +48,13 @@ export async function drainNode(
 /** Prints what is left until the node, or all nodes of the host, are empty. */
 async function followDrain(name: NodeName, endpoint: string): Promise<void> {
   let shown = '';
-  for (let looks = 0; ; looks++) {
+  for (let polls = 0; ; polls++) {
     const status = await fetchStatus(endpoint, { limit: 0 });
     const named = nodesNamed(nodesOf(status), name);
     const left = named.filter(({ replicas }) => replicas > 0);
     if (left.length === 0) break;
     // The node that is asked may not have the new map at once.
-    if (left.some(({ state }) => state === 'up') && looks >= LOOKS_FOR_MAP)
+    if (left.some(({ state }) => state === 'up') && polls >= POLLS_FOR_MAP)
       fail(`node ${name} is not being drained any more`);
     const lines = left.map(({ name: node, drain, replicas }) => {
       const text = drain ? progressText(drain) : `${replicas} replicas left`;
@@ -63,7 +63,7 @@ async function followDrain(name: NodeName, endpoint: string): Promise<void> {
     const line = lines.join('\n');
     if (line !== shown) console.log(line);
     shown = line;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   console.log(`node ${name} is empty and can be removed`);
 }

@@ -23,7 +23,7 @@ import { handleAppendResponse, handleHeartbeatResponse } from './replication.ts'
 import type { Message } from './types.ts';
 
 /** The messages of leaders and candidates. They are accepted from senders that are not in the configuration. */
-const FOR_STRANGERS: ReadonlySet<Message['type']> = new Set<Message['type']>([
+const FROM_NON_MEMBERS: ReadonlySet<Message['type']> = new Set<Message['type']>([
   'pre-vote-request',
   'vote-request',
   'append-request',
@@ -52,7 +52,7 @@ export function step(core: Core, message: Message): void {
 function isFromMember(core: Core, message: Message): boolean {
   if (core.isMember(message.from, message.incarnation)) return true;
   if (core.config.incoming.length === 0) return !core.canVote;
-  return findMember(core.config, message.from) === undefined && FOR_STRANGERS.has(message.type);
+  return findMember(core.config, message.from) === undefined && FROM_NON_MEMBERS.has(message.type);
 }
 
 // Handles a message of an older term. Leaders and candidates get a response, since they might not learn the newer term otherwise.

@@ -67,7 +67,7 @@ export interface WorldOptions {
 }
 
 /** The time after which an operation is considered to hang, in milliseconds of virtual time. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 const LIMITS: NodeLimits = { logSegmentBytes: 1024 * 1024, diskReserveBytes: 0 };
 
@@ -299,12 +299,12 @@ export class World {
   }
 
   /** Lets time pass until the condition is true. Rejects if it does not become true. */
-  async until(condition: () => boolean, limitMs = PATIENCE_MS): Promise<void> {
+  async until(condition: () => boolean, limitMs = TIMEOUT_MS): Promise<void> {
     if (await this.time.runUntil(condition, limitMs)) return;
     throw new Error(`it did not come to pass within ${limitMs} ms: ${condition}`);
   }
 
-  settle<T>(promise: Promise<T>, limitMs = PATIENCE_MS): Promise<T> {
+  settle<T>(promise: Promise<T>, limitMs = TIMEOUT_MS): Promise<T> {
     return this.time.settle(promise, limitMs);
   }
 

@@ -5,7 +5,11 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Distributor } from '../../src/cli/processes/distributor.ts';
 import type { ToProcess } from '../../src/cli/processes/messages.ts';
-import { namesakeText, planProcesses, settingsOfProcess } from '../../src/cli/processes/plan.ts';
+import {
+  duplicateNameText,
+  planProcesses,
+  settingsOfProcess,
+} from '../../src/cli/processes/plan.ts';
 import type { NodeSettings } from '../../src/cli/start-options.ts';
 import type { AcceptShared } from '../../src/server/http/index.ts';
 import { SharedConnections } from '../../src/server/http/shared-port.ts';
@@ -88,8 +92,8 @@ describe('the plan of a host', () => {
     const knowing = (host?: string): ProcessDirectory[] => [
       { number: 1, state: 'member', nodes: [{ ...node, host }] },
     ];
-    expect(namesakeText(second, knowing())).toMatch(/^the node at b:7000 has this name/);
-    expect(namesakeText(second, knowing('a'))).toBeUndefined();
+    expect(duplicateNameText(second, knowing())).toMatch(/^the node at b:7000 has this name/);
+    expect(duplicateNameText(second, knowing('a'))).toBeUndefined();
   });
 });
 

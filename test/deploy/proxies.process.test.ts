@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { withFailover } from '../../src/tools/failover/index.ts';
-import { patientClient } from '../../src/tools/transfer/retrying-client.ts';
+import { retryingClient } from '../../src/tools/transfer/retrying-client.ts';
 import { Pace } from '../process/pace.ts';
 import {
   type ClusterNode,
@@ -159,9 +159,9 @@ describe.each([
         const [first, second] = cluster.nodes as [ClusterNode, ClusterNode];
         const endpoint = `https://127.0.0.1:${first.httpPort}`;
         const ca = readFileSync(secret('ca.crt'), 'utf8');
-        const tool = await patientClient(
+        const tool = await retryingClient(
           { endpoint, ca, credentials },
-          { patienceMs: 50_000, stopping: new AbortController().signal, notice: () => {} },
+          { retryForMs: 50_000, stopping: new AbortController().signal, notice: () => {} },
         );
         const direct = withFailover(sdkAt(first.httpPort, 3));
         const ports = new Set<number>();

@@ -25,7 +25,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     to: '',
   },
   {
-    name: 'backups: a seal passes the locks',
+    name: 'backups: a resolved timestamp passes the locks',
     rule: 'P3',
     file: 'state/store/queries/archive-state.ts',
     from: 'resolved: belowLocks.get(shard) ?? stamp',

@@ -258,10 +258,10 @@ export const MUTANTS: readonly Mutant[] = [
     to: 'await this.#engine.commit(first).durable;\n    await this.#engine.commit(all()).durable;',
   },
   {
-    name: 'a flush in parts without its seal',
+    name: 'a flush in parts without its commit marker',
     rule: 'E1',
     file: 'storage/engine/flush.ts',
-    from: 'await this.#engine.commit([{ key: flushSealKey(this.#replica), value }]).durable;',
+    from: 'await this.#engine.commit([{ key: flushMarkerKey(this.#replica), value }]).durable;',
     to: 'if (value.length < 0) return;',
   },
   {

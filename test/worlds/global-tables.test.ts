@@ -358,10 +358,10 @@ describe('members', () => {
       regions.worlds.loses = (message) => {
         const { body } = decodeMessage(message);
         const { uuid } = regions.table('east')?.replication?.peers[0] ?? {};
-        const isFarewell =
+        const isRemovalNotice =
           body.kind === 'report' &&
           body.members.some((one) => one.uuid === uuid && one.state !== 'active');
-        return isFarewell && farewells.push(message) > 0;
+        return isRemovalNotice && farewells.push(message) > 0;
       };
       await regions.ok('west', 'DeleteTable');
       await regions.pass(5_000);

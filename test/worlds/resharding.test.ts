@@ -4,7 +4,7 @@ import { areAtHome, areCaughtUp, differences } from '../../src/sim/check/content
 import type { World } from '../../src/sim/index.ts';
 import {
   type ControllerCommand,
-  eveningMoves,
+  rebalancingMoves,
   type ShardRecord,
   type Table,
   THRESHOLDS,
@@ -89,7 +89,7 @@ describe('shards by themselves', () => {
       await world.run(100);
       if (round < 200 || round % 5 !== 0) continue;
       const { shards, unmeasured } = await world.settle(n1.weights(thresholds));
-      expect(eveningMoves(n1.map, shards, thresholds, unmeasured)).toEqual([]);
+      expect(rebalancingMoves(n1.map, shards, thresholds, unmeasured)).toEqual([]);
     }
     expect(world.leader(3)?.name).toBe('n3');
     expect(world.failures).toEqual([]);

@@ -13,7 +13,7 @@ import {
 /** In an overload, the queue still takes what the node serves in this time. Otherwise clients that it can serve would keep it overloaded. */
 const PLANNED_MS = 800;
 /** The overload is over when nothing was refused for this long. */
-const CALM_MS = 5_000;
+const COOLDOWN_MS = 5_000;
 /** When the listener closes, no request waits longer, so that all get their responses before it gives up (H5). */
 const CLOSING_MS = 1_000;
 
@@ -145,7 +145,7 @@ export class Lane<Request extends Arrival> {
   }
 
   #countRefusal(now: number): void {
-    if (this.#class.adaptsToOverload) this.#overloadedUntil = now + CALM_MS;
+    if (this.#class.adaptsToOverload) this.#overloadedUntil = now + COOLDOWN_MS;
     this.#counters.overloadRefusals++;
   }
 }

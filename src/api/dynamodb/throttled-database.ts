@@ -108,14 +108,14 @@ export function throttled(database: Database): Database {
 type Use = 'read' | 'write';
 
 /** The units that this node has taken from the cluster. Below zero, requests have used more than there were. */
-interface InHand {
+interface Lease {
   units: number;
   taking: Promise<void> | undefined;
 }
 
 class CapacityLease {
   readonly #database: Database;
-  readonly #inHand = new Map<string, InHand>();
+  readonly #leases = new Map<string, Lease>();
 
   constructor(database: Database) {
     this.#database = database;
@@ -155,36 +155,36 @@ class CapacityLease {
   }
 
   use(id: TableId, use: Use, units: number): void {
-    const inHand = this.#inHand.get(`${id} ${use}`);
-    if (inHand) inHand.units -= units;
+    const lease = this.#leases.get(`${id} ${use}`);
+    if (lease) lease.units -= units;
   }
 
   async #isExceeded(id: TableId, use: Use, rate: number | undefined): Promise<boolean> {
     const name = `${id} ${use}`;
     if (rate === undefined) {
-      this.#inHand.delete(name);
+      this.#leases.delete(name);
       return false;
     }
-    let inHand = this.#inHand.get(name);
-    if (!inHand) {
-      inHand = { units: 0, taking: undefined };
-      this.#inHand.set(name, inHand);
+    let lease = this.#leases.get(name);
+    if (!lease) {
+      lease = { units: 0, taking: undefined };
+      this.#leases.set(name, lease);
     }
-    if (inHand.units > 0) return false;
-    inHand.taking ??= this.#take(id, use, rate, inHand);
-    await inHand.taking;
-    return inHand.units <= 0;
+    if (lease.units > 0) return false;
+    lease.taking ??= this.#take(id, use, rate, lease);
+    await lease.taking;
+    return lease.units <= 0;
   }
 
-  async #take(id: TableId, use: Use, rate: number, inHand: InHand): Promise<void> {
+  async #take(id: TableId, use: Use, rate: number, lease: Lease): Promise<void> {
     // Requests that end in the meantime may use up what is being taken.
-    while (inHand.units <= 0) {
-      const wanted = Math.ceil(Math.max(1, rate * AHEAD_SECONDS) - inHand.units);
+    while (lease.units <= 0) {
+      const wanted = Math.ceil(Math.max(1, rate * AHEAD_SECONDS) - lease.units);
       const taken = await this.#database.takeUnits({ id }, use, rate, wanted);
-      inHand.units += taken;
+      lease.units += taken;
       if (taken < wanted) break;
     }
-    inHand.taking = undefined;
+    lease.taking = undefined;
   }
 }
 

@@ -11,7 +11,7 @@ type Truth = boolean | undefined;
 export type Condition = (facts: Facts, budget: EvaluationBudget) => Truth;
 
 /** The steps of looking at one value, tag or range, and of reading one character of an address. */
-const LOOK_STEPS = 10;
+const LOOKUP_STEPS = 10;
 const ADDRESS_STEPS = 100;
 
 /** Makes the test whether a value of the request fits any of the policy's values. */
@@ -47,7 +47,7 @@ const bool: Comparison = (wanted) => {
 const inRange: Comparison = (wanted) => {
   const ranges = wanted.map(rangeOf);
   return (value, budget) => {
-    budget.spend(ADDRESS_STEPS * value.length + LOOK_STEPS * ranges.length);
+    budget.spend(ADDRESS_STEPS * value.length + LOOKUP_STEPS * ranges.length);
     const address = addressOf(value);
     return address === undefined ? undefined : ranges.some((has) => has(address));
   };
@@ -85,7 +85,7 @@ export function conditionsOf(
         needs.principalValues.push(...textsOf(wanted, key));
       return (facts, budget) => {
         const tags = (facts.requestTags?.length ?? 0) + (facts.resourceTags?.length ?? 0);
-        budget.spend(LOOK_STEPS * (1 + tags));
+        budget.spend(LOOKUP_STEPS * (1 + tags));
         const values = read(facts, name);
         return values === EVERY ? undefined : holds(values, budget);
       };
@@ -119,7 +119,7 @@ function testOf(
   if (!fits) throw new PolicyError(`The condition operator ${operator} is unknown`);
   const isNegated = plain.includes('Not');
   return (values, budget) => {
-    budget.spend(LOOK_STEPS * values.length);
+    budget.spend(LOOKUP_STEPS * values.length);
     if (values.length === 0) return ifExists || forAll || (isNegated && !forAny);
     let holding = 0;
     for (const value of values) {

@@ -63,7 +63,7 @@ const FORGET_MS = 5_000;
 /** Unused rate is saved up for this long, so that the time that a piece of work takes counts as part of its pause. */
 const BURST_MS = 50;
 /** Waiting work is polled this often, since the rate may have changed. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 interface Waiter {
   readonly bytes: number;
@@ -219,7 +219,7 @@ export class BackgroundBudget {
     lane.isDue = first !== undefined;
     if (!first) return;
     const waitMs = Math.ceil((1000 * (first.bytes - bucket.tokens)) / rate);
-    this.#clock.after(Math.min(waitMs, LOOK_MS), () => this.#release(priority));
+    this.#clock.after(Math.min(waitMs, POLL_MS), () => this.#release(priority));
   }
 
   #adjust(now: number): void {

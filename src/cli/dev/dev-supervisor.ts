@@ -96,7 +96,7 @@ export class DevSupervisor implements DevNodes {
   async release(): Promise<void> {
     this.#hasTables = true;
     // If a node has just ended, its successor does not wait.
-    await Promise.all([...this.#children.values()].map((child) => child.tellOfTables()));
+    await Promise.all([...this.#children.values()].map((child) => child.announceTables()));
   }
 
   async stop(): Promise<void> {

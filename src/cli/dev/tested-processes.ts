@@ -7,7 +7,7 @@ import type { NodeCalls, OwnerCalls } from '../processes/test-link.ts';
 import { say } from './say.ts';
 
 /** A process that is paused, or still loading, reads its messages later and in their order. It is not waited for any longer. */
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 
 type Link = Calls<OwnerCalls, NodeCalls>;
 
@@ -56,7 +56,7 @@ export class TestedProcesses {
 
   async #fromAll<T>(ask: (link: Link) => Promise<T | undefined>): Promise<T[]> {
     const answered = new AbortController();
-    const late = pause(PATIENCE_MS, answered.signal);
+    const late = pause(TIMEOUT_MS, answered.signal);
     const note = (link: Link, isResponsive: boolean) => {
       if (this.#isResponsive.has(link)) this.#isResponsive.set(link, isResponsive);
     };

@@ -14,7 +14,7 @@ import { fail } from '../fail.ts';
 import { ItemsDigest } from './digest.ts';
 
 const MEMORY_BYTES = 512 * 1024 * 1024;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** A restore is aborted after this long without progress, as when the store is unreachable or the disk is full. Milliseconds. */
 const STALLED_MS_MAX = 10 * 60_000;
 
@@ -98,7 +98,7 @@ export class ScratchCluster {
 
   async #whenActive(id: number, name: string): Promise<string | undefined> {
     let [progress, progressAt] = ['', performance.now()];
-    for (; ; await setTimeout(LOOK_MS)) {
+    for (; ; await setTimeout(POLL_MS)) {
       const { tables, backups } = await this.backups.map();
       const table = recordWith(tables, id);
       const failure = backups?.failures.find((one) => one.name === name);

@@ -105,7 +105,7 @@ export class Child {
   }
 
   /** Says that the tables of `flotilla dev` are there. Resolves when the process knows it, or has ended. */
-  tellOfTables(): Promise<void> {
+  announceTables(): Promise<void> {
     return new Promise((resolve) => {
       this.#onTablesNoted = resolve;
       this.send({ kind: 'tables-created' });

@@ -83,7 +83,7 @@ function obstacleTo(count: number, settings: NodeSettings): string | undefined {
  * Returns why a further process cannot join, if a node on another machine has its name. The cluster would take the process for that node
  * with an emptied directory, and tell the operator to remove it.
  */
-export function namesakeText(
+export function duplicateNameText(
   { name, processOf }: NodeSettings,
   directories: readonly ProcessDirectory[],
 ): string | undefined {

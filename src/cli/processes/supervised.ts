@@ -21,7 +21,7 @@ import {
 import { RemoteTestLink } from './test-link.ts';
 
 /** The interval at which a process looks whether its state has changed, in milliseconds. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 /** A port of the supervisor, as the listener of this process sees it. */
 class Port implements SharedPort {
@@ -187,11 +187,11 @@ function reportState(server: Server): void {
   const look = () => {
     const state = server.state();
     const text = JSON.stringify(state);
-    if (looks++ % (HEARTBEAT_MS / LOOK_MS) === 0 || text !== told) tell({ kind: 'state', state });
+    if (looks++ % (HEARTBEAT_MS / POLL_MS) === 0 || text !== told) tell({ kind: 'state', state });
     told = text;
   };
   look();
-  setInterval(look, LOOK_MS);
+  setInterval(look, POLL_MS);
 }
 
 /** If the supervisor is gone, the message is lost, and this process is about to end. */

@@ -18,7 +18,7 @@ import { announce, type NodeSettings } from '../start-options.ts';
 import { Child } from './child.ts';
 import { Distributor } from './distributor.ts';
 import { type FromProcess, HEARTBEAT_MS, type PortName, type Refusal } from './messages.ts';
-import { namesakeText, type Plan, peersOf, settingsOfProcess } from './plan.ts';
+import { duplicateNameText, type Plan, peersOf, settingsOfProcess } from './plan.ts';
 
 /** The pause before a restart doubles from the first value to the second one, in milliseconds. */
 const BACKOFF_MS = [100, 10_000] as const;
@@ -138,7 +138,7 @@ class Supervisor {
     if (this.#isStopping) return;
     const settings = settingsOfProcess(slot.number, this.#settings, this.#plan, directories);
     slot.isMember = directories.some((one) => one.number === slot.number && one.state !== 'new');
-    const obstacle = slot.isMember ? undefined : namesakeText(settings, directories);
+    const obstacle = slot.isMember ? undefined : duplicateNameText(settings, directories);
     if (obstacle !== undefined) {
       this.#restart(slot, `cannot join (${obstacle})`);
       return;

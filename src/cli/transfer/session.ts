@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { dynamoDbRegionOf } from '../../platform/aws/index.ts';
 import { type ApiClient, type Endpoint, reasonOf } from '../../tools/client/index.ts';
-import { patientClient } from '../../tools/transfer/index.ts';
+import { retryingClient } from '../../tools/transfer/index.ts';
 import { credentialsOf } from '../credentials.ts';
 import { readText } from '../user-files.ts';
 
@@ -60,12 +60,12 @@ export class Session {
   }
 
   async connect(endpoint: Endpoint): Promise<ApiClient> {
-    const patience = {
-      patienceMs: this.#flags.patience,
+    const retries = {
+      retryForMs: this.#flags.patience,
       stopping: this.stop.signal,
       notice: this.notice,
     };
-    const client = await patientClient(endpoint, patience);
+    const client = await retryingClient(endpoint, retries);
     this.#clients.push(client);
     return client;
   }

@@ -12,14 +12,14 @@ const SMALL_RUN_BYTES = 64 * 1024;
 /** Larger runs stay as they are, so that no merge takes very long. */
 const MERGED_RUN_BYTES_MAX = 1024 ** 3;
 
-/** The timestamps to which the table can be restored, if its index is complete up to `sealed`. */
+/** The timestamps to which the table can be restored, if its index is complete up to `resolved`. */
 export function windowsOf(
   { bases, ambiguous = [] }: ArchiveIndex,
-  sealed: number,
+  resolved: number,
   earliest: number,
 ): Window[] {
   const windows: Window[] = [];
-  for (const { from, until = sealed } of bases) {
+  for (const { from, until = resolved } of bases) {
     if (Math.max(from, earliest) > until) continue;
     const last = windows.at(-1);
     if (last && from <= last[1]) windows[windows.length - 1] = [last[0], Math.max(last[1], until)];
@@ -55,11 +55,11 @@ export function needsChanges({ bases }: ArchiveIndex, pending: number | undefine
 }
 
 /** Drops a base or a run whose files are damaged, and with it the timestamps that need it (P20). */
-export function withoutDamaged(index: ArchiveIndex, owner: string, sealed: number): ArchiveIndex {
+export function withoutDamaged(index: ArchiveIndex, owner: string, resolved: number): ArchiveIndex {
   const run = index.runs.find((one) => one.owner === owner);
   if (run) {
     const runs = index.runs.filter((one) => one !== run);
-    return withLoss({ ...index, runs }, Math.min(sealed, run.firstStamp - 1), run.lastStamp);
+    return withLoss({ ...index, runs }, Math.min(resolved, run.firstStamp - 1), run.lastStamp);
   }
   const bases = index.bases.filter((base) => base.owner !== owner);
   return bases.length === index.bases.length ? index : { ...index, bases };
@@ -82,12 +82,13 @@ export function withLoss(index: ArchiveIndex, intact: number, upTo: number): Arc
 export function withoutExpired(
   index: ArchiveIndex,
   earliest: number,
-  sealed: number,
+  resolved: number,
   pending: number,
 ): ArchiveIndex {
   const bases = index.bases.filter((base, i) => {
     const next = index.bases[i + 1];
-    const isReplaced = next && next.until === base.until && next.from <= Math.min(earliest, sealed);
+    const isReplaced =
+      next && next.until === base.until && next.from <= Math.min(earliest, resolved);
     return !isReplaced && (base.until ?? earliest) >= earliest;
   });
   const isNeeded = ({ firstStamp, lastStamp }: Run) =>
@@ -110,13 +111,13 @@ export function withoutExpired(
  */
 export function needsBase(
   { bases, runs, table }: ArchiveIndex,
-  sealed: number,
+  resolved: number,
   { rebaseBytes, rebaseMs }: Pick<BackupThresholds, 'rebaseBytes' | 'rebaseMs'>,
 ): boolean {
   const base = bases.at(-1);
   if (!base || base.until !== undefined) return true;
   const changed = runs.reduce((sum, run) => sum + (run.lastStamp > base.after ? run.bytes : 0), 0);
-  const ageMs = toMs(sealed - base.from);
+  const ageMs = toMs(resolved - base.from);
   if (changed > Math.max(base.bytes, rebaseBytes) && ageMs >= rebaseMs) return true;
   return changed > 0 && ageMs > ((table.recoveryDays ?? RECOVERY_DAYS_MAX) * DAY_MS) / 2;
 }

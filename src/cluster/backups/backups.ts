@@ -96,7 +96,7 @@ export const CANCELLED = 'it was cancelled';
 
 /** A change that takes longer goes on after the response, in milliseconds. */
 const WAIT_MS_MAX = 3_000;
-const LOOK_MS = 5;
+const POLL_MS = 5;
 const SHARDS_MAX = 1_024;
 
 /**
@@ -235,7 +235,7 @@ export class Backups {
       ms < WAIT_MS_MAX && !cluster.isStopped && !isDone(cluster.map);
       ms = clock.monotonic() - began
     )
-      await wait(clock, Math.max(LOOK_MS, ms / 8));
+      await wait(clock, Math.max(POLL_MS, ms / 8));
   }
 
   /** The tables of the backups that concern this cluster, oldest first. */

@@ -109,5 +109,5 @@ export {
   wholeSeconds,
 } from './snapshots.ts';
 export type { Timeline } from './timeline.ts';
-export { advanced, afterSetback, agedTo, aheadSince, wasBehind } from './timeline.ts';
+export { advanced, afterClockRegression, agedTo, aheadSince, wasBehind } from './timeline.ts';
 export { type Verification, verifyArchive, verifyBackup } from './verify.ts';

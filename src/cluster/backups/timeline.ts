@@ -6,7 +6,7 @@ import { DAY_MS, type Head, type Leap } from './format.ts';
 
 export type Timeline = Pick<Head, 'time' | 'leaps' | 'takeovers' | 'passed'>;
 
-const LEAPS_KEPT = 16;
+const JUMPS_KEPT = 16;
 /**
  * A clock that is a few seconds ahead may as well have drifted there. Blaming an older restart for that would cost weeks of an archive, so
  * only those of the last hour count.
@@ -34,7 +34,7 @@ export function advanced(
 }
 
 function kept<Item>(all: readonly Item[]): readonly Item[] | undefined {
-  return all.length > 0 ? all.slice(-LEAPS_KEPT) : undefined;
+  return all.length > 0 ? all.slice(-JUMPS_KEPT) : undefined;
 }
 
 /** The first of the forward jumps that may have put the clock ahead by `aheadMs`. The later ones may be ordinary stops while it was wrong. */
@@ -56,7 +56,7 @@ export function wasBehind({ time, passed = [] }: Timeline, now: number): boolean
  * The clock has gone back to `now`, and the archive ends. If it was ahead, it has jumped there, and the times from that jump on are wrong. If
  * it is behind now, it shows times that the archive has already.
  */
-export function afterSetback(
+export function afterClockRegression(
   { time, leaps = [], passed = [] }: Timeline,
   now: number,
 ): { readonly ambiguousFrom: number; readonly passed: readonly number[] } {
@@ -70,7 +70,7 @@ export function afterSetback(
   );
   return {
     ambiguousFrom: Math.min(now, ...starts),
-    passed: [...passed, ...starts, ...(isExplained ? [] : [time])].slice(-LEAPS_KEPT),
+    passed: [...passed, ...starts, ...(isExplained ? [] : [time])].slice(-JUMPS_KEPT),
   };
 }
 

@@ -47,7 +47,7 @@ export class FollowerFlowControl {
   }
 
   /** Whether the next proposal would come too early. */
-  get isBraking(): boolean {
+  get isThrottling(): boolean {
     return this.#limit !== Number.POSITIVE_INFINITY && this.#clock.monotonic() < this.#nextAt;
   }
 

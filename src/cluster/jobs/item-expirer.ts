@@ -73,13 +73,13 @@ export class ItemExpirer {
 
   run(changed?: readonly Table[]): void {
     if (this.#isLookDue) return;
-    if (!changed) this.#look();
+    if (!changed) this.#poll();
     // The shards get their settings meanwhile.
     else if (changed.some(({ spec }) => spec.timeToLive)) this.#lookLater();
   }
 
   behind(): readonly GroupId[] {
-    this.#look();
+    this.#poll();
     const { last } = dueSeconds(this.#now() ?? 0);
     const isUnaware = (group: LedGroup, { id, spec, status }: Table) =>
       status === 'ACTIVE' &&
@@ -109,11 +109,11 @@ export class ItemExpirer {
     this.#isLookDue = true;
     this.#context.clock.after(POLL_MS, () => {
       this.#isLookDue = false;
-      if (!this.#node.isStopped) this.#look();
+      if (!this.#node.isStopped) this.#poll();
     });
   }
 
-  #look(): void {
+  #poll(): void {
     const watches = new Map<string, Watch>();
     const reports: ExpiryReport[] = [];
     const { expiryAheadMs } = this.#context.client.tests();

@@ -7,7 +7,7 @@ import type { JobRunner } from './job-runner.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 
 /** The records are polled no more often than this, in milliseconds. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** The router of a record that is open for this long counts as gone, in milliseconds. A wrong guess costs it another attempt. */
 const ABANDONED_MS = 1_500;
 /** No router asks for a record that is this old, in milliseconds. After a wrong guess it answers that the outcome is not known. */
@@ -24,7 +24,7 @@ export class TransactionReconciler {
   readonly #runner: JobRunner;
   /** When each record was first seen, by the monotonic clock. */
   readonly #seen = new WeakMap<ItemRecord, number>();
-  #lookAt = 0;
+  #pollAt = 0;
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
@@ -36,8 +36,8 @@ export class TransactionReconciler {
 
   run(): void {
     const now = this.#clock.monotonic();
-    if (now < this.#lookAt) return;
-    this.#lookAt = now + LOOK_MS;
+    if (now < this.#pollAt) return;
+    this.#pollAt = now + POLL_MS;
     for (const group of this.#node.led()) this.#keep(group, now);
   }
 

@@ -204,7 +204,7 @@ export class GlobalTables {
     if (reason !== undefined) return { kind: 'needed', reason };
     const outcome = await this.#catalogue.deleteTable(table, origin);
     if (outcome.kind !== 'deleting') return outcome;
-    if (!isDraining(outcome.table)) this.#links.sayFarewell(table);
+    if (!isDraining(outcome.table)) this.#links.announceRemoval(table);
     await Promise.race([this.#catalogue.settled(outcome.table), wait(this.#client.clock, waitMs)]);
     const now = recordWith(this.#client.cluster.map.tables, table.id);
     if (now?.status !== 'ACTIVE')

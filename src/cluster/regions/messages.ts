@@ -95,7 +95,7 @@ const RESPONSES = [
 ] as const;
 
 /**
- * - `gone`, `removed`: see `standingOf`.
+ * - `gone`, `removed`: see `membershipOfSender`.
  * - `exists`: a table has the name of the new replica. `protected`: the replica is protected against deletion.
  * - `busy`: the message should be sent again. `invalid`: that would not help.
  * - `draining`: the replica is being deleted, and leaves when its writes are confirmed.

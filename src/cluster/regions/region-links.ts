@@ -41,7 +41,7 @@ export class RegionLinks {
   readonly regions: Regions | undefined;
   readonly clocks: PeerClocks;
   /** The number of jumps of those clocks that a restart has been announced for. */
-  announcedLeaps = 0;
+  announcedJumps = 0;
   readonly #client: ClusterClient;
   readonly #troubles = new Map<number, Trouble>();
   readonly #windows = new Map<string, SendWindow>();
@@ -59,7 +59,7 @@ export class RegionLinks {
 
   /** Whether this region may have lost changes that it has confirmed, and has not told its peers yet. */
   get hasMissedTime(): boolean {
-    return this.clocks.leaps > this.announcedLeaps;
+    return this.clocks.leaps > this.announcedJumps;
   }
 
   /** Resolves when the next message of a feed is due. */
@@ -138,7 +138,7 @@ export class RegionLinks {
    * Announces to a table's former peers that this region has left. Peers that miss the announcement find out from the response to their
    * next message.
    */
-  sayFarewell(table: Table): void {
+  announceRemoval(table: Table): void {
     for (const feed of feedsOfTable(table)) {
       const members = feed.replication.members.map(
         (one): ReplicaMember => (one.uuid === table.uuid ? { ...one, state: 'removed' } : one),

@@ -6,10 +6,10 @@ import {
   expiryTimestampOf,
   isDraining,
   lookupOf,
+  membershipOfSender,
   mergedMembers,
   mergedSettings,
   restartOf,
-  standingOf,
   stateOf,
   type Table,
 } from '../../state/controller/index.ts';
@@ -112,7 +112,7 @@ export class RegionReceiver {
     if ('kind' in known && !map) return NO_CONTROLLER;
     const table = map ? memberIn(map, address, body) : known;
     if ('kind' in table) return table;
-    if (body.kind === 'report') return this.#hear(table, address, body);
+    if (body.kind === 'report') return this.#receiveReport(table, address, body);
     const feed = table.replication?.peers.find(({ uuid }) => uuid === address.from)?.feed;
     if (feed === undefined) return NOT_YET;
     if (body.kind === 'delete') return this.#delete(table, body.time, origin);
@@ -162,7 +162,7 @@ export class RegionReceiver {
     return outcome?.kind === 'exists' ? { kind: 'exists' } : NO_CONTROLLER;
   }
 
-  async #hear(
+  async #receiveReport(
     table: Table,
     { id, from, sponsor, receiver }: Address,
     { kind: _, to: __, ...rest }: Body & { kind: 'report' },
@@ -230,12 +230,12 @@ function memberIn(
 ): Table | Response {
   const table = lookupOf(tables).named(address.table);
   if (table?.uuid !== body.to) return { kind: 'gone' };
-  const standing = standingOf(table, address);
-  const isFarewell = body.kind === 'report' && stateOf(body, address.from) === 'removed';
+  const membership = membershipOfSender(table, address);
+  const isRemovalNotice = body.kind === 'report' && stateOf(body, address.from) === 'removed';
   // The backfills after the sender's restart may have passed these keys, so that no other region would get them.
   const isLate =
     table.replication && (address.restartedAt ?? 0) < restartOf(table.replication, address.from);
-  if (standing === 'member' && isLate) return RESTARTED;
-  if (standing === 'member' || (standing === 'removed' && isFarewell)) return table;
-  return standing === 'stranger' ? NOT_YET : { kind: standing };
+  if (membership === 'member' && isLate) return RESTARTED;
+  if (membership === 'member' || (membership === 'removed' && isRemovalNotice)) return table;
+  return membership === 'unknown' ? NOT_YET : { kind: membership };
 }

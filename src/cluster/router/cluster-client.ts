@@ -136,7 +136,7 @@ export class ClusterClient {
       const verdict =
         sent instanceof Promise ? request.judge(this.#received(await sent), attempts) : sent;
       if (verdict.kind === 'answer') return verdict.answer;
-      if (verdict.kind === 'at-once' && attempts.mayHurry()) continue;
+      if (verdict.kind === 'at-once' && attempts.mayRetryAtOnce()) continue;
       // A move, a split or a merge may be done before the map says so.
       if (verdict.kind === 'stale' && attempts.refused()) continue;
       const bytes = request.shed ? BACKOFF_OVERHEAD_BYTES + 2 * (request.bytes ?? 0) : 0;

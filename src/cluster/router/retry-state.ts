@@ -10,7 +10,7 @@ import type { RequestTime } from './request-time.ts';
 export const REQUEST_TIMEOUT_MS = 8_000;
 
 /** A write waits this long for items that transactions have locked, in milliseconds. Then the client learns of the conflict (T6). */
-export const LOCK_PATIENCE_MS = 5_000;
+export const LOCK_TIMEOUT_MS = 5_000;
 
 /**
  * The time limit of one attempt, in milliseconds. The transport notices within about a second that
@@ -20,7 +20,7 @@ export const LOCK_PATIENCE_MS = 5_000;
 const TRY_TIMEOUT_MS = 3_000;
 
 /** The maximum number of consecutive retries without backoff. */
-const HURRIES_MAX = 3;
+const IMMEDIATE_RETRIES_MAX = 3;
 
 const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 200;
@@ -40,7 +40,7 @@ export class RetryState {
   #turn = 0;
   #redirected: NodeName | undefined;
   #asked: NodeName | undefined;
-  #hurries = 0;
+  #immediateRetries = 0;
   #changes = false;
   #asksSuccessor = false;
 
@@ -80,8 +80,8 @@ export class RetryState {
    * Whether the next attempt may follow at once. The limit is for two nodes that each name the
    * other one as the leader.
    */
-  mayHurry(): boolean {
-    return this.#hurries++ < HURRIES_MAX;
+  mayRetryAtOnce(): boolean {
+    return this.#immediateRetries++ < IMMEDIATE_RETRIES_MAX;
   }
 
   /**
@@ -136,7 +136,7 @@ export class RetryState {
    * routers do not send at the same moment. Meanwhile `sleepers` has a function that ends the pause.
    */
   pause(sleepers?: Set<() => void>): Promise<void> {
-    this.#hurries = 0;
+    this.#immediateRetries = 0;
     const ceiling = backoffMs(this.#pauses++, PAUSE_MIN_MS, PAUSE_MAX_MS);
     const delay = ceiling / 2 + (ceiling / 2) * (this.#random.uint32() / 0x1_0000_0000);
     return new Promise((resolve) => {

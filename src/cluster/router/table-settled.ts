@@ -10,9 +10,9 @@ import type { ClusterClient } from './cluster-client.ts';
 
 /** A change that takes longer goes on after the response, as in DynamoDB. Milliseconds. */
 const WAIT_MS_MAX = 3_000;
-const LOOK_MS = 2;
+const POLL_MS = 2;
 /** The pauses grow with the time that has passed, and add at most this part to it. */
-const LOOK_SHARE = 1 / 8;
+const POLL_SHARE = 1 / 8;
 
 /** See `Catalogue.settled`. Every node is sent each new map, so that the controller need not be asked. */
 export async function tableSettled(changed: Table, client: ClusterClient): Promise<void> {
@@ -26,6 +26,6 @@ export async function tableSettled(changed: Table, client: ClusterClient): Promi
       id === changed.id && (status === 'ENABLING' || status === 'DISABLING');
     const waits = table?.latestStream && cluster.map.streams?.some(isChanging);
     if (isDeleted ? !table : isActive && !waits) return;
-    await wait(clock, Math.max(LOOK_MS, LOOK_SHARE * ms));
+    await wait(clock, Math.max(POLL_MS, POLL_SHARE * ms));
   }
 }

@@ -23,7 +23,7 @@ import {
 } from '../../state/store/index.ts';
 import { type Done, PendingWrite } from './pending-write.ts';
 import { AGAIN, AT_ONCE, type RetriedRequest, STALE, type Verdict } from './retried-request.ts';
-import { LOCK_PATIENCE_MS, type RetryState } from './retry-state.ts';
+import { LOCK_TIMEOUT_MS, type RetryState } from './retry-state.ts';
 import {
   COMMAND_BYTES_MAX,
   COMMAND_TOO_LARGE,
@@ -39,7 +39,7 @@ import {
 import type { Failure } from './types.ts';
 
 /** A write is sent again for this long while the records of streams and archives wait for a flush (Y5), in milliseconds. */
-const FLUSH_PATIENCE_MS = 5_500;
+const WRITE_STALL_TIMEOUT_MS = 5_500;
 
 type TooLarge = typeof COMMAND_TOO_LARGE;
 
@@ -99,12 +99,12 @@ export abstract class SessionWrite<Outcome>
       case 'overloaded':
       case 'index-behind':
       case 'disk-full':
-        if (awaitsFlush(reply) && attempts.ageMs < FLUSH_PATIENCE_MS) return AGAIN;
+        if (awaitsFlush(reply) && attempts.ageMs < WRITE_STALL_TIMEOUT_MS) return AGAIN;
         return overloaded(pending, this.#memory.client.refusals.of(reply));
       case 'locked': {
         // The error says that nothing was done, which is not known of an earlier attempt of the client.
         const { isFirst = true, isFirstOrReplay } = this.#retry ?? {};
-        const givesUp = attempts.ageMs >= LOCK_PATIENCE_MS && (isFirst || isFirstOrReplay);
+        const givesUp = attempts.ageMs >= LOCK_TIMEOUT_MS && (isFirst || isFirstOrReplay);
         return givesUp ? overloaded(pending, CONFLICT) : AT_ONCE;
       }
       default:

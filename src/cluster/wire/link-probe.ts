@@ -135,7 +135,7 @@ export class LinkProbe {
     this.#peerWatchesTicks--;
     const silentTicks = ++this.#silentTicks + this.#peerSilentTicks;
     if (silentTicks >= SILENT_TICKS && !this.#isDeaf) {
-      const extraTicks = Math.floor(this.#excusedMs / TRIP_MS_PER_TICK);
+      const extraTicks = Math.floor(this.#allowanceMs / TRIP_MS_PER_TICK);
       this.#isDeaf = silentTicks >= SILENT_TICKS + extraTicks;
       if (this.#isDeaf) this.#sentAt = Number.NEGATIVE_INFINITY;
     }
@@ -143,7 +143,7 @@ export class LinkProbe {
   }
 
   /** The part of the round trips that distance, a busy peer or a slow network as a whole explains. Loss on this link alone earns no more time. */
-  get #excusedMs(): number {
+  get #allowanceMs(): number {
     const othersMs = this.ownDelayMs ?? Number.POSITIVE_INFINITY;
     const explainedMs = this.#fastestMs + othersMs + TURNS_PER_TRIP * this.#peerStallMs;
     const { slowMs = 0, lossMs = 0 } = this.trips ?? {};

@@ -33,7 +33,7 @@ const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
 /** A frame of this size gains nothing by waiting for more messages. */
 const URGENT_BYTES = 16 * 1024;
 /** The messages of Raft that reads cause. All others are urgent, since they are batches already or decide elections. */
-const PATIENT: ReadonlySet<Message['type']> = new Set([
+const DEFERRABLE: ReadonlySet<Message['type']> = new Set([
   'heartbeat',
   'heartbeat-response',
   'read-index-request',
@@ -133,9 +133,9 @@ export class Link {
   #canLead = true;
   #diskState: DiskState = 'roomy';
   #journalRoom: number | undefined;
-  #toldPosition = -1;
+  #sentPosition = -1;
   /** Undefined until the disk of this node has lacked room. */
-  #toldDiskState: DiskState | undefined;
+  #sentDiskState: DiskState | undefined;
   /** The idle time after which a bulk stream is closed, in milliseconds. Undefined for a main stream. */
   #idleMs: number | undefined;
 
@@ -207,7 +207,7 @@ export class Link {
 
   sendDiskState(state: DiskState): void {
     if (!this.#peer?.levels) return;
-    this.#toldDiskState = state;
+    this.#sentDiskState = state;
     const isKnown = state !== 'crowded' || supports(newestLevelOf(this.#peer), 'crowded-disks');
     this.#add(DISK_STATE, (writer) => writer.u8(DISK_STATES.indexOf(isKnown ? state : 'roomy')));
   }
@@ -249,7 +249,7 @@ export class Link {
     this.#handler.onQueued();
     this.#count();
     this.#probe?.watch();
-    this.#hasUrgent ||= !PATIENT.has(message.type);
+    this.#hasUrgent ||= !DEFERRABLE.has(message.type);
     // A message to go to sleep is sent with the heartbeats, since a message after it would wake the group again.
     if (message.type === 'heartbeat' || message.type === 'quiesce')
       this.#heartbeats.push({ group, message });
@@ -323,7 +323,7 @@ export class Link {
       return;
     }
     // The peer would refuse writes for ever if it missed that there is room again.
-    if (this.#toldDiskState !== undefined) this.sendDiskState(this.#toldDiskState);
+    if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);
     if (!this.#sentSinceTick && this.#peer) this.#send();
     this.#sentSinceTick = false;
     if (silentMs > (this.#isSuspect ? SUSPECT_GIVE_UP_MS : GIVE_UP_MS)) {
@@ -417,8 +417,8 @@ export class Link {
   #addPosition(): void {
     if (!this.#peer?.progress) return;
     const position = this.#handler.position();
-    if (position === this.#toldPosition) return;
-    this.#toldPosition = position;
+    if (position === this.#sentPosition) return;
+    this.#sentPosition = position;
     this.#writer.begin().u8(POSITION).varint(position).varint(this.#handler.newestReplica());
     this.#writer.end();
   }
@@ -445,7 +445,7 @@ export class Link {
   #receive(reader: ByteReader, clusterId: string): void {
     const kind = reader.u8();
     if (kind === HELLO || kind === REFUSAL) {
-      this.#greet(kind, reader.raw(reader.remaining));
+      this.#onHandshake(kind, reader.raw(reader.remaining));
       return;
     }
     const peer = this.#peer;
@@ -503,7 +503,7 @@ export class Link {
     }
   }
 
-  #greet(kind: number, content: Uint8Array): void {
+  #onHandshake(kind: number, content: Uint8Array): void {
     if (kind === REFUSAL) {
       this.#handler.onRefusal(readRefusal(content));
       this.close();

@@ -36,7 +36,7 @@ const DIAL_TIMEOUT_MS = 2_000;
  * The maximum number of accepted connections whose hello has not arrived. Each uses a file descriptor, which the node may need
  * itself.
  */
-const STRANGERS_MAX = 64;
+const HANDSHAKING_MAX = 64;
 
 /** The interval of `callOnAll`, in ticks of the links. It is longer than a dial takes. */
 const CALL_TICKS = 12;
@@ -105,7 +105,7 @@ export class Peers {
   readonly #bulk = new Map<string, Link>();
   readonly #open = new Set<Link>();
   /** Accepted connections whose hello has not arrived yet, oldest first. */
-  readonly #strangers = new Set<Link>();
+  readonly #handshaking = new Set<Link>();
   readonly #redials = new Map<string, number>();
   /** The number of attempts since a peer was last connected. Each attempt uses the next known address. */
   readonly #tries = new Map<string, number>();
@@ -381,9 +381,9 @@ export class Peers {
   #accept(connection: Connection): ConnectionHandler {
     const link = this.#makeLink(connection, undefined);
     // A node sends its hello at once. The connection that has waited longest is the least likely to be one.
-    const [oldest] = this.#strangers;
-    if (this.#strangers.size === STRANGERS_MAX) oldest?.close();
-    this.#strangers.add(link);
+    const [oldest] = this.#handshaking;
+    if (this.#handshaking.size === HANDSHAKING_MAX) oldest?.close();
+    this.#handshaking.add(link);
     return {
       onOpen: () => link.sendHello(this.#options.hello()),
       onData: (chunk) => link.onData(chunk),
@@ -402,7 +402,7 @@ export class Peers {
         const isFound = unexpected !== undefined && this.#isSought(greeting);
         if (refusal === undefined || isFound) this.#addresses.say(greeting.name, greeting.peer);
         if (refusal !== undefined) return refusal;
-        this.#strangers.delete(link);
+        this.#handshaking.delete(link);
         name = greeting.name;
         if (greeting.stream === 'bulk') return undefined;
         const older = this.#links.get(name);
@@ -443,7 +443,7 @@ export class Peers {
       },
       onDown: (refused) => {
         this.#open.delete(link);
-        this.#strangers.delete(link);
+        this.#handshaking.delete(link);
         if (name === undefined) return;
         const current = this.#links.get(name);
         if (current === link) this.#links.delete(name);

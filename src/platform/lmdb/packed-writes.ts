@@ -12,8 +12,8 @@ import { BUFFERS_MAX } from './options.ts';
 /** The size of a buffer, in bytes. A longer write gets one of its own. */
 const BUFFER_BYTES = 256 * 1024;
 /** The clock is read after this many writes or bytes. */
-const WRITES_BETWEEN_LOOKS = 32;
-const BYTES_BETWEEN_LOOKS = 128 * 1024;
+const WRITES_BETWEEN_CHECKS = 32;
+const BYTES_BETWEEN_CHECKS = 128 * 1024;
 const SLICE_MS = 1;
 
 /**
@@ -102,7 +102,7 @@ export async function packWrites(
       previousLength = key.length;
       at += length;
       bytes += length;
-      if (++count - looked < WRITES_BETWEEN_LOOKS && bytes < BYTES_BETWEEN_LOOKS) continue;
+      if (++count - looked < WRITES_BETWEEN_CHECKS && bytes < BYTES_BETWEEN_CHECKS) continue;
       looked = count;
       bytes = 0;
       if (performance.now() - began < SLICE_MS) continue;

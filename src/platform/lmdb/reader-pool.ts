@@ -31,7 +31,7 @@ interface Job {
 }
 
 /** Threads that share their slots. They end together, since a thread that is terminated may have taken a job. */
-interface Crew {
+interface Workers {
   readonly slots: FetchSlots;
   readonly threads: Worker[];
   readonly free: number[];
@@ -54,7 +54,7 @@ export class ReaderPool {
   readonly #notice: (message: string) => void;
   readonly #detector = new ColdDetector();
   #threadsMax: number;
-  #crew: Crew | undefined;
+  #workers: Workers | undefined;
   #idleMs = FIRST_IDLE_MS;
   #stripes = 0;
   #ended: Promise<unknown> = Promise.resolve();
@@ -62,7 +62,7 @@ export class ReaderPool {
   #wakes = false;
   readonly #wake = () => {
     this.#wakes = false;
-    this.#crew?.slots.wake();
+    this.#workers?.slots.wake();
   };
 
   constructor(
@@ -81,7 +81,7 @@ export class ReaderPool {
 
   /** Must be called after each commit. */
   committed(): void {
-    this.#crew?.slots.committed();
+    this.#workers?.slots.committed();
   }
 
   /** See `Engine.fetch`. */
@@ -109,7 +109,7 @@ export class ReaderPool {
     });
     const spare = SLOTS - FETCHES_MAX - this.#stripes;
     // Each stripe walks all branches. One more job than there are threads is enough to show that another thread would help.
-    const threads = this.#crew?.threads.length ?? 0;
+    const threads = this.#workers?.threads.length ?? 0;
     const stride = Math.min(STRIPES_MAX, threads, leavesLeft - 1, spare);
     for (let i = 0; i < stride; i++) {
       this.#stripes++;
@@ -126,32 +126,32 @@ export class ReaderPool {
       this.#skip([done]);
       return;
     }
-    this.#crew ??= this.#newCrew();
-    const crew = this.#crew;
-    const slot = crew.free.pop();
+    this.#workers ??= this.#newWorkers();
+    const workers = this.#workers;
+    const slot = workers.free.pop();
     if (slot === undefined) throw new InvariantError(`more than ${FETCHES_MAX} fetches at a time`);
-    crew.wasUsed = true;
-    crew.jobs.push({ slot, done, result: undefined });
-    crew.slots.submit(slot, job);
+    workers.wasUsed = true;
+    workers.jobs.push({ slot, done, result: undefined });
+    workers.slots.submit(slot, job);
     // A thread that is woken may take the processor from this one. That should not happen for each job of a batch.
     if (!this.#wakes) void Promise.resolve().then(this.#wake);
     this.#wakes = true;
     // The process stays alive while it waits for a job.
-    if (crew.jobs.length === 1) {
-      crew.threads[0]?.ref();
-      crew.demand.resume(performance.now());
+    if (workers.jobs.length === 1) {
+      workers.threads[0]?.ref();
+      workers.demand.resume(performance.now());
     }
-    if (crew.threads.length === 0) this.#addThread(crew);
+    if (workers.threads.length === 0) this.#addThread(workers);
   }
 
-  #newCrew(): Crew {
+  #newWorkers(): Workers {
     const slots = new FetchSlots();
     const idleTimer = setInterval(() => {
-      if (!crew.wasUsed && crew.jobs.length === 0) this.#dismiss();
-      crew.wasUsed = false;
+      if (!workers.wasUsed && workers.jobs.length === 0) this.#dismiss();
+      workers.wasUsed = false;
     }, this.#idleMs).unref();
     this.#idleMs = Math.min(2 * this.#idleMs, TIMER_MS_MAX);
-    const crew: Crew = {
+    const workers: Workers = {
       slots,
       threads: [],
       free: Array.from({ length: SLOTS }, (_, i) => SLOTS - 1 - i),
@@ -162,52 +162,53 @@ export class ReaderPool {
       started: Promise.resolve(),
       wasUsed: true,
     };
-    return crew;
+    return workers;
   }
 
-  #addThread(crew: Crew): void {
-    crew.isStarting = true;
+  #addThread(workers: Workers): void {
+    workers.isStarting = true;
     let thread: Worker;
     try {
-      thread = startReaderThread(this.#file, crew.slots.memory, crew.threads.length);
+      thread = startReaderThread(this.#file, workers.slots.memory, workers.threads.length);
     } catch (error) {
-      this.#onError(crew, error);
+      this.#onError(workers, error);
       return;
     }
-    crew.started = untilStarted(thread, crew.slots, crew.threads.length);
-    thread.on('error', (error) => this.#onError(crew, error));
+    workers.started = untilStarted(thread, workers.slots, workers.threads.length);
+    thread.on('error', (error) => this.#onError(workers, error));
     thread.on('message', (message: 'ready' | 'done') => {
-      if (crew !== this.#crew) return;
-      if (message === 'done') this.#collect(crew);
-      else crew.isStarting = false;
+      if (workers !== this.#workers) return;
+      if (message === 'done') this.#collect(workers);
+      else workers.isStarting = false;
     });
-    if (crew.threads.push(thread) > 1) thread.unref();
+    if (workers.threads.push(thread) > 1) thread.unref();
   }
 
-  #collect(crew: Crew): void {
-    const { slots, jobs, free, threads, demand } = crew;
+  #collect(workers: Workers): void {
+    const { slots, jobs, free, threads, demand } = workers;
     slots.listen();
-    crew.jobs = [];
+    workers.jobs = [];
     for (const job of jobs) {
       job.result = slots.result(job.slot);
       if (job.result) free.push(job.slot);
-      else crew.jobs.push(job);
+      else workers.jobs.push(job);
       if (job.result?.wasSlow && job.result.readUs > 0) demand.count(job.result.readUs / 1000);
     }
-    if (crew.jobs.length === 0) threads[0]?.unref();
+    if (workers.jobs.length === 0) threads[0]?.unref();
     const needsMore = demand.exceeds(threads.length, jobs.length, performance.now());
-    if (needsMore && !crew.isStarting && threads.length < this.#threadsMax) this.#addThread(crew);
+    if (needsMore && !workers.isStarting && threads.length < this.#threadsMax)
+      this.#addThread(workers);
     // The callbacks come last, since they submit further jobs.
     for (const { done, result } of jobs) if (result) done(result);
   }
 
   /** The system may allow no more threads or files. The node goes on with fewer, and without any if need be. */
-  #onError(crew: Crew, error: unknown): void {
-    if (crew !== this.#crew) return;
-    this.#threadsMax = crew.threads.length >> 1;
+  #onError(workers: Workers, error: unknown): void {
+    if (workers !== this.#workers) return;
+    this.#threadsMax = workers.threads.length >> 1;
     this.#notice(`${this.#threadsMax} threads are left to read ${this.#file}: ${reasonOf(error)}`);
     this.#dismiss();
-    this.#skip(crew.jobs.map(({ done }) => done));
+    this.#skip(workers.jobs.map(({ done }) => done));
   }
 
   #skip(jobs: readonly ((result: FetchResult) => void)[]): void {
@@ -217,12 +218,12 @@ export class ReaderPool {
   }
 
   #dismiss(): void {
-    const crew = this.#crew;
-    if (!crew) return;
-    this.#crew = undefined;
-    clearInterval(crew.idleTimer);
-    crew.threads.at(-1)?.ref();
-    const ends = crew.threads.map((thread) => crew.started.then(() => thread.terminate()));
+    const workers = this.#workers;
+    if (!workers) return;
+    this.#workers = undefined;
+    clearInterval(workers.idleTimer);
+    workers.threads.at(-1)?.ref();
+    const ends = workers.threads.map((thread) => workers.started.then(() => thread.terminate()));
     this.#ended = Promise.all([this.#ended, ...ends]).then(() => {});
   }
 }

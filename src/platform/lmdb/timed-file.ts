@@ -10,7 +10,7 @@ import { namedTree, type PageAt } from './tree-reader.ts';
 /** A read from the page cache takes a few microseconds. */
 const SLOW_MS = 0.04;
 /** A range that has taken this long is shared with other threads. */
-const PATIENCE_MS = 0.5;
+const READ_BUDGET_MS = 0.5;
 const VALUE_BYTES = 128 * 1024;
 
 /** LMDB's file, as a reader thread reads its pages. It measures the reads that may wait. */
@@ -45,7 +45,7 @@ export class TimedFile implements LookupFile, RangeFile {
   }
 
   isSlow(): boolean {
-    return this.readMs >= PATIENCE_MS && this.isMostlySlow();
+    return this.readMs >= READ_BUDGET_MS && this.isMostlySlow();
   }
 
   /** Returns the tree of the records as of the newest commit, and forgets the pages of the older one. */

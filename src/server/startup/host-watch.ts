@@ -2,7 +2,7 @@ import type { HostVitals } from '../../base/monitor/index.ts';
 import { fileSystemRoom, openFiles, openFilesMax } from '../../platform/system/index.ts';
 import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 
 /** Looks at the file system and the open files in the background, so that no report waits for a disk that hangs. */
 export class HostWatch {
@@ -23,7 +23,7 @@ export class HostWatch {
     const disk = this.#directory === undefined ? undefined : await fileSystemRoom(this.#directory);
     const open = Number.isFinite(max) ? await openFiles() : undefined;
     this.vitals = { disk, files: open === undefined ? undefined : { open, max } };
-    if (!this.#isStopped) this.#timer = setTimeout(() => void this.start(), LOOK_MS).unref();
+    if (!this.#isStopped) this.#timer = setTimeout(() => void this.start(), POLL_MS).unref();
   }
 
   stop(): void {

@@ -36,7 +36,7 @@ const EXPIRY_STEP_MS = 4 * 365 * 86_400_000;
 const LEADERLESS_MS_MAX = 20_000;
 /** How long a new `index-lag` waits for the indexes to get the earlier writes. */
 const EARLIER_WRITES_MS_MAX = 2_000;
-const LOOK_MS = 5;
+const POLL_MS = 5;
 const KEPT_REQUESTS_MAX = 10_000;
 
 /** The faults, the clock and the recordings of one local cluster. */
@@ -201,7 +201,7 @@ export class TestControls {
     const since = nodeClock.wall();
     const done = new Set<number>();
     let ledAt = nodeClock.monotonic();
-    for (const end = ledAt + limitMs; nodeClock.monotonic() < end; await wait(nodeClock, LOOK_MS)) {
+    for (const end = ledAt + limitMs; nodeClock.monotonic() < end; await wait(nodeClock, POLL_MS)) {
       const reports = await this.#nodes.catchUp(since);
       for (const group of reports.flatMap(({ caughtUp }) => caughtUp)) done.add(group);
       const left = reports.flatMap(({ groups }) => groups).filter((group) => !done.has(group));

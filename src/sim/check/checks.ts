@@ -15,7 +15,7 @@ import { Sleepers } from './sleepers.ts';
 import { Turns } from './turns.ts';
 
 /** The interval of the more expensive checks, in milliseconds. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** The default of `ReplicaLimits.uncommittedBytesMax`. */
 const PROPOSED_BYTES_MAX = 32 * 1024 * 1024;
 /** The maximum size of one command, and of the JSON of one item, in bytes. */
@@ -66,7 +66,7 @@ export class Checks {
   #maps = new Maps();
   /** An error that was found within a process of the world. It ends the run, even if the process caught it or ended. */
   #broken: unknown;
-  #looksAt = 0;
+  #pollAt = 0;
   #isOver = false;
   #wasReset = false;
   /** After a reset, the owners of the shards are unknown until every group has a leader. */
@@ -154,9 +154,9 @@ export class Checks {
       for (const machine of machines) if (machine.process === owner) this.#onMachine(machine);
     }
     if (this.#broken !== undefined) throw this.#broken;
-    if (time.now < this.#looksAt) return;
-    this.#looksAt = time.now + LOOK_MS;
-    for (const machine of machines) this.#look(machine);
+    if (time.now < this.#pollAt) return;
+    this.#pollAt = time.now + POLL_MS;
+    for (const machine of machines) this.#inspect(machine);
     this.#sleepers.look();
     this.#deposed.look();
     if (!this.#knowsOwners && this.#world.isReady) this.#learnOwners();
@@ -186,7 +186,7 @@ export class Checks {
           if (!this.#touched) this.#touched = [replica];
           else if (!this.#touched.includes(replica)) this.#touched.push(replica);
         },
-        onApplied: ({ group }) => this.#within(() => this.#lookAtApplied(created, group)),
+        onApplied: ({ group }) => this.#within(() => this.#inspectApplied(created, group)),
       };
     }
     const touched = this.#touched;
@@ -216,7 +216,7 @@ export class Checks {
     if (replica) checkPromise(replica, message);
   }
 
-  #lookAtApplied({ replicas }: Node, group: GroupId): void {
+  #inspectApplied({ replicas }: Node, group: GroupId): void {
     const { controller } = replicas;
     if (group === CONTROLLER_GROUP && controller) this.#maps.look(controller.machine.map);
     const held = replicas.data(group);
@@ -231,7 +231,7 @@ export class Checks {
   }
 
   /** Checks all replicas of a machine, whether or not anything happened to them. */
-  #look({ name, created, starts, isRolledBack }: Machine): void {
+  #inspect({ name, created, starts, isRolledBack }: Machine): void {
     if (!created || isRolledBack) return;
     for (const replica of created.replicas.all()) {
       this.#check(replica, starts);

@@ -1,9 +1,9 @@
 import {
-  eveningMoves,
   type GroupRecord,
   groupsNeeded,
   holdersOf,
   nextSteps,
+  rebalancingMoves,
   type ShardId,
   type ShardWeight,
 } from '../../state/controller/index.ts';
@@ -88,5 +88,5 @@ export function isEven(world: World): boolean {
   const bytes = [...weights.values()].reduce((sum, weight) => sum + weight.bytes, 0);
   const joined = map.groups.filter((group) => group.joined).length;
   if (joined > 0 && joined < groupsNeeded(map, bytes, thresholds)) return false;
-  return eveningMoves(map, weights, thresholds).length === 0;
+  return rebalancingMoves(map, weights, thresholds).length === 0;
 }

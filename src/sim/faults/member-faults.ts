@@ -10,8 +10,8 @@ const AWAY_MS = [200, 8_000] as const;
 const CUT_AFTER_MS = [0, 300] as const;
 const CUT_MS = [500, 12_000] as const;
 /** The interval at which the end of a change is checked, in milliseconds, and the maximum number of checks. */
-const LOOK_MS = 25;
-const LOOKS_MAX = 200;
+const POLL_MS = 25;
+const POLLS_MAX = 200;
 
 /** The maximum number of shards of all tables. With more, none is split. */
 const SHARDS_MAX = 30;
@@ -86,17 +86,17 @@ export const MEMBER_FAULTS = {
     const move = moveReplica(scene);
     if (!move) return false;
     const { group: id, from, to } = move;
-    const look = (looks: number) =>
-      later(LOOK_MS, () => {
+    const poll = (polls: number) =>
+      later(POLL_MS, () => {
         const group = world.map?.groups.find((one) => one.id === id);
         const isOver = group?.replicas.some(({ node }) => node === to) && !group.changing;
-        if (!isOver && looks < LOOKS_MAX) look(looks + 1);
+        if (!isOver && polls < POLLS_MAX) poll(polls + 1);
         if (!isOver) return;
         const name = random.pick([from, to, world.leader(id)?.name ?? to]);
         const machine = world.machines.find((one) => one.name === name);
         if (machine && PROCESS_FAULTS.stop({ ...scene, machine, name })) happened();
       });
-    look(0);
+    poll(0);
     return false;
   },
   /** Like `move-replica`, and another node of the group is drained during the change, which may redirect it. */

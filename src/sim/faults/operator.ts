@@ -28,14 +28,14 @@ const AGAIN_MS = [100, 1_000] as const;
 const TIMEOUT_MS = 9_000;
 /** The timeout for `nodes forget`, which has several steps. */
 const FORGET_TIMEOUT_MS = 45_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** The time for which a machine continues to run after its node was removed, in milliseconds. */
 const LINGER_MS = [0, 8_000] as const;
 /** The time until a mistake is noticed, in milliseconds. */
 const MISTAKE_MS = [0, 1_500] as const;
 
 /** The tasks of an operator, as they are counted when they are complete. */
-export type OperatorDeed =
+export type OperatorAction =
   | 'a node joined'
   | 'a drained node was removed'
   | 'a lost node was replaced';
@@ -45,7 +45,7 @@ export type OperatorDeed =
  * else happens.
  */
 export class Operator {
-  readonly counts = new Map<OperatorDeed, number>();
+  readonly counts = new Map<OperatorAction, number>();
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #chronicle: Chronicle;
@@ -89,7 +89,7 @@ export class Operator {
     if (!this.isIdle || this.#newMachines < 1) return false;
     this.#begin(async () => {
       const name = this.#newMachine();
-      while (!this.#isMember(name)) await this.#sleep(LOOK_MS);
+      while (!this.#isMember(name)) await this.#sleep(POLL_MS);
       this.#done('a node joined');
     });
     return true;
@@ -101,7 +101,7 @@ export class Operator {
     this.#draining = name;
     this.#begin(async () => {
       this.#chronicle.tell(`${name} is to be drained`);
-      await this.#insist(() => ({ kind: 'drain-node', node: this.#alone(name) }));
+      await this.#retryUntilDone(() => ({ kind: 'drain-node', node: this.#alone(name) }));
       await this.#remove(name);
       this.#draining = undefined;
       this.#done('a drained node was removed');
@@ -117,9 +117,9 @@ export class Operator {
     this.#draining = name;
     this.#begin(async () => {
       this.#chronicle.tell(`${name} is drained by mistake`);
-      await this.#insist(() => ({ kind: 'drain-node', node: this.#alone(name) }));
+      await this.#retryUntilDone(() => ({ kind: 'drain-node', node: this.#alone(name) }));
       await this.#sleep(this.#random.between(...MISTAKE_MS));
-      await this.#insist(() => ({ kind: 'undrain-node', node: this.#alone(name) }));
+      await this.#retryUntilDone(() => ({ kind: 'undrain-node', node: this.#alone(name) }));
       this.#draining = undefined;
     });
     return true;
@@ -152,9 +152,9 @@ export class Operator {
   rejoin(): void {
     this.#begin(async () => {
       // A request to leave that is still in flight could otherwise take effect after the request to join.
-      while (this.#leaves > 0) await this.#sleep(LOOK_MS);
+      while (this.#leaves > 0) await this.#sleep(POLL_MS);
       // The list is made again for each attempt, since groups may have been removed.
-      await this.#insist(() => {
+      await this.#retryUntilDone(() => {
         const groups = (this.#world.map?.groups ?? []).filter(
           ({ id, retiring }) => id > 0 && !retiring,
         );
@@ -177,7 +177,7 @@ export class Operator {
         else machine.kill();
         // The machine may have been taken away meanwhile.
         const isThere = () => this.#world.machines.includes(machine);
-        while (isThere() && machine.starts === starts) await this.#sleep(LOOK_MS);
+        while (isThere() && machine.starts === starts) await this.#sleep(POLL_MS);
       }
     });
   }
@@ -212,7 +212,7 @@ export class Operator {
       const isLost = ({ map }: World) => map && findShard(map, shard)?.record.state === 'lost';
       while (isLost(this.#world)) {
         await this.request(this.#random.pick(machines), { kind: 'reopen-shard', shard });
-        await this.#sleep(LOOK_MS);
+        await this.#sleep(POLL_MS);
       }
     });
   }
@@ -274,12 +274,12 @@ export class Operator {
 
   /** Removes a node. This is refused, and therefore repeated, while the node has a replica. */
   async #remove(name: NodeName): Promise<void> {
-    await this.#insist(() => ({ kind: 'remove-node', node: this.#alone(name) }));
+    await this.#retryUntilDone(() => ({ kind: 'remove-node', node: this.#alone(name) }));
     this.#chronicle.tell(`${name} is removed`);
   }
 
   /** Sends the request that `command` returns to one node after the other until it is done. */
-  async #insist(command: () => OperatorRequest): Promise<void> {
+  async #retryUntilDone(command: () => OperatorRequest): Promise<void> {
     for (;;) {
       const outcome = await this.request(this.#random.pick(this.#world.machines), command());
       if (outcome?.kind === 'done') return;
@@ -309,7 +309,7 @@ export class Operator {
     return this.#world.map?.nodes.some((node) => node.name === name) ?? false;
   }
 
-  #done(deed: OperatorDeed): void {
+  #done(deed: OperatorAction): void {
     this.counts.set(deed, (this.counts.get(deed) ?? 0) + 1);
   }
 

@@ -29,7 +29,7 @@ const FREE_BYTES = 24 * MIB;
 /** The time in which the nodes notice their free space, or routers release responses, in milliseconds. */
 const SETTLE_MS = 1_500;
 /** The steps of indexes and the large requests before them may take this long. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 const TableName = 'quiet';
 const keyed = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }];
@@ -72,7 +72,7 @@ export class Neighbours {
     const played = this.#play().catch((error: unknown) => {
       this.#wrong.push(error instanceof Error ? error.message : String(error));
     });
-    await new Processors(world).during(() => world.settle(played, PATIENCE_MS));
+    await new Processors(world).during(() => world.settle(played, TIMEOUT_MS));
     world.network.latencyMs = latencyMs;
     const throttled = this.#noisy.caller.requests.outcomes.get('ThrottlingException') ?? 0;
     this.counts.set('a noisy table was throttled', throttled);

@@ -13,7 +13,7 @@ import type { World } from '../world.ts';
  */
 const TIMEOUT_MS = 9_000;
 /** The time for which a request is repeated with the same id, as SDKs do, in milliseconds. After that, its outcome is unknown. */
-const PATIENCE_MS = 40_000;
+const RETRY_FOR_MS = 40_000;
 const RETRY_MS = [50, 500] as const;
 
 export interface Request {
@@ -113,7 +113,7 @@ export class Requests {
     const { operation, body, isAnonymous, attemptsMax, via, call } = sent;
     const { time } = this.#world;
     const invocationId = call?.id ?? (!isAnonymous && random.once(2) ? uuid(random) : undefined);
-    const until = time.now + PATIENCE_MS;
+    const until = time.now + RETRY_FOR_MS;
     let mayBeDone = false;
     let attempts = call?.attempts ?? 0;
     while (time.now < until) {

@@ -14,7 +14,7 @@ import type { Clients } from './clients.ts';
 const REST_MS_MAX = 120_000;
 /** The timeout for balancing the shards. The balancer takes one step every ten seconds, and merges idle shards first. */
 const EVEN_MS_MAX = 900_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** The timeout for the work of clients that faults have delayed, such as backups. */
 const FINISH_MS_MAX = 300_000;
 
@@ -36,7 +36,7 @@ export async function comeToRest(
       const reasons = restless();
       if (reasons.length === 0) return undefined;
       if (world.time.now >= until) return `${reasons.join(', ')}: ${states(world)}`;
-      await world.run(LOOK_MS);
+      await world.run(POLL_MS);
     }
   };
   const restless = () => restlessOf(world, clients, faults, operator);
@@ -66,7 +66,7 @@ export async function endMoves(world: World): Promise<void> {
   const until = world.time.now + REST_MS_MAX;
   const isQuiet = () => areAtHome(world) && areCaughtUp(world);
   if (areAtHome(world)) return;
-  while (!isQuiet() && world.time.now < until) await world.run(LOOK_MS);
+  while (!isQuiet() && world.time.now < until) await world.run(POLL_MS);
 }
 
 /** Whether all nodes and all data groups have this level (V4). */

@@ -11,9 +11,9 @@ import {
 } from './requests.ts';
 
 /** The interval at which the client checks the state of a table, in milliseconds. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /** The time after which the client gives up a task, in milliseconds, since a cluster with faults may need longer. */
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 const ITEMS_MAX = 5;
 const IN_USE = 'ResourceInUseException';
 const NOT_FOUND = 'ResourceNotFoundException';
@@ -101,13 +101,13 @@ export class TableClient implements Client {
       readonly error: string | undefined;
     }) => boolean,
   ): Promise<boolean> {
-    for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_MS) {
+    for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += POLL_MS) {
       const ending = await this.#ask('DescribeTable', table, random);
       if (!isAnswered(ending)) return false;
       const { error } = ending;
       const status = error === undefined ? parsed<Described>(ending).Table.TableStatus : undefined;
       if (isIt({ status, error })) return true;
-      await this.#requests.sleep(LOOK_MS);
+      await this.#requests.sleep(POLL_MS);
     }
     return false;
   }

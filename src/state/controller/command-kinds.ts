@@ -29,10 +29,10 @@ import { addGroup, place } from './placement/steps.ts';
 import { abandonReplica, deleteOrDrain, replicaDrained } from './regions/deletion.ts';
 import {
   advanceReplicas,
+  applyReplicaReport,
   beginCopy,
   changeMembers,
   createReplica,
-  hearReplica,
   rangeCopied,
   releaseTombstones,
 } from './regions/replicas.ts';
@@ -99,7 +99,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'transfer-recorded': { decide: transferRecorded, feature: 'backups' },
   'create-replica': { decide: createReplica, feature: 'global-tables' },
   'change-members': { decide: changeMembers, feature: 'global-tables' },
-  'hear-replica': { decide: hearReplica, feature: 'global-tables' },
+  'hear-replica': { decide: applyReplicaReport, feature: 'global-tables' },
   'advance-replicas': { decide: advanceReplicas, feature: 'global-tables' },
   'begin-copy': { decide: beginCopy, feature: 'global-tables' },
   'range-copied': { decide: rangeCopied, feature: 'global-tables' },

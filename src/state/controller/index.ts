@@ -99,12 +99,12 @@ export { arrivingOf, nextSteps, type Step } from './placement/spread.ts';
 export {
   canSplit,
   coldPairs,
-  eveningMoves,
   groupsNeeded,
-  heavinessOf,
   isAtRest,
   mergingOf,
+  rebalancingMoves,
   type ShardWeight,
+  splitReasonOf,
   splitWaitMs,
   tablesToWeigh,
   type Weighing,
@@ -142,7 +142,7 @@ export {
   viewOf,
   visibleStatus,
 } from './regions/members.ts';
-export { replicationOf, replicationSettingsOf, standingOf } from './regions/replicas.ts';
+export { membershipOfSender, replicationOf, replicationSettingsOf } from './regions/replicas.ts';
 export {
   type IndexOverride,
   MEMBER_STATES,

@@ -83,9 +83,9 @@ export {
 export type { FeedSegment, FeedState } from './queries/feed-state.ts';
 export {
   entriesFrom,
+  hasPendingExcept,
   indexBehind,
   itemsBetween,
-  owesOthersThan,
   type PendingEntries,
   pendingEntries,
 } from './queries/index-entries.ts';

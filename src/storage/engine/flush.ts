@@ -4,11 +4,11 @@ import type { Pace } from '../../base/ports/index.ts';
 import type { Engine, WantedRange, Write } from './engine.ts';
 import { pack, packedBytes, unpacked } from './packed.ts';
 import {
-  decodeSeal,
-  encodeSeal,
-  type FlushSeal,
+  decodeMarker,
+  encodeMarker,
+  type FlushMarker,
+  flushMarkerKey,
   flushPieceKey,
-  flushSealKey,
   recordWrite,
   type StateRecord,
 } from './space.ts';
@@ -34,11 +34,11 @@ const PIECE_BYTES = 8128;
  * The flush has four steps:
  *
  * 1. It stores all writes in the engine as pieces, which have no effect yet.
- * 2. It stores a seal.
+ * 2. It stores a commit marker.
  * 3. It applies the pieces part by part. Meanwhile, readers find the data in the memtable.
- * 4. The last commit has the new applied index, and deletes the pieces and the seal.
+ * 4. The last commit has the new applied index, and deletes the pieces and the marker.
  *
- * If a start finds a seal, it reads the pieces into a memtable again, and the next flush continues with step 3.
+ * If a start finds a commit marker, it reads the pieces into a memtable again, and the next flush continues with step 3.
  */
 export class PartedFlush {
   readonly #engine: Engine;
@@ -47,9 +47,9 @@ export class PartedFlush {
   readonly #isUrgent: () => boolean;
   /** The number of pieces in the engine, of this flush or of one that failed. */
   #pieces: number;
-  /** The size of each part that is sealed, in bytes. */
+  /** The size of each part that is staged, in bytes. */
   #sizes: number[] = [];
-  #sealed: StateRecord | undefined;
+  #committed: StateRecord | undefined;
 
   constructor(engine: Engine, replica: number, partBytes: number, isUrgent = () => false) {
     this.#isUrgent = isUrgent;
@@ -59,9 +59,9 @@ export class PartedFlush {
     this.#pieces = piecesOf(engine, replica);
   }
 
-  /** Takes over a flush that a crash interrupted after its seal. The next `run` with its record continues. */
-  resume({ record, parts }: FlushSeal): void {
-    this.#sealed = record;
+  /** Takes over a flush that a crash interrupted after its commit marker. The next `run` with its record continues. */
+  resume({ record, parts }: FlushMarker): void {
+    this.#committed = record;
     this.#sizes = parts.map((pieces) => pieces * PIECE_BYTES);
   }
 
@@ -70,7 +70,7 @@ export class PartedFlush {
    * and writes, it continues where it stopped.
    */
   async run(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
-    if (this.#sealed !== record) await this.#writeDown(record, writes, pace);
+    if (this.#committed !== record) await this.#stage(record, writes, pace);
     let first = 0;
     for (const sizes of this.#inCommits(this.#sizes, () => true)) {
       const end = first + sumOf(sizes.map(piecesFor));
@@ -84,7 +84,7 @@ export class PartedFlush {
   }
 
   /**
-   * Returns the writes that delete the pieces and the seal. Every commit that makes another state durable must include them, after
+   * Returns the writes that delete the pieces and the marker. Every commit that makes another state durable must include them, after
    * its own writes to the engine's records.
    */
   removal(): readonly Write[] {
@@ -94,7 +94,7 @@ export class PartedFlush {
   /** Must be called when that commit is durable. */
   removed(): void {
     this.#pieces = 0;
-    this.#sealed = undefined;
+    this.#committed = undefined;
   }
 
   /** Groups the parts by the commits that take them. `isEnough` decides unless the flush is urgent. */
@@ -108,7 +108,7 @@ export class PartedFlush {
     if (some.length > 0) yield some;
   }
 
-  async #writeDown(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
+  async #stage(record: StateRecord, writes: Iterable<Write>, pace: Pace): Promise<void> {
     const sizes: number[] = [];
     let first = 0;
     // Pieces fill their pages, so that their bytes count here and not their writes.
@@ -128,10 +128,10 @@ export class PartedFlush {
       await pace(sumOf(lengths));
       first = end;
     }
-    const value = encodeSeal({ record, parts: sizes.map(piecesFor) });
-    await this.#engine.commit([{ key: flushSealKey(this.#replica), value }]).durable;
+    const value = encodeMarker({ record, parts: sizes.map(piecesFor) });
+    await this.#engine.commit([{ key: flushMarkerKey(this.#replica), value }]).durable;
     this.#sizes = sizes;
-    this.#sealed = record;
+    this.#committed = record;
   }
 }
 
@@ -145,45 +145,45 @@ function piecesOf(engine: Engine, replica: number): number {
 }
 
 /** The state that the replica will have when its interrupted flush is completed; undefined if no flush was interrupted. */
-export function sealedRecord(engine: Engine, replica: number): StateRecord | undefined {
-  const sealed = engine.get(flushSealKey(replica));
-  return sealed && decodeSeal(sealed).record;
+export function committedRecord(engine: Engine, replica: number): StateRecord | undefined {
+  const stored = engine.get(flushMarkerKey(replica));
+  return stored && decodeMarker(stored).record;
 }
 
-/** The pieces that `sealedFlush` will read. Each part is a range of its own, so that several threads can fetch them. */
-export function sealedPieces(engine: Engine, replica: number): WantedRange[] {
-  const sealed = engine.get(flushSealKey(replica));
+/** The pieces that `committedFlush` will read. Each part is a range of its own, so that several threads can fetch them. */
+export function committedPieces(engine: Engine, replica: number): WantedRange[] {
+  const stored = engine.get(flushMarkerKey(replica));
   let end = 0;
-  return (sealed ? decodeSeal(sealed).parts : []).map((keys) => {
+  return (stored ? decodeMarker(stored).parts : []).map((keys) => {
     const from = flushPieceKey(replica, end);
     end += keys;
     return { from, to: flushPieceKey(replica, end), keys, bytes: Number.POSITIVE_INFINITY };
   });
 }
 
-/** A sealed flush that is not complete. */
-export interface SealedFlush {
-  readonly seal: FlushSeal;
+/** A committed flush that is not complete. */
+export interface CommittedFlush {
+  readonly marker: FlushMarker;
   /** The keys have the prefix of the space. */
   readonly writes: Iterable<Write>;
 }
 
 /** The flush that a crash interrupted. Its writes decide over what the engine has. */
-export function sealedFlush(engine: Engine, replica: number): SealedFlush | undefined {
-  const sealed = engine.get(flushSealKey(replica));
-  if (!sealed) return undefined;
-  const seal = decodeSeal(sealed);
-  return { seal, writes: writesOf(engine, replica, seal) };
+export function committedFlush(engine: Engine, replica: number): CommittedFlush | undefined {
+  const stored = engine.get(flushMarkerKey(replica));
+  if (!stored) return undefined;
+  const marker = decodeMarker(stored);
+  return { marker, writes: writesOf(engine, replica, marker) };
 }
 
-function* writesOf(engine: Engine, replica: number, { parts }: FlushSeal): Iterable<Write> {
+function* writesOf(engine: Engine, replica: number, { parts }: FlushMarker): Iterable<Write> {
   let first = 0;
   for (const pieces of parts) {
     const end = first + pieces;
     const part = pieceKeys(replica, first, end).map((key) => {
       const piece = engine.get(key);
       if (!piece)
-        throw new InvariantError(`replica ${replica}: a piece of a sealed flush is missing`);
+        throw new InvariantError(`replica ${replica}: a piece of a committed flush is missing`);
       return piece;
     });
     yield* unpacked(concatBytes(part));
@@ -210,7 +210,7 @@ function pieceKeys(replica: number, first: number, end: number): Uint8Array[] {
 }
 
 function withoutPieces(replica: number, pieces: number): Write[] {
-  const keys = [...pieceKeys(replica, 0, pieces), flushSealKey(replica)];
+  const keys = [...pieceKeys(replica, 0, pieces), flushMarkerKey(replica)];
   return keys.map((key) => ({ key, value: undefined }));
 }
 

@@ -246,7 +246,7 @@ export class MemoryEngine implements Engine {
         const oldest = queue.shift() as PendingCommit;
         if (stage === 'visible') this.#makeVisible(oldest);
         else this.#makeDurable(oldest);
-        this.#tellIdle();
+        this.#notifyIdle();
       });
     });
   }
@@ -281,7 +281,7 @@ export class MemoryEngine implements Engine {
     commit.resolve();
   }
 
-  #tellIdle(): void {
+  #notifyIdle(): void {
     if (this.#invisible.length + this.#undurable.length > 0) return;
     for (const resolve of this.#whenIdle.splice(0)) resolve();
   }

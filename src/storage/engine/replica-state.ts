@@ -5,7 +5,7 @@ import type { Cursor } from './cursor.ts';
 import { DeletedKeys } from './deleted-keys.ts';
 import type { DiskReserve } from './disk-reserve.ts';
 import type { Engine, Range, Reader, StateRange, Wanted, Write } from './engine.ts';
-import { PartedFlush, type SealedFlush } from './flush.ts';
+import { type CommittedFlush, PartedFlush } from './flush.ts';
 import { type Layers, type ReplicaView, rangeOf, viewOf } from './layers.ts';
 import { Memtable } from './memtable.ts';
 import { type MemtableBudget, NEARLY_FULL } from './memtable-budget.ts';
@@ -122,7 +122,7 @@ export class ReplicaState implements Reader {
     replica: number,
     durable: StateRecord,
     options: ReplicaStateOptions,
-    interrupted?: SealedFlush,
+    interrupted?: CommittedFlush,
   ) {
     this.replica = replica;
     this.work = states.work;
@@ -147,11 +147,11 @@ export class ReplicaState implements Reader {
   }
 
   /** Reads find the writes of the interrupted flush in a memtable, until the next flush has completed it. */
-  #resume({ seal, writes }: SealedFlush): void {
+  #resume({ marker, writes }: CommittedFlush): void {
     const table = this.#newTable();
     for (const { key, value } of writes) table.put(key.subarray(SPACE_BYTES), value);
-    this.#frozen = { table, record: seal.record };
-    this.#parted.resume(seal);
+    this.#frozen = { table, record: marker.record };
+    this.#parted.resume(marker);
     this.#count();
   }
 

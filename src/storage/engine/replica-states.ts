@@ -10,7 +10,7 @@ import {
   type Wanted,
   type Write,
 } from './engine.ts';
-import { sealedFlush, sealedPieces, sealedRecord } from './flush.ts';
+import { committedFlush, committedPieces, committedRecord } from './flush.ts';
 import { MemtableBudget } from './memtable-budget.ts';
 import { Prefetcher } from './prefetcher.ts';
 import { ReplicaState, type ReplicaStateOptions, type SharedStates } from './replica-state.ts';
@@ -125,7 +125,7 @@ export class ReplicaStates implements SharedStates {
   #fetchForOpening(ranges: readonly Range[]): void {
     const whole = { keys: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
     for (const [replica, { space }] of this.#records) {
-      const wanted: Wanted[] = sealedPieces(this.engine, replica);
+      const wanted: Wanted[] = committedPieces(this.engine, replica);
       const prefix = spacePrefix(space);
       for (const { from, to } of this.engine.isCold ? ranges : []) {
         wanted.push({ from: inSpace(prefix, from), to: inSpace(prefix, to), ...whole });
@@ -146,7 +146,7 @@ export class ReplicaStates implements SharedStates {
 
   /** The durable index of one replica, or 0 if it has no state. */
   durableIndex(replica: number): number {
-    return (sealedRecord(this.engine, replica) ?? this.#records.get(replica))?.index ?? 0;
+    return (committedRecord(this.engine, replica) ?? this.#records.get(replica))?.index ?? 0;
   }
 
   /**
@@ -162,8 +162,8 @@ export class ReplicaStates implements SharedStates {
       const fetched = this.#fetches.get(replica);
       if (fetched) await fetched;
       const sizes = { ...this.#options, ...options };
-      const interrupted = sealedFlush(this.engine, replica);
-      if (interrupted) this.#records.set(replica, interrupted.seal.record);
+      const interrupted = committedFlush(this.engine, replica);
+      if (interrupted) this.#records.set(replica, interrupted.marker.record);
       const record = this.#records.get(replica) ?? (await this.#create(replica));
       const state = new ReplicaState(this, replica, record, sizes, interrupted);
       this.#opened.set(replica, state);

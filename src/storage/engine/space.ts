@@ -6,7 +6,7 @@
  *     0 · 02                  the next space id that was never used, u32
  *     0 · 03 · space u32      a space that must be deleted
  *     0 · 04 · replica u32 · piece u32   a piece of a flush that has yet to take effect (flush.ts)
- *     0 · 05 · replica u32    the seal of these pieces: space u32 · applied index u64 · applied term u64 · parts u32 · pieces of each, u32
+ *     0 · 05 · replica u32    the commit marker of these pieces: space u32 · applied index u64 · applied term u64 · parts u32 · pieces of each, u32
  */
 import { allocateBytes, ByteReader, ByteWriter } from '../../base/bytes/index.ts';
 import type { Write } from './engine.ts';
@@ -28,7 +28,7 @@ const REPLICA = 1;
 const NEXT_SPACE = 2;
 const DELETED_SPACE = 3;
 const FLUSH_PIECE = 4;
-const FLUSH_SEAL = 5;
+const FLUSH_MARKER = 5;
 
 export const NEXT_SPACE_KEY = new ByteWriter(5).u32(META).u8(NEXT_SPACE).take();
 export const REPLICA_RANGE = metaRange(REPLICA);
@@ -46,25 +46,25 @@ export function flushPieceKey(replica: number, piece: number): Uint8Array {
   return new ByteWriter(13).u32(META).u8(FLUSH_PIECE).u32(replica).u32(piece).take();
 }
 
-export function flushSealKey(replica: number): Uint8Array {
-  return new ByteWriter(9).u32(META).u8(FLUSH_SEAL).u32(replica).take();
+export function flushMarkerKey(replica: number): Uint8Array {
+  return new ByteWriter(9).u32(META).u8(FLUSH_MARKER).u32(replica).take();
 }
 
-/** The seal of a flush, with the record that the replica has when all parts are applied. */
-export interface FlushSeal {
+/** The commit marker of a flush, with the record that the replica has when all parts are applied. */
+export interface FlushMarker {
   readonly record: StateRecord;
   /** The number of pieces in each part. */
   readonly parts: readonly number[];
 }
 
-export function encodeSeal({ record, parts }: FlushSeal): Uint8Array {
+export function encodeMarker({ record, parts }: FlushMarker): Uint8Array {
   const writer = new ByteWriter(STATE_BYTES + 4 + 4 * parts.length);
   writer.raw(encodeState(record)).u32(parts.length);
   for (const pieces of parts) writer.u32(pieces);
   return writer.take();
 }
 
-export function decodeSeal(value: Uint8Array): FlushSeal {
+export function decodeMarker(value: Uint8Array): FlushMarker {
   const record = decodeState(value.subarray(0, STATE_BYTES));
   const reader = new ByteReader(value, STATE_BYTES);
   const parts = Array.from({ length: reader.u32() }, () => reader.u32());

@@ -433,7 +433,7 @@ export class WriteAheadLog {
         if (!(error instanceof DiskError) || error.code !== 'full') return this.#die(error);
         this.#options.writeTimes?.end();
         this.#refused = batch;
-        this.#tellIdle();
+        this.#notifyIdle();
       },
     );
   }
@@ -468,7 +468,7 @@ export class WriteAheadLog {
     this.flush();
     for (const queued of written) if (queued.kind === 'step') queued.done();
     this.#tend();
-    this.#tellIdle();
+    this.#notifyIdle();
   }
 
   /** Keeps a spare segment ready and releases the oldest segments, one change at a time. Writing continues meanwhile. */
@@ -487,7 +487,7 @@ export class WriteAheadLog {
         }
         if (this.#toCarry) this.flush();
         this.#tend();
-        this.#tellIdle();
+        this.#notifyIdle();
       },
       (error: unknown) => this.#die(error),
     );
@@ -541,11 +541,11 @@ export class WriteAheadLog {
     if (this.#state === 'dead') return;
     this.#state = 'dead';
     this.#queue = [];
-    this.#tellIdle();
+    this.#notifyIdle();
     this.#options.onFatal(error instanceof Error ? error : new DiskError('failed', String(error)));
   }
 
-  #tellIdle(): void {
+  #notifyIdle(): void {
     if (this.#whenIdle.length === 0) return;
     for (const resolve of this.#whenIdle.splice(0)) resolve();
   }

@@ -15,7 +15,7 @@ export { Import, type ImportOptions, type Problem } from './import/import.ts';
 export { Migration } from './migrate/migration.ts';
 export type { TableStatus } from './migrate/table-migration.ts';
 export { type Comparison, compareReplicas } from './replica-comparison.ts';
-export { patientClient } from './retrying-client.ts';
+export { retryingClient } from './retrying-client.ts';
 export {
   importUnsent,
   type RecoveryClient,

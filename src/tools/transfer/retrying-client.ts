@@ -5,17 +5,17 @@ import { type ApiClient, ApiRefusal, clientOn, connect, type Endpoint } from '..
 const TIMEOUT_MS = 60_000;
 const NOTICE_MS = 10_000;
 
-interface Patience {
+interface RetryOptions {
   /** For how long a call is repeated while the endpoint is unreachable or throttles it. */
-  readonly patienceMs: number;
+  readonly retryForMs: number;
   readonly stopping: AbortSignal;
   readonly notice: (message: string) => void;
 }
 
 /** A client for long work. Rejects soon if the endpoint does not respond now, since its address is then likely wrong. */
-export async function patientClient(
+export async function retryingClient(
   endpoint: Endpoint,
-  { patienceMs, stopping, notice }: Patience,
+  { retryForMs, stopping, notice }: RetryOptions,
 ): Promise<ApiClient> {
   const transport = connect({ ...endpoint, timeoutMs: TIMEOUT_MS, failover: true });
   const hasty = clientOn(transport, {
@@ -36,7 +36,7 @@ export async function patientClient(
   return clientOn(transport, {
     pauseMsFirst: 25,
     pauseMsMax: 5_000,
-    waitMsMax: patienceMs,
+    waitMsMax: retryForMs,
     stopping,
     onRetry,
   });

@@ -83,7 +83,7 @@ export class StreamFollower {
     const renewing = this.#renew(ended.signal).catch((error: unknown) => this.#end(error));
     while (!signal.aborted) {
       this.#wake = new AbortController();
-      await this.#look().catch((error: unknown) => this.#end(error));
+      await this.#poll().catch((error: unknown) => this.#end(error));
       const isIdle = this.#reading.size === 0 || this.#lacksShards;
       await pause(isIdle ? IDLE_DESCRIBE_MS : DESCRIBE_MS, this.#wake.signal);
     }
@@ -109,7 +109,7 @@ export class StreamFollower {
       await this.#host.checkpoints.renew();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const at = performance.now();
     // Only a description that is asked for after a shard's end is sure to have its children.
     const ended = [...this.#reading].flatMap(([id, { hasEnded }]) => (hasEnded ? id : []));
@@ -136,7 +136,7 @@ export class StreamFollower {
     this.#report();
     for (const [id, { kind }] of this.#positions) {
       if (listed.has(id) || this.#reading.has(id)) continue;
-      if (kind !== 'end') this.#tellLoss(id, 'gone');
+      if (kind !== 'end') this.#reportLoss(id, 'gone');
       await this.#save(id, undefined);
     }
     if (this.#reading.size === 0 && !this.#lacksShards) await this.#goOn(stream, at);
@@ -234,7 +234,7 @@ export class StreamFollower {
     const shard = { streamArn: this.#start.streamArn, shardId };
     const position = this.#positions.get(shardId) ?? firstPosition(listed);
     const reader = new ShardReader(client, shard.streamArn, listed, position, (loss) =>
-      this.#tellLoss(shardId, loss),
+      this.#reportLoss(shardId, loss),
     );
     this.#reading.set(shardId, state);
     const task: Promise<void> = consumeShard(reader, {
@@ -273,7 +273,7 @@ export class StreamFollower {
     this.#report();
   }
 
-  #tellLoss(shardId: string, loss: Loss): void {
+  #reportLoss(shardId: string, loss: Loss): void {
     const { onLoss, settings } = this.#host;
     const { streamArn } = this.#start;
     onLoss?.();

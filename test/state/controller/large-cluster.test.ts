@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { replicasInLane } from '../../../src/cluster/router/read-lanes.ts';
 import {
   coldPairs,
-  eveningMoves,
+  rebalancingMoves,
   splitWaitMs,
   THRESHOLDS,
 } from '../../../src/state/controller/index.ts';
@@ -65,7 +65,7 @@ describe('in a large cluster', () => {
       }
     }
     expect(waitOf('t')).toBe(30_000);
-    const moves = eveningMoves(controller.machine.map, weighed(controller, 1_000), THRESHOLDS);
+    const moves = rebalancingMoves(controller.machine.map, weighed(controller, 1_000), THRESHOLDS);
     expect(new Set(moves.map(({ to }) => to)).size).toBe(NODES / 2);
   });
 

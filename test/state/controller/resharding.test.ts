@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import {
   canSplit,
   coldPairs,
-  eveningMoves,
-  heavinessOf,
   isAtRest,
+  rebalancingMoves,
   type ShardRecord,
   type ShardWeight,
+  splitReasonOf,
   successors,
   THRESHOLDS,
 } from '../../../src/state/controller/index.ts';
@@ -161,16 +161,16 @@ describe('weights', () => {
     const onFirst = controller.shards.filter(({ group }) => group === 1).map(({ id }) => id);
     const heavy = weighed(controller);
     for (const id of onFirst) heavy.set(id, { bytes: 0.6 * splitBytes, perSecond: 0 });
-    const [move] = eveningMoves(map, heavy, THRESHOLDS);
+    const [move] = rebalancingMoves(map, heavy, THRESHOLDS);
     expect(onFirst).toContain(move?.shard);
     expect(move?.to).not.toBe(1);
     for (const id of onFirst) heavy.set(id, { bytes: 0.05 * splitBytes, perSecond: 100 });
-    expect(eveningMoves(map, heavy, THRESHOLDS)).toEqual([]);
-    expect(eveningMoves(map, weighed(controller), THRESHOLDS)).toEqual([]);
+    expect(rebalancingMoves(map, heavy, THRESHOLDS)).toEqual([]);
+    expect(rebalancingMoves(map, weighed(controller), THRESHOLDS)).toEqual([]);
     // A shard without a known weight may be as heavy as the others.
     for (const id of onFirst) heavy.set(id, { bytes: 0.6 * splitBytes, perSecond: 0 });
     heavy.delete(nth(controller, 5).id);
-    expect(eveningMoves(map, heavy, THRESHOLDS)).toEqual([]);
+    expect(rebalancingMoves(map, heavy, THRESHOLDS)).toEqual([]);
   });
 
   test('small and idle neighbours may become one, down to what a new table begins with', async () => {
@@ -189,9 +189,9 @@ describe('weights', () => {
   });
 
   test('a shard with much to do is split as long as that spreads the load further', async () => {
-    expect(heavinessOf({ bytes: 0, perSecond: splitPerSecond }, THRESHOLDS)).toBeUndefined();
-    expect(heavinessOf({ bytes: 0, perSecond: splitPerSecond + 1 }, THRESHOLDS)).toBe('busy');
-    expect(heavinessOf({ bytes: splitBytes + 1, perSecond: 0 }, THRESHOLDS)).toBe('large');
+    expect(splitReasonOf({ bytes: 0, perSecond: splitPerSecond }, THRESHOLDS)).toBeUndefined();
+    expect(splitReasonOf({ bytes: 0, perSecond: splitPerSecond + 1 }, THRESHOLDS)).toBe('busy');
+    expect(splitReasonOf({ bytes: splitBytes + 1, perSecond: 0 }, THRESHOLDS)).toBe('large');
     for (const shards of [3, 11, 12]) {
       const controller = await withTable(shards);
       const { map } = controller.machine;

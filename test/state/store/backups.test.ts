@@ -101,9 +101,13 @@ it.each([
   },
 );
 
-it('[P3, P5] a seal stays below a lock, and later writes get stamps above the commit and above what their router has seen', async () => {
-  const seal = (stamp: number): DataCommand => ({ kind: 'seal-journal', stamp, acknowledged: [] });
-  const replica = await (await archived(seal(100), PREPARE, seal(200))).restart();
+it('[P3, P5] a resolved timestamp stays below a lock, and later writes get stamps above the commit and above what their router has seen', async () => {
+  const close = (stamp: number): DataCommand => ({
+    kind: 'close-timestamp',
+    stamp,
+    acknowledged: [],
+  });
+  const replica = await (await archived(close(100), PREPARE, close(200))).restart();
   expect(resolvedIn(replica)).toBe(100);
   replica.apply(1, commit({ stamp: 500, cuts: [] }));
   expect(replica.apply(1, putting(1, 1, 'a', 'v'))).toMatchObject({ stamp: 501 });

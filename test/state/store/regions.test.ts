@@ -117,7 +117,7 @@ test('[U1] the higher stamp wins, then a deletion, then the greater item, and on
   expect(group.replica.machine.journal.isEmpty).toBe(true);
 });
 
-test('[U2] [U3] a write is stamped above what it replaces and above the seal, even if it changes nothing', async () => {
+test('[U2] [U3] a write is stamped above what it replaces and above the closed timestamp, even if it changes nothing', async () => {
   const group = await Group.serving();
   group.receive('seen', 500, 'a');
   group.receive('revived', 600);

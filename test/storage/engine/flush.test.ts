@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { utf8, utf8Text } from '../../../src/base/bytes/index.ts';
-import { sealedRecord } from '../../../src/storage/engine/flush.ts';
+import { committedRecord } from '../../../src/storage/engine/flush.ts';
 import {
   CacheModel,
   MemoryEngine,
@@ -50,10 +50,10 @@ function heldEngine() {
   return { engine, step, settled };
 }
 
-/** Refuses one commit, when the seal of replica 1 exists and a part of the sealed writes was applied. */
-function failAfterSeal(engine: MemoryEngine): void {
+/** Refuses one commit, when the marker of replica 1 exists and a part of the committed writes was applied. */
+function failAfterMarker(engine: MemoryEngine): void {
   let commits = 0;
-  engine.fault = () => (sealedRecord(engine, 1) && ++commits === 2 ? 'full' : undefined);
+  engine.fault = () => (committedRecord(engine, 1) && ++commits === 2 ? 'full' : undefined);
 }
 
 /** Twenty keys at index 1. At index 2, all of them are changed and one is deleted. One value takes several pieces. */
@@ -173,7 +173,7 @@ describe('a flush that takes its time', () => {
     }
   });
 
-  it('[E3] what a broken flush has sealed does not come back over a snapshot or a removal', async () => {
+  it('[E3] what a broken flush has committed does not come back over a snapshot or a removal', async () => {
     const source = await openReplicaStates(new MemoryEngine()).open(9);
     for (let index = 1; index <= 5; index++) source.apply(index, 2, [put('new', `${index}`)]);
     const snapshot = snapshotOf(source);
@@ -182,7 +182,7 @@ describe('a flush that takes its time', () => {
       const states = openReplicaStates(engine, SMALL);
       const state = await settled(states.open(1));
       state.apply(1, 1, BEFORE);
-      failAfterSeal(engine);
+      failAfterMarker(engine);
       await settled(state.flush({ pace: settle }).catch(() => {}));
       expect(state.isDiskFull).toBe(true);
       if (then === 'install') await settled(state.installSnapshot(sourceOf(snapshot)));
@@ -193,11 +193,11 @@ describe('a flush that takes its time', () => {
     }
   });
 
-  it('[E12] the pieces of a sealed flush are fetched before its replica is opened', async () => {
+  it('[E12] the pieces of a committed flush are fetched before its replica is opened', async () => {
     const { engine, settled } = heldEngine();
     const state = await settled(openReplicaStates(engine, SMALL).open(1));
     state.apply(1, 1, BEFORE);
-    failAfterSeal(engine);
+    failAfterMarker(engine);
     await settled(state.flush({ pace: settle }).catch(() => {}));
     const crashed = engine.crash();
     const reads: (() => void)[] = [];

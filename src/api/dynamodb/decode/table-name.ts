@@ -19,15 +19,15 @@ interface NameRules {
   readonly decisive: boolean;
 }
 
-const tellEmpty = (path: string, violations: Violations) =>
+const reportEmpty = (path: string, violations: Violations) =>
   violations.add('', path, lengthAtLeast(1));
-const tellEmptyUnseen = (_path: string, violations: Violations) =>
+const reportEmptyUnseen = (_path: string, violations: Violations) =>
   violations.addUnseen('TableName', lengthAtLeast(1));
 
 const OF_ITEMS: NameRules = {
   lengthOf: countCharacters,
   told: 'length',
-  empty: tellEmptyUnseen,
+  empty: reportEmptyUnseen,
   decisive: true,
 };
 
@@ -43,18 +43,18 @@ export function updatedTableName(): Shape<string> {
 
 /** The table name of an UpdateItem without key, which reports all errors. */
 export function keylessTableName(): Shape<string> {
-  return name({ ...OF_ITEMS, told: 'pattern first', empty: tellEmpty, decisive: false });
+  return name({ ...OF_ITEMS, told: 'pattern first', empty: reportEmpty, decisive: false });
 }
 
 /** The table name of a member of a transaction. */
 export function memberTableName(): Shape<string> {
-  return name({ ...OF_ITEMS, empty: tellEmpty, decisive: false });
+  return name({ ...OF_ITEMS, empty: reportEmpty, decisive: false });
 }
 
 /** The table name of operations on tables themselves. */
 export function managedTableName(): Shape<string> {
   const lengthOf = (text: string) => text.length;
-  return name({ lengthOf, told: 'length first', empty: tellEmpty, decisive: true });
+  return name({ lengthOf, told: 'length first', empty: reportEmpty, decisive: true });
 }
 
 /** The name of an index, or of the table after which ListTables continues. */

@@ -36,7 +36,7 @@ const HEAD_MS_MAX = 3_000;
 /** A new window has no whole second before the next round, which comes within this many milliseconds at the default interval. */
 const ROUND_MS_MAX = 11_000;
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 const TableName = required(managedTableName());
 
@@ -96,7 +96,7 @@ async function withWholeSecond(
     if (!archived || from === undefined || nextSecond(from) <= archived.sealed) return head;
     const isStalled = Math.abs(backups.now() - from / 1000) > SECOND / 1000 + ROUND_MS_MAX;
     if (isStalled || cluster.isStopped || clock.monotonic() >= until) return head;
-    await wait(clock, LOOK_MS);
+    await wait(clock, POLL_MS);
   }
 }
 

@@ -8,7 +8,7 @@ import { checkParameters, placeholdersOf } from '../plan/expressions.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
 import { planProjection } from '../plan/projection.ts';
 import { withTables } from '../plan/table.ts';
-import { orMisfit } from '../transactions/cancellation.ts';
+import { orKeyError } from '../transactions/cancellation.ts';
 import { ACTIONS_MAX, allFitting, type PlannedGet, runGets } from '../transactions/run.ts';
 import { returnedItem } from './get-item.ts';
 import { operation } from './operation.ts';
@@ -51,7 +51,7 @@ export const transactGetItems = operation('TransactGetItems', input, (parameters
       authorizeGet(call, 'GetItem', table, key, projection);
       refuseNestedKeys(table, nestedHeads);
       const shown: PlannedGet['shown'] = (item) => unlessEmpty(returnedItem(item, projection));
-      return orMisfit(() => ({ table, key: keyOfKey(table, key), shown }));
+      return orKeyError(() => ({ table, key: keyOfKey(table, key), shown }));
     });
     return runGets(call, allFitting(gets), parameters.ReturnConsumedCapacity);
   });

@@ -25,7 +25,7 @@ import {
   refuseNestedKeys,
 } from '../plan/key.ts';
 import { wordedForExpression } from '../plan/update-messages.ts';
-import { orMisfit } from './cancellation.ts';
+import { orKeyError } from './cancellation.ts';
 import type { PlannedAction } from './run.ts';
 
 // The actions of TransactWriteItems.
@@ -140,7 +140,7 @@ export function planAction(
 ): PlannedAction | ApiError {
   if (action.kind === 'update') refuseKeyUpdates(table, action.update);
   for (const heads of nestedHeads) refuseNestedKeys(table, heads);
-  return orMisfit((): PlannedAction => {
+  return orKeyError((): PlannedAction => {
     if (action.kind === 'put') {
       const key = keyOfItem(table, attributes);
       refuseIndexKeys(table, attributes);

@@ -31,7 +31,7 @@ export function errorFor(reason: CancellationReason): ApiError {
 const EMPTY_KEY = /cannot contain an empty (string|binary) value/;
 
 /** Runs a check of an action's keys against its table. Returns the error if it cancels the transaction, and throws it otherwise. */
-export function orMisfit<T>(check: () => T): T | ApiError {
+export function orKeyError<T>(check: () => T): T | ApiError {
   try {
     return check();
   } catch (error) {

@@ -7,7 +7,7 @@ import { splitWhere } from '../partiql/key-where.ts';
 import type { SelectRequest, StatementRequest } from '../partiql/requests.ts';
 import { duplicateItem, existence, planWrite } from '../partiql/writes.ts';
 import { keyOfKey, refuseNestedKeys } from '../plan/key.ts';
-import { orMisfit } from './cancellation.ts';
+import { orKeyError } from './cancellation.ts';
 import type { PlannedAction, PlannedGet } from './run.ts';
 
 // The statements of ExecuteTransaction.
@@ -37,7 +37,7 @@ export function planStatement(
   }
   const errorFor: PlannedAction['errorFor'] = ({ kind }) =>
     kind === 'condition-failed' ? duplicateItem() : undefined;
-  return orMisfit(() => {
+  return orKeyError(() => {
     check();
     return { table, key, action, errorFor };
   });

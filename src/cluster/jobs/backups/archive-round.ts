@@ -207,27 +207,27 @@ export class ArchiveRound {
       runs: [],
       lostUpTo: 0,
     };
-    let sealed = entry?.sealed ?? 0;
+    let resolvedTo = entry?.sealed ?? 0;
     const copy = table.copies?.find((one) => one.kind === 'base');
     const isCopiedHere = copy?.kind === 'base' && copy.folder === this.#folder.path;
     let { index, unfinished } = await this.#withChanges(
       archive,
       this.#steps.ofTable(archive.id, old, definition),
-      sealed,
+      resolvedTo,
       isCopiedHere ? copy.after : undefined,
     );
     const resolved = unfinished ?? survey.resolved(table, archive);
     let obstacle =
       typeof resolved === 'string'
         ? resolved
-        : resolved.stamp <= sealed
+        : resolved.stamp <= resolvedTo
           ? `shard ${resolved.lowest} waits for a transaction`
           : null;
-    if (typeof resolved !== 'string') sealed = Math.max(sealed, resolved.stamp);
-    if (index.ambiguous?.some(([from, until]) => from < sealed && sealed < until))
+    if (typeof resolved !== 'string') resolvedTo = Math.max(resolvedTo, resolved.stamp);
+    if (index.ambiguous?.some(([from, until]) => from < resolvedTo && resolvedTo < until))
       obstacle ??= "the cluster's time has jumped";
 
-    let pending = sealed;
+    let pending = resolvedTo;
     if (copy?.kind === 'base') {
       const isUseless = !isCopiedHere || copy.after < index.lostUpTo;
       if (isUseless || isCopied(copy.parts)) this.ended.push(copy.id);
@@ -235,27 +235,27 @@ export class ArchiveRound {
       if (!isUseless && isCopied(copy.parts)) index = await this.#withBase(index, copy);
     } else if (
       table.status === 'ACTIVE' &&
-      sealed > 0 &&
-      sealed >= index.lostUpTo &&
-      needsBase(index, sealed, this.#context.thresholds)
+      resolvedTo > 0 &&
+      resolvedTo >= index.lostUpTo &&
+      needsBase(index, resolvedTo, this.#context.thresholds)
     ) {
-      this.begun.push({ archive: archive.id, folder: this.#folder.path, after: sealed });
+      this.begun.push({ archive: archive.id, folder: this.#folder.path, after: resolvedTo });
     }
 
     const { uuid, createdAt, spec } = table;
     const names = { id: archive.id, name: spec.name, uuid, createdAt };
     const next = await this.#entryOf(names, index, {
-      sealed,
+      resolvedTo,
       pending,
       known: entry?.index,
       periodEnd: this.#agedTo,
     });
-    const isRestorable = isRestorableTo(next, sealed);
+    const isRestorable = isRestorableTo(next, resolvedTo);
     if (isRestorable && !archive.isRestorable) this.restorable.push(archive.id);
     if (table.status === 'ACTIVE')
       this.reports.push({
         table: spec.name,
-        completeAt: sealed > 0 ? Math.floor(toMs(sealed)) : this.#timeline.time,
+        completeAt: resolvedTo > 0 ? Math.floor(toMs(resolvedTo)) : this.#timeline.time,
         isRestorable,
         wasRestorable: archive.isRestorable,
         obstacle,
@@ -292,11 +292,11 @@ export class ArchiveRound {
       ...index.runs.map(({ lastStamp }) => lastStamp),
       ...index.bases.map(({ from }) => from),
     ];
-    const sealed =
+    const resolvedTo =
       isFinal && deletion ? stamps.reduce((a, b) => Math.max(a, b), entry.sealed) : entry.sealed;
-    const next = await this.#entryOf(entry, isFinal ? withLastState(index, sealed) : index, {
-      sealed,
-      pending: sealed,
+    const next = await this.#entryOf(entry, isFinal ? withLastState(index, resolvedTo) : index, {
+      resolvedTo,
+      pending: resolvedTo,
       known: entry.index,
       periodEnd: Math.min(this.#agedTo, time),
     });
@@ -312,11 +312,11 @@ export class ArchiveRound {
   async #withChanges(
     { id, groups }: { readonly id: number; readonly groups: readonly GroupId[] },
     old: ArchiveIndex,
-    sealed: number,
+    resolvedTo: number,
     pending: number | undefined,
   ) {
     const { survey, allowance, newOwner } = this.#input;
-    let index = this.#withGaps(this.#withFindings(id, old, sealed), groups, sealed);
+    let index = this.#withGaps(this.#withFindings(id, old, resolvedTo), groups, resolvedTo);
     const newWriter = () =>
       new RunWriter(this.#folder, newOwner('run'), this.#context.thresholds.backupFileBytes);
     const segments = groups.length > 0 ? survey.segmentsOf(id) : [];
@@ -329,13 +329,13 @@ export class ArchiveRound {
       this.losses.push(
         `the archive of table ${old.table.spec.name} has lost changes: it cannot be restored to the time until its next base is copied`,
       );
-    if (lostUpTo > 0) index = withLoss(index, sealed, lostUpTo);
+    if (lostUpTo > 0) index = withLoss(index, resolvedTo, lostUpTo);
     this.isCutShort ||= isCutShort;
     const unread = isCutShort ? 'the store has failed, and is given small rounds' : undefined;
     return { index, unfinished: silent === undefined ? unread : `group ${silent} does not answer` };
   }
 
-  #withFindings(archive: number, old: ArchiveIndex, sealed: number): ArchiveIndex {
+  #withFindings(archive: number, old: ArchiveIndex, resolvedTo: number): ArchiveIndex {
     let index = old;
     for (const finding of this.#input.findings) {
       if (finding.archive !== archive) continue;
@@ -343,7 +343,7 @@ export class ArchiveRound {
         index = withMerge(index, finding.inputs, finding.output);
         continue;
       }
-      const next = withoutDamaged(index, finding.damaged, sealed);
+      const next = withoutDamaged(index, finding.damaged, resolvedTo);
       if (next !== index)
         this.losses.push(
           `the archive of table ${old.table.spec.name} has lost the times that need a damaged file: ${finding.problem}`,
@@ -354,13 +354,15 @@ export class ArchiveRound {
   }
 
   /** Changes whose timestamps do not say when they were made lie between the last resolved timestamp and the present (P17). */
-  #withGaps(old: ArchiveIndex, groups: readonly GroupId[], sealed: number): ArchiveIndex {
+  #withGaps(old: ArchiveIndex, groups: readonly GroupId[], resolvedTo: number): ArchiveIndex {
     const { survey, time } = this.#input;
-    if (time === undefined || sealed === 0) return old;
+    if (time === undefined || resolvedTo === 0) return old;
     const present = Math.max(fromMs(time), survey.highestStamp) + 1;
-    const misdated: Window[] = survey.hasMisdated(groups, sealed) ? [[sealed, present]] : [];
+    const misdated: Window[] = survey.hasMisdated(groups, resolvedTo)
+      ? [[resolvedTo, present]]
+      : [];
     const gaps = [...this.#input.gaps, ...misdated]
-      .filter(([from]) => from < (groups.length > 0 ? present : sealed))
+      .filter(([from]) => from < (groups.length > 0 ? present : resolvedTo))
       .map(([from, until]): Window => [from, Math.min(until, present)]);
     const index = gaps.reduce(withAmbiguous, old);
     const isKnown = ([from]: Window) =>
@@ -409,12 +411,12 @@ export class ArchiveRound {
     { id, name, uuid, createdAt }: Pick<ArchivedTable, 'id' | 'name' | 'uuid' | 'createdAt'>,
     changed: ArchiveIndex,
     {
-      sealed,
+      resolvedTo,
       pending,
       known,
       periodEnd,
     }: {
-      readonly sealed: number;
+      readonly resolvedTo: number;
       readonly pending: number;
       readonly known: FileRef | undefined;
       readonly periodEnd: number;
@@ -425,7 +427,7 @@ export class ArchiveRound {
     const earliest = fromMs(
       Math.max(0, olderThan(periodMs, periodEnd, this.#context.client.tests())),
     );
-    const index = withoutExpired(changed, earliest, sealed, pending);
+    const index = withoutExpired(changed, earliest, resolvedTo, pending);
     const isStored = known && this.#unlessDamaged(known) && index === before.indexes.get(id);
     const file = isStored ? known : await this.#folder.putDocument(newOwner('index'), index);
     this.#indexes.set(id, index);
@@ -436,8 +438,8 @@ export class ArchiveRound {
       uuid,
       createdAt,
       index: file,
-      sealed,
-      windows: windowsOf(index, sealed, earliest),
+      sealed: resolvedTo,
+      windows: windowsOf(index, resolvedTo, earliest),
       bytes,
     };
   }
@@ -452,10 +454,10 @@ function withMerge(index: ArchiveIndex, inputs: readonly Run[], output: Run): Ar
 }
 
 /** The last state of a deleted table stays restorable, whatever its time was. */
-function withLastState(index: ArchiveIndex, sealed: number): ArchiveIndex {
-  if (!index.ambiguous?.some(([, until]) => until > sealed)) return index;
+function withLastState(index: ArchiveIndex, resolvedTo: number): ArchiveIndex {
+  if (!index.ambiguous?.some(([, until]) => until > resolvedTo)) return index;
   const ambiguous = index.ambiguous.flatMap(([from, until]): Window[] =>
-    from < sealed ? [[from, Math.min(until, sealed)]] : [],
+    from < resolvedTo ? [[from, Math.min(until, resolvedTo)]] : [],
   );
   return { ...index, ambiguous };
 }

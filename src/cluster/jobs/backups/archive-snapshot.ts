@@ -83,6 +83,6 @@ export function newArchive(
 }
 
 /** Whether some table's archive relies on the timestamps that the groups have given so far. */
-export function hasSealed({ head }: ArchiveSnapshot): boolean {
+export function hasResolved({ head }: ArchiveSnapshot): boolean {
   return head?.tables.some(({ sealed }) => sealed > 0) ?? false;
 }

@@ -1,9 +1,15 @@
 import { supports } from '../../../base/levels/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, fromMs, toMs } from '../../../base/ports/index.ts';
 import type { ClusterMap } from '../../../state/controller/index.ts';
-import { afterSetback, aheadSince, timeText, type Window, wasBehind } from '../../backups/index.ts';
+import {
+  afterClockRegression,
+  aheadSince,
+  timeText,
+  type Window,
+  wasBehind,
+} from '../../backups/index.ts';
 import type { JobContext } from '../job-context.ts';
-import { type ArchiveSnapshot, hasSealed, newArchive } from './archive-snapshot.ts';
+import { type ArchiveSnapshot, hasResolved, newArchive } from './archive-snapshot.ts';
 import type { GroupSurvey } from './group-survey.ts';
 
 export const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';
@@ -32,12 +38,12 @@ export function judged(
 ): Judged {
   if (time === undefined) return { before, survey: survey.withObstacle(UNCERTAIN), ahead: [] };
   const { name: archive } = before;
-  const head = hasSealed(before) ? before.head : undefined;
+  const head = hasResolved(before) ? before.head : undefined;
   const highest = Math.floor(toMs(survey.highestStamp));
   let next = before;
   if (highest > time + CLOCK_ERROR_MS && supports(level, 'wrong-clocks')) {
     if (head) {
-      const { ambiguousFrom, passed } = afterSetback(head, time);
+      const { ambiguousFrom, passed } = afterClockRegression(head, time);
       const reason = `the clock has gone back from ${timeText(highest)} to ${timeText(time)}`;
       next = newArchive(context, before, { archive, reason, ambiguousFrom }, passed);
     }

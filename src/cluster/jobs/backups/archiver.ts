@@ -14,7 +14,7 @@ import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { ArchiveRound, isExpired } from './archive-round.ts';
 import { ArchiveScrubber } from './archive-scrubber.ts';
-import { type ArchiveSnapshot, hasSealed, loadArchive } from './archive-snapshot.ts';
+import { type ArchiveSnapshot, hasResolved, loadArchive } from './archive-snapshot.ts';
 import { ArchiveSweeper } from './archive-sweeper.ts';
 import { judged, UNCERTAIN } from './archive-time.ts';
 import { ClockWatch } from './clock-watch.ts';
@@ -24,7 +24,7 @@ import { SettingsLog } from './settings-log.ts';
 
 /** After a round that has left a table behind, as while a shard moves, the next one comes after this part of the interval. */
 const RETRY_SHARE = 1 / 5;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** The maximum number of rounds in quick succession while tables wait for their bases, and the pause between them. */
 const QUICK_ROUNDS = 10;
 const QUICK_MS = 40;
@@ -84,8 +84,8 @@ export class Archiver {
       monitor.backups.archives = [];
       return;
     }
-    if (hasNewSettings) this.#hurry(0);
-    if (this.#hasJumped() || changed?.some(awaitsRound)) this.#hurry(QUICK_ROUNDS);
+    if (hasNewSettings) this.#expedite(0);
+    if (this.#hasJumped() || changed?.some(awaitsRound)) this.#expedite(QUICK_ROUNDS);
     const { runner } = this.#context;
     if (this.#hasWork()) runner.begin('rounds', () => this.#rounds());
     const committed = this.#committed;
@@ -94,7 +94,7 @@ export class Archiver {
     if (this.#scrubber.isDue && committed.head.tables.length > 0)
       runner.begin('scrub', async () => {
         await this.#scrubber.pass(committed);
-        if (this.#scrubber.findings.length > 0) this.#hurry(QUICK_ROUNDS);
+        if (this.#scrubber.findings.length > 0) this.#expedite(QUICK_ROUNDS);
       });
   }
 
@@ -103,13 +103,13 @@ export class Archiver {
     const { advances } = this.#context.client.tests();
     if (!this.#node.leadsController || advances.length === 0 || !this.#hasWork()) return [];
     if ((this.#committed?.head?.time ?? 0) > since) return [];
-    this.#hurry(0);
+    this.#expedite(0);
     this.run([]);
     return [CONTROLLER_GROUP];
   }
 
   /** Starts the next round at once, and up to `quickRounds` more while some table cannot be restored. */
-  #hurry(quickRounds: number): void {
+  #expedite(quickRounds: number): void {
     this.#quickRounds = Math.max(this.#quickRounds, quickRounds);
     this.#roundAt = 0;
     this.#wake?.();
@@ -141,7 +141,7 @@ export class Archiver {
     while (this.#node.leadsController && this.#hasWork()) {
       const began = clock.monotonic();
       if (began < this.#roundAt) {
-        await this.#sleep(Math.min(this.#roundAt - began, LOOK_MS));
+        await this.#sleep(Math.min(this.#roundAt - began, POLL_MS));
         continue;
       }
       this.#roundAt = began + thresholds.archiveMs;
@@ -234,7 +234,7 @@ export class Archiver {
     });
     if (!(await this.#commit(map, before, round, next))) return undefined;
     this.#allowance = Math.min(ALLOWANCE_MAX, 2 * this.#allowance);
-    if (round.isCutShort) this.#hurry(0);
+    if (round.isCutShort) this.#expedite(0);
     this.#clockWatch.settle(jumps);
     // A head without a certain time repeats that of the one before.
     if (time !== undefined) this.#isTakeover = false;
@@ -290,7 +290,7 @@ export class Archiver {
     }
     this.#node.monitor.backups.gaps += losses.length;
     for (const loss of losses) warn(loss);
-    if (losses.length > 0 || !before.head) this.#hurry(QUICK_ROUNDS);
+    if (losses.length > 0 || !before.head) this.#expedite(QUICK_ROUNDS);
     return true;
   }
 
@@ -316,11 +316,13 @@ export class Archiver {
     const stamp = clusterClock.isCertain
       ? Math.max(fromMs(clusterClock.now()), this.#highestStamp + 1)
       : 0;
-    const rewinds = (mayRewind && before.head && !hasSealed(before)) || undefined;
+    const rewinds = (mayRewind && before.head && !hasResolved(before)) || undefined;
     const states = new Map<GroupId, ArchiveState>();
     const ask = async (group: GroupId) => {
       const acknowledged = this.#acknowledged.get(group) ?? [];
-      if (!(await isDoneIn(client, group, { kind: 'seal-journal', stamp, acknowledged, rewinds })))
+      if (
+        !(await isDoneIn(client, group, { kind: 'close-timestamp', stamp, acknowledged, rewinds }))
+      )
         return;
       this.#acknowledged.delete(group);
       const reply = await client.askLeader({ kind: 'archive-state', group });

@@ -10,7 +10,7 @@ import type { LocalNode } from '../local-node.ts';
 const RENEWAL_INTERVALS = 6;
 /** How long a leader whose directory is a copy waits for the other nodes to report whether theirs are copies too. */
 const ANNOUNCE_MS = 10_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** A claim that starts over skips to a multiple of this number, so that its files differ from those that continue the former claim. */
 const ERA = 10_000_000;
 
@@ -103,14 +103,14 @@ export class ClaimKeeper {
       return this.#renew(claim, [], { id: next, reason: isCopy ? ALL_COPIED : OTHER_WRITER });
     }
     const now = clock.monotonic();
-    const patienceMs = RENEWAL_INTERVALS * thresholds.archiveMs;
+    const renewalMs = RENEWAL_INTERVALS * thresholds.archiveMs;
     if (
       expected !== undefined &&
       claim.found !== undefined &&
       !stored.some((name) => name >= expected)
     ) {
       this.#missingSince ??= now;
-      if (now - this.#missingSince >= patienceMs)
+      if (now - this.#missingSince >= renewalMs)
         return this.#renew(claim, stored, { reason: OTHER_STORE });
       this.#node.monitor.backups.unclaimed = OTHER_STORE;
       throw new StoreError(OTHER_STORE);
@@ -121,7 +121,7 @@ export class ClaimKeeper {
     if (!own || own.file !== claim.files.at(-1) || claim.copied.length > 0)
       return this.#renew(claim, stored);
     if (!stored.includes(own.file)) await this.#write(folder, own.file, stored);
-    else if (!claim.found || now - own.at >= patienceMs) return this.#renew(claim, stored);
+    else if (!claim.found || now - own.at >= renewalMs) return this.#renew(claim, stored);
     return map;
   }
 
@@ -189,7 +189,7 @@ export class ClaimKeeper {
    */
   async #isCopy(): Promise<boolean> {
     const { clock, client } = this.#context;
-    for (const until = clock.monotonic() + ANNOUNCE_MS; ; await wait(clock, LOOK_MS)) {
+    for (const until = clock.monotonic() + ANNOUNCE_MS; ; await wait(clock, POLL_MS)) {
       const { map, record, isStopped } = this.#node;
       const { places, copied } = claimOf(map);
       if (!copied.includes(record.incarnation) || clock.monotonic() >= until || isStopped)

@@ -6,14 +6,14 @@ import type { LedGroup, LocalNode } from '../local-node.ts';
 import { ShardRounds } from '../shards/shard-rounds.ts';
 
 /** The interval of the scan for orphaned saved images. A move can leave some behind. */
-const LOOK_MS = 30_000;
+const POLL_MS = 30_000;
 
 /** Makes the groups that this node leads forget the cuts of backups that have ended, and deletes their saved images. */
 export class CutSweeper {
   readonly #node: LocalNode;
   readonly #context: JobContext;
   readonly #rounds = new ShardRounds();
-  readonly #lookAt = new Map<GroupId, number>();
+  readonly #pollAt = new Map<GroupId, number>();
 
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
@@ -32,7 +32,7 @@ export class CutSweeper {
       );
       if (ended.length > 0)
         this.#context.runner.begin(`${group.id} cuts`, () => this.#drop(group, ended));
-      if (!changed && now >= (this.#lookAt.get(group.id) ?? 0))
+      if (!changed && now >= (this.#pollAt.get(group.id) ?? 0))
         this.#context.runner.begin(`${group.id} images`, () => this.#forgetImages(group));
     }
   }
@@ -53,13 +53,13 @@ export class CutSweeper {
       await group.propose(
         encodeCommand({ kind: 'cut-shards', step: 'drop', cut, tables: [...tables.values()] }),
       );
-      this.#lookAt.delete(group.id);
+      this.#pollAt.delete(group.id);
     }
   }
 
   async #forgetImages(group: LedGroup): Promise<void> {
     const { client, clock, runner } = this.#context;
-    this.#lookAt.set(group.id, clock.monotonic() + LOOK_MS);
+    this.#pollAt.set(group.id, clock.monotonic() + POLL_MS);
     let ended: number | undefined;
     for (let first = imagesFrom(0); ; ) {
       const found = await group.inSlices(

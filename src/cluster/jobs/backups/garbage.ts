@@ -8,7 +8,7 @@ export class Garbage {
   readonly #clock: Clock;
   readonly #graceMs: number;
   #unusedSince = new Map<string, number>();
-  #lookAt = 0;
+  #pollAt = 0;
 
   constructor(clock: Clock, graceMs: number) {
     this.#clock = clock;
@@ -16,7 +16,7 @@ export class Garbage {
   }
 
   get isDue(): boolean {
-    return this.#clock.monotonic() >= this.#lookAt;
+    return this.#clock.monotonic() >= this.#pollAt;
   }
 
   /** Takes all names that are unused now, and returns those that are to be deleted. */
@@ -24,7 +24,7 @@ export class Garbage {
     const now = this.#clock.monotonic();
     const known = this.#unusedSince;
     this.#unusedSince = new Map(unused.map((name) => [name, known.get(name) ?? now]));
-    this.#lookAt = now + this.#graceMs / 2;
+    this.#pollAt = now + this.#graceMs / 2;
     return unused.filter((name) => now - (known.get(name) ?? now) >= this.#graceMs);
   }
 

@@ -21,7 +21,7 @@ import { Superseded, TransferTask } from './transfer-task.ts';
 /** The maximum number of exports and imports that read or write files concurrently. The others wait. */
 const ACTIVE_MAX = 2;
 /** A job fails if errors of its stores keep it at one checkpoint for this long. An export would otherwise keep old archives for ever. */
-const PATIENCE_MS = 30 * 60_000;
+const RETRY_TIMEOUT_MS = 30 * 60_000;
 const PAUSE_MS = 100;
 
 /**
@@ -127,8 +127,8 @@ export class TransferReconciler {
     const known = this.#stuck.get(id);
     const since = known && known.at === checkpoint?.name ? known.since : now;
     this.#stuck.set(id, { at: checkpoint?.name, since });
-    if (now - since < PATIENCE_MS) return undefined;
-    const message = `The bucket or the backup store could not be used for ${PATIENCE_MS / 60_000} minutes`;
+    if (now - since < RETRY_TIMEOUT_MS) return undefined;
+    const message = `The bucket or the backup store could not be used for ${RETRY_TIMEOUT_MS / 60_000} minutes`;
     return new TransferError('S3Unavailable', message, error);
   }
 

@@ -48,9 +48,9 @@ export interface Sent {
 export class EntrySender {
   readonly #known: Known;
 
-  /** `patienceMs` is how long one message waits for the responses of the groups. Without it, a message waits for all of them. */
-  constructor(client: ClusterClient, patienceMs?: number) {
-    this.#known = { client, patienceMs, times: new Map(), silent: new Set(), fullUntil: new Map() };
+  /** `timeoutMs` is how long one message waits for the responses of the groups. Without it, a message waits for all of them. */
+  constructor(client: ClusterClient, timeoutMs?: number) {
+    this.#known = { client, timeoutMs, times: new Map(), silent: new Set(), fullUntil: new Map() };
   }
 
   /** Must be called before the items are read. */
@@ -62,7 +62,7 @@ export class EntrySender {
 /** The values that all messages of a sender have in common. */
 interface Known {
   readonly client: ClusterClient;
-  readonly patienceMs: number | undefined;
+  readonly timeoutMs: number | undefined;
   /** For each group, a session time that it has reached. */
   readonly times: Map<GroupId, number>;
   /** Groups that have yet to answer an earlier message. They get no other one meanwhile. */
@@ -135,7 +135,7 @@ class Sending {
       waiting.delete(batch);
     });
     const all = Promise.all(answers);
-    await this.#patiently(all);
+    await this.#withTimeout(all);
     if (waiting.size === 0) return { taken, isExpired, isDiskFull, late: undefined };
     const { silent } = this.#known;
     const groups = Array.from(waiting, ({ shard }) => shard.group);
@@ -147,10 +147,10 @@ class Sending {
   }
 
   /** Resolves when all groups have responded, or at the sender's timeout. */
-  #patiently(all: Promise<unknown>): Promise<unknown> {
-    const { client, patienceMs } = this.#known;
-    if (patienceMs === undefined) return all;
-    const ms = client.buggify('jobs: an index is not waited for') ? 0 : patienceMs;
+  #withTimeout(all: Promise<unknown>): Promise<unknown> {
+    const { client, timeoutMs } = this.#known;
+    if (timeoutMs === undefined) return all;
+    const ms = client.buggify('jobs: an index is not waited for') ? 0 : timeoutMs;
     return new Promise<unknown>((resolve, reject) => {
       const timer = client.clock.after(ms, () => resolve(undefined));
       all.finally(() => timer.cancel()).then(resolve, reject);

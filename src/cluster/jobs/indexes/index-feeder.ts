@@ -5,7 +5,7 @@ import { type GroupId, recordWith, type TableId } from '../../../state/controlle
 import {
   encodeCommand,
   type GlobalEntry,
-  owesOthersThan,
+  hasPendingExcept,
   type PendingEntries,
   pendingEntries,
   type RestOfChange,
@@ -39,7 +39,7 @@ const AWAITED_PAUSE_MS = 5;
 /** The pause grows by this multiple of the time spent reading the changes, since retries may fail for a long time. */
 const PAUSE_SHARE = 4;
 /** After this timeout, an unresponsive index no longer delays the delivery to the other indexes. */
-const PATIENCE_MS = 500;
+const SEND_TIMEOUT_MS = 500;
 
 /**
  * Brings the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends what the
@@ -59,7 +59,7 @@ export class IndexFeeder {
   constructor(node: LocalNode, context: JobContext) {
     this.#node = node;
     this.#clock = context.clock;
-    this.#sender = new EntrySender(context.client, PATIENCE_MS);
+    this.#sender = new EntrySender(context.client, SEND_TIMEOUT_MS);
     this.#client = context.client;
     this.#runner = context.runner;
     node.onPendingChange(() => this.run());
@@ -80,7 +80,7 @@ export class IndexFeeder {
       const held = heldIndexesOf(this.#client, table);
       if (held.length === 0) return true;
       const isAll = held.length === recordWith(tables, table)?.spec.globalIndexes?.length;
-      return !isAll && group.query(owesOthersThan(table, held));
+      return !isAll && group.query(hasPendingExcept(table, held));
     };
     const groups = [...this.#node.led()].filter((group) =>
       [...group.outbox.tables()].some((table) => isOwing(group, table)),

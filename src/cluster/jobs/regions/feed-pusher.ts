@@ -182,7 +182,7 @@ export class FeedPusher {
       return position > segment.acknowledged ? { segment, position } : [];
     });
     if (acknowledged.length > 0)
-      await group.propose(encodeCommand({ kind: 'seal-journal', stamp: 0, acknowledged }));
+      await group.propose(encodeCommand({ kind: 'close-timestamp', stamp: 0, acknowledged }));
   }
 
   #progressIn(segment: Readonly<Segment>): Progress {

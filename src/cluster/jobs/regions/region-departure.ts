@@ -66,7 +66,7 @@ export class RegionDeparture {
         view,
         time: client.timeOfDay(),
       });
-      if (outcome?.kind === 'done') return links.sayFarewell(table);
+      if (outcome?.kind === 'done') return links.announceRemoval(table);
     }
   }
 
@@ -80,6 +80,6 @@ export class RegionDeparture {
     const outcome = await links.changeMembers(table, table.replication, [
       { ...own, state: 'removed' },
     ]);
-    if (outcome?.kind === 'done') links.sayFarewell(table);
+    if (outcome?.kind === 'done') links.announceRemoval(table);
   }
 }

@@ -195,7 +195,7 @@ export class RegionProgress {
     if (survey)
       for (const { feed } of peers) this.#trackDelivery(feed, survey, timestamps?.resolved);
     // The closed timestamp stays below open transactions, so that they commit with the timestamp of their own time however late that is.
-    const seal =
+    const closed =
       timestamps && clusterClock.isCertain
         ? Math.min(fromMs(this.#plausibleTime(table)), timestamps.preparedAt - 1)
         : 0;
@@ -205,7 +205,7 @@ export class RegionProgress {
     return {
       table: table.id,
       resolved: timestamps?.resolved ?? NO_TIMESTAMP,
-      seal,
+      seal: closed,
       refusing: refusing.map(({ region }) => region),
     };
   }

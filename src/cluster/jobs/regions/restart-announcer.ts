@@ -26,7 +26,7 @@ export class RestartAnnouncer {
     if (links.hasMissedTime)
       runner.begin('leap', async () => {
         const { leaps } = links.clocks;
-        if (await this.#announce()) links.announcedLeaps = leaps;
+        if (await this.#announce()) links.announcedJumps = leaps;
       });
     if (continuity.isKnown) return;
     if (feedsOf(ledMap ?? map).size === 0) continuity.isKnown = ledMap !== undefined;

@@ -3,11 +3,11 @@ import {
   type ClusterMap,
   type ControllerCommand,
   coldPairs,
-  eveningMoves,
   type GroupId,
   groupsNeeded,
   isAtRest,
   mergingOf,
+  rebalancingMoves,
   type ShardThresholds,
   type Weights,
 } from '../../../state/controller/index.ts';
@@ -17,10 +17,10 @@ import type { JobRunner } from '../job-runner.ts';
 import type { LocalNode } from '../local-node.ts';
 
 /** The interval of the comparison, in milliseconds. */
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
 /** The interval while a group exceeds its bound. Sizes, unlike rates, are known at once after a move. */
-const HURRIED_LOOK_MS = 2_000;
+const FAST_POLL_MS = 2_000;
 /** The maximum number of groups that one pass adds. */
 const NEW_GROUPS_MAX = 64;
 /** A change of members that takes longer, in milliseconds, may never end, as on a disk that is too small. */
@@ -40,7 +40,7 @@ export class ShardBalancer {
   #coldSince = new Map<string, number>();
   /** For each group that is changing or retiring, since when this is known here. */
   #changingSince = new Map<GroupId, number>();
-  #looksAt = 0;
+  #pollAt = 0;
   /** Moves for the balance get a turn after each merge. Between the two steps of a merge, they could separate its shards again. */
   #hasMerged = false;
   readonly #runner: JobRunner;
@@ -60,25 +60,27 @@ export class ShardBalancer {
       this.#changingSince.clear();
       return;
     }
-    if (now < this.#looksAt) return;
-    this.#looksAt = now + LOOK_MS;
-    this.#runner.begin('look', () => this.#look());
+    if (now < this.#pollAt) return;
+    this.#pollAt = now + POLL_MS;
+    this.#runner.begin('look', () => this.#poll());
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const node = this.#node;
     if (this.#isRepairing()) return;
     const { groupBytes, shards, unmeasured } = await node.weights(this.#thresholds);
     const now = this.#clock.monotonic();
     if (groupBytes.some((bytes) => bytes > this.#thresholds.groupBytes)) {
-      this.#looksAt = Math.min(this.#looksAt, now + HURRIED_LOOK_MS);
+      this.#pollAt = Math.min(this.#pollAt, now + FAST_POLL_MS);
     }
     if (this.#isRepairing() || (await this.#addGroups(groupBytes))) return;
     const { map } = node;
     const groups = map.groups.filter(({ id }) => !this.#changingSince.has(id));
     const merging = isAtRest({ ...map, groups }) ? this.#merging(map, shards, now) : undefined;
     const moves =
-      !merging || this.#hasMerged ? eveningMoves(map, shards, this.#thresholds, unmeasured) : [];
+      !merging || this.#hasMerged
+        ? rebalancingMoves(map, shards, this.#thresholds, unmeasured)
+        : [];
     const commands = merging && moves.length === 0 ? [merging] : moves;
     if (merging) this.#hasMerged = commands[0]?.kind === 'merge-shards';
     for (const command of commands) await this.#controller.command(command);
@@ -106,7 +108,7 @@ export class ShardBalancer {
       const outcome = await this.#controller.command({ kind: 'add-group', upTo, down });
       if (outcome?.kind !== 'done') return upTo > had + 1;
     }
-    this.#looksAt = this.#clock.monotonic() + HURRIED_LOOK_MS;
+    this.#pollAt = this.#clock.monotonic() + FAST_POLL_MS;
     return true;
   }
 

@@ -35,7 +35,7 @@ const FIRST = new Uint8Array(0);
 /** The pause after a step that failed, in milliseconds. */
 const PAUSE_MS = 100;
 /** A part that is not applied after this time, in milliseconds, counts as lost. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** The delay of a late part in the simulator, in milliseconds. */
 const LATE_MS = 1_000;
 
@@ -260,7 +260,7 @@ export class ShardMover {
    * in while this node leads the group.
    */
   async #isTaken(shard: ShardId, number: number): Promise<boolean> {
-    for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += PAUSE_MS) {
+    for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += PAUSE_MS) {
       const held = this.#moveOf(shard)?.group.shard(shard);
       if (!held) return false;
       if (held.state !== 'receiving' || held.parts > number) return true;

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/ports/index.ts';
 import {
   canSplit,
-  heavinessOf,
   type ShardId,
   type ShardThresholds,
+  splitReasonOf,
   splitWaitMs,
   type Table,
 } from '../../../state/controller/index.ts';
@@ -69,12 +69,15 @@ export class ShardSplitter {
       const shards = [...this.#rounds.next(group), ...group.usedShards(), ...heavy];
       for (const { id, bytes, state } of shards) {
         if (state !== 'serving') continue;
-        const heaviness = heavinessOf({ bytes, perSecond: group.perSecond(id) }, this.#thresholds);
-        if (!heaviness) continue;
-        const waitMs = heaviness === 'large' ? 0 : splitWaitMs(map, id, this.#thresholds);
+        const splitReason = splitReasonOf(
+          { bytes, perSecond: group.perSecond(id) },
+          this.#thresholds,
+        );
+        if (!splitReason) continue;
+        const waitMs = splitReason === 'large' ? 0 : splitWaitMs(map, id, this.#thresholds);
         const next = before.get(id) ?? { at: now + waitMs, againMs: AGAIN_MS };
         this.#due.set(id, next);
-        if (now < next.at || next.at >= dueAt || !canSplit(map, id, heaviness)) continue;
+        if (now < next.at || next.at >= dueAt || !canSplit(map, id, splitReason)) continue;
         due = [group, id];
         dueAt = next.at;
       }

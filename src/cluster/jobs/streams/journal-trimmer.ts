@@ -21,7 +21,7 @@ const SLACK = 1 / 32;
 /** While a journal grows by this part of its budget within `QUICK_MS`, it is polled more often than the jobs run. */
 const QUICK_GROWTH = 1 / 256;
 const QUICK_MS = 2_000;
-const QUICK_LOOK_MS = 50;
+const FAST_POLL_MS = 50;
 const WARN_MS = 60 * 60_000;
 /** A smaller segment that still grows may have no complete block. */
 const ACKNOWLEDGED_BYTES_MIN = 64 * 1024;
@@ -125,12 +125,12 @@ export class JournalTrimmer {
   /** Returns false if the journal is within its budget and grows slowly. */
   #watchSize(group: LedGroup): boolean {
     const { id } = group;
-    if (!this.#needsLook(group, this.#budgetOf(id))) return false;
+    if (!this.#needsPoll(group, this.#budgetOf(id))) return false;
     this.#runner.begin(`${id} size`, () => this.#keepWithinBudget(id));
     return true;
   }
 
-  #needsLook({ id, journal: { bytes } }: LedGroup, budget: number): boolean {
+  #needsPoll({ id, journal: { bytes } }: LedGroup, budget: number): boolean {
     return bytes > budget || bytes - (this.#seenBytes.get(id) ?? 0) >= QUICK_GROWTH * budget;
   }
 
@@ -143,7 +143,7 @@ export class JournalTrimmer {
     ) {
       const { journal } = group;
       const budget = this.#budgetOf(id);
-      quietMs = this.#needsLook(group, budget) ? 0 : quietMs + QUICK_LOOK_MS;
+      quietMs = this.#needsPoll(group, budget) ? 0 : quietMs + FAST_POLL_MS;
       const target = journal.bytes > budget ? Math.floor(budget * (1 - SLACK)) : budget;
       for (let excess = journal.bytes - target; excess > 0; ) {
         const segment = oldestOfLargestStream(journal);
@@ -153,7 +153,7 @@ export class JournalTrimmer {
         this.#warn(group, budget);
       }
       if (quietMs === 0) this.#seenBytes.set(id, journal.bytes);
-      await this.#runner.pause(QUICK_LOOK_MS);
+      await this.#runner.pause(FAST_POLL_MS);
     }
   }
 

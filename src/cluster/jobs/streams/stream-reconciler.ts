@@ -18,7 +18,7 @@ import { ShardSteps } from '../shards/shard-steps.ts';
 import { FutureDates } from './future-dates.ts';
 
 /** The number of times per retention period that the controller's leader checks for expired segments. */
-const LOOKS_PER_RETENTION = 1_440;
+const POLLS_PER_RETENTION = 1_440;
 
 /**
  * Tells the controller when the shards of this node's groups have begun to write to a stream that is being enabled, and when they have
@@ -114,7 +114,7 @@ export class StreamReconciler {
     const { clock, thresholds, client } = this.#context;
     const now = this.#node.clusterClock.confirmed();
     if (now === undefined || clock.monotonic() < this.#expiresAt) return false;
-    this.#expiresAt = clock.monotonic() + thresholds.journalMs / LOOKS_PER_RETENTION;
+    this.#expiresAt = clock.monotonic() + thresholds.journalMs / POLLS_PER_RETENTION;
     const before = olderThan(thresholds.journalMs, now, client.tests());
     const ends = streams.flatMap(({ segments }) =>
       segments.flatMap(({ closedAt }) => closedAt ?? []),

@@ -13,11 +13,11 @@ const MIB = 1024 * 1024;
 
 /** The limits on one table's backlog for its global indexes in a group, in changes and in bytes. These bound an index's lag. */
 const CHANGES_MAX = 50_000;
-const OWED_BYTES_MAX = 64 * MIB;
+const PENDING_BYTES_MAX = 64 * MIB;
 /** A table whose outbox is smaller is not the cause of what the node holds in all, in bytes. */
 const OUTBOX_BYTES_MIN = 64 * 1024;
 /** Indexes store up to four bytes for each pending byte, and the groups of other nodes have as much pending again. */
-const SPACE_PER_OWED_BYTE = 8;
+const SPACE_PER_PENDING_BYTE = 8;
 /** Deletes are how a table gets out of a full disk, in which its indexes wait. They are refused only at this multiple of the limits. */
 const DELETES_FACTOR = 2;
 
@@ -83,8 +83,8 @@ export class Backlogs {
     if (isLarge && this.#sum((one) => one.outbox.size.memoryBytes) >= factor * outboxBytes)
       return true;
     if (action.kind === 'delete' || owedBytes < OUTBOX_BYTES_MIN) return false;
-    if (owedBytes >= OWED_BYTES_MAX) return true;
-    return SPACE_PER_OWED_BYTE * this.#sum((one) => one.outbox.size.owedBytes) >= spareBytes();
+    if (owedBytes >= PENDING_BYTES_MAX) return true;
+    return SPACE_PER_PENDING_BYTE * this.#sum((one) => one.outbox.size.owedBytes) >= spareBytes();
   }
 
   #areResponsesFull(machine: DataMachine, table: number): boolean {

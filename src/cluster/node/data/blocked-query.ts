@@ -4,7 +4,7 @@ import type { Blocked, GroupReply } from '../../../state/store/index.ts';
 /** The maximum time for which a query blocks. The sender's attempt has timed out by then. */
 const BLOCKED_MS_MAX = 3_000;
 /** A blocked query is also polled at this interval, since its shard may have moved or the leadership may be lost. */
-const LOOK_MS = 25;
+const POLL_MS = 25;
 
 /** Calls `step` again until it has a reply, at most once a turn. */
 export function whileBlocked(
@@ -21,7 +21,7 @@ export function whileBlocked(
     timer.cancel();
     if (isBlocked && clock.monotonic() < until) {
       isLooking = false;
-      timer = clock.after(LOOK_MS, wake);
+      timer = clock.after(POLL_MS, wake);
       return;
     }
     stopListening();
@@ -32,6 +32,6 @@ export function whileBlocked(
     if (!isLooking) clock.endOfTurn(look);
     isLooking = true;
   };
-  let timer = clock.after(LOOK_MS, wake);
+  let timer = clock.after(POLL_MS, wake);
   const stopListening = blocked.onProgress(wake);
 }

@@ -49,7 +49,7 @@ export class DataService {
     buggify: Buggify = NEVER,
     diskSpace?: Pick<
       DiskSpaceMonitor,
-      'fullNode' | 'isNewlyFull' | 'hasCrowdedMember' | 'spareBytes'
+      'fullNode' | 'isNewlyFull' | 'hasMemberLowOnSpace' | 'spareBytes'
     >,
     budgets = budgetsOf(),
     background = new BackgroundBudget(clock),
@@ -74,7 +74,7 @@ export class DataService {
       waitingBytes: budgets.waitingWrites,
       fullNode: (group) => diskSpace?.fullNode(group),
       isNewlyFull: () => diskSpace?.isNewlyFull ?? false,
-      hasCrowdedMember: (group) => diskSpace?.hasCrowdedMember(group) ?? false,
+      hasMemberLowOnSpace: (group) => diskSpace?.hasMemberLowOnSpace(group) ?? false,
       notLeader: (replica) => this.#notLeader(replica),
     });
     this.locks = new LockQueues(clock, buggify, this.#proposer, budgets.lockQueue);

@@ -24,7 +24,7 @@ const WAIT_MS = 1_000;
  * older transaction waits for: every deadlock has such a pair. The second one is for a router that may be gone.
  */
 const YOUNGER_MS = 10;
-const PATIENCE_MS = 500;
+const PUSH_DELAY_MS = 500;
 /** The interval at which a follower asks its leader for new entries while reads wait. */
 const ASK_MS = 5;
 /** A waiting request counts as at least this large. */
@@ -324,14 +324,14 @@ export class LockQueue {
     const now = clock.monotonic();
     const since = this.#obstacles.get(holder) ?? now;
     const isYounger = waiting && compareAges(waiting, holder.attempt) < 0;
-    const dueAt = since + (isYounger ? YOUNGER_MS : PATIENCE_MS);
+    const dueAt = since + (isYounger ? YOUNGER_MS : PUSH_DELAY_MS);
     if (now < dueAt && !buggify('node: a transaction is recovered early')) {
       this.#obstacles.set(holder, since);
       this.#wakeAt(dueAt);
       return;
     }
     // The recovery takes a while, and is asked for again if it fails.
-    this.#obstacles.set(holder, now + PATIENCE_MS);
+    this.#obstacles.set(holder, now + PUSH_DELAY_MS);
     if (!isYounger) this.#overdueRouters.add(holder.attempt.router);
     counts.conflicts++;
     onObstacle(holder.attempt);

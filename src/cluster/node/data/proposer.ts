@@ -49,8 +49,8 @@ export interface ProposerOptions {
   readonly fullNode: (group: GroupId) => NodeName | undefined;
   /** See `DiskSpaceMonitor.isNewlyFull`. */
   readonly isNewlyFull: () => boolean;
-  /** See `DiskSpaceMonitor.hasCrowdedMember`. */
-  readonly hasCrowdedMember: (group: GroupId) => boolean;
+  /** See `DiskSpaceMonitor.hasMemberLowOnSpace`. */
+  readonly hasMemberLowOnSpace: (group: GroupId) => boolean;
   readonly notLeader: (replica: Replica) => GroupReply;
 }
 
@@ -208,9 +208,9 @@ export class Proposer {
   #schedulerOf(replica: Replica): WriteScheduler {
     let scheduler = this.#schedulers.get(replica);
     if (!scheduler) {
-      const { clock, hasCrowdedMember } = this.#options;
+      const { clock, hasMemberLowOnSpace } = this.#options;
       scheduler = new WriteScheduler(clock, replica, this.#budget, () =>
-        hasCrowdedMember(replica.group),
+        hasMemberLowOnSpace(replica.group),
       );
       this.#schedulers.set(replica, scheduler);
     }

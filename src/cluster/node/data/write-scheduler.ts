@@ -14,7 +14,7 @@ const EXPENSIVE = 8 * 1024;
 const LATE_MS = 1_000;
 /** No write waits longer. Its router gives an attempt 3 s, and cannot tell afterwards that nothing was done. */
 const WAIT_MS_MAX = 1_500;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 /** The number of idle tables that stay in the map. If a group has one write at a time, V8 would make a new hash table for each. */
 const TABLES_KEPT = 16;
 /** The memory that a waiting write takes besides its command, roughly. */
@@ -61,7 +61,7 @@ export class WriteScheduler {
   readonly #clock: Clock;
   readonly #replica: Capacity;
   readonly #budget: WaitingBudget;
-  readonly #hasCrowdedMember: () => boolean;
+  readonly #hasMemberLowOnSpace: () => boolean;
   readonly #waiting = new FairQueue<Waiting>();
   readonly #window = new WorkWindow();
   /** The work in flight of each table, and of all. */
@@ -76,9 +76,9 @@ export class WriteScheduler {
     clock: Clock,
     replica: Capacity,
     budget: WaitingBudget,
-    hasCrowdedMember: () => boolean,
+    hasMemberLowOnSpace: () => boolean,
   ) {
-    this.#hasCrowdedMember = hasCrowdedMember;
+    this.#hasMemberLowOnSpace = hasMemberLowOnSpace;
     this.#clock = clock;
     this.#replica = replica;
     this.#budget = budget;
@@ -120,7 +120,7 @@ export class WriteScheduler {
   }
 
   get #isShortOfRoom(): boolean {
-    return this.#replica.state.isNearlyFull || this.#hasCrowdedMember();
+    return this.#replica.state.isNearlyFull || this.#hasMemberLowOnSpace();
   }
 
   /** Whether no table may propose anything now. */
@@ -174,7 +174,7 @@ export class WriteScheduler {
     }
     if (this.#waiting.isEmpty) return;
     const restMs = this.#restMs;
-    this.#wakeAt(now + (restMs > 0 ? Math.min(restMs + 1, LOOK_MS) : LOOK_MS));
+    this.#wakeAt(now + (restMs > 0 ? Math.min(restMs + 1, POLL_MS) : POLL_MS));
   }
 
   /** Begins or refuses the first write of a table. Returns false if it has to wait. */

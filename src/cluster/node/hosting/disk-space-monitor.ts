@@ -45,10 +45,10 @@ export class DiskSpaceMonitor {
   #isAnyPeerFull = false;
   /** The ticks since no disk was full. */
   #fullTicks = 0;
-  #crowdedPeers: readonly NodeName[] = [];
+  #peersLowOnSpace: readonly NodeName[] = [];
   readonly #journalRoom = new JournalRoom();
   #roomBytes = Number.POSITIVE_INFINITY;
-  #toldRoomBytes = Number.POSITIVE_INFINITY;
+  #reportedRoomBytes = Number.POSITIVE_INFINITY;
   #onTightJournal = () => {};
 
   constructor(options: DiskSpaceMonitorOptions) {
@@ -83,9 +83,9 @@ export class DiskSpaceMonitor {
   }
 
   /** Whether a burst of writes to the group would fill the disk of another member, which would then refuse those of all tables (Q1). */
-  hasCrowdedMember(group: GroupId): boolean {
-    if (this.#crowdedPeers.length === 0) return false;
-    return this.#crowdedPeers.some(
+  hasMemberLowOnSpace(group: GroupId): boolean {
+    if (this.#peersLowOnSpace.length === 0) return false;
+    return this.#peersLowOnSpace.some(
       (name) => this.#options.replicas.replicaOn(group, name) !== undefined,
     );
   }
@@ -117,7 +117,7 @@ export class DiskSpaceMonitor {
     log.tick(states.reserve.isNear(log.segmentBytes));
     const names = replicas.roster.nodes.map(({ name }) => name);
     this.#isAnyPeerFull = names.some((name) => peers.diskState(name) === 'full');
-    this.#crowdedPeers = names.filter((name) => peers.diskState(name) === 'crowded');
+    this.#peersLowOnSpace = names.filter((name) => peers.diskState(name) === 'crowded');
     this.#fullTicks = this.#isAnyPeerFull || this.isFull ? this.#fullTicks + 1 : 0;
     this.#announce();
     this.#boundJournals();
@@ -173,9 +173,9 @@ export class DiskSpaceMonitor {
     const sizes = journaled.map(({ machine }) => machine.journal.bytes);
     const bytes = this.#journalRoom.look(sizes, this.spareBytes, this.#announced !== 'roomy');
     this.#roomBytes = bytes;
-    const isNews = Math.abs(bytes - this.#toldRoomBytes) > ROOM_STEP * bytes;
+    const isNews = Math.abs(bytes - this.#reportedRoomBytes) > ROOM_STEP * bytes;
     if (isNews || this.#ticks % ROOM_TICKS === 0) {
-      this.#toldRoomBytes = bytes;
+      this.#reportedRoomBytes = bytes;
       peers.sendJournalRoom(bytes);
     }
     const isTight = ({ replica, machine }: DataReplica) =>

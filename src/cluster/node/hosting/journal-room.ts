@@ -1,17 +1,17 @@
 /** Once the disk has been short of space for this many ticks, which one flush does not explain, each further tick lowers the bound. */
-const PATIENT_LOOKS = 5;
-const YIELDED = 1 / 4;
+const SHRINK_AFTER_TICKS = 5;
+const SHRINK_SHARE = 1 / 4;
 /** The journals may grow again once the disk has had enough space for this many ticks. */
-const CALM_LOOKS = 300;
+const GROW_AFTER_TICKS = 300;
 
 /**
  * How large the journal of one group may be on this node's disk (Y5). All journals together take no more space than is still free, and the
  * largest ones are trimmed first. They are trimmed further while writes wait for the disk, since a stream must not throttle its table.
  */
 export class JournalRoom {
-  #yieldedTo = Number.POSITIVE_INFINITY;
-  #shortLooks = 0;
-  #calmLooks = 0;
+  #shrunkTo = Number.POSITIVE_INFINITY;
+  #shortTicks = 0;
+  #healthyTicks = 0;
 
   /**
    * Returns the bound in bytes, and must be called once a tick. `sizes` are those of the journals in all replicas of the node. `isShort` says
@@ -19,13 +19,13 @@ export class JournalRoom {
    */
   look(sizes: readonly number[], spareBytes: number, isShort: boolean): number {
     const descending = sizes.toSorted((a, b) => b - a);
-    this.#calmLooks = isShort ? 0 : this.#calmLooks + 1;
-    this.#shortLooks = isShort ? this.#shortLooks + 1 : 0;
-    if (this.#shortLooks > PATIENT_LOOKS)
-      this.#yieldedTo = (1 - YIELDED) * Math.min(this.#yieldedTo, descending[0] ?? 0);
-    else if (this.#calmLooks >= CALM_LOOKS) this.#yieldedTo = Number.POSITIVE_INFINITY;
+    this.#healthyTicks = isShort ? 0 : this.#healthyTicks + 1;
+    this.#shortTicks = isShort ? this.#shortTicks + 1 : 0;
+    if (this.#shortTicks > SHRINK_AFTER_TICKS)
+      this.#shrunkTo = (1 - SHRINK_SHARE) * Math.min(this.#shrunkTo, descending[0] ?? 0);
+    else if (this.#healthyTicks >= GROW_AFTER_TICKS) this.#shrunkTo = Number.POSITIVE_INFINITY;
     return Math.floor(
-      Math.min(this.#yieldedTo, boundWithin(descending, spareBytes), Number.MAX_SAFE_INTEGER),
+      Math.min(this.#shrunkTo, boundWithin(descending, spareBytes), Number.MAX_SAFE_INTEGER),
     );
   }
 }

@@ -205,14 +205,14 @@ export class ClusterClock {
     const readings = this.#current();
     if (!readings) return;
     const [early, late] = middleOf(readings.map(({ offset }) => offset));
-    const isVouchedFor = (offset: number) =>
+    const isConfirmed = (offset: number) =>
       readings.some(({ remembered }) => isNear(remembered, offset));
-    const median = this.#choose(early, late, isVouchedFor);
+    const median = this.#choose(early, late, isConfirmed);
     this.#guess = late;
     this.#isCertain = false;
     if (median === undefined) return;
     // If another node has had this time all along, it is the monotonic clock here that has stood still.
-    if (this.#offset !== undefined && median - this.#offset > JUMP_MS && !isVouchedFor(median)) {
+    if (this.#offset !== undefined && median - this.#offset > JUMP_MS && !isConfirmed(median)) {
       const now = this.#options.clock.monotonic();
       const byMs = Math.ceil(median - this.#offset);
       if (this.#jumpedAt === undefined || !isNear(this.#lag?.byMs, byMs)) {
@@ -235,11 +235,11 @@ export class ClusterClock {
   #choose(
     early: number,
     late: number,
-    isVouchedFor: (offset: number) => boolean,
+    isConfirmed: (offset: number) => boolean,
   ): number | undefined {
     const own = this.#offset;
     if (late - early <= JUMP_MS) return early;
-    const known = [early, late].find((one) => isNear(own, one)) ?? [early, late].find(isVouchedFor);
+    const known = [early, late].find((one) => isNear(own, one)) ?? [early, late].find(isConfirmed);
     if (known !== undefined) return known;
     // The host whose clock was the median may have gone.
     const isBetween = own !== undefined && early < own && own < late;

@@ -19,7 +19,7 @@ import type { NodeOptions } from '../options.ts';
  */
 const REPLACE_AFTER_MS = 5 * 60_000;
 /** The interval at which the controller's leader looks for work, in milliseconds. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** If a poll comes later than this, this process was stalled and could not have heard from any node (R10). */
 const STALL_MS = 2_000;
 
@@ -47,7 +47,7 @@ export class Placer {
   readonly #fatal: (error: unknown) => void;
   readonly #replaceAfterMs: number;
   readonly #heardAt = new Map<NodeName, number>();
-  #lookedAt = -Infinity;
+  #polledAt = -Infinity;
   #term = 0;
   #isBusy = false;
   /**
@@ -74,19 +74,19 @@ export class Placer {
       this.#term = 0;
       return;
     }
-    const sinceLook = now - this.#lookedAt;
-    if (sinceLook < LOOK_MS) return;
+    const sincePoll = now - this.#polledAt;
+    if (sincePoll < POLL_MS) return;
     if (this.#term !== held.replica.term) this.#heardAt.clear();
     // The stall is left out, but the time does not start again. Otherwise a leader that stalls every few minutes would never replace a
     // node.
-    else if (sinceLook > STALL_MS)
-      for (const [name, at] of this.#heardAt) this.#heardAt.set(name, at + sinceLook - LOOK_MS);
+    else if (sincePoll > STALL_MS)
+      for (const [name, at] of this.#heardAt) this.#heardAt.set(name, at + sincePoll - POLL_MS);
     this.#term = held.replica.term;
-    this.#lookedAt = now;
-    this.#look(held, now);
+    this.#polledAt = now;
+    this.#poll(held, now);
   }
 
-  #look({ replica, machine }: ControllerReplica, now: number): void {
+  #poll({ replica, machine }: ControllerReplica, now: number): void {
     const { map } = machine;
     const names = map.nodes.map(({ name }) => name);
     for (const name of this.#heardAt.keys()) if (!names.includes(name)) this.#heardAt.delete(name);

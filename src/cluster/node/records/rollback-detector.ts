@@ -7,7 +7,7 @@ const FILE = 'witness';
 const WRITE_MS = 10_000;
 
 /** The largest number of nodes that a hello reports on. */
-const TOLD_MAX = 200;
+const REPORTED_MAX = 200;
 
 type Seen = { -readonly [Key in keyof Witnessed]: Witnessed[Key] };
 
@@ -51,7 +51,7 @@ export class RollbackDetector {
 
   /** The positions that the hello of this node reports. */
   get witnessed(): readonly Witnessed[] {
-    return [...this.#seen.values()].slice(-TOLD_MAX);
+    return [...this.#seen.values()].slice(-REPORTED_MAX);
   }
 
   /** Records how far the log of a node is durable. The default is what its hello said. */

@@ -44,11 +44,11 @@ export class BrokenReplicas {
     if (replicas.broken.length === 0 || clock.monotonic() < this.#nextAt) return;
     this.#nextAt = clock.monotonic() + ASK_MS;
     for (const { replica } of replicas.broken) {
-      if (!this.#passed.has(replica.id)) this.#look(replica).catch(fatal);
+      if (!this.#passed.has(replica.id)) this.#inspect(replica).catch(fatal);
     }
   }
 
-  async #look(replica: Replica): Promise<void> {
+  async #inspect(replica: Replica): Promise<void> {
     const { group, id, state } = replica;
     const { replicas, self, ask } = this.#options;
     const members = replicas.members(group);

@@ -59,8 +59,8 @@ export async function collectRemains(
     .map(({ id }) => id)
     .filter((id) => id !== CONTROLLER_GROUP && !gone.includes(id));
   const sources = new Map(groups.map((id) => [id, sourcesOf(id, surveys, plan)]));
-  const patienceMs = leader ? LEADERS_MS : 0;
-  const holdings = await holdingsOf(host, sources, lastKnownTable({ controller, map }), patienceMs);
+  const timeoutMs = leader ? LEADERS_MS : 0;
+  const holdings = await holdingsOf(host, sources, lastKnownTable({ controller, map }), timeoutMs);
   if (typeof holdings === 'string') return holdings;
   const all = [...surveys.values()];
   const replicas = all.flatMap((survey) => survey.replicas);
@@ -103,10 +103,10 @@ async function holdingsOf(
   host: InventoryHost,
   sources: ReadonlyMap<GroupId, readonly NodeName[]>,
   lastKnown: number,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<readonly ReplicaHoldings[] | string> {
   const nodes = [...new Set([...sources.values()].flat())];
-  const end = host.clock.monotonic() + patienceMs;
+  const end = host.clock.monotonic() + timeoutMs;
   for (;;) {
     const answers = await Promise.all(
       nodes.map((node) => {

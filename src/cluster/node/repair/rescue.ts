@@ -25,7 +25,7 @@ import type { PeerService } from '../rpc/rpc.ts';
 // anywhere.
 
 /** How long a node waits until a replica leads alone, and how often it looks. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 const POLL_MS = 50;
 
 /** The report of a node about itself. */
@@ -165,7 +165,7 @@ export async function rescueHere(
     replicas.controller?.machine.awaitRebuild();
     replica.propose(encodeControllerCommand(first), () => {}, true);
   }
-  for (let waitedMs = 0; waitedMs < PATIENCE_MS && !replica.isClosed; waitedMs += POLL_MS) {
+  for (let waitedMs = 0; waitedMs < TIMEOUT_MS && !replica.isClosed; waitedMs += POLL_MS) {
     if (isAlone()) return true;
     await wait(clock, POLL_MS);
   }

@@ -49,7 +49,7 @@ export class SegmentRequest<Kind extends ReplyKind>
   /** The group does not serve the shard, which has left with its locks. Its records have stayed. */
   #hasLeft = false;
   /** The reply that waits for a new map. */
-  #doubted: Reply<Kind> | undefined;
+  #unconfirmed: Reply<Kind> | undefined;
 
   constructor(
     memory: RouterMemory,
@@ -88,7 +88,7 @@ export class SegmentRequest<Kind extends ReplyKind>
     if (this.#isClosed || !this.#question.claimsEnd(reply)) return this.#answer(reply);
     if (this.#read.consistent && !this.#hasLeft) return this.#answer(reply);
     const verdict = this.#read.consistent ? STALE : AT_ONCE;
-    this.#doubted = reply;
+    this.#unconfirmed = reply;
     this.#hasLeft = false;
     this.#read = new ReplicaRead(this.#memory, true);
     // The replica has done nothing wrong, and is asked again.
@@ -106,7 +106,9 @@ export class SegmentRequest<Kind extends ReplyKind>
     const record = table?.shards.find(({ id }) => id === shard);
     const hasSuccessors =
       table?.status === 'ACTIVE' && record !== undefined && (record.movingTo || record.becomes);
-    return this.#isClosed || hasSuccessors || !this.#doubted ? AGAIN : this.#answer(this.#doubted);
+    return this.#isClosed || hasSuccessors || !this.#unconfirmed
+      ? AGAIN
+      : this.#answer(this.#unconfirmed);
   }
 
   shed(): Failure {

@@ -12,7 +12,7 @@ import {
 } from '../../../state/store/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { AGAIN, AT_ONCE, STALE, type Verdict } from '../retried-request.ts';
-import { LOCK_PATIENCE_MS, REQUEST_TIMEOUT_MS, type RetryState } from '../retry-state.ts';
+import { LOCK_TIMEOUT_MS, REQUEST_TIMEOUT_MS, type RetryState } from '../retry-state.ts';
 import { judgeRefusal, type RouterMemory } from '../shard-request.ts';
 import type { Failure, TransactionIdentity } from '../types.ts';
 import type { AttemptBook } from './attempt-book.ts';
@@ -68,7 +68,7 @@ export class Preparation implements Question<TransactionItem> {
     if (!client.leaders.isWorthRepeating(group, bytes, attempts)) return AGAIN;
     if (items.length > 1 && client.buggify('router: items are prepared singly')) return SINGLY;
     const { remainingMs } = attempts;
-    const hasWaited = this.#wasLocked && REQUEST_TIMEOUT_MS - remainingMs >= LOCK_PATIENCE_MS;
+    const hasWaited = this.#wasLocked && REQUEST_TIMEOUT_MS - remainingMs >= LOCK_TIMEOUT_MS;
     const command = encodeCommand({
       kind: 'prepare',
       attempt: this.#attempt,

@@ -84,7 +84,7 @@ export class TransactionResolver {
 
   /** Resolves with true if the log of every item has taken a refusal in time. Reads through this node then reach those entries. */
   refuseAll(attempt: Attempt): Promise<boolean> {
-    return this.#tell('refuse', attempt, [...attempt.places.keys()]);
+    return this.#broadcast('refuse', attempt, [...attempt.places.keys()]);
   }
 
   /**
@@ -100,7 +100,7 @@ export class TransactionResolver {
     const sizes =
       outcomes?.map(({ sizeBefore, sizeAfter }) => sizeBefore + sizeAfter) ??
       all.map(() => UNKNOWN_ITEM_BYTES);
-    const isConfirmed = await this.#tell('commit', attempt, all, sizes, mark);
+    const isConfirmed = await this.#broadcast('commit', attempt, all, sizes, mark);
     if (isConfirmed) for (const position of all) this.#add('close', attempt, position, 0);
     return isConfirmed;
   }
@@ -108,7 +108,7 @@ export class TransactionResolver {
   /** Frees the items that are prepared, or may be. */
   async abort(attempt: Attempt, votes: readonly (Vote | undefined)[]): Promise<void> {
     const held = [...votes.keys()].filter((i) => (votes[i]?.kind ?? 'prepared') === 'prepared');
-    if (held.length > 0) await this.#tell('abort', attempt, held);
+    if (held.length > 0) await this.#broadcast('abort', attempt, held);
   }
 
   /** Sends the steps that free locks now, so that they share a write of the logs with the next messages. */
@@ -117,7 +117,7 @@ export class TransactionResolver {
   }
 
   /** Resolves with true when all items have confirmed the step. */
-  #tell(
+  #broadcast(
     kind: Step['kind'],
     attempt: Attempt,
     positions: readonly number[],

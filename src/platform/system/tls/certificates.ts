@@ -59,7 +59,7 @@ const FAULTS: Readonly<Record<string, string>> = {
  * Why the other side of a finished handshake is not a node of one of these clusters, or undefined
  * if it is one (Z4). Host names are not compared, since nodes may change their addresses.
  */
-export function objectionTo(socket: TLSSocket, clusters: readonly string[]): string | undefined {
+export function rejectionOf(socket: TLSSocket, clusters: readonly string[]): string | undefined {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return 'it has no certificate';
   const named = `the certificate "${subjectOf(certificate)}"`;

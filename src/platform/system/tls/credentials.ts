@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import { RealDate, setImmediate } from '../../timers/index.ts';
 import { readTextFile } from '../text-file.ts';
-import { certificatesIn, clustersOf, objectionTo, subjectOf } from './certificates.ts';
+import { certificatesIn, clustersOf, rejectionOf, subjectOf } from './certificates.ts';
 
 /** Paths of PEM files. */
 export interface TlsFiles {
@@ -30,7 +30,7 @@ export interface TlsLog {
 
 /**
  * The options of both sides of a connection between nodes. OpenSSL verifies the chain, but the
- * connection is refused by `objectionTo`, which can say whose certificate it was.
+ * connection is refused by `rejectionOf`, which can say whose certificate it was.
  */
 export const MUTUAL = {
   requestCert: true,
@@ -149,7 +149,7 @@ function rehearse(identity: Identity, clusters: readonly string[]): Promise<stri
     client.on('error', failed);
     const server = tls.createServer({ ...identity.options, ...MUTUAL }, (socket) => {
       socket.on('error', failed);
-      resolve(objectionTo(socket, clusters) ?? objectionTo(client, clusters));
+      resolve(rejectionOf(socket, clusters) ?? rejectionOf(client, clusters));
     });
     server.on('tlsClientError', failed).emit('connection', far);
   }).finally(() => {

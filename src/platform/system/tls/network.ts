@@ -9,7 +9,7 @@ import type {
 import { setTimeout } from '../../timers/index.ts';
 import { attach, connectionOver, listenOn, nodeNetwork, serve, splitAddress } from '../network.ts';
 import { TlsAcceptor } from './acceptor.ts';
-import { objectionTo } from './certificates.ts';
+import { rejectionOf } from './certificates.ts';
 import { type Credentials, MUTUAL, reasonOfTls } from './credentials.ts';
 
 /**
@@ -92,16 +92,16 @@ export class TlsNetwork implements Network {
 
   /** Whether the connection may be used. If not, it is closed and the reason is logged. */
   #admits(socket: Socket, where: string): boolean {
-    const objection = this.#objectionTo(socket);
+    const objection = this.#rejectionOf(socket);
     if (objection === undefined) return true;
     this.#warn(`a peer connection ${where} is refused: ${objection}`);
     socket.destroy();
     return false;
   }
 
-  #objectionTo(socket: Socket): string | undefined {
+  #rejectionOf(socket: Socket): string | undefined {
     const { clusters } = this.#credentials.identity;
-    if (socket instanceof tls.TLSSocket) return objectionTo(socket, clusters);
+    if (socket instanceof tls.TLSSocket) return rejectionOf(socket, clusters);
     return this.#mode === 'require' ? 'it does not use TLS, and --tls-mode is require' : undefined;
   }
 

@@ -66,7 +66,7 @@ export function groupsNeeded(
 const NOTHING: ShardWeight = { bytes: 0, perSecond: 0 };
 
 /** Returns the reason why a shard should be split, or undefined if it should not. */
-export function heavinessOf(
+export function splitReasonOf(
   { bytes, perSecond }: ShardWeight,
   { splitBytes, splitPerSecond }: ShardThresholds,
 ): 'large' | 'busy' | undefined {
@@ -81,12 +81,12 @@ export function heavinessOf(
 export function canSplit(
   { groups, tables }: ClusterMap,
   id: ShardId,
-  heaviness: 'large' | 'busy',
+  splitReason: 'large' | 'busy',
 ): boolean {
   const { table, record } = findShard({ tables }, id) ?? {};
   if (!table || !record || !isShardAtRest(record)) return false;
   const joined = groups.filter((group) => group.joined).length;
-  return heaviness === 'large' || table.shards.length < SHARDS_PER_GROUP * joined;
+  return splitReason === 'large' || table.shards.length < SHARDS_PER_GROUP * joined;
 }
 
 /** How long a shard must be busy before it is split. A table that cannot use all nodes yet has several doublings ahead, and waits less. */
@@ -110,7 +110,7 @@ export function isAtRest({ groups, tables }: ClusterMap): boolean {
 }
 
 /**
- * The tables whose shards must be weighed for {@link eveningMoves} and {@link coldPairs}; undefined: all of them. `sums` has the weights of
+ * The tables whose shards must be weighed for {@link rebalancingMoves} and {@link coldPairs}; undefined: all of them. `sums` has the weights of
  * whole groups. While these are about the same, only tables matter whose shards might be merged.
  */
 export function tablesToWeigh(
@@ -137,7 +137,7 @@ export function tablesToWeigh(
  * Returns the next moves that improve the balance of the load, in addition to those in progress. There are none if the loads are about the
  * same or if a weight is not known. Groups that change their members or are `unmeasured` neither give nor take.
  */
-export function eveningMoves(
+export function rebalancingMoves(
   { nodes, groups, tables }: ClusterMap,
   weights: Weights,
   thresholds: ShardThresholds,

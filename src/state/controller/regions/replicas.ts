@@ -63,19 +63,19 @@ export function replicationSettingsOf({ replication }: Table) {
  * Classifies a message from another region:
  * - `gone`: the table is not a replica of that global table, so that the sender removes it.
  * - `removed`: the sender is no longer a member.
- * - `stranger`: the sender is not known yet. Only the member that added it (`sponsor`) accepts its messages, since it may hold changes of a
+ * - `unknown`: the sender is not known yet. Only the member that added it (`sponsor`) accepts its messages, since it may hold changes of a
  *   removed region that are below this region's GC threshold.
  */
-export function standingOf(
+export function membershipOfSender(
   table: Table,
   { id, from, sponsor }: Pick<ReplicaReport, 'id' | 'from' | 'sponsor'>,
-): 'member' | 'gone' | 'removed' | 'stranger' {
+): 'member' | 'gone' | 'removed' | 'unknown' {
   const replication = replicationOf(table, '');
   if (table.status === 'DELETING' || replication.id !== id) return 'gone';
   const state = stateOf(replication, from);
   if (state !== undefined) return state === 'removed' ? 'removed' : 'member';
   if (sponsor === table.uuid) return 'member';
-  return stateOf(replication, sponsor) === 'removed' ? 'removed' : 'stranger';
+  return stateOf(replication, sponsor) === 'removed' ? 'removed' : 'unknown';
 }
 
 export function createReplica(state: ControllerState, command: Command<'create-replica'>): Change {
@@ -146,19 +146,19 @@ export function changeMembers(state: ControllerState, command: Command<'change-m
   });
 }
 
-export function hearReplica(
+export function applyReplicaReport(
   state: ControllerState,
   { table: id, region, report, time }: Command<'hear-replica'>,
 ): Change {
   return updated(state, { table: id, time }, (table, counters) => {
-    const standing = standingOf(table, report);
+    const membership = membershipOfSender(table, report);
     const known = replicationOf(table, region);
     // A replica's announcement of its removal may arrive after it was found to be gone.
     const leaver = report.members.find(
       ({ uuid, state }) => uuid === report.from && state === 'removed',
     );
-    if (standing === 'removed' && leaver) return withoutLosses(known, [leaver.region]);
-    if (standing !== 'member') return undefined;
+    if (membership === 'removed' && leaver) return withoutLosses(known, [leaver.region]);
+    if (membership !== 'member') return undefined;
     const unwanted = unwantedSender(known, report);
     if (unwanted)
       return withMembers(table.uuid, known, [{ ...unwanted, state: 'removed' }], counters);
@@ -166,7 +166,7 @@ export function hearReplica(
     if (report.heard > known.complete)
       return withLosses(known, alone(table.uuid, known, counters.map), time);
     const members = report.members.map((one) =>
-      one.uuid === table.uuid ? ownAsHeard(table, one) : one,
+      one.uuid === table.uuid ? ownAsReported(table, one) : one,
     );
     const merged = withMembers(table.uuid, known, members, counters);
     if (merged.id !== known.id) return withLosses(known, merged, time);
@@ -197,7 +197,7 @@ function unwantedSender(known: TableReplication, report: ReplicaReport): Replica
 }
 
 /** Peers may know a later state of this replica than it does itself, if its disks were rolled back. */
-function ownAsHeard(table: Table, heard: ReplicaMember): ReplicaMember {
+function ownAsReported(table: Table, heard: ReplicaMember): ReplicaMember {
   // Only a round ends the creation, since the table must become ACTIVE with it.
   const state = isJoining(table) && heard.state !== 'removed' ? 'creating' : heard.state;
   // A start that only others know of was lost with the disks, and the clock has been set back since.
@@ -221,23 +221,23 @@ export function advanceReplicas(
 function advanced(
   table: Table,
   known: TableReplication,
-  { resolved, seal, refusing }: ReplicaProgress,
+  { resolved, seal: proposed, refusing }: ReplicaProgress,
 ): Table {
   const completes = known.peers.map(({ complete }) => complete);
   const delivered = Math.min(...known.peers.map((peer) => peer.delivered));
   // With a slow clock, the writes of a new replica would otherwise be below the GC threshold of the others.
   const least = Math.max(...completes);
-  const sealed = Math.max(known.sealed, seal, least);
-  const complete = Math.max(known.complete, Math.min(sealed, delivered));
+  const closed = Math.max(known.sealed, proposed, least);
+  const complete = Math.max(known.complete, Math.min(closed, delivered));
   const floor = Math.max(known.floor, Math.min(complete, ...completes));
   invariant(
-    floor <= complete && complete <= sealed,
-    `[U5] table ${table.id} has the GC threshold ${floor}, is complete up to ${complete}, and closed up to ${sealed}`,
+    floor <= complete && complete <= closed,
+    `[U5] table ${table.id} has the GC threshold ${floor}, is complete up to ${complete}, and closed up to ${closed}`,
   );
   const peers = known.peers.map(
     (peer): ReplicaPeer => ({ ...peer, refuses: refusing.includes(peer.region) || undefined }),
   );
-  const replication = { ...known, peers, sealed, complete, floor };
+  const replication = { ...known, peers, sealed: closed, complete, floor };
   const isFilled = delivered > NO_TIMESTAMP && resolved > NO_TIMESTAMP && resolved >= least;
   const isServed = table.shards.every(({ state }) => state === 'serving');
   if (!isJoining(table) || !isFilled || !isServed) return { ...table, replication };

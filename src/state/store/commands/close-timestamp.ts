@@ -7,8 +7,8 @@ import { type CommandKind, done } from './command-kind.ts';
  * Closes a timestamp: every later write and prepare of the group gets a timestamp above this one, so that the archives can be complete up
  * to it (P5). One entry serves all tables of the group. It also says which records are in the backup store by now.
  */
-export interface SealJournalCommand {
-  readonly kind: 'seal-journal';
+export interface CloseTimestampCommand {
+  readonly kind: 'close-timestamp';
   readonly stamp: number;
   readonly acknowledged: readonly AcknowledgedPosition[];
   /**
@@ -24,8 +24,8 @@ export interface AcknowledgedPosition {
 
 const REWINDS = 1;
 
-export const sealJournal: CommandKind<SealJournalCommand> = {
-  kind: 'seal-journal',
+export const closeTimestamp: CommandKind<CloseTimestampCommand> = {
+  kind: 'close-timestamp',
   code: 42,
   level: levelFor('backups'),
   usesReserve: () => true,
@@ -40,7 +40,7 @@ export const sealJournal: CommandKind<SealJournalCommand> = {
   },
 
   read: (reader) => ({
-    kind: 'seal-journal',
+    kind: 'close-timestamp',
     stamp: reader.varint(),
     acknowledged: readList(reader, () => ({
       segment: readSegmentId(reader),

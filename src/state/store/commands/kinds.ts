@@ -1,7 +1,7 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 import { adoptChanges } from './adopt-changes.ts';
 import { applyChanges } from './apply-changes.ts';
-import { sealJournal } from './close-timestamp.ts';
+import { closeTimestamp } from './close-timestamp.ts';
 import type { CommandKind } from './command-kind.ts';
 import { configureShard } from './configure-shard.ts';
 import { countIndexes } from './count-indexes.ts';
@@ -67,7 +67,7 @@ const KINDS = [
   forgetImages,
   applyChanges,
   forgetTombstones,
-  sealJournal,
+  closeTimestamp,
   loadItems,
 ];
 

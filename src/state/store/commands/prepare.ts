@@ -134,7 +134,7 @@ export const prepare: CommandKind<PrepareCommand> = {
     const writes: Write[] = [];
     if (fresh.length > 0 && !ledger.isOver(attempt)) {
       const isLost = known().some((vote) => vote && vote.kind !== 'prepared');
-      const hindrance = isLost ? undefined : hindranceOf(command, fresh, group);
+      const hindrance = isLost ? undefined : blockerOf(command, fresh, group);
       if (hindrance) return refused(group, hindrance);
       const isBudgeted = !isLost && supports(group.level, 'work-budget');
       if (isBudgeted && !evaluateTogether(fresh, group)) return refused(group, 'too-heavy');
@@ -182,7 +182,7 @@ function candidates(
 }
 
 /** Why the items cannot vote now. This is not a vote to abort: the router may ask again under the same id (T6). */
-function hindranceOf(
+function blockerOf(
   { deadline, givesUp }: PrepareCommand,
   items: readonly Candidate[],
   { sessions, ledger, tokens, retries }: GroupState,

@@ -78,13 +78,13 @@ export class IndexOutbox {
   /** By table, the listeners of {@link onProgress}. */
   readonly #awaited = new Map<number, Set<() => void>>();
   readonly #tables = new Map<number, TableOutbox>();
-  readonly #guessOwed: (item: Uint8Array) => number;
+  readonly #estimatePending: (item: Uint8Array) => number;
   #size: Size = { ...EMPTY };
   #noted = 0;
 
-  /** `guessOwed` estimates the pending bytes for a change that was not made here, by the storage key of its item. */
-  constructor(guessOwed: (item: Uint8Array) => number) {
-    this.#guessOwed = guessOwed;
+  /** `estimatePending` estimates the pending bytes for a change that was not made here, by the storage key of its item. */
+  constructor(estimatePending: (item: Uint8Array) => number) {
+    this.#estimatePending = estimatePending;
   }
 
   get size(): OutboxSize {
@@ -225,7 +225,7 @@ export class IndexOutbox {
 
   #noteStored(id: Uint8Array, since: number): void {
     const key = changedItem(id);
-    this.#note(key, versionIn(id), this.#guessOwed(key), since);
+    this.#note(key, versionIn(id), this.#estimatePending(key), since);
   }
 
   #note(key: Uint8Array, version: number, owedBytes: number, since: number): void {

@@ -74,7 +74,7 @@ export function indexBehind(table: number): Query<string | undefined> {
 }
 
 /** Whether a global index that is none of these has yet to apply a change of the table. */
-export function owesOthersThan(table: number, these: readonly number[]): Query<boolean> {
+export function hasPendingExcept(table: number, these: readonly number[]): Query<boolean> {
   return ({ outbox }, state) => {
     for (const { indexes } of outbox.changesOf(table, 0, state))
       if (indexes.some(({ index }) => !these.includes(index))) return true;

@@ -4,7 +4,7 @@ import { RETRY_TOKEN_BYTES } from '../retries/retry-token.ts';
 import type { ShardSection } from './section.ts';
 
 /** The number of remembered responses that one part scans. They include those for other shards of the group. */
-const LOOKED_AT_MAX = 2_000;
+const SCANNED_MAX = 2_000;
 /** The size of a remembered response besides its outcome, at most, in bytes. */
 const OVERHEAD_BYTES = 48;
 
@@ -53,7 +53,7 @@ function answersIn(
       let seen = 0;
       for (const { entry, generation, position } of group[kind].entries(state, from, covers)) {
         const bytes = entry ? OVERHEAD_BYTES + entry.outcome.length : 0;
-        if (!part.takes(bytes) || seen++ === LOOKED_AT_MAX) return { place, isDone: false };
+        if (!part.takes(bytes) || seen++ === SCANNED_MAX) return { place, isDone: false };
         place = { generation, position };
         if (!entry) continue;
         part.pieces.push(entry);
