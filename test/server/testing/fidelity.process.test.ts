@@ -175,13 +175,13 @@ test('the request log has the equalities of a key condition, and none of an inva
       TableName,
       KeyConditionExpression,
       ExpressionAttributeNames: { '#d': 'day' },
-      ExpressionAttributeValues: { ':s': { S: 'vasa' }, ':d': { N: '3.0' } },
+      ExpressionAttributeValues: { ':s': 'vasa', ':d': 3 },
     });
   await query('(ship) = (:s) AND :d = #d');
   await query('ship = :s AND #d >= :d');
   await expect(query('ship = :s AND #d = :d AND')).rejects.toThrow('Syntax error');
   expect(requests.map(({ keys }) => keys?.[0] ?? {})).toEqual([
-    { ship: { S: 'vasa' }, day: { N: '3.0' } },
+    { ship: { S: 'vasa' }, day: { N: '3' } },
     { ship: { S: 'vasa' } },
     {},
   ]);
