@@ -9,6 +9,11 @@ const ROUNDS = { gapMs: 45, burst: 20, sustainedMs: 250 };
 /** A suspect is compared with this many other members. */
 const WITNESSES = 2;
 const PROBE_TIMEOUT_MS = 2_000;
+/**
+ * A suspect whose probe uses up this part of the slack gets no new calls for a while. A process with a CPU quota responds within the
+ * quota's period of 100 ms, so that it would count as slow only when its queue is long already.
+ */
+const LAG = { slackShare: 1 / 5, avoidedMs: 1_500 };
 
 export interface Timers {
   /** A monotonic time in milliseconds. */
@@ -114,7 +119,8 @@ export class NodePool {
     this.#roundAt = now;
     this.#roundTokens = tokens - 1;
     const others = this.#ranked(now).filter((other) => !this.#suspects.has(other));
-    this.#probeAll([...this.#suspects, ...others.slice(0, WITNESSES)]);
+    const suspects = [...this.#suspects];
+    this.#probeAll([...suspects, ...others.slice(0, WITNESSES)], suspects);
     this.#suspects.clear();
   }
 
@@ -125,7 +131,7 @@ export class NodePool {
     );
   }
 
-  #probeAll(members: readonly PoolMember[]): void {
+  #probeAll(members: readonly PoolMember[], suspects: readonly PoolMember[] = []): void {
     const { timers, slackMs } = this.#options;
     const sentAt = timers.now();
     let isFirst = true;
@@ -133,11 +139,19 @@ export class NodePool {
       if (!isFirst) return;
       isFirst = false;
       // After a stall of this process, timers run before sockets are read. The second timer lets waiting responses in.
-      timers.after(slackMs + 2 * (timers.now() - sentAt), () =>
-        timers.after(2, () => this.#failLateProbes(sentAt)),
-      );
+      const after = (ms: number, judge: () => void) =>
+        timers.after(ms + 2 * (timers.now() - sentAt), () => timers.after(2, judge));
+      after(slackMs, () => this.#failLateProbes(sentAt));
+      if (suspects.length > 0)
+        after(LAG.slackShare * slackMs, () => this.#avoidLagging(suspects, sentAt));
     };
     for (const member of members) if (!member.probe) void this.#probe(member, sentAt, onResponse);
+  }
+
+  #avoidLagging(suspects: readonly PoolMember[], sentBy: number): void {
+    for (const member of suspects)
+      if (member.probe && member.probe.sentAt <= sentBy)
+        member.avoidedUntil = this.#options.timers.now() + LAG.avoidedMs;
   }
 
   #failLateProbes(sentBy: number): void {

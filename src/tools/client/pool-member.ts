@@ -22,6 +22,8 @@ export class PoolMember {
   state: 'up' | 'slow' | 'down' = 'up';
   failedAt = Number.NEGATIVE_INFINITY;
   probationEnd = Number.NEGATIVE_INFINITY;
+  /** Until then it ranks as in probation, although it has not failed. */
+  avoidedUntil = Number.NEGATIVE_INFINITY;
   /** The probe in flight. */
   probe: { readonly sentAt: number; isLate: boolean } | undefined;
   #probationMs = 0;
@@ -33,7 +35,7 @@ export class PoolMember {
 
   penalty(now: number): number {
     return (
-      (now < this.probationEnd ? PENALTY.probation : 0) +
+      (now < Math.max(this.probationEnd, this.avoidedUntil) ? PENALTY.probation : 0) +
       (this.isAlias ? PENALTY.alias : 0) +
       (this.isReady && this.isReadyForPeers ? 0 : PENALTY.unready) +
       (this.state === 'up' ? 0 : PENALTY[this.state])

@@ -156,6 +156,20 @@ test.each(Object.entries(FAULTS))('no call waits a second when a node %s', async
   expect(scene.count(/^a/)).toBeGreaterThanOrEqual(10);
 });
 
+test('a node with a CPU quota gets few calls, although its probes are never late', async () => {
+  const scene = new Scene();
+  await scene.load(30);
+  Object.assign(scene.nodes.a, { linkMs: () => 90 - (Date.now() % 90), workMs: () => 200 });
+  await scene.load(300);
+  expect(scene.count(/^a/)).toBeLessThan(20);
+  expect(scene.sent.length).toBeLessThanOrEqual(303);
+
+  scene.nodes.a = new ScriptedNode();
+  await pass(1_000);
+  await scene.load(30);
+  expect(scene.count(/^a/)).toBe(10);
+});
+
 test('when all nodes are slow, at most 1 % of the calls get a copy, and probes stay few', async () => {
   const scene = new Scene();
   await scene.load(1);
