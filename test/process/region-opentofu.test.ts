@@ -7,13 +7,15 @@ import { type SecuredRegion, securedPair } from './secured-regions.ts';
 /** OpenTofu and terraform-provider-aws come from conda-forge, as for test/clients. */
 const TOFU = spawnSync('which', ['tofu'], { encoding: 'utf8' }).stdout.trim();
 
-const provider = ({ name, endpoint, root }: SecuredRegion) => `provider "aws" {
+const provider = ({ name, endpoint, root }: SecuredRegion, more = '') => `provider "aws" {
+  ${more}
   region                  = "${name}"
   access_key              = "${root.accessKeyId}"
   secret_key              = "${root.secretAccessKey}"
   skip_metadata_api_check = true
   endpoints {
     dynamodb = "${endpoint}"
+    kms      = "${endpoint}"
     sts      = "${endpoint}"
   }
 }`;
@@ -32,13 +34,24 @@ const table = (name: string, more: string) => `resource "aws_dynamodb_table" "${
   ${more}
 }`;
 
-test('OpenTofu manages a replica with the policy replicate', { timeout: 900_000 }, async () => {
+const REPLICA = `resource "aws_dynamodb_table_replica" "apart" {
+  provider               = aws.europe
+  global_table_arn       = aws_dynamodb_table.apart.arn
+  point_in_time_recovery = true
+  tags                   = { team = "europe" }
+}`;
+
+test('OpenTofu manages both kinds of replicas with the policy replicate', {
+  timeout: 900_000,
+}, async () => {
   expect(TOFU, 'tofu is in PATH').not.toBe('');
   const { us, eu, work } = await securedPair();
   const blocks = [
     'terraform {\n required_providers {\n aws = { source = "registry.terraform.io/hashicorp/aws" }\n }\n}',
     provider(us),
-
+    provider(eu, 'alias = "europe"'),
+    table('apart', 'lifecycle { ignore_changes = [replica] }'),
+    REPLICA,
     table(
       'inline',
       'replica {\n region_name = "eu-west-1"\n point_in_time_recovery = true\n propagate_tags = true\n }',
@@ -50,6 +63,7 @@ test('OpenTofu manages a replica with the policy replicate', { timeout: 900_000 
     join(work, 'tofurc'),
     `provider_installation {\n filesystem_mirror { path = "${join(dirname(TOFU), '../plugins')}" }\n}\n`,
   );
+  // The shell sets AWS_ENDPOINT_URL, so that calls of any other service stay on loopback, too.
   const env = {
     TF_CLI_CONFIG_FILE: join(work, 'tofurc'),
     TF_CLI_ARGS: '-no-color',
@@ -57,7 +71,7 @@ test('OpenTofu manages a replica with the policy replicate', { timeout: 900_000 
     CHECKPOINT_DISABLE: '1',
   };
   await us.shell('tofu init; tofu apply -auto-approve; tofu plan -detailed-exitcode', us.root, env);
-  expect(await eu.api().tableNames()).toEqual(['inline']);
+  expect(await eu.api().tableNames()).toEqual(['apart', 'inline']);
   await us.shell('tofu destroy -auto-approve', us.root, env);
   for (const region of [us, eu]) expect(await region.api().tableNames()).toEqual([]);
 });

@@ -7,6 +7,7 @@ import { CONSOLE_API_PATH, CONSOLE_FILES, CONSOLE_PATH } from './console/paths.t
 import { type Answer, type Authentication, guarded } from './guard.ts';
 import { malformed } from './handlers/commands.ts';
 import { root } from './handlers/health.ts';
+import { isForKms, kmsAnswer } from './kms.ts';
 import type { Origins } from './origins.ts';
 import { errorReply, textReply } from './replies.ts';
 import type { HttpReply, HttpRequest, RequestHandler, Responder } from './request.ts';
@@ -58,11 +59,13 @@ export function dispatcher(options: DispatcherOptions): RequestHandler {
     pages: 'named',
     answer: stsAnswer(options.authentication, requestIds(options.random), options.place),
   };
+  const kms: Endpoint = { pages: 'named', answer: kmsAnswer(options) };
 
   const find = (request: HttpRequest): Endpoint | undefined => {
     const { method, path } = request;
     const mayBeSts = (method === 'POST' || method === 'GET') && (path === '/' || !paths.has(path));
     if (mayBeSts && isForSts(request) && !path.startsWith(ADMIN_PREFIX)) return sts;
+    if (method === 'POST' && isForKms(request) && !path.startsWith(ADMIN_PREFIX)) return kms;
     const found = endpointsOf(path)?.get(method);
     if (found !== undefined || method !== 'POST' || path.startsWith(ADMIN_PREFIX)) return found;
     return targetOf(request) === undefined ? undefined : anyPath;

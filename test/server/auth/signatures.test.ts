@@ -111,6 +111,20 @@ describe.each([true, false])('with the fast path: %s', (fastPath) => {
     expect(await send(assume)).toMatch(/^400 <ErrorResponse .*<Code>InvalidAction</);
   });
 
+  test('[A11] DescribeKey of KMS knows the default key, and needs a signature for KMS', async () => {
+    const asking = (KeyId: string): Request => ({
+      ...LIST,
+      headers: { host: 'node', 'x-amz-target': 'TrentService.DescribeKey' },
+      body: JSON.stringify({ KeyId }),
+    });
+    const forKms = (request: Request) => send(signerOf(APP, 'kms').sign(request, at(0)));
+    const known = asking('alias/aws/dynamodb');
+    expect(await forKms(known)).toMatch(/^200 .*"Arn":"arn:aws:kms:.*:alias\/aws\/dynamodb"/);
+    expect(await forKms(asking('alias/other'))).toMatch(/^400 .*NotFoundException/);
+    expect(await send(signed(known))).toContain("correct service: 'kms'");
+    expect(await forKms(LIST)).toContain("correct service: 'dynamodb'");
+  });
+
   test('[A11] STS refuses in its own words, and a signature counts only for its service', async () => {
     const signedBy = (key: Credentials, request = WHO) => signerOf(key, 'sts').sign(request, at(0));
     const refusal = (code: string) => new RegExp(`^403 <ErrorResponse .*<Code>${code}<`);

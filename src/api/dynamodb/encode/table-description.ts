@@ -215,10 +215,10 @@ function describeRest(place: Place, table: Table, statistics: TableStatistics | 
   };
 }
 
-const DEFAULT_KMS_KEY = 'alias/aws/dynamodb';
+export const DEFAULT_KMS_KEY = 'alias/aws/dynamodb';
 
 /** A key may be named by its ARN, its alias or its id. */
-function kmsKeyArn({ region, account }: Place, key: string): string {
+export function kmsKeyArn({ region, account }: Place, key: string): string {
   if (key.startsWith('arn:')) return key;
   const resource = key.startsWith('alias/') ? key : `key/${key}`;
   return `arn:aws:kms:${region}:${account}:${resource}`;

@@ -1,0 +1,72 @@
+// DescribeKey of AWS KMS, for DynamoDB's default key only. Terraform compares it with the key of a table, and cannot read a replica without it.
+
+import { DEFAULT_KMS_KEY, kmsKeyArn } from '../../api/dynamodb/index.ts';
+import { DEFAULT_PLACE, type Place } from '../../api/policy/index.ts';
+import { utf8, utf8Text } from '../../base/bytes/index.ts';
+import { AuthFailure } from '../auth/index.ts';
+import type { Answer, Authentication } from './guard.ts';
+import { peerOf } from './handlers/regions.ts';
+import { errorReply } from './replies.ts';
+import type { HttpReply, HttpRequest } from './request.ts';
+import type { Service } from './service.ts';
+
+const BODY_BYTES_MAX = 4096;
+
+interface KmsOptions extends Pick<Service, 'regions'> {
+  readonly authentication?: Authentication | undefined;
+  readonly place?: Place | undefined;
+}
+
+export function isForKms(request: HttpRequest): boolean {
+  return request.header('x-amz-target') === 'TrentService.DescribeKey';
+}
+
+/** Answers the requests for which {@link isForKms} holds, with the ARN that DescribeTable shows. Any valid key may ask (A11). */
+export function kmsAnswer({ authentication, regions, place = DEFAULT_PLACE }: KmsOptions): Answer {
+  return (request) => {
+    const region = (regions && peerOf(request, regions)) ?? place.region;
+    const answer = () => describeKey(keyIdIn(request.body), { ...place, region });
+    if (!authentication?.isRequired) return answer();
+    request.keepBody();
+    return authentication.authenticator.identifyFor('kms', request).then((verdict) => {
+      if (verdict instanceof AuthFailure) return errorReply(verdict.error, verdict.message);
+      request.caller = verdict;
+      return answer();
+    });
+  };
+}
+
+function keyIdIn(body: Uint8Array): unknown {
+  try {
+    return body.length > BODY_BYTES_MAX ? undefined : JSON.parse(utf8Text(body)).KeyId;
+  } catch {
+    return undefined;
+  }
+}
+
+function describeKey(id: unknown, place: Place): HttpReply {
+  const Arn = kmsKeyArn(place, DEFAULT_KMS_KEY);
+  if (id !== DEFAULT_KMS_KEY && id !== Arn)
+    return reply(400, {
+      __type: 'NotFoundException',
+      message: `Flotilla describes only the key ${DEFAULT_KMS_KEY}`,
+    });
+  return reply(200, {
+    KeyMetadata: {
+      AWSAccountId: place.account,
+      KeyId: DEFAULT_KMS_KEY,
+      Arn,
+      Enabled: true,
+      KeyState: 'Enabled',
+      KeyManager: 'AWS',
+    },
+  });
+}
+
+function reply(status: number, document: object): HttpReply {
+  return {
+    status,
+    contentType: 'application/x-amz-json-1.1',
+    body: utf8(JSON.stringify(document)),
+  };
+}
