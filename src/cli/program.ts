@@ -427,8 +427,13 @@ asking(regions.command('import'))
     'apply the writes that compare --removed has printed, unless their items have changed since',
   )
   .argument('<table>', 'name of the table')
-  .argument('<file>', 'the reviewed lines')
+  .argument('<files...>', 'the reviewed lines of all removed regions')
   .action(lazily(async () => (await import('./regions.ts')).importWrites));
+asking(regions.command('remove'))
+  .description('end the replication with a region without asking it; it keeps its table')
+  .argument('<table>', 'name of the table')
+  .argument('<region>', 'the other region')
+  .action(lazily(async () => (await import('./regions.ts')).remove));
 asking(regions.command('abandon'))
   .description('finish the deletion of a replica now, and lose the writes that it has not sent')
   .argument('<table>', 'name of the table')

@@ -12,6 +12,7 @@ import { membersOf, objectsOf, readLines } from '../tools/formats/index.ts';
 import {
   compareReplicas,
   importUnsent,
+  newestWrites,
   type RecoveryClient,
   type UnsentWrite,
   unsentWrites,
@@ -65,7 +66,7 @@ async function listUnsent(table: string, region: string, options: CompareOptions
   const removed = peerClient(region, options.peers);
   const survivor = await ownClient(table, options);
   let count = 0;
-  for await (const write of unsentWrites(table, survivor, removed)) {
+  for await (const write of unsentWrites(table, survivor, removed, console.error)) {
     count++;
     if (!process.stdout.write(`${JSON.stringify(write)}\n`)) await once(process.stdout, 'drain');
   }
@@ -76,21 +77,31 @@ async function listUnsent(table: string, region: string, options: CompareOptions
 /** `flotilla regions import` */
 export async function importWrites(
   table: string,
-  file: string,
+  files: readonly string[],
   options: EndpointOptions,
 ): Promise<void> {
   try {
-    if (!statSync(file).isFile())
-      throw new Error(`${file} must be a regular file, since it is read twice`);
-    let count = 0;
-    for await (const _ of writesIn(file, table)) count++;
+    const irregular = files.find((file) => !statSync(file).isFile());
+    if (irregular) throw new Error(`${irregular} must be a regular file, since it is read twice`);
+    const writes = await newestWrites(async function* () {
+      for (const file of files) yield* writesIn(file, table);
+    });
     const survivor = await ownClient(table, options);
-    await importUnsent(table, survivor, writesIn(file, table));
+    const count = await importUnsent(table, survivor, writes);
     survivor.api.close();
     console.log(`writes that are imported, unless their items have changed since: ${count}`);
   } catch (error) {
     giveUp(error);
   }
+}
+
+/** `flotilla regions remove` */
+export function remove(table: string, peer: string, { endpoint }: EndpointOptions): Promise<void> {
+  return command(
+    endpoint,
+    { kind: 'remove-replica', table, peer },
+    `${table} is no longer replicated with ${peer}, which keeps its table`,
+  );
 }
 
 /** `flotilla regions abandon` */

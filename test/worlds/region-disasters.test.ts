@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
 import { decodeMessage } from '../../src/cluster/regions/index.ts';
+import { ClusterClient, ControllerClient } from '../../src/cluster/router/index.ts';
+import { Administration } from '../../src/cluster/service/administration.ts';
 import { checkStatus } from '../../src/server/doctor/index.ts';
 import { nodeMetrics } from '../../src/server/http/index.ts';
-import { SimStore } from '../../src/sim/index.ts';
+import { SimRandom, SimStore } from '../../src/sim/index.ts';
 import { tableIn, versionsIn } from '../../src/sim/regions/replica-check.ts';
 import { ask } from '../support/nodes.ts';
 import { diagnosis, pair, Regions, TableName, THREE, TWO, updates } from '../support/regions.ts';
@@ -28,8 +30,19 @@ async function restart({ worlds }: Regions, region: string, wallErrorMs = 0): Pr
 }
 
 async function problems({ worlds }: Regions, region: string): Promise<readonly string[]> {
-  const findings = checkStatus(await statusOf(worlds.world(region), 'n1'), ['regions']);
+  const findings = checkStatus(await statusOf(worlds.world(region), 'n1'), ['regions', 'ttl']);
   return findings.filter(({ state }) => state === 'problem').map(({ message }) => message);
+}
+
+/** `flotilla regions remove` in the east. */
+function removeWest({ worlds }: Regions, table: string) {
+  const east = worlds.world('east');
+  const { node, process } = east.machine('n1');
+  if (!node || !process) throw new Error('the node does not run');
+  const random = new SimRandom(Math.floor(1000 * worlds.time.now), 'operator');
+  const controller = new ControllerClient(new ClusterClient(node, process.clock, random));
+  const request = { kind: 'remove-replica', table, peer: 'west' } as const;
+  return east.settle(new Administration(node, controller, random).request(request));
 }
 
 async function addTables(regions: Regions, names: readonly string[]): Promise<void> {
@@ -94,12 +107,30 @@ describe('deleting a replica', () => {
       await regions.put(region, region, 'unsent');
       await regions.ok(region, 'DeleteTable');
     }
+    expect(await problems(regions, 'north')).toContain(
+      'orders is being deleted, and may have writes that east lacks',
+    );
     expect(await abandon()).toMatchObject({ kind: 'done' });
     await regions.until(() => !regions.table('north'));
     for (const region of ['east', 'north'])
       await regions.ok('west', 'UpdateTable', updates('Delete', region));
     await regions.put('west', 'later', 'a');
     expect(await regions.values('west')).toEqual({ west: 'unsent', later: 'a' });
+  });
+
+  test('[U6] a region that refuses the key is removed only by a command', async () => {
+    const regions = await pair();
+    const remove = () => removeWest(regions, TableName);
+    regions.worlds.refusing.add('west');
+    expect(await regions.refusal('east', 'UpdateTable', updates('Delete', 'west'))).toMatch(
+      /^Validation.*not authorized.*flotilla regions remove orders west$/,
+    );
+    expect([await remove(), await remove()]).toMatchObject([{ kind: 'done' }, { kind: 'refused' }]);
+    await regions.pass(2_000);
+    expect(regions.table('east')?.replication).toMatchObject({
+      peers: [],
+      retention: { regions: ['west'] },
+    });
   });
 
   test('[U9] a table stays when the only replica that is not being deleted is removed', async () => {
@@ -145,7 +176,7 @@ describe('expiry', () => {
     expect(await regions.values('east')).toEqual({});
   });
 
-  test('[U10] an early expiry is ignored when it arrives together with its item', async () => {
+  test('[U10] an early expiry is deferred when it arrives together with its item', async () => {
     const regions = await withLease(HOUR_MS, await released());
     regions.worlds.isolate('west');
     await regions.put('west', 'lease', 'renewed', dueIn(regions, HOUR_MS));
@@ -156,6 +187,35 @@ describe('expiry', () => {
     expect(await regions.values('east')).toEqual({ lease: 'renewed' });
   });
 
+  test('[U1] [U10] regions agree after an early expiry although time to live is switched off', async () => {
+    const regions = await withLease(60_000, await released());
+    await regions.put('east', 'saved', 'a', dueIn(regions, 60_000));
+    await regions.pass(500);
+    await restart(regions, 'west', 80_000);
+    await regions.pass(8_000);
+    await regions.ok('east', 'UpdateTimeToLive', timeToLive(false));
+    await regions.put('east', 'saved', 'again');
+    await regions.pass(4_000);
+    expect(await regions.values('east')).toEqual({ lease: 'a', saved: 'again' });
+    const found = await problems(regions, 'east');
+    await regions.pass(80_000);
+    for (const region of ['east', 'west'])
+      expect(await regions.values(region)).toEqual({ saved: 'again' });
+    expect(found).toContain('another region has expired 1 item of orders too early');
+    expect((await problems(regions, 'east')).join()).not.toContain('too early');
+  });
+
+  test('[U10] items that expired early return with a replica that is added anew', async () => {
+    const regions = await withLease(HOUR_MS, await released());
+    await restart(regions, 'west', 2 * HOUR_MS);
+    await regions.pass(8_000);
+    await regions.ok('east', 'UpdateTable', updates('Delete', 'west'));
+    await restart(regions, 'west');
+    await regions.pass(3_000);
+    await regions.add('west');
+    expect(await regions.values('west')).toEqual({ lease: 'a' });
+  });
+
   test('[U10] a region that returns does not act on a time to live that was switched off', async () => {
     const regions = await withLease(5_000);
     regions.worlds.isolate('west');
@@ -163,7 +223,10 @@ describe('expiry', () => {
     await regions.ok('east', 'UpdateTimeToLive', timeToLive(false));
     await regions.pass(5_000);
     await regions.worlds.world('west').start();
-    await regions.pass(8_000);
+    await regions.pass(65_000);
+    expect(await problems(regions, 'west')).toEqual([
+      'expiry of orders is suspended until this region hears from another one',
+    ]);
     regions.worlds.heal();
     await regions.pass(8_000);
     for (const region of ['east', 'west'])
@@ -271,8 +334,7 @@ test('the doctor fails for a refused key and names all lost tables, and a backlo
   expect(await problems(regions, 'east')).toEqual([
     'messages to west fail: the key is not authorized',
   ]);
-  for (const name of [TableName, 'second'])
-    await regions.ok('east', 'UpdateTable', { TableName: name, ...updates('Delete', 'west') });
+  for (const name of [TableName, 'second']) await removeWest(regions, name);
   await regions.pass(3_000);
   expect(await problems(regions, 'west')).toEqual([
     'orders, second are no longer replicated with east',

@@ -109,7 +109,7 @@ export const FEATURES = {
   'unsent-writes': [6, '`regions compare --removed` and `regions import`'],
   'early-expiry': [
     6,
-    "a region ignores another's expiry of an item that is not due by its own clock",
+    "a region defers another's expiry of an item that is not due by its own clock",
   ],
   'backfill-passes': [6, 'a copy to another region ends although its journal keeps overflowing'],
   'region-messages': [

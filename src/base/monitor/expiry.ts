@@ -9,6 +9,14 @@ export interface ExpiryReport {
   tooFar: number;
   /** False if there are more of them than were counted. */
   isAll: boolean;
+  /** Set while items are due, and a global table may not expire them before it has heard from another region. */
+  isSuspended?: true | undefined;
+  /** The number of items that are not due here, and that another region has expired. */
+  expiredElsewhere?: number | undefined;
+}
+
+export function emptyExpiryReport(table: string): ExpiryReport {
+  return { table, delayMs: 0, notNumbers: 0, tooOld: 0, tooFar: 0, isAll: true };
 }
 
 /** What the job for expiry has found in the groups that this node leads. */
@@ -16,12 +24,17 @@ export class ExpiryMonitor {
   reports: readonly ExpiryReport[] = [];
   /** The number of items that have expired since the node started. */
   deletedItems = 0;
+  /** Set by the job that sweeps the tombstones of global tables. */
+  expiredElsewhere: () => readonly (readonly [table: string, items: number])[] = () => [];
 
-  /** The tables that are behind or have values that never expire. */
+  /** The tables that are behind, differ from another region, or have values that never expire. */
   notable(): ExpiryReport[] {
-    return expiryByTable(
-      this.reports.filter((one) => one.delayMs + one.notNumbers + one.tooOld + one.tooFar > 0),
-    );
+    return expiryByTable([
+      ...this.reports.filter((one) => one.delayMs + one.notNumbers + one.tooOld + one.tooFar > 0),
+      ...this.expiredElsewhere().flatMap(([table, expiredElsewhere]) =>
+        expiredElsewhere > 0 ? { ...emptyExpiryReport(table), expiredElsewhere } : [],
+      ),
+    ]);
   }
 }
 
@@ -39,6 +52,9 @@ export function expiryByTable(reports: readonly Readonly<ExpiryReport>[]): Expir
     sum.tooOld += report.tooOld;
     sum.tooFar += report.tooFar;
     sum.isAll &&= report.isAll;
+    if (report.isSuspended) sum.isSuspended = true;
+    if (report.expiredElsewhere)
+      sum.expiredElsewhere = (sum.expiredElsewhere ?? 0) + report.expiredElsewhere;
   }
   return [...tables.values()];
 }

@@ -6,7 +6,7 @@
  */
 
 export type { ArchiveReport, DamagedBackup } from './backups.ts';
-export { type ExpiryReport, expiryByTable } from './expiry.ts';
+export { type ExpiryReport, emptyExpiryReport, expiryByTable } from './expiry.ts';
 export { BUCKETS_MS, Histogram } from './histogram.ts';
 export { HISTORY_MS, type RequestKind, SAMPLE_MS, type Sample, type Totals } from './history.ts';
 export { HotKeys, type KeyRate } from './hot-keys.ts';

@@ -1,4 +1,4 @@
-import type { ExpiryReport } from '../../base/monitor/index.ts';
+import { type ExpiryReport, emptyExpiryReport } from '../../base/monitor/index.ts';
 import { type GroupId, recordWith, type Table } from '../../state/controller/index.ts';
 import {
   countUnexpirable,
@@ -142,7 +142,7 @@ export class ItemExpirer {
   #newWatch({ table }: ExpirySchedule): Watch {
     const name = recordWith(this.#node.map.tables, table)?.spec.name ?? `${table}`;
     const now = this.#context.clock.monotonic();
-    const report = { table: name, delayMs: 0, notNumbers: 0, tooOld: 0, tooFar: 0, isAll: true };
+    const report = emptyExpiryReport(name);
     return { report, isInPass: false, caughtUpAt: now, countAt: now, countedChanges: undefined };
   }
 
@@ -156,6 +156,7 @@ export class ItemExpirer {
     watch.report.delayMs = Math.round(at - watch.caughtUpAt);
     if (now === undefined) return;
     const limit = isDue ? this.#guard.limit(schedule.table, now) : undefined;
+    watch.report.isSuspended = (isDue && this.#guard.awaitsPeers(schedule.table)) || undefined;
     if (limit !== undefined && schedule.next <= dueSeconds(limit).last)
       runner.begin(key, () => this.#pass(group, schedule, watch, limit));
     if (at >= watch.countAt && schedule.changes !== watch.countedChanges)

@@ -43,12 +43,13 @@ export type DeleteReplicaOutcome =
 /**
  * - `exists`: the other region has a table of this name.
  * - `protected`: the replica is protected against deletion.
+ * - `kept`: the other region answers, but does not accept this one's request to delete its replica.
  * - `refused`: the other region has refused, and `unavailable`: a region has not answered. In that case the outcome is unknown.
  */
 export type ReplicaOutcome =
   | { readonly kind: 'done'; readonly table: Table }
   | { readonly kind: 'exists' | 'protected' | 'no-table' }
-  | { readonly kind: 'refused' | 'unavailable'; readonly reason: string }
+  | { readonly kind: 'refused' | 'kept' | 'unavailable'; readonly reason: string }
   | OldNodes;
 
 /** The requests of the API that change the members of a global table. */
@@ -102,7 +103,11 @@ export class GlobalTables {
 
   /** Deletes the replica of another region. If that cannot be reached, it is only removed, and keeps its table when it returns. */
   async remove(table: Table, member: ReplicaMember): Promise<ReplicaOutcome> {
-    const { kind, reason = kind } = await this.#askToDelete(table, member);
+    const response = await this.#askToDelete(table, member);
+    const { kind, reason = kind } = response;
+    // A region that the operator has taken out of the peers is not asked, and counts as unreachable.
+    if (needsOperator(response) && this.peers.includes(member.region))
+      return { kind: 'kept', reason };
     if (kind === 'protected') return { kind };
     if (kind === 'busy') return { kind: 'unavailable', reason };
     if (kind === 'draining') {
@@ -125,6 +130,7 @@ export class GlobalTables {
   ): Promise<Response | RegionFailure> {
     const { clock } = this.#client;
     const until = clock.monotonic() + DELETE_RETRY_MS;
+    let refusal: Response | RegionFailure | undefined;
     for (let attempt = 1; ; attempt++) {
       const body = { kind: 'delete', to, time: this.#client.timeOfDay() } as const;
       const response = await this.#links.request(
@@ -133,8 +139,9 @@ export class GlobalTables {
         replicationOf(table, this.region),
         body,
       );
-      const hasFailed = response.kind === 'unreachable' || needsOperator(response);
-      if (!hasFailed || attempt === DELETE_ATTEMPTS || clock.monotonic() >= until) return response;
+      if (needsOperator(response)) refusal = response;
+      else if (response.kind !== 'unreachable') return response;
+      if (attempt === DELETE_ATTEMPTS || clock.monotonic() >= until) return refusal ?? response;
     }
   }
 

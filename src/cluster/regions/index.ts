@@ -7,6 +7,7 @@
  * Promised: a message that is malformed or comes from a non-member changes nothing (U8). `jobs/regions/` sends the changes, copies and
  * reports.
  */
+export { applyChanges } from './change-router.ts';
 export { drainFeeds, FeedSurvey, surveyFeeds } from './feed-survey.ts';
 export { type Feed, feedsOf, feedsOfTable } from './feeds.ts';
 export { GlobalTables, type ReplicaOutcome } from './global-tables.ts';

@@ -48,6 +48,8 @@ export class Administration {
   /** Adds what the controller's state does not have. */
   #completed(request: OperatorRequest): OperatorRequest {
     const { level, nodes } = this.#node.map;
+    if (request.kind === 'remove-replica')
+      return { ...request, time: Math.floor(this.#node.clusterClock.now()) };
     if (request.kind !== 'undrain-node' || !supports(level, 'bounded-groups')) return request;
     const down = nodes.filter(({ name }) => this.#node.levelOf(name) === undefined);
     return { ...request, down: down.map(({ name }) => name) };

@@ -28,11 +28,12 @@ function lossOf({ region, lost, lostTables = lost ? [lost] : [] }: RegionReport)
   return [problem(`${subjectOf(lostTables)} no longer replicated with ${region}`, advice)];
 }
 
-function drainOf({ region, draining = [] }: RegionReport): Finding[] {
+function drainOf({ region, draining = [], trouble }: RegionReport): Finding[] {
   if (draining.length === 0) return [];
   const advice = `This passes when all regions have confirmed them. If ${region} is lost, delete its replica with UpdateTable. flotilla regions abandon gives the writes up.`;
+  const finding = trouble === undefined ? warning : problem;
   return [
-    warning(
+    finding(
       `${subjectOf(draining)} being deleted, and may have writes that ${region} lacks`,
       advice,
     ),

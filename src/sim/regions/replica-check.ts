@@ -64,6 +64,7 @@ export function unsettledReplica(world: World, name: string): string[] {
     ...(versions.some(({ item, date }) => !item && date <= (retention?.after ?? date))
       ? ['tombstones are left']
       : []),
+    ...(versions.some(({ isDeferred }) => isDeferred) ? ['an expiry is deferred'] : []),
     ...unsettledIndexes(world),
   ];
 }

@@ -35,6 +35,7 @@ import {
   createReplica,
   rangeCopied,
   releaseTombstones,
+  removeReplica,
 } from './regions/replicas.ts';
 import { followSettings } from './regions/shared-settings.ts';
 import {
@@ -105,6 +106,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'range-copied': { decide: rangeCopied, feature: 'global-tables' },
   'replica-drained': { decide: replicaDrained, feature: 'replica-drain' },
   'abandon-replica': { decide: abandonReplica, feature: 'replica-drain' },
+  'remove-replica': { decide: removeReplica, feature: 'unsent-writes' },
   'release-tombstones': { decide: releaseTombstones, feature: 'unsent-writes' },
   'follow-settings': { decide: followSettings, feature: 'global-tables' },
   'shard-serving': {

@@ -452,6 +452,7 @@ export const OPERATOR_KINDS = [
   'limit-background',
   'prefer-zone',
   'abandon-replica',
+  'remove-replica',
 ] as const satisfies readonly ControllerCommand['kind'][];
 
 export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;

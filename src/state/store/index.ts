@@ -19,7 +19,7 @@
  */
 
 export type { Mark } from './backups/mark.ts';
-export { RECOVERED } from './commands/apply-changes.ts';
+export { DEFERRED, RECOVERED } from './commands/apply-changes.ts';
 export type { AcknowledgedPosition } from './commands/close-timestamp.ts';
 export type { CutShardsCommand, CutTable } from './commands/cut-shards.ts';
 export {

@@ -18,6 +18,7 @@ export { type Comparison, compareReplicas } from './replica-comparison.ts';
 export { retryingClient } from './retrying-client.ts';
 export {
   importUnsent,
+  newestWrites,
   type RecoveryClient,
   type UnsentWrite,
   unsentWrites,

@@ -50,8 +50,13 @@ export async function* unsentWrites(
   table: string,
   survivor: RecoveryClient,
   removed: RecoveryClient,
+  warn: (message: string) => void,
 ): AsyncGenerator<UnsentWrite> {
-  const after = await commonPast(table, survivor, removed);
+  const { after, others } = await commonPast(table, survivor, removed);
+  if (others.length > 0)
+    warn(
+      `also removed: ${others.join(', ')}. Import all lists with one command, since an imported write beats those that are imported later.`,
+    );
   const { KeySchema } = membersOf(
     (await survivor.api.call('DescribeTable', { TableName: table }))['Table'],
   );
@@ -68,20 +73,44 @@ export async function* unsentWrites(
       Key,
       ConsistentRead: true,
     });
-    if (JSON.stringify(Item) === JSON.stringify(Replaces)) continue;
+    // A write that changes nothing here may still beat one in another region's list.
+    if (others.length === 0 && JSON.stringify(Item) === JSON.stringify(Replaces)) continue;
     const time = new RealDate(toMs(timestamp)).toISOString();
     yield { table, action: Item ? 'put' : 'delete', time, Key, Item, Replaces, timestamp };
   }
 }
 
-/** Each write takes effect only if its key has had no later one, so that an import can be repeated, and can run beside clients. */
+/** Reads the lists once, and resolves with a second pass that has only the newest write of each key. An older one would otherwise beat it by being imported first. */
+export async function newestWrites(
+  read: () => AsyncIterable<UnsentWrite>,
+): Promise<AsyncIterable<UnsentWrite>> {
+  const nameOf = (key: Members) =>
+    JSON.stringify(
+      Object.keys(key)
+        .sort()
+        .map((name) => key[name]),
+    );
+  const newest = new Map<string, Timestamp>();
+  for await (const { Key, timestamp } of read()) {
+    const name = nameOf(Key);
+    newest.set(name, Math.max(timestamp, newest.get(name) ?? timestamp));
+  }
+  return (async function* () {
+    for await (const write of read())
+      if (newest.get(nameOf(write.Key)) === write.timestamp) yield write;
+  })();
+}
+
+/** Resolves with the number of writes. Each takes effect only if its key has had no later one, so that an import can be repeated, and can run beside clients. */
 export async function importUnsent(
   table: string,
   survivor: RecoveryClient,
   unsent: AsyncIterable<UnsentWrite>,
-): Promise<void> {
+): Promise<number> {
+  let count = 0;
   let [writes, bytes] = [[] as object[], 0];
   for await (const { Key, Item, timestamp } of unsent) {
+    count++;
     writes.push({ Key, Item, timestamp });
     bytes += JSON.stringify(Item ?? Key).length;
     if (writes.length < BATCH.writes && bytes < BATCH.bytes) continue;
@@ -89,13 +118,14 @@ export async function importUnsent(
     [writes, bytes] = [[], 0];
   }
   if (writes.length > 0) await ask(survivor, { kind: 'import', table, writes });
+  return count;
 }
 
 async function commonPast(
   table: string,
   survivor: RecoveryClient,
   removed: RecoveryClient,
-): Promise<Timestamp> {
+): Promise<{ readonly after: Timestamp; readonly others: readonly string[] }> {
   const here = await ask<Description>(survivor, { kind: 'describe', table });
   const there = await ask<Description>(removed, { kind: 'describe', table });
   if (here.members.find(({ uuid }) => uuid === there.uuid)?.state !== 'removed')
@@ -106,7 +136,8 @@ async function commonPast(
     throw new Error(
       `${survivor.region} has not kept its deletions since the removal of ${removed.region}: export both tables, and compare the files`,
     );
-  return Math.max(here.after, there.after);
+  const others = here.retainedFor.filter((region) => region !== removed.region);
+  return { after: Math.max(here.after, there.after), others };
 }
 
 async function* versionsIn(

@@ -61,7 +61,7 @@ async function answerTo(request: PlainRequest, node: Administration) {
 }
 
 const KINDS =
-  'kind must be join, leave, move-shard, split-shard, merge-shards, reopen-shard, drain-node, undrain-node, remove-node, limit-background, prefer-zone, abandon-replica or forget-nodes';
+  'kind must be join, leave, move-shard, split-shard, merge-shards, reopen-shard, drain-node, undrain-node, remove-node, limit-background, prefer-zone, abandon-replica, remove-replica or forget-nodes';
 const HASH = 'split-shard takes at: a hash, 16 hex digits in lower case';
 const LEAVE = '{"kind":"leave","groups":[1,2]}';
 

@@ -10,6 +10,7 @@ import {
 } from '../../../src/state/item/index.ts';
 import {
   type DataCommand,
+  DEFERRED,
   encodeCommand,
   encodeShardPart,
   isApplicable,
@@ -101,6 +102,12 @@ class Group {
     });
   }
 
+  /** Receives at `now` the expiry of the version 7, which is dated 100 ms. */
+  expire(name: string, now: number, feed = FEED): void {
+    const changes = [{ key: stored(name), timestamp: 7, date: 100_000, item: undefined }];
+    expect(this.replica.apply(0, { kind: 'apply-changes', feed, changes, now }).kind).toBe('done');
+  }
+
   sweep(...names: readonly string[]): void {
     this.apply({ kind: 'forget-tombstones', shard: 1, epoch: 1, keys: names.map(stored) });
   }
@@ -115,6 +122,31 @@ test('[U1] the higher stamp wins, then a deletion, then the greater item, and on
   expect(group.versions).toEqual({ tie: 'c 5', deleted: '- 5', raised: '- 7' });
   expect(group.replica.machine.shard(1)?.items).toBe(1);
   expect(group.replica.machine.journal.isEmpty).toBe(true);
+});
+
+test('[U10] the early expiry of a newer version leaves the item until its date, and loses to later writes', async () => {
+  const group = await Group.serving();
+  group.replica.apply(0, { kind: 'raise-level', level: 6 });
+  const items = () => group.replica.machine.shard(1)?.items;
+  const names = ['due', 'written', 'refreshed'];
+  for (const name of names) {
+    group.receive(name, 5, 'old');
+    group.expire(name, 99);
+  }
+  expect(items()).toBe(3);
+  group.receive('due', 6, 'late');
+  group.write('written', 'new');
+  group.receive('refreshed', 8, 'new');
+  group.configure(200_000, 200_000);
+  group.sweep(...names);
+  group.replica = await group.replica.restart();
+  for (const now of [99, 100]) {
+    expect(items()).toBe(3);
+    for (const name of names) group.expire(name, now, DEFERRED);
+    expect(group.versions).toEqual({ due: '- 7', written: 'new 8', refreshed: 'new 8' });
+  }
+  group.sweep(...names);
+  expect([items(), group.keys]).toEqual([2, 2]);
 });
 
 test('[U2] [U3] a write is stamped above what it replaces and above the closed timestamp, even if it changes nothing', async () => {

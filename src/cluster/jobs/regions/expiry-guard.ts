@@ -55,10 +55,16 @@ export class ExpiryGuard {
     const ageMs = clock.monotonic() - (check?.at ?? Number.NEGATIVE_INFINITY);
     if (ageMs > REFRESH_MS) runner.begin(`${id} peers`, () => this.#ask(table));
     if (!check || ageMs > VALID_MS) return undefined;
-    // A region that has been running continuously proceeds without its peers. A restarted region must contact them first.
-    const isOutdated =
-      check.newest === undefined ? isUnconfirmed(table) : check.newest > expiryTimestampOf(table);
-    return isOutdated ? undefined : Math.min(now, links.clocks.latestOf(peers) ?? now);
+    return isOutdated(table, check)
+      ? undefined
+      : Math.min(now, links.clocks.latestOf(peers) ?? now);
+  }
+
+  /** Whether expiry is suspended because the peers have been asked in vain. */
+  awaitsPeers(id: TableId): boolean {
+    const table = recordWith(this.#node.map.tables, id);
+    const check = this.#checks.get(id);
+    return Boolean(check && table?.replication?.peers.length && isOutdated(table, check));
   }
 
   async #ask(table: Table): Promise<void> {
@@ -77,4 +83,9 @@ export class ExpiryGuard {
       newest: named.length > 0 ? Math.max(...named) : undefined,
     });
   }
+}
+
+/** A region that has been running continuously proceeds without its peers. A restarted region must contact them first. */
+function isOutdated(table: Table, { newest }: Check): boolean {
+  return newest === undefined ? isUnconfirmed(table) : newest > expiryTimestampOf(table);
 }

@@ -98,6 +98,8 @@ function commandOf(body: unknown): OperatorCommand {
       return { kind, ...needs({ zone: nullable(string) }, 'its name, or null') };
     case 'abandon-replica':
       return { kind, ...needs({ table: string }, 'its name') };
+    case 'remove-replica':
+      return { kind, ...needs({ table: string, peer: string }, 'two names') };
     case 'forget-nodes':
       return {
         kind,

@@ -57,6 +57,13 @@ export type ReplicaCommand =
   | { readonly kind: 'replica-drained'; readonly table: number; readonly view: string }
   /** Ends it at an operator's request, which loses the unconfirmed writes. */
   | { readonly kind: 'abandon-replica'; readonly request?: string; readonly table: string }
+  /** Removes the replica of another region at an operator's request, without asking that region. */
+  | {
+      readonly kind: 'remove-replica';
+      readonly request?: string;
+      readonly table: string;
+      readonly peer: string;
+    }
   /** Ends the retention of tombstones if its time is over. */
   | { readonly kind: 'release-tombstones'; readonly table: number }
   /** Takes one step towards the shared settings. */

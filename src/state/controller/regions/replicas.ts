@@ -1,7 +1,7 @@
 import { invariant } from '../../../base/invariant/index.ts';
 import { supports } from '../../../base/levels/index.ts';
 import { toMs } from '../../../base/ports/index.ts';
-import { type Change, type ControllerState, DONE } from '../change.ts';
+import { type Change, type ControllerState, DONE, refused } from '../change.ts';
 import type { Command } from '../command.ts';
 import { recordWith } from '../records.ts';
 import { createTable } from '../tables/catalogue.ts';
@@ -144,6 +144,20 @@ export function changeMembers(state: ControllerState, command: Command<'change-m
       ),
     };
   });
+}
+
+export function removeReplica(
+  state: ControllerState,
+  { table: name, peer: region, time }: Command<'remove-replica'>,
+): Change {
+  const table = lookupOf(state.map.tables).named(name);
+  if (!table || table.status === 'DELETING') return refused(`there is no table ${name}`);
+  const { id, uuid, replication } = table;
+  const peer = replication?.peers.find((one) => one.region === region);
+  if (!replication || !peer) return refused(`${name} is not replicated with ${region}`);
+  return updated(state, { table: id, time, isForced: true }, (_, counters) =>
+    withMembers(uuid, replication, [{ uuid: peer.uuid, region, state: 'removed' }], counters),
+  );
 }
 
 export function applyReplicaReport(

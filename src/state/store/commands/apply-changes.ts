@@ -1,12 +1,12 @@
 import { compareBytes, readU32 } from '../../../base/bytes/index.ts';
 import { levelFor, supports } from '../../../base/levels/index.ts';
-import { CLOCK_ERROR_MS, type Timestamp, toMs } from '../../../base/ports/index.ts';
+import { type Timestamp, toMs } from '../../../base/ports/index.ts';
 import type { Reader, Write } from '../../../storage/engine/index.ts';
 import { storagePlace } from '../../item/index.ts';
 import { dueSeconds, secondOf } from '../expiry/entries.ts';
 import { ItemChange } from '../item-change.ts';
 import { isStorable } from '../keys.ts';
-import { isKeyOfItem, tombstoneOf } from '../regions/tombstones.ts';
+import { isKeyOfItem, setTombstone, tombstoneOf } from '../regions/tombstones.ts';
 import {
   compareVersions,
   isExpiry,
@@ -30,12 +30,17 @@ export interface ApplyChangesCommand {
   readonly feed: number;
   /** The changes of one table, in the order of their storage keys. */
   readonly changes: readonly ReplicatedChange[];
-  /** From level 6 on: this region's time in milliseconds. An expiry of an item that is not due by then is ignored (U10). */
+  /** From level 6 on: this region's time in milliseconds. An expiry of an item that is not due by then is deferred (U10). */
   readonly now?: number | undefined;
 }
 
 /** From level 6 on, this `feed` marks the unsent writes of a removed region. The newer ones become writes of this region. */
 export const RECOVERED = 0;
+/** From level 6 on, this `feed` marks deferred expiries that this region tries again. No real feed has such an id. */
+export const DEFERRED = 2 ** 30;
+
+/** What becomes of a received change. `cancel` drops a deferred expiry, and keeps its item. */
+type Verdict = 'install' | 'defer' | 'cancel' | 'ignore';
 
 export const applyChanges: CommandKind<ApplyChangesCommand> = {
   kind: 'apply-changes',
@@ -60,6 +65,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
   // An item that came twice would be counted twice.
   isApplicable: ({ feed, changes, now }, level) =>
     (now === undefined || supports(level, 'early-expiry')) &&
+    (feed !== DEFERRED || now !== undefined) &&
     (feed !== RECOVERED || supports(level, 'unsent-writes')) &&
     changes.every(({ key, item }, i) => {
       const before = changes[i - 1]?.key;
@@ -79,17 +85,26 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
       if (bytes > READ_BYTES_MAX) return refused(group, 'too-heavy');
       const change = new ItemChange(received.key, place, shard, state);
       bytes += change.storedBytes;
-      if (isEarlyExpiry(received, change.stored, shard.settings, now, group.layouts)) continue;
-      if (isNewer(received, change.stored, threshold, state, group.layouts))
-        newer.push({ received, change, shard });
+      const isEarly = isEarlyExpiry(received, change.stored, shard.settings, now, group.layouts);
+      let verdict: Verdict = 'ignore';
+      if (feed === DEFERRED)
+        verdict = retryVerdict(received, change.stored, isEarly, shard.settings, state);
+      else if (isNewer(received, change.stored, threshold, state, group.layouts))
+        verdict = isEarly ? 'defer' : 'install';
+      if (verdict !== 'ignore') newer.push({ received, change, shard, verdict });
     }
     // The commit of a transaction would overwrite the change with an effect that was computed before.
     const free = newer.filter(({ received }) => !ledger.holder(received.key));
     const writes: Write[] = [];
-    for (const { received, change, shard } of free) {
-      change.effect = received.item ? { kind: 'put', item: received.item } : { kind: 'delete' };
-      if (feed !== RECOVERED) change.received = received;
-      change.install(group, writes);
+    for (const { received, change, shard, verdict } of free) {
+      if (verdict === 'install') {
+        change.effect = received.item ? { kind: 'put', item: received.item } : { kind: 'delete' };
+        if (feed !== RECOVERED) change.received = received;
+        change.install(group, writes);
+      } else {
+        const tombstone = verdict === 'defer' ? { ...received, isDeferred: true } : undefined;
+        setTombstone(shard, received.key, tombstone, group.changes, writes);
+      }
       shards.touch(shard.id);
     }
     return free.length === newer.length
@@ -106,8 +121,22 @@ function isNewer(
   state: Reader,
   layouts: Layouts,
 ): boolean {
-  const held = value ? versionOfItem(value, layouts) : tombstoneOf(received.key, state);
+  const held = tombstoneOf(received.key, state) ?? (value && versionOfItem(value, layouts));
   return held ? compareVersions(received, held) > 0 : received.timestamp > gcThreshold;
+}
+
+/** A table without peers has no region to agree with, and keeps the item unless a newer write had replaced it. */
+function retryVerdict(
+  { key, timestamp }: ReplicatedChange,
+  value: Uint8Array | undefined,
+  isEarly: boolean,
+  { replication }: ShardSettings,
+  state: Reader,
+): Verdict {
+  const held = tombstoneOf(key, state);
+  if (!held?.isDeferred || held.timestamp !== timestamp) return 'ignore';
+  if (!isEarly) return 'install';
+  return value && stampIn(value) === timestamp && !replication?.feeds.length ? 'cancel' : 'ignore';
 }
 
 /** The date up to which tombstones may be missing. Undefined: the shard takes no changes from this source. */
@@ -116,10 +145,12 @@ function thresholdFor(
   { replication, isDraining, retainedAfter }: ShardSettings,
 ): Timestamp | undefined {
   if (feed === RECOVERED) return isDraining ? undefined : retainedAfter;
-  return replication?.feeds.includes(feed) ? replication.gcThreshold : undefined;
+  return feed === DEFERRED || replication?.feeds.includes(feed)
+    ? replication?.gcThreshold
+    : undefined;
 }
 
-/** The item stays in this region's expiry index, which deletes it when it is due. Without an entry there, the expiry's date decides. */
+/** The item's time decides if this region has the version that expired, and a time to live. Otherwise it is only known to be due at the expiry's date. */
 function isEarlyExpiry(
   received: ReplicatedChange,
   value: Uint8Array | undefined,
@@ -127,8 +158,8 @@ function isEarlyExpiry(
   now: number | undefined,
   layouts: Layouts,
 ): boolean {
-  if (now === undefined || !value || !isExpiry(received) || stampIn(value) !== received.timestamp)
-    return false;
-  const second = expiry && secondOf(value, expiry, layouts);
-  return second ? second > dueSeconds(now).last : toMs(received.date) > now + CLOCK_ERROR_MS;
+  if (now === undefined || !value || !isExpiry(received)) return false;
+  const second =
+    expiry && stampIn(value) === received.timestamp && secondOf(value, expiry, layouts);
+  return second ? second > dueSeconds(now).last : toMs(received.date) > now;
 }

@@ -3,7 +3,7 @@ import type { Write } from '../../../storage/engine/index.ts';
 import { readList, storagePlace } from '../../item/index.ts';
 import { isStorable } from '../keys.ts';
 import {
-  collectableUpTo,
+  isCollectable,
   isKeyOfItem,
   setTombstone,
   tombstoneKey,
@@ -48,7 +48,7 @@ export const forgetTombstones: CommandKind<ForgetTombstonesCommand> = {
     const writes: Write[] = [];
     for (const key of keys) {
       const tombstone = group.shards.covers(shard, storagePlace(key)) && tombstoneOf(key, state);
-      if (tombstone && tombstone.date <= collectableUpTo(shard.settings))
+      if (tombstone && isCollectable(tombstone, shard.settings))
         setTombstone(shard, key, undefined, group.changes, writes);
     }
     return done(group, writes);

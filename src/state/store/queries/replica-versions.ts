@@ -1,9 +1,15 @@
-import { afterKey, compareBytes, copyBytes, equalBytes } from '../../../base/bytes/index.ts';
+import {
+  afterKey,
+  compareBytes,
+  copyBytes,
+  equalBytes,
+  nameOf,
+} from '../../../base/bytes/index.ts';
 import { invariant } from '../../../base/invariant/index.ts';
 import { type Range, type Reader, SLICE_DELETED_MAX } from '../../../storage/engine/index.ts';
 import { inTable } from '../backups/cuts.ts';
 import { storageKeyOf } from '../keys.ts';
-import { collectableUpTo, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
+import { isCollectable, tombstoneIn, tombstoneTable } from '../regions/tombstones.ts';
 import { type ReplicatedChange, type Version, versionOfItem } from '../regions/versions.ts';
 import type { Shard, Shards } from '../shards/shards.ts';
 import { weightOf } from '../stored-value.ts';
@@ -54,8 +60,7 @@ export function versionsAfter(
       ),
     ];
     const [next] = slices.flatMap((slice) => slice.next ?? []).sort(compareBytes);
-    const changes = slices
-      .flatMap((slice) => slice.changes)
+    const changes = withoutExpired(slices.flatMap((slice) => slice.changes))
       .filter(({ key, date }) => date > timestamp && (!next || compareBytes(key, next) < 0))
       .sort((a, b) => compareBytes(a.key, b.key));
     invariant(
@@ -68,6 +73,14 @@ export function versionsAfter(
   });
 }
 
+/** Leaves out the items whose expiry is deferred, since their tombstones are the newer versions. */
+function withoutExpired(changes: readonly ReplicatedChange[]): readonly ReplicatedChange[] {
+  const expired = new Set(changes.filter((one) => one.isDeferred).map(({ key }) => nameOf(key)));
+  return expired.size === 0
+    ? changes
+    : changes.filter(({ key, item }) => !item || !expired.has(nameOf(key)));
+}
+
 export function versionsAhead(id: number, first: Uint8Array): Ahead {
   return aheadOf(id, first, (table) => [table, tombstoneTable(table)]);
 }
@@ -75,6 +88,8 @@ export function versionsAhead(id: number, first: Uint8Array): Ahead {
 export interface TombstoneSlice extends VersionSlice {
   /** The number of those that were passed over, since they are still needed. */
   readonly kept: number;
+  /** The deferred expiries among them. */
+  readonly deferred: readonly ReplicatedChange[];
 }
 
 /** The tombstones of a shard that may be deleted, from a storage key on. Undefined: it is not a served shard of a global table. */
@@ -86,8 +101,9 @@ export function tombstonesFrom(id: number, first: Uint8Array): Query<TombstoneSl
     if (shard?.state !== 'serving' || !settings) return undefined;
     const range = rangeOf(shards, shard, tombstoneTable(shard.table), first);
     const slice = sliceOf(range, shard.table, tombstoneIn, sliceItems, state);
-    const changes = slice.changes.filter((one) => one.date <= collectableUpTo(shard.settings));
-    return { ...slice, changes, kept: slice.changes.length - changes.length };
+    const changes = slice.changes.filter((one) => isCollectable(one, shard.settings));
+    const deferred = slice.changes.filter((one) => one.isDeferred);
+    return { ...slice, changes, deferred, kept: slice.changes.length - changes.length };
   });
 }
 

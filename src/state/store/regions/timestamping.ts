@@ -41,9 +41,12 @@ export function timestampChange(
   state: Reader,
   writes: Write[],
 ): number {
-  const { shard, key, before, item, received } = change;
-  const tombstone = before ? undefined : tombstoneOf(key, state);
-  const replaced = before ? stampIn(before) : (tombstone?.timestamp ?? 0);
+  const { shard, key, before, item } = change;
+  const tombstone = tombstoneOf(key, state);
+  const replaced = tombstone?.timestamp ?? (before ? stampIn(before) : 0);
+  // An item that expires here completes the deferred expiry of another region.
+  const received =
+    change.isExpiry && tombstone ? { ...tombstone, isDeferred: false } : change.received;
   const version = received ?? localVersion(change, replaced, settings, group);
   const isNeeded = settings.feeds.length > 0 || shard.settings.retainedAfter !== undefined;
   const next = item || !isNeeded ? undefined : version;

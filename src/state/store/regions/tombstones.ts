@@ -17,10 +17,11 @@ import type { Version } from './versions.ts';
 /**
  * A tombstone remembers the deletion of an item in a global table, until no older change can arrive (U5). It is stored among the items,
  * under the id of its table plus this number, so that moves carry it like an item. Its value is that of an empty item, with its date as the
- * version. A key never has both an item and a tombstone.
+ * version. A key has both an item and a tombstone only while an expiry is deferred, which the size 1 marks.
  */
 const FIRST_TOMBSTONE_TABLE = 0x4000_0000;
 const NO_ITEM = { json: new Uint8Array(0), size: 0 };
+const DEFERRED_ITEM = { ...NO_ITEM, size: 1 };
 
 /** The part of a shard that is needed here. */
 interface TombstoneShard {
@@ -55,8 +56,8 @@ export function tombstoneKey(key: Uint8Array): Uint8Array {
 }
 
 export function tombstoneIn(value: Uint8Array): Version {
-  decodeStoredValue(value, NO_LAYOUTS);
-  return { timestamp: stampIn(value), date: versionIn(value), item: undefined };
+  const isDeferred = decodeStoredValue(value, NO_LAYOUTS).size === DEFERRED_ITEM.size;
+  return { timestamp: stampIn(value), date: versionIn(value), item: undefined, isDeferred };
 }
 
 export function tombstoneOf(key: Uint8Array, state: Reader): Version | undefined {
@@ -74,6 +75,10 @@ export function collectableUpTo({
     : retainedAfter;
 }
 
+export function isCollectable({ date, isDeferred }: Version, settings: ShardSettings): boolean {
+  return !isDeferred && date <= collectableUpTo(settings);
+}
+
 /** Writes or deletes the tombstone for an item's storage key. */
 export function setTombstone(
   shard: TombstoneShard,
@@ -83,7 +88,8 @@ export function setTombstone(
   writes: Write[],
 ): void {
   const own = tombstoneKey(key);
-  const value = version && encodeJsonValue(NO_ITEM, version.date, version.timestamp);
+  const item = version?.isDeferred ? DEFERRED_ITEM : NO_ITEM;
+  const value = version && encodeJsonValue(item, version.date, version.timestamp);
   writes.push({ key: itemKey(own), value });
   shard.sequence += 1;
   changes.add(shard, own, writes);

@@ -12,6 +12,8 @@ export interface Version {
    */
   readonly date: Timestamp;
   readonly item: StoredItem | undefined;
+  /** From level 6 on: an expiry that has arrived early. It is the version of its key, but this region serves the item until it is due (U10). */
+  readonly isDeferred?: boolean | undefined;
 }
 
 export interface ReplicatedChange extends Version {

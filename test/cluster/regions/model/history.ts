@@ -86,7 +86,7 @@ export class History {
         ),
       ],
       [30, (region, shard) => region.configure(shard)],
-      [10, (_, shard) => shard.sweep()],
+      [10, (region, shard) => shard.sweep(this.#timeIn(region))],
       [30, (region, shard) => this.#push(region, shard)],
       [20, (region, shard) => this.#copy(region, shard)],
       [30, (region) => this.#round(region)],
@@ -230,7 +230,7 @@ export class History {
     for (const shard of region.shards) {
       for (const key of [...shard.locks.keys()]) shard.commit(key);
       region.configure(shard);
-      shard.sweep();
+      shard.sweep(this.#timeIn(region));
       if (this.#level === 6) shard.expire(TIMED.key, this.#timeIn(region), TIMED.life);
       this.#push(region, shard);
       this.#copy(region, shard);

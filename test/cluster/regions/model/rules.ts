@@ -1,6 +1,6 @@
 /** Only histories of level 6 have items that are due at a time, and copies with several passes. */
 export const LEVEL_6_RULES = [
-  'an early expiry is ignored',
+  'an early expiry is deferred',
   'a gap during a copy adds a pass',
 ] as const;
 

@@ -112,22 +112,24 @@ export class Shard {
     if (old?.stamp === stamp && old.value !== undefined && change.value !== undefined)
       if (!holds('a tie is decided alike everywhere')) return true;
     if (compareVersions(change, old) <= 0) return true;
-    if (old?.stamp === stamp && (change.due ?? 0) > time) {
-      if (holds('an early expiry is ignored')) return true;
-      violated('a live item expires');
-    }
+    const item = old?.value === undefined ? old?.served : old;
+    const isEarly = item && change.due && (item.stamp === stamp ? change.due : change.date) > time;
+    const served = isEarly && holds('an early expiry is deferred') ? item : undefined;
+    if (item && !served && (change.due ?? 0) > time) violated('a live item expires');
     if (this.locks.has(key) && holds('a locked item takes no change')) return false;
     const meant = { ...change, stamp: change.expired ?? stamp };
     if (compareVersions(meant, this.newest.get(key)) > 0) this.newest.set(key, meant);
     else if (change.value !== undefined) violated('an old version returns');
-    this.versions.set(key, change);
+    this.versions.set(key, { ...change, served });
     return true;
   }
 
-  sweep(): void {
+  sweep(time: number): void {
     const { floor = NONE, peers = [] } = this.settings ?? {};
-    for (const [key, { value, date }] of this.versions) {
-      if (value !== undefined) continue;
+    for (const [key, { served, ...version }] of this.versions) {
+      const { value, date } = version;
+      if (served && date <= time) this.versions.set(key, version);
+      if (value !== undefined || served) continue;
       if (date <= floor || peers.length === 0) this.versions.delete(key);
       // Without peers, nobody has an older version that a later write would have to beat.
       if (peers.length === 0) this.newest.set(key, { stamp: 0, value, date: 0 });

@@ -8,6 +8,8 @@ export interface Version {
   readonly expired?: number;
   /** When the item is due, if it has expired by a clock. */
   readonly due?: number | undefined;
+  /** The item that is still served, since its expiry has arrived early. */
+  readonly served?: Version | undefined;
 }
 
 export interface Change extends Version {
