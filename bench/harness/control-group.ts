@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { atEnd, giveUp } from './processes.ts';
 
 const CONTROL_GROUPS = '/sys/fs/cgroup';
+const EXIT_MS_MAX = 30_000;
 
 type Limit = readonly [file: string, text: string];
 
@@ -28,6 +29,16 @@ export function readsGroup(name: string, device: string, perSecond: number): str
   );
 }
 
+/** Like {@link readsGroup}, for writes. Without a rate, it lifts the limit. */
+export function writesGroup(name: string, device: string, perSecond?: number): string {
+  return limitedGroup(
+    'blkio',
+    name,
+    ['blkio.throttle.write_iops_device', `${device} ${perSecond ?? 0}`],
+    ['io.max', `${device} wiops=${perSecond ?? 'max'}`],
+  );
+}
+
 /**
  * The group is removed at the end of the run. In version 1 of control groups it lies within that of this process. Version 2 allows no
  * children beside processes, and has one group for all limits.
@@ -40,7 +51,7 @@ function limitedGroup(controller: string, name: string, inFirst: Limit, inSecond
   try {
     if (!existsSync(group)) {
       mkdirSync(group);
-      atEnd(() => rmdirSync(group));
+      atEnd(() => remove(group));
     }
     const [file, text] = own === undefined ? inSecond : inFirst;
     writeFileSync(join(group, file), text);
@@ -48,6 +59,14 @@ function limitedGroup(controller: string, name: string, inFirst: Limit, inSecond
     giveUp(`no control group can be made, which needs root: ${error}`);
   }
   return group;
+}
+
+/** A process that has just been killed stays in its group until the kernel has freed its memory. */
+function remove(group: string): void {
+  const deadline = performance.now() + EXIT_MS_MAX;
+  while (readFileSync(join(group, 'cgroup.procs'), 'utf8') !== '' && performance.now() < deadline)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  rmdirSync(group);
 }
 
 export function enter(group: string, pid: number): void {

@@ -101,12 +101,13 @@ export async function stopAll(): Promise<void> {
   await Promise.all([...children].map((child) => stop(child)));
 }
 
-/** Runs a program to its end and returns what it printed. Throws if it failed. */
+/** Runs a program to its end and returns what it printed. Throws unless it exits with one of `codes`. */
 export function run(
   command: string,
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
   cwd?: string,
+  codes: readonly number[] = [0],
 ): Promise<string> {
   const child = start(command, args, env, cwd);
   let output = '';
@@ -119,8 +120,11 @@ export function run(
   });
   return new Promise((resolve, reject) => {
     child.once('close', (code, signal) => {
-      if (code === 0) resolve(output);
-      else reject(new Error(`${command} failed (${signal ?? code}): ${said || output}`));
+      if (code !== null && codes.includes(code)) resolve(output);
+      else
+        reject(
+          new Error(`${command} failed (${signal ?? code}): ${said}${output.slice(-SAID_MAX)}`),
+        );
     });
   });
 }

@@ -10,7 +10,7 @@ const COLORS = new Map([
   ['etcd', '#d9822b'],
   ['MongoDB', '#3a9c6f'],
 ]);
-const TEXT = '#747b85';
+export const TEXT = '#747b85';
 
 const COLUMN = 430;
 /** The widths of the title of a group, and of its longest bar. */
@@ -64,6 +64,6 @@ function groupOf({ action, connections, systems }: Result, x: number, y: number)
   ];
 }
 
-function text(x: number, y: number, content: string, attributes = ''): string {
+export function text(x: number, y: number, content: string, attributes = ''): string {
   return `<text x="${x}" y="${y}"${attributes}>${content}</text>`;
 }

@@ -8,6 +8,7 @@ import { releasedTree } from '../../test/support/released.ts';
 import { away } from './away.ts';
 import { backup, storeOf } from './backup.ts';
 import { catchUp, catchUpArguments } from './catch-up.ts';
+import { endurance } from './endurance/endurance.ts';
 import { expiry } from './expiry.ts';
 import { GROW_ARGUMENTS, grow } from './grow.ts';
 import { HOSTS_ARGUMENTS, HOSTS_SHAPE, hosts } from './hosts.ts';
@@ -36,7 +37,7 @@ import { worlds } from './worlds.ts';
 
 const PLAYS: Readonly<
   Record<
-    Exclude<Scenario, 'transactions' | 'neighbours' | 'regions' | 'sick-node'>,
+    Exclude<Scenario, 'transactions' | 'neighbours' | 'regions' | 'sick-node' | 'endurance'>,
     (stage: Stage) => Promise<void>
   >
 > = {
@@ -75,6 +76,7 @@ if (options.scenario === 'neighbours') {
 }
 if (options.scenario === 'regions') process.exit((await regions(options, machine)) ? 0 : 1);
 if (options.scenario === 'sick-node') process.exit((await sickNode(options, machine)) ? 0 : 1);
+if (options.scenario === 'endurance') process.exit((await endurance(options, machine)) ? 0 : 1);
 console.log(`soak ${options.scenario}: ${options.valueBytes}-byte values, ${machine}`);
 if (options.scenario === 'transactions')
   process.exit((await transactionsUnderFaults(options)) ? 0 : 1);

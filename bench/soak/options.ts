@@ -23,6 +23,10 @@ npm run soak -- SCENARIO [options]
               one-way, frozen, delay, loss, starved, flapping and disk, to which --etcd subjects etcd instead; in-a-row; and
               saturated, many-groups, distant and sites, which have no fault and take --minutes 10 each.
               --via chooses among the applications direct, client and haproxy
+  endurance   a shop uses all features for --minutes 10, on --gigabytes 2 of orders of --size 2000 (needs root). After an upgrade,
+              --seed 1 draws events from --rows kill,freeze,slow-link,slow-disk,replace,index,rotate,restore. --rate N calls a
+              second replaces a third of the capacity; --filled DIR caches the loaded directories; --out DIR gets the chart and
+              the logs; --plant lost-write,leak puts defects into a node, which must fail the run
   transactions  lists and a bank for --minutes 10, while nodes are killed, paused and cut off
   hot-item    16 clients of the AWS SDK send 1000 transactions each, all with one common item
   neighbours  ten noisy tables, each on a fresh cluster beside a quiet table; --memory-limit MIB is passed to the nodes; --rows
@@ -78,6 +82,7 @@ export const SCENARIOS = [
   'neighbours',
   'races',
   'sick-node',
+  'endurance',
 ] as const;
 export type Scenario = (typeof SCENARIOS)[number];
 
@@ -108,11 +113,13 @@ const ITEMS: Readonly<Record<Scenario, number>> = {
   neighbours: 1,
   races: 1,
   'sick-node': 1,
+  endurance: 1,
 };
 
 const VALUE_BYTES = 256;
 const OTHER_VALUE_BYTES: Partial<Record<Scenario, number>> = {
   away: 8192,
+  endurance: 2_000,
   overload: 2048,
   large: 1_000,
   backup: 1_000,
@@ -146,14 +153,15 @@ const SECONDS: Readonly<Record<Scenario, number>> = {
   neighbours: 1,
   races: 1,
   'sick-node': 1,
+  endurance: 30,
 };
 
 export interface Options {
   readonly scenario: Scenario;
   readonly items: number;
-  /** The size of the items on each node in `large`. */
+  /** The size of the items on each node in `large` and `endurance`. */
   readonly gigabytes: number;
-  /** The directory in which `large` keeps what it has filled. */
+  /** The directory in which they keep what they have filled. */
   readonly filled: string | undefined;
   /** The reads a second to which `large` throttles the disk of each node. */
   readonly deviceReads: number | undefined;
@@ -187,6 +195,14 @@ export interface Options {
   readonly isIdle: boolean;
   /** Whether `sick-node` measures etcd instead. */
   readonly isEtcd: boolean;
+  /** The seed from which `endurance` draws its events and calls. */
+  readonly seed: number;
+  /** Its calls a second. Undefined means a share of the measured capacity. */
+  readonly rate: number | undefined;
+  /** The directory for its chart and logs. */
+  readonly out: string | undefined;
+  /** The defects that it plants in a node. */
+  readonly plants: readonly string[];
 }
 
 /** Reads the command line. Ends the run with one line if it is wrong, and with the usage if that was requested. */
@@ -198,7 +214,7 @@ export function readOptions(): Options {
   return {
     scenario,
     items: positive(values.items ?? String(ITEMS[scenario])),
-    gigabytes: positive(values.gigabytes),
+    gigabytes: positive(values.gigabytes ?? (scenario === 'endurance' ? '2' : '0.4')),
     filled: values.filled,
     deviceReads:
       values['device-reads'] === undefined ? undefined : positive(values['device-reads']),
@@ -206,7 +222,7 @@ export function readOptions(): Options {
     connections: positive(values.connections),
     depth: positive(values.depth),
     works: values.work.split(',').map(work),
-    share: positive(values.share),
+    share: positive(values.share ?? String(scenario === 'endurance' ? 1 / 3 : 0.5)),
     seconds: positive(values.seconds ?? String(SECONDS[scenario])),
     valueBytes: positive(values.size ?? String(OTHER_VALUE_BYTES[scenario] ?? VALUE_BYTES)),
     parent: values.data,
@@ -217,6 +233,10 @@ export function readOptions(): Options {
     nodes: positive(values.nodes),
     times: positive(values.times ?? (scenario === 'sick-node' ? '5' : '1000')),
     isEtcd: values.etcd,
+    seed: positive(values.seed),
+    rate: values.rate === undefined ? undefined : positive(values.rate),
+    out: values.out,
+    plants: values.plant?.split(',') ?? [],
     isIdle: values.idle,
     rows: values.rows?.split(','),
     via: values.via?.split(','),
@@ -228,14 +248,14 @@ export function readOptions(): Options {
 function parse() {
   const options = {
     items: { type: 'string' },
-    gigabytes: { type: 'string', default: '0.4' },
+    gigabytes: { type: 'string' },
     filled: { type: 'string' },
     'device-reads': { type: 'string' },
     minutes: { type: 'string', default: '10' },
     connections: { type: 'string', default: '64' },
     depth: { type: 'string', default: '16' },
     work: { type: 'string', default: 'put,get' },
-    share: { type: 'string', default: '0.5' },
+    share: { type: 'string' },
     seconds: { type: 'string' },
     size: { type: 'string' },
     data: { type: 'string', default: tmpdir() },
@@ -250,6 +270,10 @@ function parse() {
     rows: { type: 'string' },
     via: { type: 'string' },
     'memory-limit': { type: 'string' },
+    seed: { type: 'string', default: '1' },
+    rate: { type: 'string' },
+    out: { type: 'string' },
+    plant: { type: 'string' },
     help: { type: 'boolean' },
   } as const;
   try {

@@ -23,9 +23,12 @@ export interface Vitals {
 }
 
 export function vitalsOf(cluster: SoakCluster, node: SoakNode): Vitals {
-  const pid = cluster.pidOf(node);
-  const log = filesIn(join(node.directory, 'log'));
-  const engine = filesIn(join(node.directory, 'engine'));
+  return vitalsAt(cluster.pidOf(node), node.directory);
+}
+
+export function vitalsAt(pid: number, directory: string): Vitals {
+  const log = filesIn(join(directory, 'log'));
+  const engine = filesIn(join(directory, 'engine'));
   return {
     anonymousMib: anonymousMib(pid),
     descriptors: readdirSync(`/proc/${pid}/fd`).length,

@@ -42,14 +42,15 @@ export class Servers {
   }
 }
 
-const TRIES = 600;
-const TRY_MS = 50;
-
-/** Waits until `condition` holds. If it throws, it is tried again. Throws after half a minute. */
-export async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  for (let tries = 0; tries < TRIES; tries++) {
+/** Waits until `condition` holds. If it throws, it is tried again. By default, it throws after half a minute. */
+export async function until(
+  what: string,
+  condition: () => Promise<boolean>,
+  { attempts = 600, pauseMs = 50 } = {},
+): Promise<void> {
+  for (let tries = 0; tries < attempts; tries++) {
     if (await condition().catch(() => false)) return;
-    await new Promise((resolve) => setTimeout(resolve, TRY_MS));
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
   throw new Error(`waited in vain until ${what}`);
 }

@@ -1,14 +1,19 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ApiClient, clientOn, connect } from '../../../src/tools/client/index.ts';
+import {
+  type ApiClient,
+  clientOn,
+  connect,
+  type Endpoint,
+} from '../../../src/tools/client/index.ts';
 import { createReplicas } from '../../../src/tools/tables/index.ts';
 
 const RETRIES = { pauseMsFirst: 20, pauseMsMax: 500, waitMsMax: 600_000 };
 const CREDENTIALS = { accessKeyId: 'any', secretAccessKey: 'any' };
 
 /** A client that repeats its calls until the node is back. */
-export function apiAt(endpoint: string): ApiClient {
-  return clientOn(connect({ endpoint, credentials: CREDENTIALS }), RETRIES);
+export function apiAt(endpoint: string, access?: Pick<Endpoint, 'credentials' | 'ca'>): ApiClient {
+  return clientOn(connect({ endpoint, credentials: CREDENTIALS, ...access }), RETRIES);
 }
 
 /** Writes the file of peers for a region, and returns the arguments of its nodes. */

@@ -11,7 +11,11 @@ import { Paced } from './paced.ts';
 import { call, KEYS, keyOf, PORT, TableName, urlOf } from './subjects.ts';
 
 /** The timeouts of the sample in docs/clients.md. */
-const TIMEOUTS = { requestTimeout: 3_500, throwOnRequestTimeout: true, socketTimeout: 3_500 };
+export const TIMEOUTS = {
+  requestTimeout: 3_500,
+  throwOnRequestTimeout: true,
+  socketTimeout: 3_500,
+};
 const WARM_UP = { ofServers: 300, ofSdk: 2_000, concurrency: 6 };
 
 type Send = (
@@ -130,7 +134,7 @@ export function watchStaleness(writer: Host, reader: Host): () => Promise<number
   return () => load.stop().then(() => (load.errors.length > 0 ? Number.NaN : oldestMs));
 }
 
-function configOf(endpoint: string): DynamoDBClientConfig {
+export function configOf(endpoint: string): DynamoDBClientConfig {
   process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
   return {
     endpoint,

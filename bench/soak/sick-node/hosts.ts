@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeSmallFileSystem } from '../../../test/platform/lmdb/small-file-system.ts';
-import { enter, processorGroup } from '../../harness/control-group.ts';
+import { enter, processorGroup, writesGroup } from '../../harness/control-group.ts';
 import { atEnd, giveUp, launch, run, stop } from '../../harness/processes.ts';
+import { deviceOf } from '../large/device.ts';
 import type { Network, Site } from '../network.ts';
 
 const VOLUME_MEGABYTES = 4_000;
@@ -35,16 +36,18 @@ export class Host {
   install(commandFor: (directory: string) => readonly string[], ownVolume = false): void {
     if (this.#directory) rmSync(this.#directory, { recursive: true });
     this.#directory = mkdtempSync(join(ownVolume ? this.#mounted() : this.#parent, this.name));
-    this.#command = commandFor(this.#directory);
-    this.start();
+    this.start(commandFor(this.#directory));
   }
 
-  start(): void {
+  /** Starts the server, by default with the same command as before. */
+  start(command = this.#command): ChildProcess {
+    this.#command = command;
     this.#server = this.#launch(this.name, this.#command);
     this.#server.stderr?.on('data', (text: string) => {
       for (const [notice] of text.matchAll(/others shall lead[^"]*/g))
         process.stderr.write(`${this.name}: ${notice}\n`);
     });
+    return this.#server;
   }
 
   async kill(): Promise<void> {
@@ -61,6 +64,16 @@ export class Host {
   starve(share: number): Heal {
     enter(processorGroup(this.name, share), this.#server?.pid ?? 0);
     return FOR_GOOD;
+  }
+
+  /** Limits its writes to the disk that has the directory of the run. */
+  slowDisk(writesPerSecond: number): Heal {
+    const device = deviceOf(this.#parent);
+    enter(writesGroup(this.name, device, writesPerSecond), this.#server?.pid ?? 0);
+    const heal = () => writesGroup(this.name, device);
+    // A process cannot exit before its queued writes are done.
+    atEnd(heal);
+    return heal;
   }
 
   async hangDisk(): Promise<Heal> {

@@ -2,6 +2,14 @@ import { percentile } from '../figures.ts';
 
 const PER_SECOND = 100;
 
+/** Calls `send` at even intervals until the timer is cleared, and catches up after a delay. */
+export function openLoop(perSecond: number, send: (dueAt: number) => void): NodeJS.Timeout {
+  let nextAt = performance.now();
+  return setInterval(() => {
+    for (; nextAt <= performance.now(); nextAt += 1000 / perSecond) send(nextAt);
+  }, 500 / perSecond);
+}
+
 /** Sends requests in an open loop. A request's wait counts from when it was due. */
 export class Paced {
   readonly errors: unknown[] = [];
@@ -10,16 +18,10 @@ export class Paced {
   readonly #timer: NodeJS.Timeout;
 
   constructor(send: (i: number) => Promise<unknown>, perSecond = PER_SECOND) {
-    let nextAt = performance.now();
-    this.#timer = setInterval(() => {
-      for (; nextAt <= performance.now(); nextAt += 1000 / perSecond) {
-        const dueAt = nextAt;
-        const ended = send(this.#sent.length).catch((error) => this.errors.push(error));
-        this.#sent.push(
-          ended.then(() => this.#waits.push({ dueAt, ms: performance.now() - dueAt })),
-        );
-      }
-    }, 500 / perSecond);
+    this.#timer = openLoop(perSecond, (dueAt) => {
+      const ended = send(this.#sent.length).catch((error) => this.errors.push(error));
+      this.#sent.push(ended.then(() => this.#waits.push({ dueAt, ms: performance.now() - dueAt })));
+    });
   }
 
   /** Resolves with the number of requests when all have ended. */

@@ -1,0 +1,121 @@
+/** A shop uses all features at once for a long time, while faults and routine operations happen. bench/README.md describes the method. */
+import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { releasedTree } from '../../../test/support/released.ts';
+import { atEnd, giveUp, requireTools, stop } from '../../harness/processes.ts';
+import { makeDirectory } from '../../harness/settings.ts';
+import { enterNetwork } from '../network.ts';
+import type { Options } from '../options.ts';
+import { Verdicts } from '../verdicts.ts';
+import { chartOf } from './chart.ts';
+import { Deployment, HOSTS } from './deployment.ts';
+import { EVENTS, playEvents } from './events.ts';
+import { judgeCalls, judgeFiles, judgeLevelling, judgeLimits, judgeOracles } from './judge.ts';
+import { diskMib, Monitor } from './monitor.ts';
+import { upgrade } from './operations.ts';
+import { Output } from './output.ts';
+import type { Scene } from './scene.ts';
+import { cacheOf, setUp } from './setup.ts';
+import { Shop } from './shop/shop.ts';
+import { catalogOf } from './shop/tables.ts';
+import { Traffic } from './traffic.ts';
+import { startTrigger } from './trigger.ts';
+import { verify } from './verify.ts';
+import { Violations } from './violations.ts';
+
+const KINDS = Object.keys(EVENTS);
+
+export async function endurance(options: Options, machine: string): Promise<boolean> {
+  for (const kind of options.rows ?? [])
+    if (!KINDS.includes(kind)) giveUp(`--rows ${kind}: the events are ${KINDS.join(', ')}`);
+  const plants = options.plants.map(plantOf);
+  requireTools([{ command: 'python3', install: 'python3' }]);
+  const released = releasedTree(options.release);
+  const network = await enterNetwork(HOSTS.length);
+  const parent = resolve(options.parent);
+  const output = new Output(options.out ?? mkdtempSync(join(parent, 'flotilla-endurance-')));
+  console.log(
+    `soak endurance: seed ${options.seed}, ${machine}\nchart and logs: ${output.directory}`,
+  );
+
+  const catalog = catalogOf(options.gigabytes, options.valueBytes);
+  const cache = cacheOf(options, catalog);
+  const deployment = new Deployment(network, makeDirectory(parent), released, output);
+  const { main } = deployment;
+  await setUp(deployment, catalog, cache, output);
+  main.first.preloads = plants;
+  const archiveMibBefore = await diskMib(main.path('store/archives'));
+
+  const violations = new Violations((line) => output.say(line));
+  const shop = new Shop(deployment, catalog, options.seed, violations);
+  const scene = { deployment, shop, violations, output };
+  const trigger = await startTrigger(main, options.tree, shop.orders.deliveries, output);
+  const traffic = new Traffic(shop, output);
+  await traffic.warmUp();
+  const monitor = new Monitor(scene, traffic, trigger.pid, cache);
+  const verdicts = new Verdicts();
+  // A run that ends early leaves its chart, too.
+  let summary = 'The run ended early.';
+  atEnd(() =>
+    writeFileSync(
+      join(output.directory, 'endurance.svg'),
+      chartOf(monitor.samples, monitor.marks, summary),
+    ),
+  );
+
+  summary = await play(scene, traffic, monitor, options, verdicts);
+  await monitor.drain();
+  await monitor.stop();
+  await judgeFiles(verdicts, scene, monitor, archiveMibBefore, options.valueBytes);
+  await verify(scene);
+  judgeOracles(verdicts, scene);
+  await stop(trigger);
+  await deployment.stop();
+  await output.flush();
+  console.log(summary);
+  return verdicts.print();
+}
+
+function plantOf(name: string): string {
+  const path = join(import.meta.dirname, 'plants', `${name}.mjs`);
+  return existsSync(path) ? path : giveUp(`--plant ${name}: lost-write or leak`);
+}
+
+/** Plays the upgrade and then the other events under load, and returns a summary of the calls. */
+async function play(
+  scene: Scene,
+  traffic: Traffic,
+  monitor: Monitor,
+  options: Options,
+  verdicts: Verdicts,
+): Promise<string> {
+  const { connections, seconds, share, rows = KINDS, seed, minutes } = options;
+  // Each of the two builds gets a share of its own capacity.
+  const measureRate = async () => {
+    const capacity = await monitor.mark('capacity', () => traffic.capacity(connections, seconds));
+    console.log(`capacity of ${connections} clients: ${capacity.toFixed(0)} calls/s`);
+    if (capacity === 0) giveUp('no call has succeeded');
+    await monitor.drain();
+    return share * capacity;
+  };
+  const upgrading = await traffic.during(options.rate ?? (await measureRate()), () =>
+    monitor.mark('upgrade', () => upgrade(scene, options.tree)),
+  );
+  const rate = options.rate ?? (await measureRate());
+  const first = monitor.samples.length;
+  const calls = await traffic.during(rate, () =>
+    scene.violations.attempt('events', () =>
+      playEvents(scene, monitor, rows, seed, 60_000 * minutes),
+    ),
+  );
+  const samples = monitor.samples.slice(first);
+  judgeCalls(verdicts, upgrading, calls);
+  judgeLevelling(verdicts, samples);
+  judgeLimits(verdicts, samples);
+  const delayMs = Math.max(...samples.map(({ driverDelayMs }) => driverDelayMs));
+  console.log(`longest delay of the shop's own event loop: ${delayMs.toFixed(0)} ms`);
+  const latencies = [50, 99, 99.9].map(
+    (p) => `p${p} ${calls.latency.percentileMs(p / 100).toFixed(0)} ms`,
+  );
+  return `${options.gigabytes} GB, ${rate.toFixed(0)} calls a second. After the upgrade, ${calls.failed} of ${calls.latency.total} calls failed; ${latencies.join(', ')}.`;
+}
