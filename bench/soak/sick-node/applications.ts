@@ -43,7 +43,7 @@ export class Application {
   readonly #name: string;
   readonly #close: () => unknown;
 
-  constructor(name: string, send: Send, close = () => {}) {
+  constructor(name: string, send: Send, close: () => unknown = () => {}) {
     this.#name = name;
     this.#close = close;
     this.load = new Paced((i) => send(operationOf(i), inputOf(name, i), i));
