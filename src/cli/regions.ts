@@ -17,6 +17,8 @@ import {
   type UnsentWrite,
   unsentWrites,
 } from '../tools/transfer/index.ts';
+import { utf8 } from '../base/bytes/index.ts';
+import { receivedItem } from '../cluster/regions/index.ts';
 import { credentialsOf } from './credentials.ts';
 import { command } from './endpoint.ts';
 import { fail } from './fail.ts';
@@ -127,6 +129,11 @@ async function* writesIn(file: string, table: string): AsyncGenerator<UnsentWrit
       throw new Error(
         `${file}, line ${number}: this is not a write to ${table} as regions compare --removed prints it`,
       );
+    try {
+      for (const attributes of [write.Key, write.Item ?? {}]) receivedItem(utf8(JSON.stringify(attributes)));
+    } catch (error) {
+      throw new Error(`${file}, line ${number}: ${reasonOf(error)}`);
+    }
     yield write;
   }
 }

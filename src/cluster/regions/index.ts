@@ -21,4 +21,4 @@ export {
 export { needsOperator, RegionLinks } from './region-links.ts';
 export { type Gate, type Intent, RegionReceiver } from './region-receiver.ts';
 export { reportFor } from './reports.ts';
-export { type SentChange, sentBytes, sentChange } from './sent-changes.ts';
+export { receivedItem, type SentChange, sentBytes, sentChange } from './sent-changes.ts';

@@ -89,7 +89,7 @@ export function receivedChange(table: Table, sent: SentChange): ReplicatedChange
   if (sortKey?.type === 'S') checkedText(sort, 'a key');
   const key = storageKey(table.id, makeItemKey(partition, sortKey && sort));
   if (json.length === 0) return { key, timestamp, date, item: undefined };
-  const attributes = itemIn(json);
+  const attributes = receivedItem(json);
   if (
     !hasKey(attributes, partitionKey, partition) ||
     (sortKey && !hasKey(attributes, sortKey, sort))
@@ -113,7 +113,7 @@ function hasKey(item: Item, { name, type }: KeyAttribute, bytes: Uint8Array): bo
  * Checks the stored form, and not the rules for requests. Some requests store what others refuse, such as an empty name in a map, and an item
  * that is refused here stops its feed for ever.
  */
-function itemIn(json: Uint8Array): Item {
+export function receivedItem(json: Uint8Array): Item {
   const text = checkedText(json, 'an item');
   const item = areStorable(parsedJson(text, 'an item'), 1) ? storedItemIn(json) : undefined;
   if (!item || attributeMapText(item) !== text)

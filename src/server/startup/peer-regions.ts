@@ -29,6 +29,8 @@ export interface PeerOptions {
 const WATCH_MS = 2_000;
 /** Every build with global tables takes compressed bodies. Below this size, compression saves too little. */
 const COMPRESSED_BYTES_MIN = 4_096;
+/** The node's time in its refusal of an early or late signature. The header Date may come from a proxy. */
+const PEER_TIME = /\((\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z [+-] /;
 const REFUSALS =
   /#(AccessDenied|InvalidSignature|UnrecognizedClient|MissingAuthenticationToken|IncompleteSignature|ExpiredToken)Exception$/;
 
@@ -123,7 +125,7 @@ export class PeerConnections implements Regions {
   }
 }
 
-function failureIn({ status, headers, body }: Response): RegionFailure {
+function failureIn({ status, body }: Response): RegionFailure {
   if (status === 404)
     return {
       kind: 'unreachable',
@@ -133,7 +135,7 @@ function failureIn({ status, headers, body }: Response): RegionFailure {
   const { __type: type, message, Message } = Object(jsonIn(body.toString()));
   const reason = `the response has the status ${status}: ${String(message ?? Message ?? 'it is no node').slice(0, 200)}`;
   if (!REFUSALS.test(String(type))) return { kind: type ? 'busy' : 'unreachable', reason };
-  // The header has whole seconds, and so is used only where the clock may be the cause.
-  const time = String(type).includes('InvalidSignature') ? RealDate.parse(headers.date ?? '') : 0;
+  const [, year, month, day, ...clock] = PEER_TIME.exec(reason) ?? [];
+  const time = year && RealDate.parse(`${year}-${month}-${day}T${clock.join(':')}Z`);
   return { kind: 'refused', reason, time: time || undefined };
 }

@@ -35,6 +35,21 @@ test('[U6] every message passes a dead and a frozen endpoint, compressed, and th
   expect(Math.max(...sizes)).toBeLessThan(1_000);
 });
 
+test("[U10] a refused signature shows the peer's clock, although a proxy has set the header Date", async () => {
+  const refusal = JSON.stringify({
+    __type: 'com.amazon.coral.service#InvalidSignatureException',
+    message:
+      'Signature expired: 20260102T090000Z is now earlier than 20260102T104500Z (20260102T110000Z - 15 min.)',
+  });
+  const endpoints = [await serve((_, response) => response.writeHead(400).end(refusal))];
+  const peers = new PeerConnections('us', [{ region: 'eu', endpoints }], { notice() {}, warn() {} });
+  onTestFinished(() => peers.close());
+  expect(await peers.send('eu', new Uint8Array(1))).toMatchObject({
+    kind: 'refused',
+    time: Date.UTC(2026, 0, 2, 11),
+  });
+});
+
 test('requests for a region that a reloaded file lacks are refused, not served locally', async () => {
   const endpoints = [await serve((_, response) => response.end('{}'))];
   const both = ['ap', 'eu'].map((region) => ({ region, endpoints }));

@@ -289,7 +289,7 @@ function changed(outcome: ReplicaOutcome, table: Table, name: string): Table {
       throw validationError(`Region ${name} has refused the replica: ${outcome.reason}`);
     case 'kept':
       throw validationError(
-        `The replica in ${name} was not deleted: ${outcome.reason}. Correct the entry of ${name} in --peers, or end the replication without that region's consent: flotilla regions remove ${table.spec.name} ${name}`,
+        `The replica in ${name} was not deleted (${outcome.reason}). Correct the entry of ${name} in --peers, or end the replication without that region's consent: flotilla regions remove ${table.spec.name} ${name}`,
       );
     case 'unavailable':
       throw new ApiError(

@@ -230,7 +230,8 @@ export class FeedPusher {
         trouble: failure && (failure.reason ?? failure.kind),
         needsOperator: (failure && needsOperator(failure)) || undefined,
         draining: isDraining(table) ? [table.spec.name] : undefined,
-        skewMs: leadsController ? links.clocks.skewOf(region, clusterClock.now()) : undefined,
+        // A wrong clock may be the cause of the failure, and the leader may not notice it before its next round.
+        skewMs: leadsController || failure ? links.clocks.skewOf(region, clusterClock.now()) : undefined,
         creating: isCreating ? table.spec.name : undefined,
         unheardMs: leadsController && !isCreating ? ageOf(heardAt) : undefined,
       };
