@@ -1,5 +1,7 @@
 import { once } from 'node:events';
 import { createReadStream, statSync } from 'node:fs';
+import { utf8 } from '../base/bytes/index.ts';
+import { receivedItem } from '../cluster/regions/index.ts';
 import {
   type ApiClient,
   clientOn,
@@ -17,8 +19,6 @@ import {
   type UnsentWrite,
   unsentWrites,
 } from '../tools/transfer/index.ts';
-import { utf8 } from '../base/bytes/index.ts';
-import { receivedItem } from '../cluster/regions/index.ts';
 import { credentialsOf } from './credentials.ts';
 import { command } from './endpoint.ts';
 import { fail } from './fail.ts';
@@ -130,7 +130,8 @@ async function* writesIn(file: string, table: string): AsyncGenerator<UnsentWrit
         `${file}, line ${number}: this is not a write to ${table} as regions compare --removed prints it`,
       );
     try {
-      for (const attributes of [write.Key, write.Item ?? {}]) receivedItem(utf8(JSON.stringify(attributes)));
+      for (const attributes of [write.Key, write.Item ?? {}])
+        receivedItem(utf8(JSON.stringify(attributes)));
     } catch (error) {
       throw new Error(`${file}, line ${number}: ${reasonOf(error)}`);
     }

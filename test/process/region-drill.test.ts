@@ -113,7 +113,9 @@ test.runIf(HAS_AWS)(
     ]);
     await put(america, 'reviewed', 'us');
     await expect(
-      run(`sed 's/"S":"eu"/"S":null/' unsent.jsonl > edited; flotilla regions import orders edited`),
+      run(
+        `sed 's/"S":"eu"/"S":null/' unsent.jsonl > edited; flotilla regions import orders edited`,
+      ),
     ).rejects.toThrow(/edited, line \d+: an item is not valid/);
     await run(recovery);
     await run(addition);

@@ -42,7 +42,10 @@ test("[U10] a refused signature shows the peer's clock, although a proxy has set
       'Signature expired: 20260102T090000Z is now earlier than 20260102T104500Z (20260102T110000Z - 15 min.)',
   });
   const endpoints = [await serve((_, response) => response.writeHead(400).end(refusal))];
-  const peers = new PeerConnections('us', [{ region: 'eu', endpoints }], { notice() {}, warn() {} });
+  const peers = new PeerConnections('us', [{ region: 'eu', endpoints }], {
+    notice() {},
+    warn() {},
+  });
   onTestFinished(() => peers.close());
   expect(await peers.send('eu', new Uint8Array(1))).toMatchObject({
     kind: 'refused',

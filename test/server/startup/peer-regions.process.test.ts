@@ -248,6 +248,8 @@ test('[U8] regions need the right key and authority, and calls for a replica lea
   await expect(toSource.call('UpdateTable', deletion('third'))).rejects.toThrow('is signed for');
   await toSource.call('UpdateTable', deletion(eu.name));
   await until('the source has no replica', async () => !(await describe(toSource)).Replicas);
+  // The table's own resource then deletes the replica once more.
+  await expect(replica('Delete')).rejects.toThrow('action of the request was not found');
 });
 
 test('mistakes in the file of the peers are named, and its secrets are not', async () => {

@@ -210,8 +210,9 @@ function liveMembers({ replication }: Table): readonly ReplicaMember[] {
 function memberIn(table: Table, name: string): ReplicaMember {
   const member = liveMembers(table).find((one) => one.region === name);
   if (member) return member;
+  // DynamoDB has both wordings. Terraform deletes a replica twice, and accepts only the last sentence.
   throw validationError(
-    `Update global table operation failed because one or more replicas were not part of the global table. Please retry the request without these replicas: [${name}].`,
+    `Update global table operation failed because one or more replicas were not part of the global table. Please retry the request without these replicas: [${name}]. Replica specified in the Replica Update or Replica Delete action of the request was not found.`,
   );
 }
 

@@ -231,7 +231,8 @@ export class FeedPusher {
         needsOperator: (failure && needsOperator(failure)) || undefined,
         draining: isDraining(table) ? [table.spec.name] : undefined,
         // A wrong clock may be the cause of the failure, and the leader may not notice it before its next round.
-        skewMs: leadsController || failure ? links.clocks.skewOf(region, clusterClock.now()) : undefined,
+        skewMs:
+          leadsController || failure ? links.clocks.skewOf(region, clusterClock.now()) : undefined,
         creating: isCreating ? table.spec.name : undefined,
         unheardMs: leadsController && !isCreating ? ageOf(heardAt) : undefined,
       };
