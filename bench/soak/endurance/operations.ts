@@ -51,7 +51,12 @@ export async function replaceNode({ deployment, violations }: Scene, old: Member
 }
 
 /** Adds a third index to the orders, which a tenth of them are in. It first deletes the one that an earlier event has added. */
-export async function addIndex({ deployment: { main }, shop, violations }: Scene): Promise<void> {
+export async function addIndex({
+  deployment: { main },
+  shop,
+  violations,
+  output,
+}: Scene): Promise<void> {
   const index = indexOn('coupon');
   const { IndexName } = index;
   const { TableName, AttributeDefinitions } = definitionOf('orders', 'coupon');
@@ -71,6 +76,7 @@ export async function addIndex({ deployment: { main }, shop, violations }: Scene
     'ACTIVE',
   );
   shop.orders.indexed.add('coupon');
+  output.say('the index is active, and the doctor compares it');
   for (const complaint of await complaintsOf(main, '--checks', 'indexes', '--table', TableName))
     violations.add('indexes', complaint);
 }
