@@ -70,7 +70,8 @@ test('OpenTofu manages both kinds of replicas with the policy replicate', {
     TF_INPUT: '0',
     CHECKPOINT_DISABLE: '1',
   };
-  await us.shell('tofu init; tofu apply -auto-approve; tofu plan -detailed-exitcode', us.root, env);
+  for (const command of ['init', 'apply -auto-approve', 'plan -detailed-exitcode'])
+    await us.shell(`tofu ${command}`, us.root, env);
   expect(await eu.api().tableNames()).toEqual(['apart', 'inline']);
   await us.shell('tofu destroy -auto-approve', us.root, env);
   for (const region of [us, eu]) expect(await region.api().tableNames()).toEqual([]);
