@@ -12,10 +12,11 @@ import {
 import { failureError } from '../../../src/api/dynamodb/plan/table.ts';
 import { TestApi } from './helpers.ts';
 
+// The table has the errors of DynamoDB. Those in kms.ts belong to another service.
 const source = ['src/server/auth', 'src/api/dynamodb', 'src/server/http']
   .flatMap((room) =>
     readdirSync(room, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile() && entry.name !== 'errors.ts')
+      .filter((entry) => entry.isFile() && !['errors.ts', 'kms.ts'].includes(entry.name))
       .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8')),
   )
   .concat(
