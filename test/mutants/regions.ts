@@ -163,7 +163,7 @@ export const REGION_MUTANTS: readonly Mutant[] = [
     test: { file: DISASTERS, name: 'two hours ahead' },
     rule: 'U10',
     file: 'cluster/jobs/regions/expiry-guard.ts',
-    from: 'links.clocks.latestOf(peers) ?? now',
-    to: 'now + peers.length',
+    from: 'Math.min(now, ofPeers)',
+    to: 'now',
   },
 ];

@@ -24,8 +24,10 @@ const pad = (bytes: number) => ({ pad: { S: 'x'.repeat(bytes) } });
 
 async function restart({ worlds }: Regions, region: string, wallErrorMs = 0): Promise<void> {
   const world = worlds.world(region);
-  world.kill('n1');
-  world.machine('n1').wallErrorMs = wallErrorMs;
+  for (const machine of world.machines) {
+    world.kill(machine.name);
+    machine.wallErrorMs = wallErrorMs;
+  }
   await world.start();
 }
 
@@ -152,6 +154,21 @@ describe('expiry', () => {
     await regions.pass(2_000);
     return regions;
   }
+
+  test('[U10] a node that has never read the clock of a peer does not expire by its own', async () => {
+    const regions = await withLease(HOUR_MS, { nodes: 3 });
+    await restart(regions, 'west', 2 * HOUR_MS);
+    await regions.pass(6_000);
+    regions.worlds.isolate('west');
+    const world = regions.worlds.world('west');
+    for (const { name } of world.machines) {
+      world.kill(name);
+      await world.start();
+      await regions.pass(3_000);
+    }
+    await regions.pass(15_000);
+    expect(await regions.values('west')).toEqual({ lease: 'a' });
+  });
 
   test('[U10] a standby whose clock is two hours ahead deletes nothing, and the doctor names its clock', async () => {
     const regions = await withLease(HOUR_MS);

@@ -1,4 +1,4 @@
-import type { Timestamp } from '../../../base/ports/index.ts';
+import { type Timestamp, toMs } from '../../../base/ports/index.ts';
 import {
   expiryTimestampOf,
   isDraining,
@@ -27,6 +27,8 @@ interface Check {
   readonly restartedAt: number | undefined;
   /** The newest setting for time to live that a peer has named. Undefined: none has. */
   readonly newest: Timestamp | undefined;
+  /** Added to the monotonic clock, it gives a time that a peer's clock has reached, according to its reports. */
+  readonly reportedOffset: number;
 }
 
 /** Keeps a region with a wrong clock or outdated settings from expiring the items of a global table (U10). */
@@ -55,9 +57,12 @@ export class ExpiryGuard {
     const ageMs = clock.monotonic() - (check?.at ?? Number.NEGATIVE_INFINITY);
     if (ageMs > REFRESH_MS) runner.begin(`${id} peers`, () => this.#ask(table));
     if (!check || ageMs > VALID_MS) return undefined;
-    return isOutdated(table, check)
+    // Another node may have reached the peers, while this one has never read their clocks.
+    const ofPeers =
+      links.clocks.latestOf(peers) ?? Math.floor(check.reportedOffset + clock.monotonic());
+    return isOutdated(table, check) || !Number.isFinite(ofPeers)
       ? undefined
-      : Math.min(now, links.clocks.latestOf(peers) ?? now);
+      : Math.min(now, ofPeers);
   }
 
   /** Whether expiry is suspended because the peers have been asked in vain. */
@@ -77,8 +82,14 @@ export class ExpiryGuard {
     );
     for (const id of this.#checks.keys())
       if (!recordWith(this.#node.map.tables, id)) this.#checks.delete(id);
+    const at = clock.monotonic();
+    const offsets = (table.replication?.peers ?? [])
+      .filter(({ delivered }) => delivered > 0)
+      .map(({ delivered }) => toMs(delivered) - at);
+    const known = this.#checks.get(table.id)?.reportedOffset ?? Number.NEGATIVE_INFINITY;
     this.#checks.set(table.id, {
-      at: clock.monotonic(),
+      at,
+      reportedOffset: Math.max(known, ...offsets),
       restartedAt: ownMember(table)?.restartedAt,
       newest: named.length > 0 ? Math.max(...named) : undefined,
     });
