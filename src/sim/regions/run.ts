@@ -341,11 +341,14 @@ class RegionRun {
    * found out.
    */
   async #lose(region: string, via: string): Promise<void> {
-    await this.#until(() => this.#tableIn(region) !== undefined);
-    const uuid = this.#tableIn(region)?.uuid;
+    let uuid: string | undefined;
     const isPeerOf = (name: string) =>
       this.#tableIn(name)?.replication?.peers.some((peer) => peer.uuid === uuid) ?? true;
-    await this.#until(() => REGIONS.every((name) => name === region || isPeerOf(name)));
+    // A node that has just restarted may still have the map of the region's previous replica.
+    await this.#until(() => {
+      uuid = this.#tableIn(region)?.uuid;
+      return uuid !== undefined && REGIONS.every((name) => name === region || isPeerOf(name));
+    });
     this.#regions.cut(region, via);
     await this.#pause(this.#random.between(0, 4_000));
     this.#clients.regions.delete(region);
