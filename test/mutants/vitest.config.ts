@@ -13,6 +13,7 @@ export default defineConfig({
     include: ['test/**/*.test.ts'],
     server: { deps: { external: [/\/dist\//] } },
     pool: 'threads',
-    testTimeout: 120_000,
+    // A timeout on a busy machine would count as finding the mutant.
+    testTimeout: 3_600_000,
   },
 });
