@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { utf8, utf8Text } from '../../src/base/bytes/index.ts';
+import { CLOCK_ERROR_MS, fromMs } from '../../src/base/ports/index.ts';
 import { decodeMessage } from '../../src/cluster/regions/index.ts';
 import { ClusterClient, ControllerClient } from '../../src/cluster/router/index.ts';
 import { Administration } from '../../src/cluster/service/administration.ts';
@@ -155,7 +156,7 @@ describe('expiry', () => {
     return regions;
   }
 
-  test('[U10] a node that has never read the clock of a peer does not expire by its own', async () => {
+  test('[U10] a node that has never read the clock of a peer neither expires items nor closes timestamps by its own', async () => {
     const regions = await withLease(HOUR_MS, { nodes: 3 });
     await restart(regions, 'west', 2 * HOUR_MS);
     await regions.pass(6_000);
@@ -168,6 +169,9 @@ describe('expiry', () => {
     }
     await regions.pass(15_000);
     expect(await regions.values('west')).toEqual({ lease: 'a' });
+    expect(regions.table('west')?.replication?.sealed).toBeLessThan(
+      fromMs(regions.worlds.time.wall + CLOCK_ERROR_MS),
+    );
   });
 
   test('[U10] a standby whose clock is two hours ahead deletes nothing, and the doctor names its clock', async () => {

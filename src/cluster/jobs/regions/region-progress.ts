@@ -1,4 +1,4 @@
-import { CLOCK_ERROR_MS, fromMs, wait } from '../../../base/ports/index.ts';
+import { CLOCK_ERROR_MS, fromMs, toMs, wait } from '../../../base/ports/index.ts';
 import {
   isUnconfirmed,
   lookupOf,
@@ -213,9 +213,15 @@ export class RegionProgress {
   /** The closed timestamp never regresses, so it must not follow a clock that is far ahead of all peers. */
   #plausibleTime(table: Table): number {
     const now = this.#node.clusterClock.now();
-    const ofPeers = this.#context.links.clocks.latestOf(table.replication?.peers ?? []);
-    if (ofPeers === undefined) return isUnconfirmed(table) ? 0 : now;
-    return Math.min(now, ofPeers + CLOCK_ERROR_MS);
+    const { clocks, regions } = this.#context.links;
+    const peers = table.replication?.peers ?? [];
+    const ofPeers = clocks.latestOf(peers);
+    if (ofPeers !== undefined) return Math.min(now, ofPeers + CLOCK_ERROR_MS);
+    if (isUnconfirmed(table)) return 0;
+    if (regions?.local) return now;
+    // This node has never read the clock of a peer, but their reports show times that they have reached.
+    const reported = Math.max(...peers.map(({ delivered }) => delivered));
+    return Math.min(now, Math.floor(toMs(reported)) + CLOCK_ERROR_MS);
   }
 
   /** Under steady writes, the records of a survey are confirmed only by a later one. */
