@@ -1,16 +1,15 @@
-import { utf8Text } from '../../base/bytes/index.ts';
 import { InvariantError } from '../../base/invariant/index.ts';
 import { DiskError } from '../../base/ports/index.ts';
-import {
-  type Config,
-  type Index,
-  type Message,
+import type {
+  Config,
+  Index,
+  Message,
   Raft,
-  type RaftStatus,
-  type RaftView,
-  type Ready,
-  type ReplicaId,
-  type Term,
+  RaftStatus,
+  RaftView,
+  Ready,
+  ReplicaId,
+  Term,
 } from '../../raft/index.ts';
 import { EngineDamagedError, type ReplicaState } from '../../storage/engine/index.ts';
 import type { LogHardState } from '../../storage/log/index.ts';
@@ -18,11 +17,12 @@ import { Applier } from './applier.ts';
 import type { ApplySlice } from './apply-slice.ts';
 import { Backlog } from './backlog.ts';
 import { CatchUp } from './catch-up.ts';
-import { CONFIG_KEY, Compaction } from './compaction.ts';
+import { Compaction } from './compaction.ts';
 import { EarlyCampaign } from './early-campaign.ts';
 import { FollowerFlowControl } from './follower-flow-control.ts';
 import { Lag } from './lag.ts';
 import { electionCalls, type MemberPlan, nextMembership } from './membership.ts';
+import { openRaft } from './open-raft.ts';
 import {
   type EntryName,
   LIMITS,
@@ -31,18 +31,10 @@ import {
   type ReplicaOptions,
 } from './options.ts';
 import { ProposalLimits } from './proposal-limits.ts';
-import { reconcile } from './reconcile.ts';
 import { isSnapshotAwaited } from './retention.ts';
 import type { PieceRequest } from './snapshot-pieces.ts';
 import { Snapshots } from './snapshots.ts';
-import {
-  APPEND_BYTES_MAX,
-  ELECTION_TICKS,
-  HEARTBEAT_TICKS,
-  INFLIGHT_BYTES_MAX,
-  INFLIGHT_PER_SEGMENT,
-  QUIESCE_TICKS,
-} from './tuning.ts';
+import { ELECTION_TICKS } from './tuning.ts';
 import { type ProposalResult, Proposals, Reads } from './waiters.ts';
 import { writeSteps } from './write-steps.ts';
 
@@ -78,7 +70,7 @@ export class Replica {
   #closed = false;
 
   constructor(options: ReplicaOptions) {
-    const { host, group, id, incarnation, machine, state } = options;
+    const { host, group, id, machine, state } = options;
     this.group = group;
     this.id = id;
     this.#host = host;
@@ -91,41 +83,7 @@ export class Replica {
     this.#flowControl = new FollowerFlowControl(host.clock, ELECTION_TICKS);
     const backlog = this.#backlog;
     this.#admission = new ProposalLimits({ log: host.log, state, backlog, unappliedBytesMax });
-    const { hardState, compacted, stored, entries, reset } = reconcile(
-      id,
-      state,
-      options.recovered,
-      options.quarantine > 0,
-    );
-    const { segmentBytes } = host.log;
-    const inflightBytesMax = Math.min(INFLIGHT_BYTES_MAX, segmentBytes * INFLIGHT_PER_SEGMENT);
-    if (reset) host.log.append(id, { reset, hardState }, () => {});
-    const kept = state.get(CONFIG_KEY);
-    const config = kept ? (JSON.parse(utf8Text(kept)) as Config) : options.initialConfig;
-    this.#raft = new Raft({
-      id,
-      incarnation,
-      config,
-      hardState,
-      entries,
-      compacted,
-      stored,
-      applied: state.appliedIndex,
-      electionTicks: ELECTION_TICKS,
-      heartbeatTicks: HEARTBEAT_TICKS,
-      quiesceTicks: options.quiesces ? QUIESCE_TICKS : 0,
-      preVote: true,
-      checkQuorum: true,
-      appendEmptyEntry: true,
-      appendBytesMax: Math.min(APPEND_BYTES_MAX, inflightBytesMax / 2),
-      inflightBytesMax,
-      uncommittedBytesMax: this.#limits.uncommittedBytesMax,
-      randomBelow: (n) => host.random.uint32() % n,
-      canVote: config.incoming.length > 0,
-      quarantine: options.quarantine,
-      contacts: options.contacts,
-      isBusy: options.isUrgent ? undefined : () => host.priorities.isBusy,
-    });
+    this.#raft = openRaft(options, this.#limits);
     this.#early = new EarlyCampaign(this.#raft, options.isPreferredLeader);
     this.#applier = new Applier(options, this.#raft, backlog, this.#proposals);
     this.#reads = new Reads(1 + host.random.uint32());
