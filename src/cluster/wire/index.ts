@@ -18,7 +18,8 @@ export {
   type Progress,
   type Witnessed,
 } from './hello.ts';
-export type { DiskState, Responder } from './link.ts';
+export type { Responder } from './link.ts';
 export { TURNS_PER_TRIP } from './link-probe.ts';
+export type { DiskState } from './peer-reports.ts';
 export { type PeerReply, Peers } from './peers.ts';
 export { Relay } from './relay.ts';

@@ -1,5 +1,4 @@
 import { type ByteReader, type ByteWriter, MalformedError, utf8 } from '../../base/bytes/index.ts';
-import { SequenceMap } from '../../base/collections/index.ts';
 import { supports } from '../../base/levels/index.ts';
 import { type Buggify, type Clock, type Connection, NEVER } from '../../base/ports/index.ts';
 import type {
@@ -12,6 +11,22 @@ import type {
 import { FrameReader, FrameWriter, NO_CLUSTER, OtherProtocolError } from './frame.ts';
 import { type Hello, newestLevelOf, type PeerRejection, readHello, readRefusal } from './hello.ts';
 import { LinkProbe } from './link-probe.ts';
+import {
+  DISK_STATE,
+  HEALTH,
+  HEARTBEAT_RESPONSES,
+  HEARTBEATS,
+  HELLO,
+  JOURNAL_ROOM,
+  POSITION,
+  PROBE,
+  RAFT,
+  REFUSAL,
+  REPLY,
+  REQUEST,
+} from './message-kinds.ts';
+import { PeerReports } from './peer-reports.ts';
+import { PendingRequests } from './pending-requests.ts';
 import { readRaftMessage, writeRaftMessage } from './raft-codec.ts';
 
 /** The interval at which links check the time, in milliseconds. */
@@ -43,27 +58,6 @@ const DEFERRABLE: ReadonlySet<Message['type']> = new Set([
 /** The delay of a message that the simulator makes late, in milliseconds. */
 const LATE_MS = 30;
 
-const HELLO = 1;
-const REFUSAL = 2;
-const RAFT = 3;
-const HEARTBEATS = 4;
-const HEARTBEAT_RESPONSES = 5;
-const REQUEST = 6;
-const REPLY = 7;
-const HEALTH = 8;
-/** The progress of the sender's log. It is sent only to peers whose hello has `progress`. Older builds would take it for damage. */
-const POSITION = 9;
-/** The state of the sender's disk. It is sent only to peers whose hello has `levels`, for the same reason. */
-const DISK_STATE = 10;
-/** The size that the journal of a group may have on the sender's disk. It is sent only to peers that know the feature `journal-room`. */
-const JOURNAL_ROOM = 11;
-/** See link-probe.ts. It is sent only if both sides know the feature `link-probes`. */
-const PROBE = 12;
-
-/** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
-const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
-export type DiskState = (typeof DISK_STATES)[number];
-
 /** Writes the response to a request. Must be called once, within the request handler or later. */
 export type Responder = (write: (writer: ByteWriter) => void) => void;
 
@@ -93,13 +87,6 @@ export interface LinkHandler {
   onQueued(): void;
 }
 
-interface PendingRequest {
-  readonly expiresAt: number;
-  readonly isWatched: boolean;
-  /** Called with undefined if it is not known whether the request was executed. */
-  readonly settle: (reply: ByteReader | undefined) => void;
-}
-
 /**
  * One connection to one peer. It collects everything for the peer into one frame per turn, and decodes the peer's frames.
  *
@@ -107,19 +94,22 @@ interface PendingRequest {
  * breaks, the peer becomes silent, or the request times out.
  */
 export class Link {
+  readonly reports = new PeerReports(
+    () => this.#peer,
+    (kind, write) => this.#add(kind, write),
+  );
   readonly #clock: Clock;
   readonly #connection: Connection;
   readonly #handler: LinkHandler;
   readonly #buggify: Buggify;
   readonly #reader = new FrameReader();
   readonly #writer = new FrameWriter();
-  readonly #requests = new SequenceMap<PendingRequest>();
+  readonly #requests = new PendingRequests();
   readonly #heartbeats: { group: number; message: Heartbeat | Quiesce }[] = [];
   readonly #heartbeatResponses: { group: number; message: HeartbeatResponse }[] = [];
   #queued = 0;
   #queuedAt = 0;
   #hasUrgent = false;
-  #nextRequest = 1;
   #clusterId: string;
   #peer: Hello | undefined;
   #knowsProbes = false;
@@ -130,12 +120,7 @@ export class Link {
   #sentSinceTick = false;
   #silent = false;
   #closed = false;
-  #canLead = true;
-  #diskState: DiskState = 'roomy';
-  #journalRoom: number | undefined;
   #sentPosition = -1;
-  /** Undefined until the disk of this node has lacked room. */
-  #sentDiskState: DiskState | undefined;
   /** The idle time after which a bulk stream is closed, in milliseconds. Undefined for a main stream. */
   #idleMs: number | undefined;
 
@@ -190,38 +175,6 @@ export class Link {
     return this.#hasUrgent || this.#writer.length >= URGENT_BYTES;
   }
 
-  /** Whether the peer can lead groups. This is true until it reports otherwise (R8). */
-  get canLead(): boolean {
-    return this.#canLead;
-  }
-
-  /** Tells the peer whether this node can lead groups. */
-  sendHealth(canLead: boolean): void {
-    if (this.#peer) this.#add(HEALTH, (writer) => writer.boolean(canLead));
-  }
-
-  /** The peer's last report about its disk (L4). */
-  get diskState(): DiskState {
-    return this.#diskState;
-  }
-
-  sendDiskState(state: DiskState): void {
-    if (!this.#peer?.levels) return;
-    this.#sentDiskState = state;
-    const isKnown = state !== 'crowded' || supports(newestLevelOf(this.#peer), 'crowded-disks');
-    this.#add(DISK_STATE, (writer) => writer.u8(DISK_STATES.indexOf(isKnown ? state : 'roomy')));
-  }
-
-  /** The size in bytes that the journal of a group may have on the peer's disk (Y5). Undefined if the peer has not said. */
-  get journalRoom(): number | undefined {
-    return this.#journalRoom;
-  }
-
-  sendJournalRoom(bytes: number): void {
-    if (this.#peer && supports(newestLevelOf(this.#peer), 'journal-room'))
-      this.#add(JOURNAL_ROOM, (writer) => writer.varint(bytes));
-  }
-
   /** The node has joined a cluster. From now on, frames have the cluster's id. */
   joinCluster(clusterId: string): void {
     this.#clusterId = clusterId;
@@ -270,8 +223,11 @@ export class Link {
     isWatched = false,
   ): boolean {
     if (this.#isCongested) return false;
-    const id = this.#nextRequest++;
-    this.#requests.set(id, { expiresAt: this.#clock.monotonic() + timeoutMs, isWatched, settle });
+    const id = this.#requests.add({
+      expiresAt: this.#clock.monotonic() + timeoutMs,
+      isWatched,
+      settle,
+    });
     if (isWatched) this.#probe?.watch();
     this.#add(REQUEST, (writer) => write(writer.varint(id).u8(service)));
     return true;
@@ -319,21 +275,20 @@ export class Link {
     // The main stream decides whether the peer is reachable.
     if (this.#idleMs !== undefined) {
       if (silentMs > this.#idleMs) this.close();
-      else this.#failRequests(({ expiresAt }) => expiresAt <= now);
+      else this.#requests.failExpired(now);
       return;
     }
-    // The peer would refuse writes for ever if it missed that there is room again.
-    if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);
+    this.reports.tick();
     if (!this.#sentSinceTick && this.#peer) this.#send();
     this.#sentSinceTick = false;
     if (silentMs > (this.#isSuspect ? SUSPECT_GIVE_UP_MS : GIVE_UP_MS)) {
       this.close();
     } else if (silentMs > SILENCE_MS && !this.#silent) {
       this.#silent = true;
-      this.#failRequests(() => true);
+      this.#requests.failAll();
       this.#handler.onSilent();
     } else {
-      this.#failRequests(({ expiresAt }) => expiresAt <= now);
+      this.#requests.failExpired(now);
     }
   }
 
@@ -350,7 +305,7 @@ export class Link {
     if (isSuspect === this.#isSuspect || this.#closed) return;
     this.#isSuspect = isSuspect;
     this.#handler.onSuspicion?.(isSuspect);
-    if (isSuspect) this.#failRequests(({ isWatched }) => isWatched);
+    if (isSuspect) this.#requests.failWatched();
   }
 
   /** May be called more than once. */
@@ -371,14 +326,8 @@ export class Link {
   #onGone(refused: boolean): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#failRequests(() => true);
+    this.#requests.failAll();
     this.#handler.onDown(refused);
-  }
-
-  #failRequests(which: (request: PendingRequest) => boolean): void {
-    for (const [id, request] of this.#requests.entries()) {
-      if (which(request)) this.#requests.take(id)?.settle(undefined);
-    }
   }
 
   #add(kind: number, write: (writer: ByteWriter) => void): void {
@@ -474,26 +423,17 @@ export class Link {
         });
         break;
       }
-      case REPLY: {
-        const request = this.#requests.take(reader.varint());
-        if (request) settleWith(request, reader);
+      case REPLY:
+        this.#requests.settle(reader.varint(), reader);
         break;
-      }
       case PROBE:
         this.#probe?.read(reader, this.#clock.monotonic());
         this.#followProbe();
         break;
       case HEALTH:
-        this.#canLead = reader.boolean();
-        break;
-      case DISK_STATE: {
-        const state = DISK_STATES[reader.u8()];
-        if (state === undefined) throw new MalformedError('unknown state of a disk');
-        this.#diskState = state;
-        break;
-      }
+      case DISK_STATE:
       case JOURNAL_ROOM:
-        this.#journalRoom = reader.varint();
+        this.reports.receive(kind, reader);
         break;
       case POSITION:
         this.#handler.onPosition(reader.varint(), reader.varint());
@@ -527,14 +467,4 @@ export class Link {
 
 function knowsProbes(hello: Hello): boolean {
   return hello.stream === 'main' && supports(newestLevelOf(hello), 'link-probes');
-}
-
-/** Settles a request. A response that cannot be read counts as none. */
-function settleWith(request: PendingRequest, reply: ByteReader): void {
-  try {
-    request.settle(reply);
-  } catch (error) {
-    request.settle(undefined);
-    throw error;
-  }
 }

@@ -15,7 +15,8 @@ import { AddressBook, type PeerAddress } from './address-book.ts';
 import { dialBulk } from './bulk.ts';
 import { NO_CLUSTER } from './frame.ts';
 import type { Hello, PeerRejection, Stream } from './hello.ts';
-import { type DiskState, LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
+import { LINK_TICK_MS, Link, type LinkHandler, type Responder } from './link.ts';
+import type { DiskState } from './peer-reports.ts';
 import { SendQueue } from './send-queue.ts';
 
 const MISSED = {
@@ -230,37 +231,37 @@ export class Peers {
   /** Whether the peer is connected and has not reported that it cannot lead groups. */
   canLead(name: string): boolean {
     const link = this.#links.get(name);
-    return link?.isUp === true && !link.isSuspect && link.canLead;
+    return link?.isUp === true && !link.isSuspect && link.reports.canLead;
   }
 
   /** Tells all peers whether this node can lead groups, including those that connect later. */
   sendHealth(canLead: boolean): void {
     this.#fit = canLead;
-    for (const link of this.#links.values()) link.sendHealth(canLead);
+    for (const link of this.#links.values()) link.reports.sendHealth(canLead);
   }
 
   /** The peer's last report about its disk. Undefined if it is not connected. */
   diskState(name: string): DiskState | undefined {
     const link = this.#links.get(name);
-    return link?.isUp ? link.diskState : undefined;
+    return link?.isUp ? link.reports.diskState : undefined;
   }
 
   /** Tells all peers the state of this node's disk, including those that connect later. */
   sendDiskState(state: DiskState): void {
     this.#diskState = state;
-    for (const link of this.#links.values()) link.sendDiskState(state);
+    for (const link of this.#links.values()) link.reports.sendDiskState(state);
   }
 
-  /** See `Link.journalRoom`. Undefined also if the peer is not connected. */
+  /** See `PeerReports.journalRoom`. Undefined also if the peer is not connected. */
   journalRoom(name: string): number | undefined {
     const link = this.#links.get(name);
-    return link?.isUp ? link.journalRoom : undefined;
+    return link?.isUp ? link.reports.journalRoom : undefined;
   }
 
   /** Sends the space for journals to all peers, including those that connect later. */
   sendJournalRoom(bytes: number): void {
     this.#journalRoom = bytes;
-    for (const link of this.#links.values()) link.sendJournalRoom(bytes);
+    for (const link of this.#links.values()) link.reports.sendJournalRoom(bytes);
   }
 
   sendRaft(name: string, group: number, message: Message): void {
@@ -415,9 +416,9 @@ export class Peers {
         // This runs after the link has stored the hello, so that the handler can send messages on it.
         clock.endOfTurn(() => {
           if (this.#links.get(greeting.name) !== link) return;
-          if (!this.#fit) link.sendHealth(false);
-          if (this.#diskState !== 'roomy') link.sendDiskState(this.#diskState);
-          if (this.#journalRoom !== undefined) link.sendJournalRoom(this.#journalRoom);
+          if (!this.#fit) link.reports.sendHealth(false);
+          if (this.#diskState !== 'roomy') link.reports.sendDiskState(this.#diskState);
+          if (this.#journalRoom !== undefined) link.reports.sendJournalRoom(this.#journalRoom);
           handler.onUp(greeting);
         });
         return undefined;

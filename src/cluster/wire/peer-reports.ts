@@ -1,0 +1,85 @@
+import { type ByteReader, type ByteWriter, MalformedError } from '../../base/bytes/index.ts';
+import { supports } from '../../base/levels/index.ts';
+import { type Hello, newestLevelOf } from './hello.ts';
+import { DISK_STATE, HEALTH, JOURNAL_ROOM } from './message-kinds.ts';
+
+/** In the order of their codes. Builds before level 4 know the first two. `crowded`: a burst of writes would fill the disk (Q1). */
+const DISK_STATES = ['roomy', 'full', 'crowded'] as const;
+export type DiskState = (typeof DISK_STATES)[number];
+
+type ReportKind = typeof HEALTH | typeof DISK_STATE | typeof JOURNAL_ROOM;
+type SendReport = (kind: ReportKind, write: (writer: ByteWriter) => void) => void;
+
+/**
+ * Exchanges health and disk space with the peer of one link. It keeps the peer's latest reports, and sends only the reports that the
+ * peer's build can decode. Nothing is sent before the handshake.
+ */
+export class PeerReports {
+  readonly #peer: () => Hello | undefined;
+  readonly #send: SendReport;
+  #canLead = true;
+  #diskState: DiskState = 'roomy';
+  #journalRoom: number | undefined;
+  /** Undefined until this node has run low on disk space. */
+  #sentDiskState: DiskState | undefined;
+
+  constructor(peer: () => Hello | undefined, send: SendReport) {
+    this.#peer = peer;
+    this.#send = send;
+  }
+
+  /** Whether the peer can lead groups. This is true until it reports otherwise (R8). */
+  get canLead(): boolean {
+    return this.#canLead;
+  }
+
+  /** The peer's last report about its disk (L4). */
+  get diskState(): DiskState {
+    return this.#diskState;
+  }
+
+  /** The maximum size of a group's journal on the peer's disk, in bytes (Y5). Undefined if the peer has not reported it. */
+  get journalRoom(): number | undefined {
+    return this.#journalRoom;
+  }
+
+  sendHealth(canLead: boolean): void {
+    if (this.#peer()) this.#send(HEALTH, (writer) => writer.boolean(canLead));
+  }
+
+  sendDiskState(state: DiskState): void {
+    const peer = this.#peer();
+    if (!peer?.levels) return;
+    this.#sentDiskState = state;
+    const isKnown = state !== 'crowded' || supports(newestLevelOf(peer), 'crowded-disks');
+    this.#send(DISK_STATE, (writer) => writer.u8(DISK_STATES.indexOf(isKnown ? state : 'roomy')));
+  }
+
+  sendJournalRoom(bytes: number): void {
+    const peer = this.#peer();
+    if (peer && supports(newestLevelOf(peer), 'journal-room'))
+      this.#send(JOURNAL_ROOM, (writer) => writer.varint(bytes));
+  }
+
+  /** Resends the disk state. The peer would refuse writes forever if it missed the report that space is available again. */
+  tick(): void {
+    if (this.#sentDiskState !== undefined) this.sendDiskState(this.#sentDiskState);
+  }
+
+  receive(kind: ReportKind, reader: ByteReader): void {
+    switch (kind) {
+      case HEALTH:
+        this.#canLead = reader.boolean();
+        break;
+      case DISK_STATE: {
+        const state = DISK_STATES[reader.u8()];
+        if (state === undefined) throw new MalformedError('unknown state of a disk');
+        this.#diskState = state;
+        break;
+      }
+      case JOURNAL_ROOM:
+        this.#journalRoom = reader.varint();
+        break;
+    }
+  }
+}
