@@ -1,0 +1,30 @@
+import type { VirtualTime } from '../virtual-time.ts';
+
+/** Lets the steps of a scenario wait in virtual time, and records them for the report. */
+export class RunTimeline {
+  readonly events: string[] = [];
+  /** How often each event was passed to {@link count}. */
+  readonly counts = new Map<string, number>();
+  readonly #time: VirtualTime;
+
+  constructor(time: VirtualTime) {
+    this.#time = time;
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    while (!condition()) await this.pause(200);
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#time.after(ms, resolve));
+  }
+
+  note(text: string): void {
+    this.events.push(`${Math.round(this.#time.now)} ms: ${text}`);
+  }
+
+  count(what: string): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+    this.note(what);
+  }
+}
