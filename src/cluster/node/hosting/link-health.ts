@@ -67,11 +67,11 @@ export class LinkHealth {
       .map((node) => this.#measure(node, own))
       .filter((one) => one !== undefined);
     this.#report(others, measured);
-    this.#isIsolated = 2 * failing.length > others.length;
+    const isMajority = ({ length }: readonly unknown[]) => 2 * length > others.length;
+    this.#isIsolated = isMajority(failing);
     // With only two hosts, neither can be identified as the outlier.
     if (new Set(others.map(hostOf)).size < 2) return undefined;
-    const isMost = ({ length }: readonly unknown[]) => 2 * length > others.length;
-    if (isMost(others.filter(({ name }) => this.#peers.isSuspect(name))))
+    if (isMajority(others.filter(({ name }) => this.#peers.isSuspect(name))))
       return { kind: 'cut-off', reason: 'its links to most other nodes have failed' };
 
     const exceeds = (ms: number, { peerDelayMs, queuedMs }: Measured) =>
@@ -80,7 +80,7 @@ export class LinkHealth {
     const slow = measured.filter((one) => exceeds(one.delayMs, one));
     const typical = lowerMedian(slow.sort((a, b) => a.delayMs - b.delayMs));
     // A lossy link alternates between being slow, suspect and reconnected.
-    const isOutlier = typical !== undefined && isMost([...slow, ...failing]);
+    const isOutlier = typical !== undefined && isMajority([...slow, ...failing]);
     this.#outlierSince = isOutlier ? (this.#outlierSince ?? now) : undefined;
     if (!typical || now - (this.#outlierSince ?? now) < REPORT_DELAY_MS + typical.tripMs / 2)
       return undefined;
