@@ -127,7 +127,7 @@ export class History {
     if (!region.hasFeeds(shard) && holds('a copy waits until the shard has the feeds of the map'))
       return;
     const number = region.shards.indexOf(shard);
-    const closed = shard.settings?.sealed ?? NONE;
+    const closed = shard.settings?.closed ?? NONE;
     for (const [id, { copy, complete }] of region.peers) {
       if (!copy?.left.has(number)) continue;
       const changes = [...shard.versions]

@@ -51,7 +51,7 @@ export class Region {
   offset = 0;
   /** The region has been lost or removed, or has given up its incomplete replica. */
   isGone = false;
-  #sealed = 0;
+  #closed = 0;
   #complete = NONE;
   #floor = NONE;
   #attempts = 0;
@@ -77,7 +77,7 @@ export class Region {
 
   configure(shard: Shard): void {
     if (this.members.size > 1)
-      shard.settings = { peers: [...this.peers.keys()], sealed: this.#sealed, floor: this.#floor };
+      shard.settings = { peers: [...this.peers.keys()], closed: this.#closed, floor: this.#floor };
   }
 
   /** Whether a report of this region is answered with its removal. */
@@ -161,7 +161,7 @@ export class Region {
   round(time: number): Map<number, Report> {
     const holds = this.#holds;
     const earlier = this.#survey;
-    const resolved = Math.min(...this.shards.map(({ settings }) => settings?.sealed ?? NONE));
+    const resolved = Math.min(...this.shards.map(({ settings }) => settings?.closed ?? NONE));
     const ends = this.shards.map(
       (shard) => new Map([...this.peers.keys()].map((id) => [id, shard.feed(id).records.length])),
     );
@@ -191,12 +191,12 @@ export class Region {
     const holds = this.#holds;
     const peers = [...this.peers.values()];
     const completes = peers.map(({ complete }) => complete);
-    const least = holds('a new replica seals above every complete')
+    const least = holds('a new replica closes a timestamp above every complete')
       ? Math.max(NONE, ...completes)
       : NONE;
     const delivered = Math.min(...peers.map((peer) => peer.delivered));
-    this.#sealed = Math.max(this.#sealed, time, least);
-    this.#complete = Math.max(this.#complete, Math.min(this.#sealed, delivered));
+    this.#closed = Math.max(this.#closed, time, least);
+    this.#complete = Math.max(this.#complete, Math.min(this.#closed, delivered));
     const others = holds('the floor is the lowest complete of all members') ? completes : [];
     this.#floor = Math.max(this.#floor, Math.min(this.#complete, ...others));
     if (delivered > NONE && resolved > NONE && resolved >= least) this.members.set(this.id, ACTIVE);

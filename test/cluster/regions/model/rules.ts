@@ -9,7 +9,7 @@ export const RULES = [
   ...LEVEL_6_RULES,
   'a tie is decided alike everywhere',
   'a write is stamped above what it replaces',
-  'a write is stamped above the seal',
+  'a write is stamped above the closed timestamp',
   'a write that changes nothing is stamped',
   'the deletion of an absent key leaves a tombstone',
   'a newer deletion raises a tombstone',
@@ -28,7 +28,7 @@ export const RULES = [
   'a change of members takes delivered back',
   'a report for other members is ignored',
   'the others copy to each other after a removal',
-  'a new replica seals above every complete',
+  'a new replica closes a timestamp above every complete',
   'a new replica needs an active member',
   'only its sponsor hears an unknown replica',
 ] as const;

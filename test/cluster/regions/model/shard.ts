@@ -4,7 +4,7 @@ import { type Change, compareVersions, NONE, type Version } from './version.ts';
 /** What a shard has learned from its region's map, which may be long ago. */
 export interface Settings {
   readonly peers: readonly number[];
-  readonly sealed: number;
+  readonly closed: number;
   readonly floor: number;
 }
 
@@ -57,7 +57,7 @@ export class Shard {
     }
     const stamp = Math.max(
       time,
-      holds('a write is stamped above the seal') ? this.settings.sealed + 1 : 0,
+      holds('a write is stamped above the closed timestamp') ? this.settings.closed + 1 : 0,
       holds('a write is stamped above what it replaces') ? (old?.stamp ?? 0) + 1 : 0,
     );
     const change = { key, stamp, value, date: stamp };
@@ -94,7 +94,7 @@ export class Shard {
       this.#writeUnstamped(key, undefined);
       return;
     }
-    const now = Math.max(time, this.settings.sealed + 1, old.stamp);
+    const now = Math.max(time, this.settings.closed + 1, old.stamp);
     const stamp = holds('expiry keeps the stamp of the item') ? old.stamp : now;
     const date = holds('the tombstone of an expiry has a date of its own') ? now : stamp;
     this.newest.set(key, { ...old, value: undefined });
