@@ -14,7 +14,7 @@ export class Configs {
   /** Oldest first, never empty. The first one was in force before the entries in memory. */
   #changes: Change[];
 
-  /** `config` was in force at `index`. If the entries after it have configurations, the last of these is in force. */
+  /** `config` was in force at `index`. If the entries after it contain configurations, the last of these is in force. */
   constructor(index: Index, config: Config, entries: readonly Entry[]) {
     this.#changes = [{ index, config }];
     this.append(entries);

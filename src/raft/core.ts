@@ -72,7 +72,7 @@ const TRANSITIONS: Readonly<Record<Role, readonly Role[]>> = {
   leader: ['follower'],
 };
 
-/** The state that all roles share. The other modules of this folder act on it, and the class Raft is its public face. */
+/** The state that all roles share. The other modules of this folder act on it, and the class Raft is its public interface. */
 export class Core {
   readonly options: RaftOptions;
   readonly id: ReplicaId;
@@ -103,12 +103,12 @@ export class Core {
   logReset: LogPosition | undefined;
   /** The hard state that was last returned by a ready. */
   hardStateOut: HardState;
-  /** Whether there was a tick since then. A busy host gets a new commit index to write only once a tick. */
+  /** Whether a tick has passed since then. On a busy host, a new commit index is persisted at most once per tick. */
   isCommitDue = true;
 
   #role: RoleState = { name: 'follower', leader: 0 };
   #config: Config;
-  /** The last two senders that were found in the configuration, which is many loads from memory away. */
+  /** Caches the last two senders found in the configuration, since a lookup there costs many memory loads. */
   #sender: ReplicaId = 0;
   #senderIncarnation: Incarnation | undefined;
   #other: ReplicaId = 0;
@@ -188,7 +188,7 @@ export class Core {
     return true;
   }
 
-  /** Takes note that the state is now that of a snapshot. A replica that had no state before may vote from then on. */
+  /** Records that the state is now that of a snapshot. A replica that had no state before may vote from then on. */
   onSnapshot({ index, config }: SnapshotMeta): void {
     this.configs.installed(index, config, this.log.lastIndex);
     this.#canVote = true;
@@ -211,7 +211,7 @@ export class Core {
     return this.follows && this.options.quarantine === 0;
   }
 
-  /** Takes note that the log matches that of the leader of this term up to `index`. */
+  /** Records that the log matches that of the leader of this term up to `index`. */
   agreedTo(index: Index): void {
     this.#agreed = this.#agreedTerm === this.term ? Math.max(this.#agreed, index) : index;
     this.#agreedTerm = this.term;

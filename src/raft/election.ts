@@ -19,7 +19,7 @@ export function campaign(core: Core, transfer: boolean): void {
 
 // Asks the voters if it could win in the next term, which it does not enter yet. This promises nothing, so nothing has to be
 // durable. Until the replica enters the next term, late votes of its last election still count. Without them, a group in which
-// answers take longer than an election timeout would never get a leader.
+// responses take longer than an election timeout would never get a leader.
 function becomePreCandidate(core: Core): void {
   const votes = votesOf(core);
   core.role = { name: 'pre-candidate', preVotes: new Map(), votes };
@@ -29,7 +29,7 @@ function becomePreCandidate(core: Core): void {
 }
 
 // The requests are sent when term and vote are durable. Otherwise a crash could take this replica back to the same term with a
-// shorter log, and answers to the first requests would still count. For the same reason, its own vote counts only when it is
+// shorter log, and responses to the first requests would still count. For the same reason, its own vote counts only when it is
 // durable (see `ownVoteDurable`).
 function becomeCandidate(core: Core, transfer: boolean): void {
   core.raiseTerm(core.term + 1);
@@ -204,7 +204,7 @@ export function forgetLeader(core: Core, role: FollowerRole): void {
   role.leader = 0;
 }
 
-/** A follower that waits for its turn leaves a candidate the time to win, or campaigns at once if the candidate's log is too short. */
+/** A follower that is waiting for its turn gives a candidate time to win, or campaigns at once if the candidate's log is too short. */
 function yieldOrOvertake(core: Core, mayWin: boolean): void {
   if (mayWin) core.resetElectionTimer();
   else campaign(core, false);

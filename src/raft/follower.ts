@@ -14,7 +14,7 @@ import type {
 
 // A follower's reactions to the leader of its term: Raft paper figure 2, "AppendEntries RPC, receiver implementation".
 
-/** Handles that a message came from the leader of this term: a candidate becomes a follower, and the election timer starts again. */
+/** Handles any message from the leader of this term: a candidate becomes a follower, and the election timer is reset. */
 export function hearLeader(core: Core, leader: ReplicaId): void {
   const { role } = core;
   if (role.name === 'follower' && role.leader === leader) core.electionElapsed = 0;
@@ -29,7 +29,7 @@ export function handleAppend(core: Core, message: AppendRequest): void {
     return;
   }
   // Committed entries are the same in the log of every later leader (leader completeness), so only those after them need a
-  // comparison. This also prevents that an old append reaches below the compaction point.
+  // comparison. This also keeps a stale append from reaching below the compaction point.
   let { prevIndex, prevTerm, entries } = message;
   if (prevIndex < log.commit) {
     checkCommitted(core, message);
@@ -52,9 +52,9 @@ export function handleAppend(core: Core, message: AppendRequest): void {
 }
 
 /**
- * Throws if the leader has other entries than those that are committed here. Such a leader was elected by replicas that have lost
- * entries, for example after all of them were restored from copies of different times. The group goes on with the entries that they
- * have, and this replica must not take part with a state that differs.
+ * Throws if the leader has entries that differ from those committed here. Such a leader was elected by replicas that have lost
+ * entries, for example after all of them were restored from copies of different times. The group continues with the entries that
+ * they have, and this replica must not take part with a state that differs.
  */
 function checkCommitted(core: Core, { from, prevIndex, prevTerm, entries }: AppendRequest): void {
   const { log } = core;
@@ -147,7 +147,7 @@ export function handleHeartbeat(core: Core, message: Heartbeat): void {
   answerHeartbeat(core, message.from, core.counts ? message.round : 0);
 }
 
-/** Answers a heartbeat. With round 0 it may also be sent without one, to say that this replica is there and awake. */
+/** Responds to a heartbeat. A response with round 0 may also be sent unprompted, to report that this replica is alive and awake. */
 export function answerHeartbeat(core: Core, to: ReplicaId, round: number): void {
   const { quarantine } = core.options;
   core.send({

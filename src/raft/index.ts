@@ -37,11 +37,11 @@
  *    limit the log on disk, call `compact(index)` if the durable state includes all entries up to `index`. Keep some entries for
  *    followers that are a little behind, since a follower that needs a compacted entry needs a snapshot.
  * 6. Contexts of `readIndex` must be unique per replica, also over restarts, so they should start at a random number. Otherwise,
- *    a response to a request from before a restart could be mistaken for a new one. Answers can get lost, so a read needs a deadline.
+ *    a response to a request from before a restart could be mistaken for a new one. Responses can be lost, so a read needs a deadline.
  * 7. An accepted proposal is committed if the entry at its index has the proposal's term when it is applied, and lost if it has
  *    another term. Until then, the outcome is unknown, also after a change of leader.
  * 8. With `quiesceTicks`, hosts must monitor their connections to each other, even if their replicas have nothing to say. If a
- *    host loses another one, hears nothing from it, or has it back, it calls `reportUnreachable` or `wake()` for every replica
+ *    host loses another one, hears nothing from it, or reconnects, it calls `reportUnreachable` or `wake()` for every replica
  *    that leads a replica there or follows one there. Otherwise, a sleeping group would never learn that its leader is gone
  *    (G19), and a leader would not learn that it is alone. This includes a host that has restarted.
  * 9. Any thrown error is a broken invariant. The replica must stop at once, without another message or write.
@@ -49,8 +49,7 @@
  * ## What may overlap
  *
  * The next `ready()` may be taken, and any method called, while earlier writes, messages and applications are in progress. When a
- * write completes, only those of its entries count as durable that have not been replaced meanwhile (L5). This module keeps that
- * account.
+ * write completes, only those of its entries count as durable that have not been replaced meanwhile (L5). This module tracks this.
  *
  * ## The main loop
  *

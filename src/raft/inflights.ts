@@ -29,7 +29,7 @@ export class Inflights {
     return this.#count;
   }
 
-  /** Whether the window is used up. The last append may exceed the limit, so that an entry of any size can be sent. */
+  /** Whether the window is full. The last append may exceed the limit, so that an entry of any size can be sent. */
   get full(): boolean {
     return this.#bytes >= this.#bytesMax;
   }

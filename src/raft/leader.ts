@@ -7,8 +7,8 @@ import { ENTRY_OVERHEAD_BYTES } from './raft-log.ts';
 import { ReadRounds } from './read-rounds.ts';
 import type { ProposalOutcome, ReplicaId } from './types.ts';
 
-// The duties of a leader apart from sending entries: it takes office, appends proposals, commits by counting and keeps time.
-// Sending entries is in replication.ts.
+// The duties of a leader apart from sending entries: becoming leader, appending proposals, advancing the commit index and handling
+// ticks. Sending entries is in replication.ts.
 
 const NO_DATA = new Uint8Array(0);
 
@@ -112,8 +112,8 @@ function hearsQuorum(core: Core, role: LeaderRole): boolean {
 }
 
 /**
- * Sends a heartbeat to each follower. It has the number of the read round in progress, so that a lost heartbeat or answer delays a
- * read by at most one interval (R6).
+ * Sends a heartbeat to each follower. It carries the number of the read round in progress, so that a lost heartbeat or response
+ * delays a read by at most one interval (R6).
  */
 export function sendHeartbeats(core: Core, role: LeaderRole): void {
   role.heartbeatElapsed = 0;

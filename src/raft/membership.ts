@@ -79,7 +79,7 @@ export function finishChange(core: Core, role: LeaderRole): void {
   }
 }
 
-/** Updates the followers of a leader after a change of the configuration: new members get a progress, and removed ones lose theirs. */
+/** Updates the followers of a leader after a change of the configuration: new members get a `Progress`, and removed ones lose theirs. */
 export function followMembers(core: Core, role: LeaderRole): void {
   const { id: self, config, log, options } = core;
   role.followers = members(config)

@@ -27,7 +27,7 @@ export interface RaftOptions {
   /**
    * The minimum time without a leader before a replica campaigns, in ticks. The actual timeout is random, up to half as long again.
    * It must be several heartbeats long, so that one lost heartbeat does not start an election. A leader that has lost its quorum
-   * goes on for this long before it steps down.
+   * continues for this long before it steps down.
    */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
@@ -163,7 +163,7 @@ export function checkOptions(options: RaftOptions): void {
       heartbeatTicks,
     });
   }
-  // All members must have had the time to answer since the group woke up.
+  // Every member must have had time to respond since the group woke up.
   if (quiesceTicks !== 0 && quiesceTicks <= 2 * heartbeatTicks) {
     throw broken('the option quiesceTicks must be 0, or more than twice heartbeatTicks', {
       quiesceTicks,
@@ -173,8 +173,8 @@ export function checkOptions(options: RaftOptions): void {
 }
 
 /**
- * Checks that `randomBelow(n)` returned an integer in [0, n). With other values, replicas might campaign at the same time again and
- * again, or never.
+ * Checks that `randomBelow(n)` returned an integer in [0, n). With other values, replicas might campaign at the same time
+ * repeatedly, or never.
  */
 export function checkDrawn(drawn: number, n: number): void {
   if (isCount(drawn) && drawn < n) return;
@@ -221,7 +221,7 @@ function shown(value: unknown): string {
   return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text;
 }
 
-/** A log may give its indexes as big integers, for which JSON has no form. */
+/** A log may supply its indexes as bigints, which JSON cannot represent. */
 function plain(_: string, value: unknown): unknown {
   return typeof value === 'bigint' ? `${value}n` : value;
 }

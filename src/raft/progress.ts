@@ -48,7 +48,7 @@ export class Progress {
   reading = false;
   /** Ticks since the snapshot was last offered. */
   offerTicks = 0;
-  /** Whether this leader has made it a voter. It has the entries then, but may need long to apply them. */
+  /** Whether this leader has promoted it to voter. It then has the entries, but may take a long time to apply them. */
   isPromoted = false;
 
   constructor(member: Member, next: Index, inflightBytesMax: number) {
@@ -81,8 +81,8 @@ export class Progress {
   }
 
   /**
-   * Takes note of a message from the follower. Returns false if it was sent before the follower's log was damaged, since it is no
-   * longer true.
+   * Records a message from the follower. Returns false if the message is stale because it was sent before the follower's log was
+   * damaged.
    */
   heard(quarantine: number): boolean {
     this.silentTicks = 0;

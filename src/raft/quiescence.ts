@@ -42,7 +42,7 @@ function isAtRest({ log, options }: Core, { state, match, quarantine, silentTick
   return isThere && state === 'replicate' && match === log.lastIndex && quarantine === 0;
 }
 
-/** Lets the whole group sleep. */
+/** Quiesces the whole group. */
 export function quiesce(core: Core, role: LeaderRole): void {
   const { lastIndex: index, lastTerm: logTerm } = core.log;
   for (const progress of role.followers) {
@@ -93,8 +93,8 @@ export function knock(core: Core): void {
 }
 
 /**
- * Ends the sleep because something happened. If a replica other than the leader woke this follower, it tells the leader, which
- * wakes the others. If the leader is gone, the follower finds that out by its election timeout.
+ * Wakes a quiesced replica. If a replica other than the leader woke this follower, it tells the leader, which wakes the others. If
+ * the leader is gone, the follower finds that out by its election timeout.
  */
 export function wake(core: Core, by = core.id): void {
   const { role } = core;

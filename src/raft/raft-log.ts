@@ -14,8 +14,8 @@ export function entryBytes(entry: Entry): number {
 // Replaces compacted entries in the array until it is cut, so that their memory is released at once.
 const COMPACTED: Entry = { index: 0, term: 0, kind: 'empty', data: new Uint8Array(0) };
 
-// The array is cut when at least this many places before the first entry are free and they are half of the array. This makes the
-// cost of cutting constant per entry.
+// The array is trimmed when at least this many slots before the first entry are free and they make up half of it. This keeps the
+// amortized cost per entry constant.
 const FREE_SLOTS_MIN = 8;
 
 /** Describes the entries that are not in memory but can be read back from the disk. */
@@ -53,7 +53,7 @@ export class RaftLog {
   #bytes = 0;
   #uncommittedBytes = 0;
 
-  /** `entries` must be durable and must follow `compacted` without a gap. Throws if they do not fit together with the marks. */
+  /** `entries` must be durable and must follow `compacted` without a gap. Throws if they are inconsistent with the marks. */
   constructor(
     compacted: LogPosition,
     entries: readonly Entry[],
@@ -343,8 +343,8 @@ export class RaftLog {
   }
 
   /**
-   * Takes note that a snapshot that ends at `position` has replaced the state. If the log has the same entry there, the entries
-   * after it are kept (G12). Otherwise the whole log is dropped. Returns whether the log on disk must be cleared and continue after
+   * Records that a snapshot that ends at `position` has replaced the state. If the log has the same entry there, the entries after
+   * it are kept (G12). Otherwise the whole log is dropped. Returns whether the log on disk must be cleared and continue after
    * `position`. This is also necessary if the entries up to there were never written, since a gap would remain.
    */
   installed(position: LogPosition): boolean {

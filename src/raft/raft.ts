@@ -61,7 +61,7 @@ export type RaftView = Pick<
 export class Raft {
   readonly #core: Core;
 
-  /** Starts as a follower. Throws if an option is missing, or if options, log and state do not fit together. */
+  /** Starts as a follower. Throws if an option is missing, or if options, log and state are inconsistent. */
   constructor(options: RaftOptions) {
     this.#core = new Core(options);
     const { electionTicks } = options;
@@ -79,7 +79,7 @@ export class Raft {
     else tickElection(this.#core);
   }
 
-  /** A message has arrived. It is dropped if it is of a replica outside the group, of another incarnation, or of an earlier term. */
+  /** Handles a message. It is dropped if it comes from a replica outside the group, another incarnation, or an earlier term. */
   step(message: Message): void {
     step(this.#core, message);
   }
@@ -129,8 +129,8 @@ export class Raft {
   }
 
   /**
-   * Messages to `id` were lost with their connection. `refused` is true if the host takes the replica for gone, for example
-   * because no process listens there (R10). If that is wrong, it can cost an election, but never safety.
+   * Messages to `id` were lost with their connection. `refused` is true if the host considers the replica dead, for example because
+   * no process listens there (R10). If that is wrong, it can cost an election, but never safety.
    */
   reportUnreachable(id: ReplicaId, refused: boolean): void {
     const { role, options, leader } = this.#core;
@@ -150,7 +150,7 @@ export class Raft {
   }
 
   /**
-   * Ends the group's sleep. Must be called if the node of a member was lost, fell silent or returned (G19). It is harmless at any
+   * Wakes a quiesced group. Must be called if the node of a member was lost, fell silent or returned (G19). It is harmless at any
    * time.
    */
   wake(): void {
@@ -208,7 +208,10 @@ export class Raft {
     this.#core.log.evictTo(index);
   }
 
-  /** Gives the entries that `Ready.entriesWanted` asked for. They must be contiguous, and may be fewer, or more if these are committed. */
+  /**
+   * Supplies the entries that `Ready.entriesWanted` asked for. They must be contiguous, and may be fewer, or more if these are
+   * committed.
+   */
   entriesRead(to: ReplicaId, entries: readonly Entry[]): void {
     const { role } = this.#core;
     if (role.name === 'leader') entriesRead(this.#core, role, to, entries);
@@ -346,7 +349,7 @@ export class Raft {
     return this.#core.log.bytes;
   }
 
-  /** The last index that no follower of this replica lacks. */
+  /** The highest index that all followers of this replica have matched. */
   get matchedByAll(): Index {
     const { role, log } = this.#core;
     let index = log.lastIndex;

@@ -4,8 +4,8 @@ import { quorumValue } from './quorum.ts';
 import type { HeartbeatResponse } from './types.ts';
 
 /**
- * Answers the reads of the current round if a quorum has confirmed it. The confirmations prove that no later leader had been
- * elected when the round began. Returns false if there is no round or a quorum has yet to answer.
+ * Answers the reads of the current round if a quorum has confirmed it. The confirmations prove that no later leader had been elected
+ * when the round began. Returns false if there is no round or a quorum has yet to respond.
  */
 export function confirmRound(core: Core, role: LeaderRole): boolean {
   const { current } = role.reads;

@@ -13,9 +13,9 @@ export interface ConfirmedRound {
 }
 
 /**
- * The read rounds of one leadership (thesis §6.4, R6). At most one round is in progress. Heartbeats have its number, and answers from
- * a quorum prove that there was no later leader when the round began. Reads that arrive meanwhile share the next round. Any number
- * of reads therefore costs one round of heartbeats per round trip.
+ * The read rounds of one leadership (thesis §6.4, R6). At most one round is in progress. Heartbeats carry its number, and responses
+ * from a quorum prove that there was no later leader when the round began. Reads that arrive meanwhile share the next round. Any
+ * number of reads therefore costs one round of heartbeats per round trip.
  */
 export class ReadRounds {
   #round = 0;

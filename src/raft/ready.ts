@@ -30,7 +30,7 @@ function mustWrite(core: Core): boolean {
   );
 }
 
-/** Returns everything that has to be done, and takes note that it was returned. */
+/** Returns all pending work, and marks it as handed to the host. */
 export function takeReady(core: Core): Ready {
   const { log, role } = core;
   if (role.name === 'leader') {

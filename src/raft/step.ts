@@ -34,7 +34,7 @@ const FROM_NON_MEMBERS: ReadonlySet<Message['type']> = new Set<Message['type']>(
   'timeout-now',
 ]);
 
-/** Handles a message of another replica. It first checks the sender, then compares the terms, and then handles the content. */
+/** Handles a message from another replica. It first checks the sender, then compares the terms, and then handles the content. */
 export function step(core: Core, message: Message): void {
   if (message.to !== core.id || message.from === core.id || !isFromMember(core, message)) return;
   if (!Number.isSafeInteger(message.term) || message.term < 0) {
@@ -56,7 +56,7 @@ function isFromMember(core: Core, message: Message): boolean {
 }
 
 // Handles a message of an older term. Leaders and candidates get a response, since they might not learn the newer term otherwise.
-// Old answers are dropped. A request for a read index is served, since the index is correct whatever term the follower is in.
+// Stale responses are dropped. A request for a read index is served, since the index is correct whatever term the follower is in.
 function stepOlder(core: Core, message: Message): void {
   switch (message.type) {
     case 'vote-request':

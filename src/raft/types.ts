@@ -1,4 +1,4 @@
-/** Identifies a replica within its group. An id is never used again after its replica is gone (R7). 0 means none. */
+/** Identifies a replica within its group. An id is never reused after its replica is gone (R7). 0 means none. */
 export type ReplicaId = number;
 
 /** The random identity of a data directory: 16 hexadecimal digits that are drawn when the directory is created (R7). */
@@ -228,7 +228,10 @@ export interface Ready {
    * `snapshotFailed`. Until then, `committedEntries` is empty, so that nothing is applied during the installation.
    */
   readonly snapshot: { readonly from: ReplicaId; readonly meta: SnapshotMeta } | undefined;
-  /** Must be sent at once, while the write is in flight. The leader's entries travel while its own disk works (thesis §10.2.1). */
+  /**
+   * Must be sent at once, while the write is in flight. The leader replicates its entries in parallel with its own disk write
+   * (thesis §10.2.1).
+   */
   readonly messages: readonly Message[];
   /** Must be sent only when this write, and with it every earlier one, is durable (R1). Empty if `writeNumber` is 0. */
   readonly messagesAfterWrite: readonly Message[];

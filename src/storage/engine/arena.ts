@@ -12,7 +12,7 @@ const POOLED_MAX = 32;
 
 /**
  * Keeps free chunks for the next arena. If megabytes of memory were allocated and released all the time, garbage collection would
- * go through the whole heap again and again.
+ * scan the whole heap repeatedly.
  */
 export class ChunkPool {
   readonly #chunks: Uint8Array<ArrayBuffer>[] = [];

@@ -3,18 +3,18 @@ import { nameOf } from '../../base/bytes/index.ts';
 export interface CacheModelOptions {
   /** The number of records that fit into memory. */
   readonly records: number;
-  /** Calls back when a read of the disk has ended, never within the call. */
+  /** Calls back asynchronously when a disk read has completed. */
   readonly read: (done: () => void) => void;
-  /** Called for each record that is read although it is not in memory. A real engine would stop its event loop for a read of the disk. */
+  /** Called for each cache miss. A real engine would block its event loop on a disk read. */
   readonly onBlocked?: (() => void) | undefined;
 }
 
-/** As many reads are in flight as LMDB's engine has threads for them. */
+/** The maximum number of reads in flight, which equals the number of fetch threads of the LMDB engine. */
 const DEPTH = 16;
 
 /**
- * The page cache of a `MemoryEngine` that is larger than its memory. Each key has a page of its own, also if it has no record. The pages
- * that were used longest ago are evicted.
+ * The page cache of a `MemoryEngine` that is larger than its memory. Each key has a page of its own, even if it has no record. The
+ * least recently used pages are evicted.
  */
 export class CacheModel {
   readonly #options: CacheModelOptions;
@@ -42,7 +42,7 @@ export class CacheModel {
     return wasResident;
   }
 
-  /** Brings keys into memory with one read of the disk. They are determined when it ends. */
+  /** Loads keys into the cache with one disk read. `keys` is evaluated when the read completes. */
   fetch(keys: () => Iterable<Uint8Array>, done: () => void): void {
     const start = () => {
       this.#inFlight++;

@@ -72,7 +72,7 @@ export class LentRecord {
 
 /** Reads records in the order of their keys, one with each call of `lend` or `next`. Both return undefined at the end. */
 export abstract class Cursor {
-  /** Set if the cursor has ended because of `StateRange.deletedMax`: the last key that was passed. */
+  /** Set if the cursor has ended because of `StateRange.deletedMax`: the last key that was skipped. */
   pausedAt: Uint8Array | undefined;
 
   abstract lend(): LentRecord | undefined;

@@ -5,19 +5,19 @@ import type { MemtableBudget } from './memtable-budget.ts';
 export const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 /** A flush stores its data twice, and pages may be half empty. This many bytes of free space are reserved for each live byte in memtables. */
 const ROOM_PER_BYTE = 4;
-/** Writes begin again when there is this part more than the reserve, so that a node does not change its mind with each flush. */
+/** Hysteresis: writes resume only when free space exceeds the reserve by this fraction, so that a node does not flap with each flush. */
 const MARGIN = 1 / 8;
 
 /**
- * Keeps room on the disk for the work that frees space (L4). A delete frees nothing until it is flushed, together with everything before
- * it. Therefore, writes have to end while the memtables still fit into the engine, and a reserve is left besides.
+ * Reserves disk space for the work that frees space (L4). A delete frees nothing until it is flushed, together with everything
+ * before it. Therefore, writes have to stop while the memtables still fit into the engine, and a reserve is left besides.
  */
 export class DiskReserve {
   readonly #engine: Pick<Engine, 'freeSpace'>;
   readonly #memtables: Pick<MemtableBudget, 'liveBytes'>;
   readonly #bytes: number;
   #room = Number.POSITIVE_INFINITY;
-  /** A restart does not take away the margin. */
+  /** Starts as true, so that the margin also applies after a restart. */
   #wasReached = true;
   #isLooking = false;
   /** The bytes that snapshots have claimed since the free space was measured. */
@@ -54,7 +54,7 @@ export class DiskReserve {
     return this.spareBytes < ROOM_PER_BYTE * this.#memtables.liveBytes && !this.isReached;
   }
 
-  /** Finds out how much free space there is. Must be called regularly. */
+  /** Measures the free space. Must be called regularly. */
   async look(): Promise<void> {
     if (this.#isLooking || this.#bytes === 0) return;
     this.#isLooking = true;
@@ -64,8 +64,9 @@ export class DiskReserve {
   }
 
   /**
-   * Must be called before a part of a snapshot is written, since these fill a disk faster than `look` notices. Rejects with DiskError
-   * before the reserve is reached, so that other writes go on. A snapshot that `makesRoom` may use half of the reserve.
+   * Must be called before a part of a snapshot is written, since these fill a disk faster than `look` notices. Rejects with
+   * DiskError before the reserve is reached, so that other writes can continue. A snapshot that `makesRoom` may use half of the
+   * reserve.
    */
   async claim(bytes: number, makesRoom: boolean): Promise<void> {
     if (this.#bytes === 0) return;

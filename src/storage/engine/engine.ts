@@ -14,8 +14,8 @@ export interface Engine extends Reader {
   /** Whether lent records are overwritten after their use (strict-loans.ts). States then do the same with those of their memtables. */
   readonly hasStrictLoans: boolean;
   /**
-   * Called for all data that is not what was written, if a read or the scrub finds it. The scrub starts when this is set. The same
-   * damage may be reported again.
+   * Called for any corruption that a read or the scrub finds. The scrub starts when this is set. The same damage may be reported
+   * again.
    */
   onDamage: ((damage: EngineDamage) => void) | undefined;
   /**
@@ -49,11 +49,12 @@ export interface Engine extends Reader {
    * disk.
    */
   snapshot(): EngineSnapshot;
-  /** Whether reads often go to the disk at present, and stop the event loop meanwhile. It costs next to nothing to ask. */
+  /** Whether reads currently often miss the cache and block the event loop on the disk. This is very cheap to check. */
   readonly isCold: boolean;
   /**
-   * Brings into memory what reads of a key or a range will need, without stopping the event loop (E12). It changes nothing, and never
-   * fails. `done` is called later, never within the call, unless the engine is closed first. At most {@link FETCHES_MAX} may be in flight.
+   * Prefetches the pages that reads of a key or a range will need, without blocking the event loop (E12). It changes nothing, and
+   * never fails. `done` is called later, never within the call, unless the engine is closed first. At most {@link FETCHES_MAX} may
+   * be in flight.
    */
   fetch(wanted: Wanted, done: () => void): void;
   /**
@@ -80,7 +81,7 @@ export interface ScrubStatus {
   readonly hasCompleted: boolean;
 }
 
-/** Data on the disk that is not what was written (F4, F5). */
+/** Corrupt data on the disk (F4, F5). */
 export interface EngineDamage {
   /** The path of the file, for the operator. */
   readonly file: string;
@@ -142,8 +143,8 @@ export interface WantedRange extends Range {
 /** A range of a replica's state. */
 export interface StateRange extends Range {
   /**
-   * The cursor pauses after this many deleted keys that have yet to leave the memtables. How many there are differs between replicas, so that
-   * this may not influence the state.
+   * The cursor pauses after this many deleted keys that have yet to leave the memtables. Their number differs between replicas, so
+   * pausing must not influence the state.
    */
   readonly deletedMax?: number;
 }

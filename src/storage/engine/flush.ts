@@ -168,7 +168,7 @@ export interface CommittedFlush {
   readonly writes: Iterable<Write>;
 }
 
-/** The flush that a crash interrupted. Its writes decide over what the engine has. */
+/** The flush that a crash interrupted. Its writes take precedence over the engine's content. */
 export function committedFlush(engine: Engine, replica: number): CommittedFlush | undefined {
   const stored = engine.get(flushMarkerKey(replica));
   if (!stored) return undefined;

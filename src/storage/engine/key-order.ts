@@ -1,6 +1,6 @@
 /** The number of entries in a block. A full block is split into two. */
 const BLOCK = 256;
-/** Each place in a block has three words: the first four bytes of the key, the next four, and the entry. */
+/** Each slot in a block has three words: the first four bytes of the key, the next four, and the entry. */
 const WORDS = 3;
 const LOW = 1;
 const ENTRY = 2;
@@ -21,7 +21,7 @@ type Compare = (entry: number, key: Uint8Array, known: number) => number;
 export class KeyOrder {
   readonly #compare: Compare;
   readonly #blocks: { readonly words: Uint32Array; count: number }[] = [];
-  /** The two words of each block's first key once more, so that the search for a block touches no block. */
+  /** A copy of the two prefix words of each block's first key, so that finding a block does not touch the blocks. */
   readonly #firsts: number[] = [];
   #version = 0;
 
@@ -120,7 +120,8 @@ export class KeyOrder {
   #search(words: Uint32Array, count: number, key: Uint8Array, high: number, low: number): number {
     let from = 0;
     let to = count;
-    // The keys of a partition have a long common prefix. What the key shares with both bounds, it shares with everything between them.
+    // The keys of a partition have a long common prefix. A prefix that the key shares with both bounds is also shared by every key
+    // between them.
     let sharedBelow = 0;
     let sharedAbove = 0;
     while (from < to) {

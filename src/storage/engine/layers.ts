@@ -9,7 +9,7 @@ import { inSpace, spacePrefix } from './space.ts';
 import { SpaceCursor } from './space-cursor.ts';
 import type { Work } from './work.ts';
 
-/** Few records are shorter with their keys. */
+/** Few records are shorter than this, including their keys. */
 const RECORD_BYTES_MIN = 16;
 
 /** The layers of a replica's state at one moment. Reads search the memtables and the engine in this order. */
@@ -35,12 +35,12 @@ export interface ReplicaView extends Reader {
    * end is reached only if the engine has lost no record (E13).
    */
   all(rest?: Partial<Pick<StateRange, 'from' | 'deletedMax'>>): Cursor;
-  /** Brings about `bytes` bytes from a key on into memory (E12). Returns undefined if there is nothing to wait for. */
+  /** Prefetches about `bytes` bytes, starting at a key (E12). Returns undefined if there is nothing to wait for. */
   prefetch(from: Uint8Array, bytes: number): Promise<void> | undefined;
   close(): void;
 }
 
-/** Reads the present state. `onClose` gets the number of deleted keys that were passed. */
+/** Reads the current state. `onClose` gets the number of deleted keys that were skipped. */
 export function rangeOf(
   layers: Layers,
   range: StateRange,

@@ -39,12 +39,11 @@ const NOTHING = new Uint8Array(0);
  * A disk in memory that loses what a real one may lose.
  *
  * `crash()` is a power cut: of each write that was not made durable (by `sync`, or by completing on a file opened with
- * `durableWrites`) any subset of the 512-byte sectors stays; of the names created, renamed and removed without
- * `syncDirectory` any subset holds; calls in flight never settle and handles of before the crash never answer again.
- * `kill()` is the end of the process alone: the operating system keeps every completed write, durable or not, and any
- * subset of the sectors in progress.
+ * `durableWrites`) any subset of the 512-byte sectors stays; of the names created, renamed and removed without `syncDirectory` any
+ * subset holds; calls in flight never settle and handles of before the crash never respond again. `kill()` terminates only the
+ * process: the operating system keeps every completed write, durable or not, and any subset of the sectors in progress.
  *
- * Calls complete in order, each a microtask later, or while `hold()` is on only when `release` lets them.
+ * Calls complete in order, each a microtask later, or while `hold()` is on only when `release` is called.
  */
 export class MemoryDisk implements Disk {
   /** Consulted before each call; an error code refuses it. */
@@ -71,8 +70,8 @@ export class MemoryDisk implements Disk {
   }
 
   /**
-   * The disk as one process sees it: after the next crash or kill no call through it settles, so that what is left of the
-   * process in this one does nothing any more.
+   * The disk as one process sees it. After the next crash or kill, no call through it settles, so that the dead process's code
+   * cannot continue.
    */
   process(): Disk {
     const epoch = this.#epoch;
@@ -90,12 +89,12 @@ export class MemoryDisk implements Disk {
     };
   }
 
-  /** Calls from now on wait for `release`. */
+  /** Blocks subsequent calls until `release`. */
   hold(): void {
     this.#held ??= [];
   }
 
-  /** Number of calls that `hold` keeps back. */
+  /** The number of calls that `hold` is blocking. */
   get heldCalls(): number {
     return this.#held?.length ?? 0;
   }
@@ -107,7 +106,7 @@ export class MemoryDisk implements Disk {
     for (const run of held.splice(0, count ?? held.length)) run();
   }
 
-  /** A power cut. */
+  /** Simulates a power cut. */
   crash(): void {
     this.#landInFlight((write, sector) => {
       if (this.#chance()) write.inode.landStable(write.position, write.bytes, sector);
@@ -123,7 +122,7 @@ export class MemoryDisk implements Disk {
     this.#restart();
   }
 
-  /** The process exits; what it wrote stays in the operating system's cache. */
+  /** Simulates the exit of the process. Its writes stay in the operating system's cache. */
   kill(): void {
     this.#landInFlight((write, sector) => {
       if (this.#chance()) write.inode.landCached(write.position, write.bytes, sector);
@@ -131,7 +130,7 @@ export class MemoryDisk implements Disk {
     this.#restart();
   }
 
-  /** The files as they are now, on a disk of their own: what a backup of the machine has. */
+  /** Returns a new disk with a copy of the current files, like a backup of the machine. */
   copy(): MemoryDisk {
     const copy = new MemoryDisk({ seed: this.#state, schedule: this.#schedule });
     for (const [path, inode] of this.#names) copy.#names.set(path, inode.copy());
@@ -140,28 +139,28 @@ export class MemoryDisk implements Disk {
     return copy;
   }
 
-  /** Inverts the bits of `mask` in one byte, as ageing does, in every copy. */
+  /** Simulates bit rot: inverts the bits of `mask` in one byte, both in the cache and on the medium. */
   flip(path: string, offset: number, mask = 0xff): void {
     this.#inode(path).flip(offset, mask);
   }
 
-  /** The sector at `offset` is empty, in every copy. */
+  /** Zeroes the sector at `offset`, both in the cache and on the medium. */
   zero(path: string, offset: number): void {
     this.#inode(path).zero(offset - (offset % SECTOR_BYTES));
   }
 
-  /** A file ends after `length` bytes, in every copy. */
+  /** Truncates a file to `length` bytes, both in the cache and on the medium. */
   cut(path: string, length: number): void {
     this.#inode(path).cut(length);
   }
 
-  /** A file is gone, and its name with it. */
+  /** Drops a file and its directory entry. */
   lose(path: string): void {
     this.#names.delete(path);
     this.#stableNames.delete(path);
   }
 
-  /** A file is there as it was at some other time, or on another disk (F28). */
+  /** Replaces a file with its content from another time or another disk (F28). */
   restore(path: string, bytes: Uint8Array): void {
     const inode = new Inode();
     inode.writeDurably(0, bytes);
@@ -169,7 +168,7 @@ export class MemoryDisk implements Disk {
     this.#stableNames.set(path, inode);
   }
 
-  /** The content as a reader sees it now; a copy. */
+  /** Returns a copy of the content that a reader would see now. */
   content(path: string): Uint8Array {
     return this.#inode(path).cached.slice();
   }
@@ -229,7 +228,7 @@ export class MemoryDisk implements Disk {
     );
   }
 
-  /** Directories are durable at once: what is lost with them is covered by the files in them. */
+  /** Directories are durable at once. Losing one is equivalent to losing its files, which is simulated. */
   makeDirectory(path: string): Promise<void> {
     return this.#call({ kind: 'open', path }, () => {
       for (let at = path; at !== ''; at = parent(at)) this.#directories.add(at);

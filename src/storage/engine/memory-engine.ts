@@ -92,8 +92,8 @@ export class MemoryEngine implements Engine {
   }
 
   /**
-   * Simulates the end of the node. Returns the engine that the next start finds. The oldest `survivors` of the commits in progress have
-   * become durable. No promise of this engine settles any more, so that code of the dead node does not continue.
+   * Simulates a crash of the node. Returns the engine that the next start finds. The oldest `survivors` of the commits in progress
+   * have become durable. No promise of this engine settles any more, so that code of the dead node does not continue.
    */
   crash(survivors = 0): MemoryEngine {
     this.#state = 'dead';
@@ -125,7 +125,7 @@ export class MemoryEngine implements Engine {
     });
   }
 
-  /** The record at this key vanishes, as from a damaged page. Only a verified read notices it, since the scrub has yet to come. */
+  /** Drops the record at this key, as a damaged page would. Only a verified read notices, since the scrub has not reached it yet. */
   lose(key: Uint8Array): void {
     this.#lostKeys = [...this.#lostKeys, key.slice()];
     const without = (version: Version) => applied(version, [{ key, value: undefined }]);

@@ -1,7 +1,7 @@
 import { InvariantError } from '../../base/invariant/index.ts';
 
 /**
- * While applying pauses, at most this part of the reserve may wait to be applied, since the effects of the entries must fit into
+ * While applying pauses, at most this fraction of the reserve may wait to be applied, since the effects of the entries must fit into
  * the rest.
  */
 const WAITING_DIVISOR = 4;
@@ -40,7 +40,7 @@ export class MemtableBudget {
     this.#reserve = reserve;
   }
 
-  /** The part of them that flushes would store. */
+  /** The part of the memtables that flushes would store, in bytes. */
   get liveBytes(): number {
     return this.#liveBytes;
   }
@@ -64,7 +64,7 @@ export class MemtableBudget {
     if (this.#waitingBytes < 0) throw belowZero('entries to apply', this.#waitingBytes, bytes);
   }
 
-  /** Takes note whether the last flush of a replica's state found free space on the disk. */
+  /** Records whether the last flush of a replica's state found free space on the disk. */
   found(state: object, hasRoom: boolean): void {
     if (hasRoom) this.#withoutRoom.delete(state);
     else this.#withoutRoom.add(state);
@@ -105,7 +105,7 @@ export class MemtableBudget {
     return !this.isDiskFull || this.#bytes < this.#limit + this.#reserve / 2;
   }
 
-  /** Whether as many entries wait as are allowed while applying pauses. */
+  /** Whether the unapplied entries have reached the limit that holds while applying is paused. */
   get isBacklogFull(): boolean {
     return WAITING_DIVISOR * this.#waitingBytes >= this.#reserve;
   }

@@ -61,7 +61,7 @@ export class Memtable {
   #usedBytes = 0;
   #liveBytes = 0;
   #deleted = 0;
-  /** The number of users, which includes the owner. */
+  /** The reference count, including the owner's reference. */
   #users = 1;
 
   /**
@@ -73,13 +73,13 @@ export class Memtable {
     this.#arena = new Arena(pool);
   }
 
-  /** Adds a user. It must call `release` later. */
+  /** Adds a reference. The caller must call `release` later. */
   retain(): void {
     if (this.#users === 0) throw new InvariantError('the memtable is gone');
     this.#users++;
   }
 
-  /** Removes a user. After the last one, nothing may be read any more. */
+  /** Drops a reference. The table must not be read after the last one is dropped. */
   release(): void {
     if (this.#users === 0) throw new InvariantError('the memtable is gone');
     if (--this.#users === 0) this.#arena.release();
@@ -173,8 +173,8 @@ export class Memtable {
   }
 
   /**
-   * Returns all writes in the order of their keys, each key with `prefix` in front. The object and the buffers of keys are used
-   * again, and values are views. The table must not be changed meanwhile.
+   * Returns all writes in the order of their keys, each key with `prefix` in front. The object and the buffers of keys are reused,
+   * and values are views. The table must not be changed meanwhile.
    */
   *writes(prefix: Uint8Array): Generator<Write> {
     const order = this.#order;
@@ -210,7 +210,7 @@ export class Memtable {
     );
   }
 
-  /** Whether the entry was there in this epoch, maybe as deleted. */
+  /** Whether the entry existed in this epoch, possibly as a tombstone. */
   isIn(entry: number, epoch: number): boolean {
     const at = entry * ENTRY_WORDS;
     let written = this.#entries[at + EPOCH] as number;
@@ -340,7 +340,7 @@ export class MemtableCursor {
   /** The version of the order for which `#place` is valid. */
   #version: number;
   #entry = 0;
-  /** Has the present key, and no value. Undefined at the end. */
+  /** The current key, without its value. Undefined at the end. */
   head: LentRecord | undefined = new LentRecord();
 
   constructor(

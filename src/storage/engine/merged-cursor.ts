@@ -12,13 +12,13 @@ export interface MergedOptions {
   readonly hasStrictLoans: boolean;
   /** See `StateRange`. */
   readonly deletedMax: number;
-  /** Called once, at the end of the range or by `close`, with the number of deleted keys that were passed. */
+  /** Called once, at the end of the range or by `close`, with the number of deleted keys that were skipped. */
   readonly onClose: (passed: number) => void;
 }
 
 /**
- * Reads memtables and a space of the engine as one range. If several have the same key, the first table that knows it decides. Keys are
- * merged first, and only the value that counts is read.
+ * Reads memtables and a space of the engine as one range. If several have the same key, the first table that has it wins. Keys are
+ * merged first, and only the winning value is read.
  */
 export class MergedCursor extends Cursor {
   readonly #tables: readonly MemtableCursor[];
@@ -62,7 +62,7 @@ export class MergedCursor extends Cursor {
       for (const other of this.#tables)
         if (other === table || other.head?.compare(record) === 0) other.advance();
       if (stored && order === 0) this.#engine.skip(stored);
-      // The caller may read other keys before this record has its turn.
+      // The caller may read other keys before this record is returned.
       else if (isLive) stored?.detach();
       if (isLive) return this.#counted(this.#fromTable(record));
       this.#work.keys++;

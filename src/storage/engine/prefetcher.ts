@@ -9,9 +9,9 @@ import { type Engine, FETCHES_MAX, type Wanted, type WantedRange } from './engin
 export type Prefetch = 'ready' | 'fetching' | 'refused';
 
 /**
- * - `log`: entries wait to be applied. They get every second place, since all writes and consistent reads of their group wait for them.
+ * - `log`: entries wait to be applied. They get every second slot, since all writes and consistent reads of their group wait for them.
  *   If they got all, a replica that catches up would stop the reads of all groups.
- * - `request`: may be refused. Routers send a request again after a timeout, so the queue would otherwise grow without end.
+ * - `request`: may be refused. Routers send a request again after a timeout, so the queue would otherwise grow without bound.
  * - `job`: background work, which waits for one fetch at a time.
  */
 export type FetchFor = 'log' | 'request' | 'job';
@@ -56,8 +56,8 @@ class Queue {
 /**
  * Orders the fetches of all replicas of a node (E12). A fetch has no result: the read that follows it looks at the state as it is then.
  *
- * Only a fetch can tell whether a key is in memory. What was fetched recently is assumed to be, so that a hot key does not wait behind
- * cold ones. If this is wrong, one read blocks.
+ * Only a fetch can tell whether a key is in memory. Recently fetched keys are assumed to be cached, so that a hot key does not wait
+ * behind cold ones. If this is wrong, one read blocks.
  */
 export class Prefetcher {
   readonly #engine: Engine;

@@ -17,9 +17,9 @@ import { verifyRange } from './verify-range.ts';
 import type { Work } from './work.ts';
 
 export interface ReplicaStateOptions {
-  /** The size of the memtable from which on `needsFlush` is true, in bytes. The default is 16 MiB. */
+  /** The size of the memtable at which `needsFlush` becomes true, in bytes. The default is 16 MiB. */
   readonly memtableBytes?: number;
-  /** The size of both memtables together from which on `isFull` is true, in bytes. The default is three times `memtableBytes`. */
+  /** The size of both memtables together at which `isFull` becomes true, in bytes. The default is three times `memtableBytes`. */
   readonly hardBytes?: number;
   /** A memtable that is larger than this may be flushed in commits of this size, in bytes. The default is 256 KiB. */
   readonly flushPartBytes?: number;
@@ -36,8 +36,8 @@ export interface FlushOptions {
    */
   readonly logDurable?: () => Promise<void>;
   /**
-   * If it is given, the flush consists of many small commits at this pace, which still take effect all or not at all. By default,
-   * it is a single commit without pauses.
+   * If it is given, the flush consists of many small commits at this pace, which still take effect atomically. By default, it is a
+   * single commit without pauses.
    */
   readonly pace?: Pace | undefined;
 }
@@ -60,7 +60,7 @@ export interface SharedStates {
    * A flush in progress does not count if it may end too late.
    */
   isNext(state: ReplicaState): boolean;
-  /** Takes note that the flush with this record is durable. */
+  /** Notes that the flush with this record is durable. */
   recordDurable(replica: number, record: StateRecord): void;
   /** Reserves a new space to fill. It is listed for deletion until `switchTo` names it. */
   allocate(): Promise<number>;
@@ -182,12 +182,12 @@ export class ReplicaState implements Reader {
     return this.#active.bytes + (this.#frozen?.table.bytes ?? 0);
   }
 
-  /** What a flush of the active memtable would store, which leaves out replaced values. */
+  /** The number of keys and bytes that a flush of the active memtable would store. Replaced values are excluded. */
   get unflushed(): Pick<Memtable, 'size' | 'liveBytes'> {
     return this.#active;
   }
 
-  /** The number of deleted keys in both memtables. No range has to pass more. */
+  /** The number of deleted keys in both memtables. No range scan has to skip more. */
   get deletedKeys(): number {
     return this.#active.deleted + (this.#frozen?.table.deleted ?? 0);
   }
@@ -271,7 +271,7 @@ export class ReplicaState implements Reader {
     return this.#states.budget.mayAppend;
   }
 
-  /** Whether no more entries may be accepted, since applying pauses and as many entries wait as are allowed (S4). */
+  /** Whether new entries must be refused, because applying is paused and the backlog has reached its limit (S4). */
   get isBacklogFull(): boolean {
     return this.isFull && this.#states.budget.isBacklogFull;
   }
@@ -301,7 +301,7 @@ export class ReplicaState implements Reader {
     return this.#engine.isCold;
   }
 
-  /** Brings into memory what is about to be read, without stopping the event loop (E12). The state may change meanwhile. */
+  /** Prefetches keys and ranges without blocking the event loop (E12). The state may change meanwhile. */
   prefetch(wanted: readonly Wanted[], purpose: FetchFor, done: () => void): Prefetch {
     const prefix = this.#prefix;
     const inEngine: Wanted[] = [];
@@ -373,8 +373,8 @@ export class ReplicaState implements Reader {
   }
 
   /**
-   * Makes everything that is applied so far durable, completely or not at all (E1), and resolves then. If a flush is in progress, its
-   * promise is returned. If it rejects with DiskError, nothing is lost, and the next call writes the same memtable again.
+   * Makes everything that is applied so far durable, atomically (E1), and resolves then. If a flush is in progress, its promise is
+   * returned. If it rejects with DiskError, nothing is lost, and the next call writes the same memtable again.
    */
   flush({
     extra = () => [],

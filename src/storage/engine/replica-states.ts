@@ -85,7 +85,7 @@ export class ReplicaStates implements SharedStates {
   /** The spaces that are listed for deletion. The spaces in `#filling` are kept, since an install is filling them. */
   readonly #deleted = new Set<number>();
   readonly #filling = new Set<number>();
-  /** For the replicas that the start has found: resolves when what their opening reads is in memory. */
+  /** For each replica found at startup, a promise that resolves when the data needed to open it is in memory. */
   readonly #fetches = new Map<number, Promise<void>>();
   #nextSpace = 1;
   #deleting: Promise<void> | undefined;
@@ -175,8 +175,8 @@ export class ReplicaStates implements SharedStates {
   }
 
   /**
-   * Sets the function that is called for all damage that is found in the engine. It gets the replica whose state is damaged. If
-   * that is undefined, the engine's own records are damaged, or the tree among those of no replica.
+   * Sets the function that is called for all damage that is found in the engine. It gets the replica whose state is damaged. If that
+   * is undefined, the engine's own records are damaged, or a part of the tree that belongs to no replica.
    */
   onDamage(listener: (replica: number | undefined, damage: EngineDamage) => void): void {
     this.engine.onDamage = (damage) => {

@@ -23,7 +23,7 @@ export type SnapshotSource = () => Promise<Uint8Array | undefined>;
 /** Reads a snapshot chunk by chunk, and checks everything that it returns. Rejects with {@link SnapshotDamagedError} or the source's errors. */
 export class SnapshotReader {
   readonly #source: SnapshotSource;
-  /** What has come from the source and was not read yet. */
+  /** Bytes received from the source but not yet consumed. */
   #rest: Uint8Array = new Uint8Array(0);
   #position = 0;
   #chain = 0;
@@ -59,7 +59,7 @@ export class SnapshotReader {
     this.#chain = header.chain;
     if (header.length > 0) return this.#decode(bytes, header.pairs, start);
     if (header.pairs !== this.#pairs) throw this.#damaged(at, `${this.#pairs} pairs`);
-    // The sender lets go of its state when it has come to the end.
+    // The sender releases its view of the state only when it is read to the end.
     if (this.#rest.length > 0 || (await this.#source())?.length) {
       throw this.#damaged(this.#position, 'it goes on after its end');
     }

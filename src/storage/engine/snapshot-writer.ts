@@ -5,9 +5,10 @@ import type { ReplicaView } from './layers.ts';
 import { CHUNK_BYTES, encodeChunkHeader, encodeHead } from './snapshot-format.ts';
 
 /**
- * Yields the bytes of a snapshot of the view (E3). Each step does a bounded amount of work, and yields no bytes if it has only passed deleted
- * keys. The bytes are valid until the next step. The caller closes the view, after it has ended the generator. `onKey` is
- * told how far the view has been read. If records have vanished from the engine, it throws before it yields the end (E13).
+ * Yields the bytes of a snapshot of the view (E3). Each step does a bounded amount of work, and yields no bytes if it has only
+ * skipped deleted keys. The bytes are valid until the next step. The caller closes the view, after it has ended the generator.
+ * `onKey` reports how far the view has been read. If records have vanished from the engine, it throws before it yields the end
+ * (E13).
  */
 export function* snapshotBytes(
   view: ReplicaView,

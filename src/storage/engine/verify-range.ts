@@ -32,7 +32,7 @@ export async function verifyRange(
   }
 }
 
-/** Returns where to go on, or undefined at the end of the range. */
+/** Returns the key at which to resume, or undefined at the end of the range. */
 function readSlice(reader: Reader, range: Range): Uint8Array | undefined {
   const cursor = reader.range(range);
   try {
@@ -47,7 +47,7 @@ function readSlice(reader: Reader, range: Range): Uint8Array | undefined {
   }
 }
 
-/** The first bound from this one on that does not divide the records of a digest. */
+/** Rounds a bound up so that it does not split the records of a digest. */
 function roundedUp(bound: Uint8Array): Uint8Array {
   if (bound.length <= DIGEST_PREFIX_BYTES) return bound;
   const last = bound.subarray(0, DIGEST_PREFIX_BYTES).findLastIndex((byte) => byte < 0xff);

@@ -111,7 +111,7 @@ export class EntryReader {
     }
   }
 
-  /** Gives each record its entries. Each round must fit into `memory`. */
+  /** Reads the entries of each record. Each round must fit into `memory`. */
   async #readRounds(rounds: readonly Round[], memory: Uint8Array): Promise<void> {
     for (const round of rounds) this.#reading.add(round);
     try {
@@ -132,7 +132,7 @@ export class EntryReader {
       const chunk = new Chunk(await file.read(start, into.length, into), start, seed);
       for (const record of records) record.entries = decode(chunk, record, path);
     });
-    // The file must stay open until all reads have ended, also if one of them has failed.
+    // The file must stay open until all reads have finished, even if one of them has failed.
     await Promise.allSettled(reads);
     await file.close();
     await Promise.all(reads);

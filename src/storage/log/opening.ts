@@ -8,7 +8,7 @@ import { LogDamagedError, type RecoveredReplica } from './types.ts';
 import { type OpenSegments, WriteAheadLog } from './write-ahead-log.ts';
 
 /**
- * The first segment has this part of the usual length, so that a new node is ready at once. A segment of full length is made
+ * The first segment has this fraction of the usual length, so that a new node is ready at once. A segment of full length is made
  * meanwhile.
  */
 const FIRST_SEGMENT_DIVISOR = 8;
@@ -104,7 +104,7 @@ async function keepOne(
   if (!newest || first.generation === newest.generation + 1) {
     const kept = await files.open(first);
     if (kept.capacity >= segmentBytes) {
-      // The process that made the file may have ended before the file was durable. It must be durable before any later segment.
+      // The process that made the file may have exited before the file was durable. It must be durable before any later segment.
       await files.sync(first);
       return kept;
     }

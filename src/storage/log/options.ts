@@ -12,8 +12,8 @@ export interface FoundLog {
 
 export interface LogOptions {
   /**
-   * Called once if a write or sync fails (L1), or if entries that should be carried forward are damaged (L2). The log does nothing
-   * any more, and the process must end.
+   * Called once if a write or sync fails (L1), or if entries that should be carried forward are damaged (L2). The log stops, and the
+   * process must exit.
    */
   readonly onFatal: (error: Error) => void;
   /**
@@ -22,7 +22,7 @@ export interface LogOptions {
    */
   readonly onFound?: (found: FoundLog) => LogDamage | undefined;
   /**
-   * Called at the start with the damage that was found, before anything changes on the disk. It must make durable that the damaged
+   * Called at the start with the damage that was found, before anything changes on the disk. It must durably record that the damaged
    * replicas are void. When it resolves, the log continues without them. If it is not given, `openLog` rejects.
    */
   readonly onDamage?: ((damage: readonly LogDamage[]) => Promise<void>) | undefined;
@@ -30,7 +30,10 @@ export interface LogOptions {
   readonly segmentBytes?: number;
   /** If there are more segments than this, `pinnedThrough` reports the replicas that need the older ones. The default is 2. */
   readonly segmentsMax?: number;
-  /** The free space of the file system that a segment may take only if the log cannot go on without it, in bytes. The default is 0. */
+  /**
+   * The free space of the file system that a segment may take only if the log cannot continue without it, in bytes. The default is
+   * 0.
+   */
   readonly reserveBytes?: number;
   /** Gives a new segment its length without writing zeros. That is for a disk in memory, where they would only take time and space. */
   readonly isSparse?: boolean | undefined;
@@ -38,7 +41,7 @@ export interface LogOptions {
   readonly batchBytesMax?: number;
   /** Gives each new segment a random salt for its checksums, so that clients cannot forge batches. */
   readonly random?: Random;
-  /** Told when the write of a batch begins, and when the disk has answered. */
+  /** Notified when the write of a batch begins and when it completes. */
   readonly writeTimes?: { begin(): void; end(): void };
   readonly buggify?: Buggify;
 }

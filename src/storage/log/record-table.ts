@@ -72,7 +72,7 @@ export class RecordTable {
     this.#words[word + 4] = term;
   }
 
-  /** Takes note that only the entries from `first` to `last` of the row are still valid. */
+  /** Records that only the entries from `first` to `last` of the row are still valid. */
   shrink(row: number, first: number, last: number): void {
     const word = (this.#head + row) * WORDS;
     this.#words[word] = last - first + 1;

@@ -173,7 +173,7 @@ class Recovery {
     } else if (size < this.#fileBytes) this.#short ??= { file: path, size };
   }
 
-  /** Reports damage if no segment has a batch and the first one is not the first that there ever was. Only a new log has no batches. */
+  /** Reports damage if no segment has a batch and the first one is not of the first generation. Only a new log has no batches. */
   #noticeUnused(first: SegmentName): void {
     if (first.generation === FIRST_GENERATION) return;
     const reason = 'no batch is in it, and the segments before it are gone';

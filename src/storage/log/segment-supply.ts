@@ -59,8 +59,8 @@ export class SegmentSupply {
   }
 
   /**
-   * Releases a segment that is not needed any more. It becomes a spare one, so that a full disk needs no new room, or it is
-   * deleted. On a tight disk, one spare segment is enough.
+   * Releases a segment that is not needed any more. It becomes a spare one, so that a full disk needs no new room, or it is deleted.
+   * When disk space is low, one spare segment is enough.
    */
   async letGo(name: SegmentName, isDiskTight: boolean): Promise<void> {
     const { files, segmentBytes } = this.#options;
@@ -86,7 +86,10 @@ export class SegmentSupply {
     this.#isDiskFull = false;
   }
 
-  /** Makes a new file as a spare segment. Takes note if the disk is full, or if the file would take from a reserve that it may not use. */
+  /**
+   * Creates a new file as a spare segment. Records whether the disk is full, or whether the file would take from a reserve that it
+   * may not use.
+   */
   async make(
     needed: () => boolean,
     isUrgent: (done: number) => boolean,

@@ -8,7 +8,7 @@ interface Tail {
   last: number;
 }
 
-/** Checks that each step fits to the end of the replica's log. Throws with the values if it does not. */
+/** Checks that each step continues the replica's log. Throws with the values if it does not. */
 export class Tails {
   readonly #tails = new Map<number, Tail>();
 

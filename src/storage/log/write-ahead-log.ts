@@ -27,16 +27,16 @@ import {
 } from './types.ts';
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
-/** A start reads all segments, and applies again what the engine lacks of them. More are kept only for followers that are behind. */
+/** Startup reads all segments, and replays the entries that the engine lacks. More are kept only for followers that are behind. */
 const SEGMENTS_MAX = 2;
 /**
- * At most this part of a segment is carried forward so that the segment can be used again. More would cost more than the space is
+ * At most this fraction of a segment is carried forward so that the segment can be reused. More would cost more than the space is
  * worth. If only replicas that stopped need the segment, more is carried, in steps of this size.
  */
 const CARRY_DIVISOR = 16;
 /**
- * If there is no next segment, this part of the last one is kept as a reserve. One half is for votes: thousands of them, each in a
- * batch of 512 bytes. The other half is for the first entries of new leaders.
+ * If there is no next segment, this fraction of the last one is kept as a reserve. One half is for votes: thousands of them, each in
+ * a batch of 512 bytes. The other half is for the first entries of new leaders.
  */
 const RESERVE_DIVISOR = 4;
 
@@ -186,13 +186,13 @@ export class WriteAheadLog {
     return this.cannotGrow && !this.hasRoom;
   }
 
-  /** Whether there will be no new file. On a tight disk, the log makes do with two segments, which it uses in turn. */
+  /** Whether no new file can be created. When disk space is low, the log alternates between two segments. */
   get cannotGrow(): boolean {
     if (this.#supply.isDiskFull) return true;
     return (this.#isDiskTight || this.#supply.isAtReserve) && !this.#needsFile;
   }
 
-  /** Whether the log cannot make do with the segments that it has. */
+  /** Whether the log needs another segment to continue. */
   get #needsFile(): boolean {
     return this.#segments.length <= 1 || this.#waitsForSegment;
   }
@@ -206,8 +206,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Must be called a few times a second, since a disk that was full may have free space again. While `isDiskTight`, others need the free space that
-   * is left, and the log gives back what it can.
+   * Must be called a few times a second, since a disk that was full may have free space again. While `isDiskTight`, others need the
+   * free space that is left, and the log releases as much as it can.
    */
   tick(isDiskTight = false): void {
     const isChanged = isDiskTight !== this.#isDiskTight;
@@ -422,8 +422,8 @@ export class WriteAheadLog {
 
   /**
    * Writes a batch. Since the file already has its full length, this needs no free space, except on file systems that never write in
-   * place. If such a file system is full, the same bytes are written again later. They are written completely, so that data which
-   * an earlier attempt left in a cache is not mistaken for durable. Any other failure ends the log (L1).
+   * place. If such a file system is full, the same bytes are written again later. They are written completely, so that data which an
+   * earlier attempt left in a cache is not mistaken for durable. Any other failure is fatal (L1).
    */
   #send(batch: Uint8Array): void {
     this.#options.writeTimes?.begin();
@@ -519,7 +519,7 @@ export class WriteAheadLog {
   }
 
   /**
-   * Whether the records that keep the oldest segment should be carried forward. Their replicas had time to be flushed while a whole
+   * Whether the records that pin the oldest segment should be carried forward. Their replicas had time to be flushed while a whole
    * segment was written, and only little is left.
    */
   #shouldCarry(oldest: number): boolean {
@@ -531,7 +531,7 @@ export class WriteAheadLog {
     return this.#supply.hasSpare || 2 * bytes < this.#active.capacity - this.#offset;
   }
 
-  /** Whether only replicas that stopped need the segment. Waiting does not make their records fewer. */
+  /** Whether only stopped replicas pin the segment. Their records are never trimmed, so waiting does not help. */
   #isLeft(segment: number): boolean {
     if (this.#left.size === 0) return false;
     return this.#live.pinning(segment).every((replica) => this.#left.has(replica));
