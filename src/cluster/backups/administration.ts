@@ -62,7 +62,7 @@ export interface BackupListing {
     readonly isOwn: boolean;
     /** The archive that this one branches off. */
     readonly follows?: string | undefined;
-    /** Set if a later archive says why this one was left. From `ambiguousFrom` on, its times are not listed. */
+    /** Set if a later archive records why this one was abandoned. Its times from `ambiguousFrom` on are not listed. */
     readonly left?: Omit<EndedArchive, 'archive'> | undefined;
     readonly tables: readonly {
       readonly name: string;
@@ -77,10 +77,10 @@ export interface BackupListing {
   readonly progress: BackupProgress;
 }
 
-/** An archive with a head that is younger than this may belong to a cluster that runs, in milliseconds. */
+/** An archive whose head is younger than this many milliseconds may belong to a running cluster. */
 const ACTIVE_MS = 10 * 60_000;
 
-/** A command gives up after 30 s, and would blame the node. Milliseconds. */
+/** The timeout for store calls. It is below the CLI's timeout of 30 s, which would blame the node instead of the store. */
 const STORE_MS_MAX = 25_000;
 
 /** The operators' requests for backups that the DynamoDB API lacks. Methods reject like those of {@link Backups}. */
@@ -209,7 +209,7 @@ export class BackupAdministration {
     const backups = this.#backups;
     const map = await backups.map();
     const job = backupsOf(map).jobs.find((one) => one.id === id);
-    // This needs no store, which may be the reason why the backup does not end.
+    // Cancelling does not use the store, since an unavailable store may be why the backup is stuck.
     if (job) {
       await backups.command({
         kind: 'end-backup',

@@ -28,7 +28,7 @@ export function windowsOf(
   return ambiguous.reduce((rest, gap) => rest.flatMap((window) => around(window, gap)), windows);
 }
 
-/** What is left of a window without the timestamps between the two of a gap. */
+/** The parts of a window that remain after removing the timestamps inside a gap. */
 function around([from, until]: Window, [before, after]: Window): Window[] {
   const parts: Window[] = [
     [from, Math.min(until, before)],
@@ -37,7 +37,7 @@ function around([from, until]: Window, [before, after]: Window): Window[] {
   return parts.filter(([first, last]) => first <= last);
 }
 
-/** The timestamps between the two are not offered any more (P17). The changes are all there, so that no new base is needed. */
+/** Stops offering the timestamps between `before` and `after` (P17). No changes are missing, so no new base is needed. */
 export function withAmbiguous(index: ArchiveIndex, [before, after]: Window): ArchiveIndex {
   const { ambiguous: old = [] } = index;
   const joined = old.filter(([first, last]) => first <= after && before <= last);
@@ -141,7 +141,7 @@ export function runsToMerge({ bases, runs }: Pick<ArchiveIndex, 'bases' | 'runs'
   return due;
 }
 
-/** The beginnings of the names of all files that an index needs. */
+/** The name prefixes of all files that an index references. */
 export function ownersOf({ bases, runs }: ArchiveIndex): string[] {
   return [...bases, ...runs].map(({ owner }) => owner);
 }

@@ -94,14 +94,14 @@ export interface FoundBackup extends BackupEntry {
 /** The reason of a backup's failure after which its files are deleted at once, even if it has a manifest. */
 export const CANCELLED = 'it was cancelled';
 
-/** A change that takes longer goes on after the response, in milliseconds. */
+/** The maximum time that a request waits for its change. A slower change continues after the response. */
 const WAIT_MS_MAX = 3_000;
 const POLL_MS = 5;
 const SHARDS_MAX = 1_024;
 
 /**
- * The requests for backups, archives and restores, which any node takes. Methods reject with {@link BackupRefusal}, `StoreError` or
- * `DamagedError`.
+ * The requests for backups, archives and restores, which any node accepts. Methods reject with {@link BackupRefusal}, `StoreError`
+ * or `DamagedError`.
  */
 export class Backups {
   readonly client: ClusterClient;
@@ -143,7 +143,10 @@ export class Backups {
     return this.client.timeOfDay();
   }
 
-  /** Whether the clock has gone back since the head was written. Its times name no state until a round has dealt with that (P17). */
+  /**
+   * Whether the clock has gone back since the head was written. Its times are ambiguous until a round has handled the regression
+   * (P17).
+   */
   isAhead({ time }: Pick<NamedHead, 'time'>): boolean {
     return time > (this.client.cluster.clusterClock?.confirmed() ?? this.now()) + CLOCK_SKEW_MS;
   }
@@ -173,7 +176,7 @@ export class Backups {
     return outcome;
   }
 
-  /** Rejects with `StoreError` if the work takes longer. It goes on then, and may still take effect. */
+  /** Rejects with `StoreError` after the timeout. The work is not cancelled, and may still take effect. */
   within<T>(limitMs: number, work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.client.clock.after(limitMs, () =>
@@ -292,7 +295,10 @@ export class Backups {
     };
   }
 
-  /** The backup is gone when this resolves. `files` resolves when its files are, too. What it leaves, the cluster that made it deletes later. */
+  /**
+   * The backup is gone when this resolves. `files` resolves when its files are, too. Any leftover files are deleted later by the
+   * cluster that created it.
+   */
   async delete(id: string): Promise<{ readonly files: Promise<void> }> {
     const { catalogue } = this;
     const map = await this.map();

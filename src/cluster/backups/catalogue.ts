@@ -20,7 +20,7 @@ export interface NamedHead extends Head {
   /** The name of the archive, and that of the file. */
   readonly archive: string;
   readonly file: string;
-  /** What is wrong with each newer head. */
+  /** The reason why each newer head was skipped. */
   readonly skipped?: readonly string[];
 }
 
@@ -34,7 +34,7 @@ const READS_MAX = 8;
 /** Each damaged head takes half a second, since it is read three times, and a request has 25 s. */
 const DAMAGED_HEADS_MAX = 20;
 
-/** Finds the backups and archives in a store, of whichever cluster they are. It needs nothing but the store. */
+/** Finds the backups and archives in a store, whichever cluster wrote them. It needs nothing but the store. */
 export class Catalogue {
   readonly access: StoreAccess;
   readonly #folder: Folder;
@@ -93,7 +93,7 @@ export class Catalogue {
         const isMarked = () => folder.has(COMPLETE);
         // The backup may be completed or deleted between any two of these reads.
         if (!(await isMarked()) || (await this.#folder.has(id)) || !(await isMarked())) continue;
-        // The mark alone is left of a backup that was deleted at the moment of its completion.
+        // A backup that was deleted just as it completed leaves only its completion mark.
         if ((await folder.sortedNames()).length > 1) lost.push(id);
       }
     }
@@ -144,7 +144,7 @@ export class Catalogue {
     );
   }
 
-  /** The names of the folders show whose backups they are, also without the key or the manifest. */
+  /** Folder names identify the owning cluster, even without the master key or the manifest. */
   async #mayBeOf(
     clusterId: string | undefined,
     unread: readonly { readonly file: string }[],
@@ -248,7 +248,10 @@ export class Catalogue {
   }
 }
 
-/** Ids begin with a time, which a wrong clock may have given. The backups of each cluster take the places of its ids in their true order. */
+/**
+ * Ids begin with a time, which may come from a wrong clock. Each cluster's backups are therefore reordered by sequence number,
+ * within the positions that they occupy.
+ */
 function inSequence(byId: readonly Manifest[]): Manifest[] {
   const ofClusters = new Map<string, Manifest[]>();
   for (const manifest of byId.toSorted((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0))) {

@@ -20,7 +20,7 @@ export interface RestorePlan {
   /** The instant, in milliseconds since the Unix epoch. */
   readonly time: number;
   readonly tables: readonly string[];
-  /** The tables that cannot be restored, and those that keep the others from a later instant, in one line each. */
+  /** One line for each table that cannot be restored, or that prevents restoring the others to a later instant. */
   readonly omissions: readonly string[];
   /** Nodes of 0.2.0 leave this out. */
   readonly warnings?: readonly string[];
@@ -84,12 +84,12 @@ export class ClusterRestore {
     return { source, time, tables, omissions, warnings, schedule: settings?.schedule };
   }
 
-  /** What a drill needs of a source: its tables without their policies, streams and recovery, and what it lacks. */
+  /** The contents of a source for a restore drill: its tables without their policies, streams and recovery, and its omissions. */
   contents(source: ClusterSource): Promise<SourceContents> {
     return this.#open(source);
   }
 
-  /** Creates the keys whose names are free. Resolves with what the operator has to know. */
+  /** Creates the keys whose names are free. Resolves with notices for the operator. */
   async keys(source: ClusterSource): Promise<string[]> {
     const { settings } = await this.#open(source);
     this.#checkMasters(settings);

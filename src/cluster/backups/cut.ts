@@ -11,7 +11,7 @@ import {
 } from '../router/index.ts';
 import { randomHex } from './folder.ts';
 
-/** The pause after an attempt that has failed, in milliseconds. It doubles, so that writes are not held back again and again. */
+/** The backoff after a failed attempt. It doubles, so that writes are not blocked repeatedly. */
 const PAUSE_MS = 50;
 
 export interface CutRequest extends Pick<Command<'begin-backup'>, 'job' | 'folder' | 'tables'> {
@@ -26,8 +26,8 @@ export type CutOutcome =
   | { readonly kind: 'no-table' | 'unavailable' };
 
 /**
- * Takes the cut of a backup: one instant between the call and its end, over all shards of the tables (P2). From then on the jobs go on
- * with the backup, whatever happens to this node.
+ * Takes the cut of a backup: one instant between the call and its end, over all shards of the tables (P2). From then on the jobs
+ * continue the backup, whatever happens to this node.
  */
 export async function takeCut(
   client: ClusterClient,
@@ -92,7 +92,7 @@ async function attemptCut(
     );
     return !(await Promise.all(sent)).includes(false);
   };
-  // No group holds writes back for the sake of one that has no leader.
+  // Checks all groups first, so that none blocks its writes while another has no leader.
   const states = await Promise.all(
     Array.from(groups.keys(), (group) => client.askLeader({ kind: 'archive-state', group })),
   );

@@ -10,7 +10,7 @@ import { type ClusterSource, endsOf } from './restore-source.ts';
 import { filesOf } from './runs.ts';
 import { latestOffered, MILLISECOND, type TableSnapshot } from './snapshots.ts';
 
-// What `flotilla backup drill` restores: all that an operator would need after the loss of a cluster (P16).
+// Plans `flotilla backup drill`, which restores everything that an operator would need after losing a cluster (P16).
 
 export interface DrilledTable {
   readonly clusterId: string;
@@ -23,14 +23,14 @@ export interface DrilledTable {
 
 export interface DrillPlan {
   readonly tables: DrilledTable[];
-  /** What could not be restored, as far as that is known beforehand, in one line each. */
+  /** One line for each part that is already known to be unrestorable. */
   readonly problems: string[];
 }
 
 export interface DrillRequest {
   readonly cluster?: string | undefined;
   readonly tables?: readonly string[] | undefined;
-  /** The ids of the master keys at hand. If there are any, they must open the access keys. */
+  /** The ids of the available master keys. If there are any, they must decrypt the access keys. */
   readonly masterKeys: readonly string[];
 }
 
@@ -176,8 +176,8 @@ class Planner {
 }
 
 /**
- * Compares the number of items that is recorded for the base of a snapshot with the lists of its files, to which every read holds the files.
- * Undefined: they agree.
+ * Compares the recorded item count of a snapshot's base with its file lists, against which every read verifies the files. Resolves
+ * with undefined if they agree.
  */
 export async function recordedFault(
   access: StoreAccess,

@@ -4,7 +4,7 @@ import { isStoreName, MissingKeyError, StoreError, wait } from '../../base/ports
 import type { FileRef } from '../../state/controller/index.ts';
 import { FORMAT_VERSION, VECTOR_FORMAT_VERSION } from './format.ts';
 
-/** A file is missing, or is not what the file that names it says. */
+/** A file is missing, or does not match the reference to it. */
 export class DamagedError extends Error {
   override readonly name = 'DamagedError';
   readonly file: string;
@@ -24,7 +24,7 @@ export interface StoreAccess {
 }
 
 const MISSING = 'is missing';
-/** The pauses before a call is repeated, in milliseconds. A store may fail or answer wrongly once without being broken. */
+/** The backoff before each retry. A store may fail or return wrong data once without being broken. */
 const PAUSES_MS = [100, 400];
 /** No document and no data file is larger, with or without compression. */
 const FILE_BYTES_MAX = 128 * 1024 * 1024;
@@ -37,7 +37,7 @@ export function randomHex(random: Random, bytes: number): string {
   return toHex(drawn);
 }
 
-/** The part of a file's name before the first dot, which says to what it belongs. */
+/** The part of a file's name before the first dot, which identifies its owner. */
 export function ownerOf(name: string): string {
   return name.split('.', 1)[0] as string;
 }
@@ -102,7 +102,7 @@ export class Folder {
     return this.#repeated(() => this.#access.store.put(this.#pathOf(name), bytes));
   }
 
-  /** A root is named by no other file. Its first line has the version of the format and the checksum of the rest. */
+  /** A root is a file that no other file references. Its first line has the version of the format and the checksum of the rest. */
   async putRoot(name: string, document: object): Promise<void> {
     const { store } = this.#access;
     const body = utf8(`${JSON.stringify(document)}\n`);
@@ -132,7 +132,7 @@ export class Folder {
     return this.#repeated(() => this.#access.store.delete(this.#pathOf(name)));
   }
 
-  /** Files that something else has put there under other kinds of names are left out. */
+  /** Skips foreign files, whose names have another form. */
   async *names(): AsyncIterable<string> {
     for await (const name of this.#access.store.list(this.path)) if (isStoreName(name)) yield name;
   }
@@ -211,12 +211,12 @@ export class DraftFolder extends Folder {
     return done;
   }
 
-  /** The files so far may be named by something else from now on. */
+  /** Exempts the files written so far from `discard`, since other files may now reference them. */
   keep(): void {
     this.#writes = [];
   }
 
-  /** Deletes the other files. Resolves with false if the store has refused: the rest is then found as garbage. */
+  /** Deletes the files that were not kept. Resolves with false if the store refuses; the rest is then garbage-collected later. */
   async discard(): Promise<boolean> {
     try {
       for (const { name, done } of this.#writes.splice(0).reverse()) {

@@ -9,8 +9,9 @@ import type {
   TableSpec,
 } from '../../state/controller/index.ts';
 
-// The documents of the backup store, as docs/internals/backups.md describes them. Times are in milliseconds since the Unix epoch, and
-// timestamps in microseconds. Every file is named, with its size and checksum, by another one, up to a root: a manifest or a head.
+// The documents of the backup store, as docs/internals/backups.md describes them. Times are in milliseconds since the Unix epoch,
+// and timestamps in microseconds. Every file is referenced, with its size and checksum, by another one, up to a root: a manifest or
+// a head.
 
 /** Rises when a reader of an earlier version would misread a file. */
 export const FORMAT_VERSION = 1;
@@ -40,7 +41,7 @@ export function numberOfName(name: string): number | undefined {
   return /^\d{12}-[\da-f]{8}$/.test(name) ? Number(name.slice(0, 12)) : undefined;
 }
 
-/** Whether it is a name that `storeIdOf` gives. */
+/** Whether the name has the form that `storeIdOf` returns. */
 export function isStoreId(name: string): boolean {
   return /^[0-9a-f]{16}(-[0-9a-f]{8})?$/.test(name);
 }
@@ -106,7 +107,7 @@ export interface KeyIds {
   readonly secrets: readonly { readonly keyId: string }[];
 }
 
-/** All items of a table. `parts` is a list of `CopiedPart`, which together have every hash once. */
+/** All items of a table. `parts` is a list of `CopiedPart`, which together cover every hash exactly once. */
 export interface Base {
   readonly parts: FileRef;
   readonly items: number;
@@ -137,7 +138,7 @@ export function folderOf({ clusterId, id }: Pick<Manifest, 'clusterId' | 'id'>):
 
 /** A base of an archive. It was read while the table changed, and is exact only together with the changes after the timestamp `after`. */
 export interface ArchiveBase extends Base {
-  /** The beginning of the names of its files. */
+  /** The name prefix of its files. */
   readonly owner: string;
   readonly after: number;
   /** The first timestamp to which it can be restored, since none of its items has a later change. */
@@ -164,13 +165,16 @@ export interface ArchiveIndex {
   readonly runs: readonly Run[];
   /** Changes up to this timestamp may be missing. 0: none was ever lost. */
   readonly lostUpTo: number;
-  /** The timestamps between the two of each pair do not say when their changes were made, and are not offered (P17). Oldest first. */
+  /**
+   * Intervals whose timestamps do not reflect when the changes were made, and which are not offered for restores (P17). Oldest
+   * first.
+   */
   readonly ambiguous?: readonly Window[] | undefined;
   /** The changes of the table's `spec`. */
   readonly earlier?: readonly Undo[] | undefined;
 }
 
-/** What an object was before a change. A list of these is in the order of their timestamps. */
+/** An undo record, which holds the state of an object before a change. Lists of these are sorted by timestamp. */
 export interface Undo {
   readonly stamp: number;
   /** The members that had other values, and the names of those that did not exist. */
@@ -201,7 +205,7 @@ export interface ArchivedTable {
 /** The root of the archives of a cluster, as of one round. */
 export interface Head {
   readonly clusterId: string;
-  /** Counts the rounds. It is the beginning of the name of the file. */
+  /** The number of the round, which is also the prefix of the file name. */
   readonly number: number;
   readonly time: number;
   /** A `HeadSettings`. */
@@ -213,11 +217,14 @@ export interface Head {
   readonly hasVectorIndex?: true | undefined;
   /** The archives that this one follows, oldest first. */
   readonly after?: readonly EndedArchive[] | undefined;
-  /** The last times that no round has seen pass, since the cluster was down or its clock has jumped. */
+  /** The most recent intervals that no round observed, because the cluster was down or its clock jumped forward. */
   readonly leaps?: readonly Leap[] | undefined;
-  /** The times of the last hour at whose ends another process began to write heads. Its clock may have been set ahead meanwhile. */
+  /**
+   * The intervals of the last hour that ended with another process taking over the archive. The clock may have been set ahead during
+   * them.
+   */
   readonly takeovers?: readonly Leap[] | undefined;
-  /** Later times that the clock has shown before it went back. It may be behind now, which is proved if it jumps over one of them. */
+  /** The times that the clock had reached before it went back. If it later jumps over one of them, it was running behind. */
   readonly passed?: readonly number[] | undefined;
 }
 

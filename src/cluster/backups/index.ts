@@ -2,13 +2,13 @@
  * Backups and archives in the backup store: their format, how they are read and checked, and the requests that begin backups and restores.
  * docs/internals/backups.md explains the design. The work itself is done by the jobs in `jobs/backups/`.
  *
- * In: a `BackupStore`, and for requests a `ClusterClient`. Out: files, and commands to the controller and the groups.
- * Assumed: the store may be slow, full, away or wrong at any time.
- * Promised: nothing that is read from the store is used before its checksum is verified (P4). A failure of the store is a `StoreError`, and
- * a file that stays missing or wrong is a `DamagedError`. Neither stops a node (P8).
+ * In: a `BackupStore`, and for requests a `ClusterClient`. Out: files, and commands to the controller and the groups. Assumed: the
+ * store may be slow, full, unreachable or wrong at any time. Promised: nothing that is read from the store is used before its
+ * checksum is verified (P4). A failure of the store is a `StoreError`, and a file that stays missing or wrong is a `DamagedError`.
+ * Neither stops a node (P8).
  *
- * Begin with `format.ts`. `folder.ts` reads and writes files, `runs.ts` sorted records, and `backups.ts` is what the API calls. `transfers/` has the
- * same for exports and imports, whose jobs are in `jobs/transfers/`.
+ * Begin with `format.ts`. `folder.ts` reads and writes files, `runs.ts` sorted records, and `backups.ts` is what the API calls.
+ * `buckets/` has the same for exports and imports, whose jobs are in `jobs/buckets/`.
  */
 
 export type { BackupAnswers, BackupListing, BackupRequest } from './administration.ts';

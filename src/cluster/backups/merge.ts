@@ -23,17 +23,20 @@ interface Cursor {
 /** A batch ends with the record at which it has reached one of these. */
 const BATCH_RECORDS = 2_000;
 const BATCH_BYTES = 512 * 1024;
-/** The memory budget that the runs of a restore share. Up to twelve keep whole files in it, and more read each file several times. */
+/**
+ * The memory budget that the runs of a restore share. Up to twelve runs can each hold a whole file. With more, each file is read
+ * several times.
+ */
 const RUNS_BYTES = 32 * 1024 * 1024;
 
 export const ALL_HASHES: HashRange = { hashStart: FIRST_HASH, hashEnd: '' };
 
-/** Merges sorted sources in batches. A record that several of them have comes once. */
+/** Merges sorted sources in batches, and removes duplicate records. */
 export async function* merged(
   sources: readonly Source[],
 ): AsyncGenerator<readonly KeyVersion[], void> {
   const headOf = ({ records, at }: Cursor) => records[at] as KeyVersion;
-  // The cursor with the first record is the last one.
+  // Sorted in descending order, so that the last cursor has the next record.
   const cursors: Cursor[] = [];
   const insert = (cursor: Cursor) => {
     const head = headOf(cursor);
@@ -72,7 +75,7 @@ export function baseFor({ bases }: ArchiveIndex, stamp: number): ArchiveBase | u
   return bases.findLast(({ from, until = stamp }) => from <= stamp && stamp <= until);
 }
 
-/** The parts of a base. They must have every hash once. */
+/** The parts of a base. They must cover every hash exactly once. */
 export async function partsOf(folder: Folder, file: FileRef): Promise<readonly CopiedPart[]> {
   const parts = await folder.getDocument<CopiedPart[]>(file);
   if (!hasEveryHashOnce(parts)) throw folder.damaged(file, 'does not have every hash once');
@@ -157,7 +160,7 @@ export async function putBase(
   };
 }
 
-/** The beginning of the names of the files of a copy. */
+/** The name prefix of the files of a copy. */
 export function ownerOfCopy({ kind, id }: TableCopy): string {
   return kind === 'base' ? `base-${id}` : 'items';
 }

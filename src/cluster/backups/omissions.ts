@@ -3,7 +3,7 @@ import type { Catalogue, NamedHead } from './catalogue.ts';
 import type { ArchivedTable, HeadSettings, Manifest } from './format.ts';
 import { offeredWindows, tablesAt, timeText } from './snapshots.ts';
 
-// What a restore of all tables lacks, and where else the store has it (P14).
+// Finds the tables that a full restore omits, and where else in the store they are available (P14).
 
 export interface Omission {
   readonly name: string;
@@ -56,7 +56,7 @@ export function omittedFromArchive(
   return [...omissions.values()].filter(({ name }) => !restored.has(name));
 }
 
-/** Names the tables whose archives end first, if others go on for much longer. `--time latest` then leaves changes of those out. */
+/** Names the tables whose archives end first, if others extend much further. `--time latest` then omits the later changes. */
 export function heldBack({ tables }: NamedHead): string[] {
   const ends = tables.flatMap(({ name, deletedAt, windows }) =>
     deletedAt === undefined ? windows.slice(-1).map(([, end]) => ({ name, end })) : [],
@@ -71,7 +71,10 @@ export function heldBack({ tables }: NamedHead): string[] {
   );
 }
 
-/** One line for each table. It names the backup of the same cluster that is nearest to the time, unless the archive has a way. */
+/**
+ * One line for each table. It names the backup of the same cluster that is nearest to the time, unless the archive can restore the
+ * table to another time.
+ */
 export async function omissionLines(
   catalogue: Catalogue,
   { clusterId, time }: Pick<Manifest, 'clusterId' | 'time'>,

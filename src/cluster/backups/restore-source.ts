@@ -6,8 +6,8 @@ import { DamagedError } from './folder.ts';
 import { type EndedArchive, isId } from './format.ts';
 import { latestOffered, MILLISECOND, SECOND, tablesAt, timeText } from './snapshots.ts';
 
-// Which backup or archive a request of `flotilla restore` means. A store may be shared, and only an id names the data of another cluster
-// beyond doubt (P14).
+// Resolves a `flotilla restore` request to a backup or an archive. A store may be shared, and only an id identifies another
+// cluster's data unambiguously (P14).
 
 /** One instant in the store. The timestamp of an archive is in microseconds since the Unix epoch. */
 export type ClusterSource =
@@ -30,7 +30,7 @@ export interface FoundSource {
 
 const SEE_LIST = 'flotilla backup list shows what the store has';
 
-/** Rejects with `BackupRefusal` unless the request has exactly one meaning. */
+/** Rejects with `BackupRefusal` unless the request matches exactly one source. */
 export async function findSource(
   backups: Backups,
   map: ClusterMap,
@@ -67,7 +67,7 @@ async function backupNamed(catalogue: Catalogue, map: ClusterMap, name: string):
   return manifest.id;
 }
 
-/** An archive that has the time which was asked for. */
+/** An archive that covers the requested time. */
 interface Candidate {
   readonly head: NamedHead;
   readonly stamp: number;
@@ -147,8 +147,8 @@ async function inArchives(
 }
 
 /**
- * Why archives have ended, by their names, as the heads of their successors say. A clone has left the archive of its original, which may go
- * on: with `isFinal`, only the word of the same cluster counts.
+ * The reasons why archives ended, keyed by name, as recorded in the heads of their successors. A clone leaves an archive that its
+ * original may continue, so with `isFinal` only records from the same cluster count.
  */
 export function endsOf(heads: readonly NamedHead[], isFinal = false): Map<string, EndedArchive> {
   const writers = new Map(heads.map(({ archive, clusterId }) => [archive, clusterId]));

@@ -1,8 +1,8 @@
 import type { Manifest } from './format.ts';
 
 /**
- * Returns the backups of a schedule that are due for deletion. The input is sorted oldest first. While a backup that is kept leaves a table
- * out, the last one before it that has the table stays, too (P14).
+ * Returns the backups of a schedule that are due for deletion. The input is sorted oldest first. While a backup that is kept leaves
+ * a table out, the last one before it that has the table is kept as well (P14).
  */
 export function beyondRetention(backups: readonly Manifest[], keep: number): Manifest[] {
   const old = backups.slice(0, -keep);

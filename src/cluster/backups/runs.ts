@@ -40,7 +40,7 @@ const INLINE_FILES_MAX = 1;
 const PIECE_BYTES = 120 * 1024;
 /** The number of records that are decoded at a time. It is low because a small record takes several times its size as an object. */
 const DECODED_RECORDS = 32;
-/** The numbers of a record have no more bytes than this. */
+/** An upper bound on the encoded size of a record's integers. */
 const NUMBERS_BYTES = 24;
 
 export function withoutTable(storageKey: Uint8Array): Uint8Array {
@@ -90,7 +90,7 @@ export class RunWriter {
   readonly #fileBytes: number;
   readonly #files: DataFile[] = [];
   #writer = new ByteWriter(4096);
-  /** The compressed pieces of the file that is being filled, and their size before. */
+  /** The compressed pieces of the file that is being filled, and their uncompressed size. */
   #pieces: Uint8Array[] = [];
   #piecesBytes = 0;
   #records = 0;
@@ -173,7 +173,7 @@ export async function filesOf(folder: Folder, list: FileList): Promise<readonly 
   return 'name' in list ? folder.getDocument<DataFile[]>(list) : list;
 }
 
-/** Reads a data file, and checks that it is what its list says. The bytes are views. */
+/** Reads a data file, and verifies it against its list entry. The bytes are views. */
 export async function readDataFile(folder: Folder, file: DataFile): Promise<KeyVersion[]> {
   const reader = new ByteReader(await folder.getCompressed(file));
   const records: KeyVersion[] = [];

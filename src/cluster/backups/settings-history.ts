@@ -6,9 +6,10 @@ import {
 } from '../../state/controller/index.ts';
 import type { ClusterSettings, HeadSettings, Undo } from './format.ts';
 
-// An archive has the newest settings of its tables and its cluster, and the steps that lead back to those of any earlier time (P18).
+// An archive has the newest settings of its tables and its cluster, and the undo records that lead back to those of any earlier time
+// (P18).
 
-/** A value as it is from a timestamp on. */
+/** A value, and the timestamp from which it applies. */
 export interface Dated<Value> {
   readonly stamp: number;
   readonly value: Value;

@@ -25,8 +25,8 @@ export interface TableSnapshot {
 }
 
 /**
- * One second in microseconds, the unit of timestamps. Some SDKs send only whole seconds, so that the times which are offered to them are
- * such (P13).
+ * One second in microseconds, the unit of timestamps. Some SDKs send only whole seconds, so only whole seconds are offered to them
+ * (P13).
  */
 export const SECOND = 1_000_000;
 export const MILLISECOND = 1_000;
@@ -86,8 +86,8 @@ export function latestStamp(tables: readonly ArchivedTable[]): number | undefine
 }
 
 /**
- * The timestamp that "latest" stands for: the last multiple of `unit` that the tables have, or a finer one if rounding would cost a table.
- * While timestamps are ahead of the clock, the writes of a long time share one millisecond, and nothing is rounded.
+ * The timestamp that "latest" resolves to: the last multiple of `unit` that the tables have, or a finer one if rounding would
+ * exclude a table. While timestamps are ahead of the clock, the writes of a long time share one millisecond, and nothing is rounded.
  */
 export function latestOffered(
   { time }: Head,
@@ -115,7 +115,10 @@ export function wholeSeconds(table: ArchivedTable): (readonly [number, number])[
   return reachOf(table).flatMap((window) => within(window, SECOND));
 }
 
-/** The windows that are shown to operators, who can also name the times of a shorter window. Only timestamps `below` one are offered. */
+/**
+ * The windows that are shown to operators, who can also name the times of a shorter window. Only timestamps less than `below` are
+ * offered.
+ */
 export function offeredWindows(
   table: ArchivedTable,
   below = Number.POSITIVE_INFINITY,

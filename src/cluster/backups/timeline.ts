@@ -1,8 +1,8 @@
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS } from '../../base/ports/index.ts';
 import { DAY_MS, type Head, type Leap } from './format.ts';
 
-// What the heads of an archive remember of the cluster's clock, and what follows from it (P17). A single host cannot tell a clock that is
-// wrong from a time in which it was down, until the clock is corrected. All functions are pure.
+// The history of the cluster's clock in the heads of an archive, and the conclusions drawn from it (P17). A single host cannot tell
+// a wrong clock from downtime, until the clock is corrected. All functions are pure.
 
 export type Timeline = Pick<Head, 'time' | 'leaps' | 'takeovers' | 'passed'>;
 

@@ -8,7 +8,7 @@ import type { EntryName, ReplicaHost, ReplicaOptions } from './options.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { Proposals } from './waiters.ts';
 
-/** Applies the backlog of one replica to its state, and answers the proposals. A follower yields to leaders, as `Priorities` says. */
+/** Applies the backlog of one replica to its state, and settles the proposals. A follower yields to leaders, as `Priorities` says. */
 export class Applier {
   readonly #host: ReplicaHost;
   readonly #group: number;
@@ -47,7 +47,7 @@ export class Applier {
     return this.#applying;
   }
 
-  /** Whether the replica is scheduled when the disk has answered. */
+  /** Whether the replica is waiting for a prefetch. It is scheduled when that completes. */
   get waitsForDisk(): boolean {
     return this.#prefetch.isWaiting;
   }

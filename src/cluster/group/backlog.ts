@@ -2,7 +2,7 @@ import { InvariantError } from '../../base/invariant/index.ts';
 import { type Entry, entryBytes } from '../../raft/index.ts';
 import type { ReplicaState } from '../../storage/engine/index.ts';
 
-/** The array is not cut for fewer free places than this. */
+/** The array is not trimmed for fewer consumed slots than this. */
 const TAKEN_MAX = 16;
 
 /** The committed entries that are not applied yet, in order. All backlogs of a node share a budget of memory (S4). */

@@ -21,7 +21,7 @@ import type { StateMachine } from './state-machine.ts';
  */
 const READ_BYTES = 128 * 1024;
 const LONG_READ_BYTES = 3 * 1024 * 1024;
-/** Entries are large from this size on. Most of the work is for an entry as such, so that further bytes count less for the pace. */
+/** Entries of at least this size count as large. Most of the cost is per entry, so further bytes weigh less in rate limiting. */
 const LARGE_ENTRY_BYTES = 2048;
 const LARGE_BYTE_COST = 1 / 8;
 
@@ -45,8 +45,8 @@ export interface CatchUpOptions {
 }
 
 /**
- * Does the work for replicas that are so far behind that the entries in the leader's memory do not help them. On a leader, it reads
- * entries back from the log and makes snapshots. On a follower, it installs a snapshot.
+ * Catches up replicas that need entries which are no longer in the leader's memory. On a leader, it reads entries back from the log
+ * and makes snapshots. On a follower, it installs a snapshot.
  */
 export class CatchUp {
   readonly #options: CatchUpOptions;
@@ -105,7 +105,7 @@ export class CatchUp {
     const length = this.#areEntriesLarge
       ? Math.min(host.log.segmentBytes / 8, LONG_READ_BYTES)
       : Math.min(bytesMax, READ_BYTES);
-    // Entries leave the memory during the read. A follower that got only those that had left before would never reach the others.
+    // More entries are evicted during the read. A follower that received only those evicted earlier would never catch up.
     const end = Math.max(before, Math.min(raft.commit, raft.durableIndex) + 1);
     const entries = await host.log.read(id, next, end, length);
     const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);

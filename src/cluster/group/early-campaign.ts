@@ -4,8 +4,9 @@ import { EARLY_CAMPAIGN_TICKS } from './tuning.ts';
 type View = Pick<Raft, 'lastIndex' | 'config' | 'term' | 'leader'>;
 
 /**
- * Lets the preferred leader campaign at once and at each tick, instead of waiting for an election timeout: in a new group until there is
- * a leader, and for a short time after a start. Replicas that have a leader ignore it. An only voter campaigns when it opens.
+ * Lets the preferred leader campaign at once and at each tick, instead of waiting for an election timeout: in a new group until
+ * there is a leader, and for a short time after a start. Replicas that have a leader ignore it. A sole voter campaigns when it
+ * opens.
  */
 export class EarlyCampaign {
   readonly #raft: View;

@@ -10,8 +10,8 @@ import type { StateMachine } from './state-machine.ts';
 const AHEAD_MAX = 256;
 
 /**
- * Fetches what committed entries will read from the disk, for many entries at once (E12). They are still applied one after the other, each
- * on the state that the one before has left.
+ * Prefetches the keys that committed entries will read from the disk, for many entries at once (E12). They are still applied one
+ * after the other, each on the state that the one before has left.
  */
 export class EntryPrefetch {
   readonly #state: ReplicaState;
@@ -31,7 +31,7 @@ export class EntryPrefetch {
     this.#schedule = schedule;
   }
 
-  /** Whether the first entry of the backlog has to wait for the disk. The replica is scheduled when it can go on. */
+  /** Whether the first entry of the backlog has to wait for the disk. The replica is scheduled when it can continue. */
   holds(first: Entry): boolean {
     if (this.#keys > 0) this.#forgetBefore(first.index);
     if (this.#state.isCold) this.#lookAhead(first);
@@ -62,7 +62,7 @@ export class EntryPrefetch {
       this.#keys += keys;
       this.#fetch(entry.index, wanted);
     }
-    // A range begins where the entries before have ended.
+    // The start of a range depends on the preceding entries.
     if (first.kind !== 'normal' || this.#ranged === first.index) return;
     this.#ranged = first.index;
     this.#fetch(first.index, this.#machine.rangesOf?.(first.data) ?? []);

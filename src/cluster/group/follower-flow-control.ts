@@ -5,9 +5,9 @@ import type { Index, RaftStatus, ReplicaId } from '../../raft/index.ts';
 const SAMPLE_MS = 1_000;
 /** The speeds of a follower and of the load are compared over this time, in milliseconds. */
 const WINDOW_MS = 10_000;
-/** Proposals may come at this part of the speed of a follower that does not gain by itself. */
+/** If a follower is not catching up, proposals are throttled to this fraction of its speed. */
 const LOAD_SHARE = 2 / 3;
-/** A follower that applies less than this part of the load is out of order, and the load is not slowed for it (F45). */
+/** A follower that applies less than this fraction of the load is considered faulty, and proposals are not throttled for it (F45). */
 const SLOWEST_SHARE = 1 / 3;
 
 type Followers = Pick<RaftStatus, 'followers' | 'commit'>;
@@ -16,13 +16,16 @@ interface Laggard {
   readonly since: number;
   /** The beginning of the present window. Undefined while the follower is unreachable or gets a snapshot. */
   window: { readonly at: number; readonly match: Index; readonly commit: Index } | undefined;
-  /** Set while the load is slowed for it: the load before that, and its limit, in entries per millisecond. */
+  /**
+   * Set while proposals are throttled for this follower: the rate before throttling and the current limit, in entries per
+   * millisecond.
+   */
   brake: { readonly load: number; readonly limit: number } | undefined;
 }
 
 /**
- * A leader's knowledge of the followers that are behind. If one of them applies entries and does not come nearer, proposals are limited
- * until it has caught up. Otherwise the group would have one copy fewer for as long as the load lasts (S4).
+ * Tracks a leader's lagging followers. If one of them applies entries without reducing its lag, proposals are throttled until it has
+ * caught up. Otherwise the group would have one copy fewer for as long as the load lasts (S4).
  */
 export class FollowerFlowControl {
   readonly #clock: Pick<Clock, 'monotonic'>;
@@ -83,7 +86,7 @@ export class FollowerFlowControl {
   }
 }
 
-/** At the end of a window, decides how fast the load may be in the next one. */
+/** At the end of a window, sets the rate limit for the next one. */
 function compare(laggard: Laggard, now: NonNullable<Laggard['window']>): void {
   laggard.window ??= now;
   const { window, brake } = laggard;

@@ -2,7 +2,7 @@
  * One replica of one Raft group on one node: it drives Raft, the log, the engine and a state machine together.
  *
  * Input: proposals and reads of this node, messages of the other replicas, and ticks. Output: messages, writes to the log, and
- * exactly one answer to each proposal and read.
+ * exactly one response to each proposal and read.
  *
  * It assumes that the node calls `tick` every {@link TICK_MS}, and `collect` and then `applyCommitted` at the end of each turn in
  * which the replica called `schedule`. In between, the node flushes the log. Writes to the log must become durable in the order of

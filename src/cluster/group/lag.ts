@@ -1,6 +1,6 @@
 import type { Index } from '../../raft/index.ts';
 
-/** A state is at most twice this old while the replica does not count as lagging. */
+/** A replica that does not count as lagging is stale by at most twice this many ticks. */
 const LAG_TICKS = 7;
 
 /** Notices that a replica applies entries much later than it receives them, or receives none for lack of a leader (D4). */

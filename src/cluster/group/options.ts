@@ -25,8 +25,8 @@ export interface ReplicaLimits {
    */
   readonly storedLogBytesMax: number;
   /**
-   * For how many ticks the log is kept for a follower that is unreachable. Entries cost what was missed and serve all groups at once, whereas
-   * snapshots cost all data of one group after the other.
+   * For how many ticks the log is kept for a follower that is unreachable. Catching up from the log transfers only the missed
+   * entries, for all groups at once, whereas snapshots transfer all data, group by group.
    */
   readonly awayTicksMax: number;
 }
@@ -47,7 +47,7 @@ export interface ReplicaHost {
   readonly log: WriteAheadLog;
   readonly priorities: Priorities;
   readonly snapshotWork: SnapshotWork;
-  /** For the snapshots that are sent and those that arrive. There is no pause if they are or become urgent. */
+  /** Rate-limits outgoing and incoming snapshots, unless they are or become urgent. */
   paceSnapshot(bytes: number, isUrgent: () => boolean): Promise<void>;
   /** Rate-limits entries that are read back from the log. */
   paceReadBack(bytes: number, isUrgent: () => boolean): Promise<void>;
@@ -69,7 +69,7 @@ export interface ReplicaHost {
   notice(message: string): void;
   /** Logs a warning that the operator has to act on. */
   warn(message: string): void;
-  /** Ends the process, since something has failed that all replicas need. */
+  /** Terminates the process after the failure of something that all replicas share. */
   fatal(error: unknown): void;
 }
 
@@ -98,7 +98,7 @@ export interface ReplicaOptions {
   readonly contacts?: readonly ReplicaId[];
   /** Whether this replica campaigns at once in a new group and after a start, so that the cluster does not wait for election timeouts. */
   readonly isPreferredLeader: boolean;
-  /** Whether the node needs the state of this replica also if it follows. It then never yields to others (`Priorities`). */
+  /** Whether the node needs the state of this replica even as a follower. It then never yields to others (`Priorities`). */
   readonly isUrgent?: boolean;
   /**
    * Whether the group sleeps when there is nothing to do. The node must then report lost and returned connections (raft/index.ts,

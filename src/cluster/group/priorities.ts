@@ -6,7 +6,7 @@ const BUSY_WRITERS = 4;
 /** The moving average covers about `TURNS` turns. The writers of one turn are capped, so that a single batch does not make the node busy. */
 const TURNS = 16;
 const WRITERS_MAX = 16;
-/** Followers gather entries only while all replicas together have fewer bytes to apply. That is about one slice of work. */
+/** Followers batch entries only while all replicas together have fewer bytes to apply. That is about one slice of work. */
 const GATHERED_BYTES_MAX = 256 * 1024;
 /** A node that returns is behind in hundreds of groups. Their leaders would stall their own node if all of them read its log at once. */
 const READ_BACKS_MAX = 4;
@@ -49,8 +49,8 @@ export class Priorities {
   }
 
   /**
-   * Resolves when a leader may read entries from the log, with a function that must be called once when it has sent them. Urgent reads have
-   * turns of their own, since the others keep theirs while they wait for the budget.
+   * Resolves when a leader may read entries from the log, with a function that must be called once when it has sent them. Urgent
+   * reads have slots of their own, since the others keep theirs while they wait for the budget.
    */
   turnToReadBack(isUrgent: () => boolean): Promise<() => void> {
     const { urgent, paced } = this.#readBacks;

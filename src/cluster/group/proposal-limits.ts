@@ -9,7 +9,7 @@ import type { Backlog } from './backlog.ts';
  */
 const STALLED_TICKS = 20;
 /**
- * While a proposal has waited for this many ticks, no more than `LATE_BYTES` may wait. Later ones would run out of time after all their
+ * While a proposal has waited for this many ticks, no more than `LATE_BYTES` may wait. Later ones would time out after all their
  * work was done, and their routers would send them again.
  */
 const LATE_TICKS = 10;

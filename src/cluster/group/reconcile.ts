@@ -27,10 +27,10 @@ const NOTHING: RecoveredLog = {
 /**
  * Compares log and engine after a start and decides how the replica continues (F31).
  *
- * The engine's durable state ends at an index A (E1). The log has the entries from C + 1 to L. Trimming never passes A, and
- * flushing never passes L, so C ≤ A ≤ L. There is one exception: the process may have ended during the installation of a snapshot,
- * when the engine had the new state and the log was not reset yet. Then the log is cleared and continues after A. The same is done
- * for a replica whose log was damaged and is gone, since its state has only committed entries. Everything else is damage, and this
+ * The engine's durable state ends at an index A (E1). The log has the entries from C + 1 to L. Trimming never passes A, and flushing
+ * never passes L, so C ≤ A ≤ L. There is one exception: the process may have exited during the installation of a snapshot, when the
+ * engine had the new state and the log was not reset yet. Then the log is cleared and continues after A. The same is done for a
+ * replica whose log was damaged and is gone, since its state has only committed entries. Everything else is damage, and this
  * function throws.
  */
 export function reconcile(

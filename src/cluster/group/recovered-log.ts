@@ -21,7 +21,7 @@ export interface RecoveredLog {
   readonly entries: readonly LogEntry[];
 }
 
-/** Reads the entries that the engine lacks, for all these replicas together. `appliedOf` says where the state of each ends. */
+/** Reads the entries that the engine lacks, for all these replicas together. `appliedOf` gives the applied position of each. */
 export async function readRecovered(
   log: Pick<WriteAheadLog, 'readToEnd'>,
   replicas: Iterable<readonly [ReplicaId, RecoveredReplica]>,

@@ -39,7 +39,7 @@ import { type ProposalResult, Proposals, Reads } from './waiters.ts';
 import { writeSteps } from './write-steps.ts';
 
 /**
- * One replica of one group. It drives Raft, the log, the engine and the state machine in the order that the promises require.
+ * One replica of one group. It drives Raft, the log, the engine and the state machine in the order that safety requires.
  *
  * When the replica has asked for a turn, the node calls `collect` and then `applyCommitted` at the end of the turn. In between, it
  * starts the write to the log, so that disk, network and applying work at the same time.

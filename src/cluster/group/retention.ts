@@ -19,7 +19,7 @@ const LOG_PER_SNAPSHOT = 8;
 /** A group with fewer voters does not survive the loss of one. */
 const REDUNDANT_VOTERS = 3;
 
-/** The facts that decide how much of the log is kept (L3). */
+/** The inputs that decide how much of the log is kept (L3). */
 export interface Retention {
   readonly followers: RaftStatus['followers'];
   readonly log: Pick<WriteAheadLog, 'isFull' | 'liveSegments' | 'segmentBytes'>;
@@ -30,8 +30,8 @@ export interface Retention {
 }
 
 /**
- * Returns the index after which the log is kept for the followers that are not taken to be down. It lets a follower continue from the log
- * after it has installed a snapshot. Followers must not make the log too long.
+ * Returns the index after which the log is kept for the followers that are not considered down. It lets a follower continue from the
+ * log after it has installed a snapshot. Followers must not make the log too long.
  */
 export function neededByFollowers({
   followers,

@@ -13,7 +13,7 @@ const FETCHED_BYTES = (FETCHED_PIECES + 1) * PIECE_BYTES;
 export interface StreamOptions {
   readonly pace: Pace;
   readonly buggify: Buggify;
-  /** Called with the size of each piece that is made. */
+  /** Called with the size of each piece that is produced. */
   readonly onPiece: (bytes: number) => void;
   /** Called once, when the view is closed. */
   readonly onEnd: () => void;
@@ -26,11 +26,11 @@ export interface StreamOptions {
 export class SnapshotStream {
   readonly #options: StreamOptions;
   #source: { readonly view: ReplicaView; readonly bytes: Generator<Uint8Array, void> } | undefined;
-  /** What the source has yielded and no piece has yet. */
+  /** Bytes that the source has yielded and that are not part of a piece yet. */
   #rest: Uint8Array = new Uint8Array(0);
   /** The last key that the source has read. */
   #key: Uint8Array = new Uint8Array(0);
-  /** The last pieces, by their numbers in a ring. With a buffer for each piece, garbage collection would stop the node again and again. */
+  /** A ring buffer of the most recent pieces, indexed by number. Allocating a buffer for each piece would cause frequent GC pauses. */
   #buffers: Uint8Array[] = [];
   /** The number of pieces that were made, and the size of all of them. */
   #count = 0;
@@ -65,7 +65,7 @@ export class SnapshotStream {
     return this.#count > 0 && !this.#isReadToEnd;
   }
 
-  /** Calls `use` with a piece, which is valid only within that call, or with undefined if it cannot be had any more. */
+  /** Calls `use` with a piece, which is valid only within that call, or with undefined if it is no longer available. */
   async read(offset: number, use: (bytes: Uint8Array | undefined) => void): Promise<void> {
     const number = offset / PIECE_BYTES;
     if (!Number.isInteger(number) || number >= this.#count + PIECES_IN_FLIGHT)

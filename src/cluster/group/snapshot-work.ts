@@ -8,10 +8,10 @@ const INSTALLS_MAX = 4;
 /** The rate at which snapshots arrive is an average over about this time, in milliseconds. */
 const RATE_MS = 5_000;
 
-/** A group whose snapshot was not refused for this long, is not offered one any more, or has begun another attempt. */
+/** A refusal expires after this long: by then the group is no longer offered a snapshot, or has begun another attempt. */
 const REFUSED_MS = 60_000;
 
-/** A leader calls a snapshot urgent at each tick. The urgency expires after this long. */
+/** A leader renews the urgency of a snapshot at each tick. The urgency expires after this long. */
 const URGED_MS = 1_000;
 
 /** The priority of a snapshot depends on its purpose. Snapshots with a higher number are sent first. */
@@ -21,8 +21,8 @@ export type Need = (typeof NEED)[keyof typeof NEED];
 const NO_TURN = Promise.resolve(() => {});
 
 /**
- * Orders the snapshots of all groups of a node (E3). A snapshot that is offered keeps old pages of the engine from being used again, so each
- * other node is offered one at a time. One object lives as long as the node.
+ * Schedules the snapshots of all groups of a node (E3). A snapshot that is offered keeps old pages of the engine from being reused,
+ * so each other node is offered one at a time. One object lives as long as the node.
  */
 export class SnapshotWork {
   /** The bytes that have arrived of the snapshots that are being installed, by group. */
@@ -31,12 +31,12 @@ export class SnapshotWork {
   readonly #installing = new Semaphore(INSTALLS_MAX);
   /** When a snapshot was last refused for lack of free space, by group. */
   readonly #refusedAt = new Map<number, number>();
-  /** Which node has last called its snapshot urgent, and when, by group. */
+  /** For each group, the node that last marked its snapshot as urgent, and when. */
   readonly #urged = new Map<number, { readonly node: string; readonly at: number }>();
   #offeredBytes = 0;
   #receivedBytes = 0;
   readonly #clock: Pick<Clock, 'monotonic'>;
-  /** The bytes and the time of the present transfers, both of which count less as they get older. */
+  /** Decaying sums of the bytes and the duration of the current transfers. */
   #recent = { bytes: 0, ms: 0, at: Number.NEGATIVE_INFINITY };
 
   readonly #smallGroup: number | undefined;
@@ -60,7 +60,10 @@ export class SnapshotWork {
     return this.#sending.get(node)?.urgency === NEED.majority;
   }
 
-  /** The node says that writes wait for the snapshot that it offers. Each node sends one at a time, so the installs stay bounded. */
+  /**
+   * Called when a node reports that writes are blocked on the snapshot that it offers. Each node sends one at a time, so the
+   * installs stay bounded.
+   */
   onUrged(group: number, node: string): void {
     this.#urged.set(group, { node, at: this.#clock.monotonic() });
     this.#installing.admitUrgent();
@@ -114,12 +117,12 @@ export class SnapshotWork {
     return idleMs > RATE_MS || ms === 0 ? 0 : (1000 * bytes) / (ms + idleMs);
   }
 
-  /** The size of all that has arrived since the start, in bytes. */
+  /** The total number of bytes received since startup. */
   get receivedBytes(): number {
     return this.#receivedBytes;
   }
 
-  /** The size of what followers have fetched of the snapshots that are offered at present, in bytes. */
+  /** The number of bytes that followers have fetched of the snapshots currently on offer. */
   get offeredBytes(): number {
     return this.#offeredBytes;
   }

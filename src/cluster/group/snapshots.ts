@@ -23,14 +23,14 @@ interface Offer {
   offeredIn: Term;
   readAt: number;
   readonly need: () => Need;
-  /** Whether a group takes no writes until it has arrived: its own, or one whose snapshot waits for the turn. */
+  /** Whether writes are blocked until it arrives, either in its own group or in one whose snapshot is queued behind it. */
   isUrgent: boolean;
 }
 
 export interface OfferOptions {
   /** The leader's present term. */
   readonly term: Term;
-  /** The log continues every snapshot from this index on. */
+  /** A follower can continue from the log after any snapshot at or above this index. */
   readonly storedIndex: Index;
   isWanted(): boolean;
   need(): Need;
@@ -63,7 +63,7 @@ export class Snapshots {
     const node = this.#host.nodeOf(this.#group, to);
     if (node === undefined) return undefined;
     const last = this.#offers.get(node);
-    // A leader that is elected again has forgotten its offer, but the follower goes on reading.
+    // A leader that is elected again has forgotten its offer, but the follower keeps reading.
     if (
       last?.to === to &&
       last.offeredIn < offeredIn &&
@@ -140,7 +140,7 @@ export class Snapshots {
     }
   }
 
-  /** Ends the work in progress before it touches the state again. */
+  /** Cancels the work in progress before it touches the state again. */
   close(): void {
     this.#closed = true;
     this.#host.snapshotWork.foundRoom(this.#group, true);
@@ -155,12 +155,12 @@ export class Snapshots {
     this.#host.snapshotWork.offered(-stream.bytes);
   }
 
-  /** Fetches the snapshot from the replica that offers it, and replaces the state by it. Returns false if it could not be had. */
+  /** Fetches the snapshot from the replica that offers it, and replaces the state by it. Returns false if it was unavailable. */
   async install(from: ReplicaId, index: Index): Promise<boolean> {
     const host = this.#host;
     const node = host.nodeOf(this.#group, from);
     if (node === undefined) return false;
-    // These are of a time when this replica led, and their views belong to the old state.
+    // These offers date from when this replica led, and their views belong to the old state.
     for (const other of this.#offers.keys()) this.#withdraw(other);
     const freeBytes = await this.#state.freeSpace();
     if (this.#closed) return false;

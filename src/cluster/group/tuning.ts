@@ -1,6 +1,6 @@
 // The timing and the message sizes with which every replica runs Raft.
 
-/** The length of a tick, in milliseconds. A leader sends five heartbeats a second, and is missed after 1 to 1.5 seconds (R10). */
+/** The length of a tick, in milliseconds. A leader sends five heartbeats a second, and is presumed dead after 1 to 1.5 seconds (R10). */
 export const TICK_MS = 100;
 export const ELECTION_TICKS = 10;
 export const HEARTBEAT_TICKS = 2;

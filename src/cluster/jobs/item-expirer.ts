@@ -25,11 +25,11 @@ const POLL_MS = 500;
 /** The limits on what one command deletes. Applying it takes about a millisecond. */
 const STEP = { entriesMax: 32, bytesMax: MIB / 4 };
 /**
- * The fixed cost of an item, which is added to its size, since every replica reads it and changes two distant keys. The least
+ * The fixed cost of an item, which is added to its size, since every replica reads it and changes two distant keys. The minimum
  * budget, which holds while clients are delayed, then deletes about 1 200 small items a second on a node.
  */
 const ITEM_BYTES = 1_100;
-/** The cost of a slice that has only passed over entries. */
+/** The cost of a slice that has only skipped entries. */
 const SLICE_BYTES = 16 * 1024;
 const OUTBOX_PAUSE_MS = 50;
 /** The time between finding items and proposing their deletion when a simulation makes it long, in milliseconds. */
@@ -39,7 +39,7 @@ const COUNT_MAX = 100_000;
 /** They are counted again after this time plus a millisecond for each, unless there were none and the table has not changed. */
 const RECOUNT_MS = 5_000;
 
-/** What the job remembers of one setting in a group that this node leads. Times are monotonic. */
+/** The job's state for one TTL setting in a group that this node leads. Times are monotonic. */
 interface Watch {
   readonly report: ExpiryReport;
   isInPass: boolean;
@@ -51,8 +51,8 @@ interface Watch {
 }
 
 /**
- * Deletes the items whose time to live is over (X2, X4). It also lists the items that a table had before it got a time to live, deletes the
- * entries of earlier settings, and counts the values that never expire. A group in which nothing is due gets no command.
+ * Deletes the items whose time to live has expired (X2, X4). It also lists the items that a table had before it got a time to live,
+ * deletes the entries of earlier settings, and counts the values that never expire. A group in which nothing is due gets no command.
  */
 export class ItemExpirer {
   readonly #node: LocalNode;
@@ -124,7 +124,7 @@ export class ItemExpirer {
         const key = `${group.id} ${schedule.id}`;
         const watch = this.#watches.get(key) ?? this.#newWatch(schedule);
         watches.set(key, watch);
-        // Items that were passed over as too old are no longer so.
+        // Items that were skipped as too old may be eligible again.
         if (isSetBack) group.expiry.wake(schedule, 0);
         if (isRetired(schedule.id, group.shards(schedule.table))) {
           this.#context.runner.begin(key, () => this.#drop(group, schedule));
@@ -163,7 +163,7 @@ export class ItemExpirer {
       runner.begin(`${key} count`, () => this.#count(group, schedule, watch, now));
   }
 
-  /** Deletes the items that are due at `now`. What has to stay, such as a locked item, is left to the next pass. */
+  /** Deletes the items that are due at `now`. Items that cannot be deleted yet, such as locked ones, are left to the next pass. */
   async #pass(group: LedGroup, schedule: ExpirySchedule, watch: Watch, now: number): Promise<void> {
     const { client, clock, runner, buggify } = this.#context;
     const { id, table } = schedule;

@@ -95,7 +95,7 @@ export class JobRunner {
     this.#goOn();
   }
 
-  /** Takes an error that no task handles. */
+  /** Handles an error that no task has caught. */
   failed(error: unknown): void {
     const { clock, notice, warn = notice, onBroken, fatal } = this.#options;
     if (FATAL.some((kind) => error instanceof kind)) {

@@ -39,7 +39,7 @@ export interface LocalNode {
   readonly clusterClock: {
     now(): number;
     readonly isCertain: boolean;
-    /** The time that was certain last, continued. Undefined: none has been since the start. */
+    /** The last certain time, extrapolated to now. Undefined if the time has not been certain since startup. */
     readonly remembered: number | undefined;
     /** The last jump forwards of the hosts' clocks. */
     readonly lag: ClockLag | undefined;
@@ -48,7 +48,7 @@ export interface LocalNode {
   readonly isStopped: boolean;
   /** Whether the node leads the controller's group. */
   readonly leadsController: boolean;
-  /** Defined if it does: the map that its replica has, which `map` may follow later. */
+  /** On the controller's leader: the map in its replica, which `map` may lag behind. */
   readonly ledMap: ClusterMap | undefined;
   /** See `Continuity` in node/. */
   readonly continuity: { isKnown: boolean; ask(nodes: readonly NodeName[]): Promise<void> };
@@ -77,7 +77,7 @@ export interface LocalNode {
    */
   quarantined(): Iterable<{ readonly group: GroupId; readonly replica: number }>;
 
-  /** Says whether some group takes no more data, since disks are full. */
+  /** Reports whether full disks keep some group from accepting data. */
   readonly diskSpace: {
     readonly isAnyGroupFull: boolean;
     /** The size that the journal of a group may have, and the member whose disk allows no more. */
@@ -128,7 +128,7 @@ export interface LedGroup {
   readonly journal: JournalView;
   /** Whether an entry would free stored responses that have expired. */
   haveResponsesExpired(): boolean;
-  /** The records of transactions for which the group answers. */
+  /** The transaction records for which the group is responsible. */
   transactions(): Iterable<ItemRecord>;
   /** Reads and writes of a shard per second. */
   perSecond(id: ShardId): number;

@@ -12,7 +12,7 @@ import type { JobContext } from './job-context.ts';
 import type { LedGroup, LocalNode } from './local-node.ts';
 import { servedHere, shardsServedHere } from './served-shard.ts';
 
-/** The time between two checkpoints, and the pause after a scan that could not go on, in milliseconds. */
+/** The time between two checkpoints, and the pause after a scan that could not continue, in milliseconds. */
 const CHECKPOINT_MS = 5_000;
 const PAUSE_MS = 100;
 
@@ -26,14 +26,15 @@ export interface RangeWork {
   done(shard: Readonly<Shard>): readonly HashRange[] | undefined;
   /** Begins with a range that the shard holds whole. Undefined if it cannot begin now. */
   open(shard: Readonly<Shard>, range: HashRange): Promise<RangeScan | undefined> | RangeScan;
-  /** Takes the error of a scan, and ends the work on its shard. It throws the error again to have the work repeated. */
+  /** Handles the error of a scan, and ends the work on its shard. It may rethrow the error to have the work retried. */
   failed?(error: unknown): Promise<void>;
 }
 
 export interface RangeScan {
   /**
-   * Does the work for some items, from a storage key on. Resolves with the key below which all work is done, which may be `first` itself and is undefined
-   * at the end of the shard, and with the size of the work. Resolves with undefined if the scan cannot go on now.
+   * Does the work for some items, from a storage key on. Resolves with the key below which all work is done, which may be `first`
+   * itself and is undefined at the end of the shard, and with the size of the work. Resolves with undefined if the scan cannot
+   * continue now.
    */
   step(
     group: LedGroup,
@@ -102,7 +103,7 @@ export class RangeScanner {
       const group = servedHere(this.#node, id)?.group;
       const step = group && (await scan.step(group, first));
       if (!step) {
-        // Without this checkpoint, a scan that is interrupted every few seconds would begin again and again.
+        // Without this checkpoint, a scan that is interrupted every few seconds would restart forever.
         if (doneBelow !== hashStart) await scan.checkpoint({ hashStart, hashEnd: doneBelow }, true);
         return false;
       }

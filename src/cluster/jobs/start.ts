@@ -49,11 +49,14 @@ interface Job {
    * the jobs; undefined: the job looks for everything that is still to be done.
    */
   run(changed?: readonly Table[]): void;
-  /** Starts at once what a test waits for, and returns the groups in which some of it is left. `since` is the time of day of its call. */
+  /**
+   * Immediately starts the work that a test is waiting for, and returns the groups in which some remains. `since` is the wall-clock
+   * time of the test's call.
+   */
   behind?(since: number): readonly GroupId[];
 }
 
-/** How far the jobs of one node are with what a test waits for. */
+/** The progress of one node's jobs on the work that a test is waiting for. */
 export interface JobProgress {
   /** All groups of the map. */
   readonly groups: readonly GroupId[];
@@ -61,7 +64,10 @@ export interface JobProgress {
   readonly caughtUp: readonly GroupId[];
 }
 
-/** Hurries expiry, retention and the delivery to indexes. It is for tests that have moved the clock, and that ask until all is done. */
+/**
+ * Expedites expiry, retention and the delivery to indexes. It is for tests that have moved the clock, and that poll until all is
+ * done.
+ */
 export type CatchUp = (since: number) => JobProgress;
 
 /** While the map changes often, this is the interval between full reconciliations. */
@@ -102,7 +108,10 @@ const JOBS: Readonly<Record<string, new (node: LocalNode, context: JobContext) =
 export interface JobOptions extends FailureOptions {
   /** The thresholds that differ from the defaults. */
   readonly thresholds?: Partial<Thresholds> | undefined;
-  /** Marks of the data directory that a copy of it does not have, with blanks between them. Undefined: copies are not recognized by them. */
+  /**
+   * A space-separated fingerprint of the data directory, which a copy does not share. If undefined, copies are not detected this
+   * way.
+   */
   readonly directoryMarks?: (() => string | undefined) | undefined;
 }
 

@@ -10,7 +10,10 @@ import type { LedGroup, LocalNode } from './local-node.ts';
 const POLL_MS = 1_000;
 /** The router of a record that is open for this long counts as gone, in milliseconds. A wrong guess costs it another attempt. */
 const ABANDONED_MS = 1_500;
-/** No router asks for a record that is this old, in milliseconds. After a wrong guess it answers that the outcome is not known. */
+/**
+ * No router asks for a record that is this old, in milliseconds. After a wrong guess the router reports that the outcome is not
+ * known.
+ */
 const EXPIRED_MS = 2 * REQUEST_TIMEOUT_MS;
 
 /**

@@ -1,7 +1,7 @@
 import type { NodeOptions } from './options.ts';
 import { StartError } from './records/start-error.ts';
 
-/** Ends the node. A `StartError` is a message to the operator, and any other error a broken node. */
+/** Stops the node. A `StartError` is reported to the operator as a refusal, and any other error as fatal. */
 export function giveUp({ refuse, fatal }: NodeOptions, error: unknown): void {
   if (error instanceof StartError) refuse(error.message);
   else fatal(error);

@@ -2,16 +2,15 @@
  * One server: replicas of many groups over one log, one engine and one connection to each other node, with another connection for large
  * messages.
  *
- * In: an identity (a data directory), the ports, an engine. Out: a `Node` that forms or joins its cluster, keeps its replicas, answers
- * other nodes, and lets routers ask any node (`Cluster` in router/).
- * Assumed: the data directory belongs to this process alone, and `fatal` terminates the process.
- * Promised: a directory that does not belong to the cluster is refused in one line and harms nothing (C7). Replicas exist only where the
- * controller's records have them (C6). Memory for unsent messages is bounded.
+ * In: an identity (a data directory), the ports, an engine. Out: a `Node` that forms or joins its cluster, keeps its replicas,
+ * serves other nodes, and lets routers ask any node (`Cluster` in router/). Assumed: the data directory belongs to this process
+ * alone, and `fatal` terminates the process. Promised: a directory that does not belong to the cluster is refused in one line and
+ * harms nothing (C7). Replicas exist only where the controller's records have them (C6). Memory for unsent messages is bounded.
  *
- * Begin with `node.ts`, which runs the parts that `parts.ts` puts together. `records/` has the small files of the data directory, `hosting/`
- * runs the replicas, `data/` serves reads and proposals, `controller/` serves the map, `status/` reports, `repair/` finds and mends bad
- * replicas, and `members/` forms and joins the cluster and moves replicas. Each has the records of the requests that it answers, and `rpc/`
- * carries them between nodes.
+ * Begin with `node.ts`, which runs the parts that `parts.ts` puts together. `records/` has the small files of the data directory,
+ * `hosting/` runs the replicas, `data/` serves reads and proposals, `controller/` serves the map, `status/` reports, `repair/` finds
+ * and repairs bad replicas, and `members/` forms and joins the cluster and moves replicas. Each has the definitions of the RPC
+ * services that it handles, and `rpc/` carries them between nodes.
  */
 
 export type { PeerAddress } from '../wire/index.ts';

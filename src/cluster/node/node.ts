@@ -283,7 +283,7 @@ export class Node {
     return this.#parts.readiness.sickness;
   }
 
-  /** Why the node is unfit to lead. Undefined if it is well. */
+  /** Why the node is unfit to lead. Undefined if it is healthy. */
   get verdict(): Verdict | undefined {
     return this.#parts.health.verdict;
   }
@@ -293,7 +293,7 @@ export class Node {
     return this.#parts.peers.probe(node)?.trips?.slowMs;
   }
 
-  /** Hands over the leadership of all groups, and serves on. */
+  /** Hands over the leadership of all groups, and keeps serving. */
   handOver = async (): Promise<void> => {
     if (this.#options.handsOver?.() ?? true) await this.#parts.leaders.stepAside();
   };
@@ -340,7 +340,7 @@ export class Node {
 
   weights = (thresholds: ShardThresholds) => collectWeights(this.#map, this.#parts.rpc, thresholds);
 
-  /** What `repair/forget.ts` needs to continue the cluster after groups have lost their majorities permanently. */
+  /** The interface that `repair/forget.ts` needs to continue the cluster after groups have lost their majorities permanently. */
   rescueHost(own: Pick<RescueHost, 'attempt' | 'forget'>): RescueHost {
     const commandBytesMax = this.#parts.log.segmentBytes / COMMANDS_PER_SEGMENT;
     return this.#parts.repair.rescueHost({ ...own, startedAt: this.#startedAt, commandBytesMax });
@@ -352,7 +352,7 @@ export class Node {
     this.#parts.states.chunks.clear();
   }
 
-  /** Hands over the leadership of all groups, makes everything durable, and ends (R8). */
+  /** Hands over the leadership of all groups, makes everything durable, and shuts down (R8). */
   async stop(): Promise<void> {
     const { replicas, peers, rollbacks, log } = this.#parts;
     const { membership } = this.#parts.members;
@@ -370,7 +370,7 @@ export class Node {
     await log.close();
   }
 
-  /** Closes what a start has opened that failed. */
+  /** Closes everything that a failed start has opened. */
   async #abandon(): Promise<void> {
     const { replicas, peers, log } = this.#parts;
     this.#stopping = true;

@@ -88,7 +88,7 @@ export interface NodeOptions {
    * nodes.
    */
   readonly join?: readonly string[];
-  /** How long a node may be away before its replicas are given to others, in milliseconds. The default is five minutes. */
+  /** How long a node may be unreachable before its replicas are given to others, in milliseconds. The default is five minutes. */
   readonly replaceAfterMs?: number;
   /** How many data groups a new cluster begins with. The value of the first node counts. The default is one for each node. */
   readonly initialGroups?: number | undefined;
@@ -116,8 +116,8 @@ export interface NodeOptions {
   /** Logs a warning that the operator has to act on. The default is `notice`. */
   readonly warn?: (message: string) => void;
   /**
-   * Called if the node cannot go on because of its options, or because the directory does not belong here. The reason has one line, and no
-   * data was changed. `isRemoved` says that an operator has removed the node, so that a new start is of no use.
+   * Called if the node cannot continue because of its options, or because the directory does not belong here. The reason has one
+   * line, and no data was changed. `isRemoved` says that an operator has removed the node, so that restarting it is pointless.
    */
   readonly refuse: (reason: string, isRemoved?: boolean) => void;
   /**

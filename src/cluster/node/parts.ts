@@ -39,7 +39,7 @@ import { RELAYED, Rpc } from './rpc/rpc.ts';
 import { HISTORY } from './status/history.ts';
 import { nodeStatus, STATUS } from './status/status.ts';
 
-/** The side of `Node` that its parts call. */
+/** The interface of `Node` that its parts call. */
 export interface Owner {
   readonly map: () => ClusterMap;
   readonly watcher: () => NodeWatcher | undefined;
@@ -51,7 +51,7 @@ export interface Owner {
   readonly afterApply: (replicas: readonly Replica[]) => void;
 }
 
-/** Makes the parts of a node and connects them to each other. `Node` starts, ticks and stops them. */
+/** Creates the parts of a node and connects them to each other. `Node` starts, ticks and stops them. */
 export class Parts {
   readonly peers: Peers;
   readonly rollbacks: RollbackDetector;
@@ -98,7 +98,7 @@ export class Parts {
     this.controllerRequests = new ControllerRequests(this.rpc, map);
     const priorities = new Priorities(states.budget, buggify);
     this.turn = new Turn({ clock, log, priorities, afterApply, flushPeers: () => peers.flush() });
-    // A node that cannot trust its disk ends, so that it never serves damaged data. The other nodes go on (F4).
+    // A node that cannot trust its disk exits, so that it never serves damaged data. The other nodes keep running (F4).
     states.onDamage((replica, damage) => {
       const whose = replica === undefined ? 'all replicas of this node' : `replica ${replica}`;
       options.fatal(new Error(`the state of ${whose} is damaged: ${damageText(damage)}`));
@@ -171,7 +171,7 @@ export class Parts {
     });
   }
 
-  /** The replicas are open. From now on the node answers requests about them. */
+  /** The replicas are open. From now on the node serves requests about them. */
   serve(): void {
     const { rpc, peers } = this;
     const { monitor } = this.#options;

@@ -25,9 +25,9 @@ export interface ReadinessOptions {
 }
 
 /**
- * Decides whether requests would be answered through this node (O1). A few groups without a leader do not count against it. They fail
- * through every node alike, and a balancer that gave up all nodes would take the other groups away, too. For the same reason, a sick node
- * turns clients away only while the fit ones are a majority.
+ * Decides whether requests would succeed through this node (O1). A few groups without a leader do not count against it. They fail
+ * through every node alike, and a balancer that ejected all nodes would make the other groups unavailable, too. For the same reason,
+ * an unhealthy node rejects clients only while the healthy ones are a majority.
  */
 export class Readiness {
   readonly #options: ReadinessOptions;
@@ -60,7 +60,10 @@ export class Readiness {
     return this.#sickness;
   }
 
-  /** Takes note if at least half of the data groups on this node have a leader. Must be called regularly once the replicas are open. */
+  /**
+   * Records whether at least half of the data groups on this node have a leader. Must be called regularly once the replicas are
+   * open.
+   */
   tick(): void {
     const { replicas, clock, health, peers, isLocal } = this.#options;
     const now = clock.monotonic();

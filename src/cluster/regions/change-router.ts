@@ -16,7 +16,7 @@ const COMMAND_CHANGES = 100;
 const COMMAND_BYTES = 128 * 1024;
 /** The maximum number of commands of a message in flight to one group. */
 const COMMANDS_IN_FLIGHT = 4;
-/** Locks and moves usually end sooner. Then the sender is told to try again. */
+/** Locks and moves usually end within this timeout. After it, the response asks the sender to retry. */
 const TIMEOUT_MS = 2_000;
 const PAUSE_MS = 20;
 

@@ -3,7 +3,7 @@ import { CLOCK_SKEW_MS, type Clock } from '../../base/ports/index.ts';
 /** The maximum relative drift between two working clocks. */
 const DRIFT = 1 / 1_000;
 
-/** A peer's clock has shown `time` at some moment between two monotonic times of this node. */
+/** A peer's clock read `time` at some moment between two monotonic times of this node. */
 interface Reading {
   readonly time: number;
   readonly sentAt: number;

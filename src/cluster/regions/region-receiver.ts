@@ -35,7 +35,7 @@ const DELETE_WAIT_MS = 1_000;
 const DONE: Response = { kind: 'done' };
 const NO_CONTROLLER: Response = { kind: 'busy', reason: 'the controller does not answer' };
 
-/** What a message would do to its table. A report is a change of `settings` only if it has news about them or about the members. */
+/** The effect that a message would have on its table. A report is a change of `settings` only if it updates them or the members. */
 export type Intent = 'create' | 'delete' | 'settings' | 'write' | 'read';
 
 /** Authorizes a message. It gets the table's record if there is one. */
@@ -45,7 +45,7 @@ export type Gate = (
   intent: Intent,
 ) => boolean | 'protected';
 
-/** Answers the messages of other regions, on any node. */
+/** Handles the messages of other regions, on any node. */
 export class RegionReceiver {
   readonly #client: ClusterClient;
   readonly #controller: ControllerClient;
@@ -79,7 +79,7 @@ export class RegionReceiver {
     return encodeResponse({ ...response, time: this.#client.timeOfDay() });
   }
 
-  /** Answers a request of `flotilla regions` about unsent writes. */
+  /** Handles a request of `flotilla regions` about unsent writes. */
   recover(bytes: Uint8Array, gate: Gate): Promise<Uint8Array | undefined> {
     return answerRecovery(
       this.#client,
@@ -179,7 +179,7 @@ export class RegionReceiver {
     return outcome?.kind === 'done' ? DONE : NO_CONTROLLER;
   }
 
-  /** Only version 2 has a time. A sender of version 1 would remove a replica that is draining, and is told to ask again. */
+  /** Only version 2 has a time. A sender of version 1 would remove a replica that is draining, so it is asked to retry. */
   async #delete(
     table: Table,
     time: number | undefined,

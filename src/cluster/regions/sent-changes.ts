@@ -96,7 +96,7 @@ export function receivedChange(table: Table, sent: SentChange): ReplicatedChange
   )
     throw new MalformedError('an item does not have its key');
 
-  // A global index leaves out what does not fit it, since it may be newer than the item. A local one never is.
+  // A global index omits items that do not match its schema, since it may be newer than the item. A local index is never newer.
   if (indexProblem(localIndexesOf(table), attributes) !== undefined)
     throw new MalformedError('an item does not fit a local index');
   const item = encodeStoredItem(attributes);

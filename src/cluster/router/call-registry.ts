@@ -4,7 +4,7 @@ import type { ClusterClient } from './cluster-client.ts';
 import { ControllerClient } from './controller-client.ts';
 import type { Origin } from './types.ts';
 
-/** The controller's memory of the calls on tables that were retried (S8). Data groups remember the calls on their items themselves. */
+/** Records retried table operations in the controller (S8). Data groups remember the calls on their items themselves. */
 export class CallRegistry {
   readonly #client: ClusterClient;
   readonly #controller: ControllerClient;

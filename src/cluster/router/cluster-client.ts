@@ -44,16 +44,15 @@ const CUT_OFF_TIMEOUT_MS = 250;
 export interface ClientOptions {
   /** The memory for requests in backoff. */
   readonly backoffBytes?: number;
-  /** Gets the number of refusals by their reasons. */
+  /** Receives the counts of refusals by reason. */
   readonly refusals?: Map<string, number>;
   /** Only the nodes of local clusters have it. */
   readonly tests?: (() => TestSettings) | undefined;
 }
 
 /**
- * The client of the cluster on one node. All requests of the node to groups and to the controller
- * go through it, because it has the only loop that repeats requests and the only memory of the
- * groups' leaders.
+ * The client of the cluster on one node. All requests of the node to groups and to the controller go through it, because it has the
+ * only retry loop and the only cache of the groups' leaders.
  */
 export class ClusterClient {
   readonly clock: Clock;
@@ -120,10 +119,7 @@ export class ClusterClient {
     return this.#refresh;
   }
 
-  /**
-   * Repeats a request until it has a response. Resolves with `late` if there is none within
-   * REQUEST_TIMEOUT_MS.
-   */
+  /** Retries a request until it has a response. Resolves with `late` if there is none within REQUEST_TIMEOUT_MS. */
   async run<Reply, Answer>(
     request: RetriedRequest<Reply, Answer>,
     late: Answer,
@@ -168,8 +164,8 @@ export class ClusterClient {
   }
 
   /**
-   * Asks the leader of a group on behalf of the cluster itself. The request must do no harm if it
-   * is carried out more than once. Resolves with undefined if no leader answered in time.
+   * Asks the leader of a group on behalf of the cluster itself. The request must be idempotent. Resolves with undefined if no leader
+   * answered in time.
    */
   askLeader(request: GroupRequest): Promise<GroupReply | undefined> {
     return this.#askLeader(request.group, (attempts) =>
@@ -280,8 +276,8 @@ export class ClusterClient {
 }
 
 /**
- * The node that receives a command takes over its bytes. They may be part of a log by the time that
- * the command is sent again (E8).
+ * The node that receives a command takes ownership of its bytes. They may be part of a log by the time that the command is sent
+ * again (E8).
  */
 function ownCopy(request: GroupRequest): GroupRequest {
   return request.kind === 'propose' ? { ...request, command: request.command.slice() } : request;

@@ -15,7 +15,7 @@ import type { GroupReply, GroupRequest } from '../../state/store/index.ts';
 export interface Cluster {
   /** The node that the router runs on. */
   readonly self: NodeName;
-  /** The node has ended. Other nodes settle its transactions, so that they keep no process alive. */
+  /** The node has stopped. Other nodes settle its transactions, so that they keep no process alive. */
   readonly isStopped?: boolean;
   /** The newest map that this node has seen. */
   readonly map: ClusterMap;
@@ -28,7 +28,7 @@ export interface Cluster {
     readonly isSteady: boolean;
     readonly lag: ClockLag | undefined;
   };
-  /** Takes a map that came with a reply, if it is newer. */
+  /** Adopts a map that came with a reply, if it is newer. */
   learnMap(map: ClusterMap): void;
   /** The highest level that a node supports; undefined if there is no connection to it. */
   levelOf(node: NodeName): FeatureLevel | undefined;

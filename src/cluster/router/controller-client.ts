@@ -8,10 +8,7 @@ import {
 import type { ClusterClient } from './cluster-client.ts';
 import type { Origin } from './types.ts';
 
-/**
- * How late a second copy of a command may arrive, in milliseconds. No connection is kept in silence
- * for longer.
- */
+/** How late a second copy of a command may arrive, in milliseconds. A silent connection is closed after this long. */
 const LATE_MS = 5_000;
 
 /**

@@ -3,12 +3,10 @@ import type { Clock, Random } from '../../base/ports/index.ts';
 import type { GroupId } from '../../state/controller/index.ts';
 import type { RequestTime } from './request-time.ts';
 
-/**
- * Two clocks may differ by this part of the time that has passed. Deadlines are later by as much.
- */
+/** Two clocks may drift apart by this fraction of the elapsed time. Deadlines are extended accordingly. */
 const DRIFT = 1 / 100;
 
-/** The bounds that the last answers give for a group's session time. */
+/** The bounds that the latest responses give for a group's session time. */
 interface Heard {
   /** The lowest session time that the group can have had at `at`, in milliseconds. */
   readonly time: number;
@@ -62,9 +60,8 @@ export class GroupSession {
   }
 
   /**
-   * The group's session time in `remainingMs` milliseconds; 0 if the session time is not known. The
-   * group refuses a command with deadline 0 and tells its time. It also refuses a deadline that is
-   * too far ahead, which happens after the group stood still.
+   * The group's session time in `remainingMs` milliseconds; 0 if the session time is not known. The group refuses a command with
+   * deadline 0 and returns its time. It also refuses a deadline that is too far ahead, which happens after the group has stalled.
    */
   deadline(remainingMs: number): number {
     const heard = this.#heard;
@@ -73,10 +70,7 @@ export class GroupSession {
     return Math.ceil(heard.time + passedMs + remainingMs);
   }
 
-  /**
-   * Takes the session time of a response. `askedAt` is the monotonic time at which the request was
-   * first sent.
-   */
+  /** Records the session time of a response. `askedAt` is the monotonic time at which the request was first sent. */
   learn(time: number, askedAt: number): void {
     const at = this.#clock.monotonic();
     // The response may have waited in the socket while this process did not run.

@@ -1,5 +1,5 @@
 /**
- * The router presents all groups as one database. Every node runs one, and each takes any request.
+ * The router presents all groups as one database. Every node runs one, and each accepts any request.
  *
  * In: reads, writes, pages and transactions on tables (`Database`).
  * Out: their outcome, or a `Failure`.
@@ -8,8 +8,8 @@
  * guessed: with `unavailable`, it may have taken effect or not. A consistent read is linearizable
  * (D1, R6). A table that the controller has is found even if the map of this node is old.
  *
- * `ClusterClient` has the loop that repeats every request, and knows which node leads which group.
- * A new kind of request is a `RetriedRequest`: it sends one attempt and judges the reply.
+ * `ClusterClient` has the loop that retries every request, and knows which node leads which group. A new kind of request is a
+ * `RetriedRequest`: it sends one attempt and interprets the reply.
  */
 export {
   type ClientAttempt,

@@ -12,10 +12,10 @@ const PROBE_MS = 50;
 export class Leaders {
   readonly #cluster: Cluster;
   readonly #known = new Map<GroupId, NodeName>();
-  /** For the groups whose leader has not replied since an attempt missed it: the time of the next large attempt. */
+  /** For each group whose leader has not replied since a failed attempt: the earliest time of the next large attempt. */
   readonly #probeAt = new Map<GroupId, number>();
   readonly #clock: Pick<Clock, 'monotonic'>;
-  /** The requests that pause, and the value of {@link changes} after the last new leader. */
+  /** The requests in backoff, and the value of {@link changes} after the last new leader. */
   readonly #byGroup = new Map<GroupId, { readonly sleepers: Set<() => void>; changedAt: number }>();
   #changes = 0;
 
@@ -81,7 +81,7 @@ export class Leaders {
     return true;
   }
 
-  /** Takes the reply of the node that was asked last. */
+  /** Updates the cache from the reply of the node that was asked last. */
   learn(group: GroupId, reply: GroupReply | ControllerReply, attempts: RetryState): void {
     if (reply.kind !== 'not-leader' && reply.kind !== 'unknown') this.#probeAt.delete(group);
     else if (!this.#probeAt.has(group)) this.#probeAt.set(group, 0);

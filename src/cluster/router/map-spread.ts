@@ -5,7 +5,10 @@ import type { ClusterClient } from './cluster-client.ts';
 const WAIT_MS_MAX = 3_000;
 const PAUSE_MS = 50;
 
-/** Waits until every node has this map or a newer one, and has noted that on its disk. Resolves with the nodes that have not said so in time. */
+/**
+ * Waits until every node has this map or a newer one, and has recorded that on its disk. Resolves with the nodes that have not
+ * confirmed it in time.
+ */
 export async function nodesWithout(
   map: ClusterMap,
   { cluster, clock }: ClusterClient,

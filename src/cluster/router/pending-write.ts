@@ -28,10 +28,9 @@ export type Judged =
  * The state of one write (S1): its number in a session, its deadline in each group, and whether an
  * attempt may have taken effect.
  *
- * While an attempt may have taken effect, the number stays the same, even if the shard has moved to
- * another group, because that group took over the recorded answers. If no attempt can have taken
- * effect, the next group gets a number of its own session. So a group that does not answer delays
- * only its own session.
+ * While an attempt may have taken effect, the number stays the same, even if the shard has moved to another group, because that
+ * group took over the stored responses. If no attempt can have taken effect, the next group gets a number of its own session. So a
+ * group that does not answer delays only its own session.
  *
  * A deadline is never extended. So whatever happens to the clock of this process, the client of an
  * `expired` command has given up.
@@ -101,7 +100,7 @@ export class PendingWrite implements SessionTag {
   /** Interprets the result of the group that was asked last. */
   judge(encoded: Uint8Array): Judged {
     const result = decodeResult(encoded);
-    // A repeated answer has the time of the first one.
+    // A replayed response carries the time of the original.
     this.#asked.learn(result.sessionTime, this.#begunAt);
     switch (result.kind) {
       case 'done':

@@ -122,8 +122,8 @@ export function replicasInLane(map: ClusterMap, self: NodeName): Map<GroupId, No
 }
 
 /**
- * Three zones are the lanes, so that reads stay in their zone. Otherwise, each node in turn takes the lane that the fewest nodes have with
- * which it shares groups, and of several such lanes the smallest. All nodes compute the same from the same map.
+ * Three zones are the lanes, so that reads stay in their zone. Otherwise, each node in turn takes the lane that is least used by the
+ * nodes with which it shares groups, and the smallest lane in a tie. All nodes compute the same from the same map.
  */
 function lanesOf({ nodes, groups }: ClusterMap): Map<NodeName, number> {
   const zones = [...new Set(nodes.map(({ zone }) => zone))];

@@ -8,8 +8,8 @@ import type { RetryState } from './retry-state.ts';
 import type { RouterMemory } from './shard-request.ts';
 
 /**
- * An eventually consistent read waits this long for a replica that has the writes of this node, in
- * milliseconds. Then it takes what there is.
+ * An eventually consistent read waits this long for a replica that has the writes of this node, in milliseconds. Then it accepts any
+ * replica.
  */
 const INSISTS_MS = 1_000;
 

@@ -1,9 +1,8 @@
 import type { Clock, Timer } from '../../base/ports/index.ts';
 
 /**
- * Another clock must be ahead of the monotonic clock by this many milliseconds, plus this part of
- * the time since both were last read, before the difference counts as missed time. Two clocks that
- * work never differ that much.
+ * Another clock must be ahead of the monotonic clock by this many milliseconds, plus this fraction of the time since both were last
+ * read, before the difference counts as missed time. Two clocks that work never differ that much.
  */
 const DIFFERENCE_MIN_MS = 1_000;
 const DIFFERENCE_PART = 1 / 4;

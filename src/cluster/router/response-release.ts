@@ -16,8 +16,8 @@ interface Debt {
 }
 
 /**
- * Notifies groups that this router has received their large responses (S1). Each write says so for the earlier ones, but the next write may
- * never come, and the group would keep the responses in memory and throttle their table meanwhile.
+ * Notifies groups that this router has received their large responses (S1). Each write acknowledges the earlier ones, but the next
+ * write may never come, and the group would keep the responses in memory and throttle their table meanwhile.
  */
 export class ResponseRelease {
   readonly #client: ClusterClient;

@@ -24,7 +24,7 @@ export interface Unknown {
   readonly kind: 'unknown';
 }
 
-/** A request that {@link ClusterClient.run} repeats until it has a response. */
+/** A request that {@link ClusterClient.run} retries until it has a response. */
 export interface RetriedRequest<Reply, Answer> {
   /**
    * Sends the next attempt. Returns a verdict instead if there is nothing to send or no node to

@@ -49,7 +49,7 @@ export const COMMAND_TOO_LARGE = {
 
 export const NO_TABLE: Failure = { kind: 'no-table', message: 'The table does not exist.' };
 
-/** Everything that a router remembers from one request to the next. */
+/** The state that a router keeps between requests. */
 export interface RouterMemory {
   /** Knows the map and the leaders. */
   readonly client: ClusterClient;
@@ -73,7 +73,7 @@ export function shardOf(
   return (attempts.asksSuccessor ? routing.upcomingRoute(table.id, hash) : route)?.shard;
 }
 
-/** Interprets a reply that is not the expected answer. */
+/** Interprets a reply that is not the expected response. */
 export function judgeRefusal(
   { refusals }: ClusterClient,
   reply: GroupReply | Unknown,

@@ -8,10 +8,10 @@ import {
 } from '../../state/controller/index.ts';
 import type { ClusterClient } from './cluster-client.ts';
 
-/** A change that takes longer goes on after the response, as in DynamoDB. Milliseconds. */
+/** The maximum time that a request waits for its change. A slower change continues after the response, as in DynamoDB. */
 const WAIT_MS_MAX = 3_000;
 const POLL_MS = 2;
-/** The pauses grow with the time that has passed, and add at most this part to it. */
+/** The poll interval grows with the elapsed time, and adds at most this fraction to it. */
 const POLL_SHARE = 1 / 8;
 
 /** See `Catalogue.settled`. Every node is sent each new map, so that the controller need not be asked. */

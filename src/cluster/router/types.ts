@@ -65,7 +65,7 @@ export interface Page extends PageOutcome {
 
 export interface Hits {
   readonly kind: 'hits';
-  /** The best comes first. */
+  /** Sorted with the best hit first. */
   readonly hits: readonly Hit[];
 }
 
@@ -118,7 +118,7 @@ export interface ItemAddress {
 /** A put or a delete without a condition, which returns nothing. */
 export interface BatchWrite extends ItemAddress {
   readonly operation: WriteOperation;
-  /** Its place in the client's request, below 256. */
+  /** Its position in the client's request, below 256. */
   readonly position: number;
 }
 
@@ -126,7 +126,7 @@ export interface ItemAction extends ItemAddress {
   readonly action: Action;
 }
 
-/** How a transaction is recognised when it comes again (T7). */
+/** Identifies a transaction across retries (T7). */
 export interface TransactionIdentity {
   /** At most one request with this token is committed. Must be set if `call` is. */
   readonly token: RequestToken | undefined;
@@ -140,7 +140,7 @@ export type Written = Extract<WriteOutcome, { kind: 'written' }>;
 
 export type CancellationReason = Exclude<WriteOutcome, Written> | { readonly kind: 'conflict' };
 
-/** Nothing was done. The reasons stand at the positions of their items. */
+/** Nothing was done. The reasons are at the positions of their items. */
 export interface Cancelled {
   readonly kind: 'cancelled';
   readonly reasons: readonly (CancellationReason | undefined)[];
@@ -384,8 +384,8 @@ export interface Database {
   readTogether(items: readonly ItemAddress[]): Promise<ReadTogetherOutcome>;
 
   /**
-   * Takes capacity units of a table or global index, which gets `rate` of them a second in the whole
-   * cluster. Resolves with how many there were, and with all if the cluster does not count them now.
+   * Takes capacity units of a table or global index, which gets `rate` of them a second in the whole cluster. Resolves with the
+   * number granted, which is all that were requested if the cluster does not count them now.
    */
   takeUnits(
     table: Pick<Table, 'id'>,

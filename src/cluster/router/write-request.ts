@@ -139,7 +139,7 @@ export abstract class SessionWrite<Outcome>
   /** Must call {@link acknowledge} for each item that has an outcome. */
   protected abstract answer(done: Done, attempts: RetryState): Outcome;
 
-  /** The answer if the leader asks for smaller commands. */
+  /** The outcome if the leader asks for smaller commands. */
   protected abstract tooHeavy(): Outcome;
 
   /** Whether an attempt may have taken effect. */
@@ -271,7 +271,7 @@ export function asSent(
   return { kind, condition, returnItemOnConditionFailure, returnValues, item };
 }
 
-/** The client is told that nothing was done only if no earlier attempt may have taken effect. */
+/** The error may state that nothing was done only if no earlier attempt may have taken effect. */
 function overloaded({ isUncertain }: PendingWrite, answer: Failure): Verdict<Failure> {
   return isUncertain ? AGAIN : { kind: 'answer', answer };
 }

@@ -13,9 +13,8 @@ import {
 import type { ControllerClient } from '../router/index.ts';
 
 /**
- * The commands of operators, which any node takes. Each gets a token, so that the controller
- * carries it out once however often it is sent. They resolve with undefined if the controller did
- * not answer in time. Then the command may have been carried out or not.
+ * The commands of operators, which any node accepts. Each gets a token, so that the controller carries it out once however often it
+ * is sent. They resolve with undefined if the controller did not answer in time. Then the command may have been carried out or not.
  */
 export class Administration {
   readonly #node: Node;
@@ -55,7 +54,7 @@ export class Administration {
     return { ...request, down: down.map(({ name }) => name) };
   }
 
-  /** Lets the cluster go on without nodes that are lost permanently. See `forgetNodes` in node/. */
+  /** Lets the cluster continue without nodes that are lost permanently. See `forgetNodes` in node/. */
   forgetNodes(lost: readonly NodeName[], consent: Consent): Promise<ControllerOutcome | undefined> {
     const request = this.#newToken();
     const host = this.#node.rescueHost({

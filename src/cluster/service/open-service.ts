@@ -54,8 +54,8 @@ export interface Service {
 }
 
 /**
- * Puts a node together and starts it. Rejects with `StartError` if the options or the data
- * directory do not fit. In that case the engine may already be open.
+ * Assembles a node and starts it. Rejects with `StartError` if the options or the data directory are unusable. In that case the
+ * engine may already be open.
  */
 export async function openService(
   { openEngine, host, store, transfers, regions, testSettings, ...ports }: ServicePorts,

@@ -26,7 +26,7 @@ export class AddressBook {
     return [...this.#mapped.keys()];
   }
 
-  /** Takes an address from the map. Returns true if it has changed. */
+  /** Records an address from the map. Returns true if it has changed. */
   map({ name, address }: PeerAddress): boolean {
     const before = this.#mapped.get(name);
     if (before === address) return false;
@@ -41,7 +41,7 @@ export class AddressBook {
     this.#said.delete(name);
   }
 
-  /** Takes the address that a node reported itself. */
+  /** Records the address that a node reported itself. */
   say(name: string, address: string): void {
     this.#said.delete(name);
     this.#said.set(name, address);

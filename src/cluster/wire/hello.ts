@@ -71,7 +71,7 @@ export interface PeerRejection {
   readonly forgot?: Progress;
 }
 
-/** Released builds say only in these words that they have dialed another node. They look for them, too, so `peers.ts` must keep them. */
+/** Released builds report a misdial only through this wording, and also match on it, so `peers.ts` must keep it. */
 const MISDIALED = / was expected here, not /;
 
 function parseJson(bytes: Uint8Array): unknown {

@@ -57,8 +57,9 @@ interface Slot {
 /**
  * Measures the round trips of a link, and notices within half a second that it has failed in either direction (R11).
  *
- * Each probe echoes one of the peer's and says for how long that was held, as in RTCP. It therefore needs no frame of its own, unless a
- * watched link has had none for a tick. Any byte counts as a sign of life, since a probe may wait behind megabytes on a thin link.
+ * Each probe echoes one of the peer's and says for how long that was held, as in RTCP. It therefore needs no frame of its own,
+ * unless a watched link has had none for a tick. Any byte counts as a sign of life, since a probe may wait behind megabytes on a
+ * low-bandwidth link.
  *
  *     flags, u8 · time of the sender · its longest recent stall · if there is an echo: its time · for how long it was held · if known: the delay to others
  */

@@ -62,7 +62,7 @@ const LATE_MS = 30;
 export type Responder = (write: (writer: ByteWriter) => void) => void;
 
 export interface LinkHandler {
-  /** Called with the hello of the other side. If this returns a refusal, the other side is told the reason. */
+  /** Called with the hello of the other side. If this returns a refusal, it is sent to the other side. */
   onHello(hello: Hello): PeerRejection | undefined;
   /** The other side has refused this node's hello. */
   onRefusal(refusal: PeerRejection): void;
@@ -90,7 +90,7 @@ export interface LinkHandler {
 /**
  * One connection to one peer. It collects everything for the peer into one frame per turn, and decodes the peer's frames.
  *
- * It also matches answers to requests. Each request settles exactly once: with the response, or with `undefined` if the connection
+ * It also matches responses to requests. Each request settles exactly once: with the response, or with `undefined` if the connection
  * breaks, the peer becomes silent, or the request times out.
  */
 export class Link {
@@ -145,7 +145,7 @@ export class Link {
     return this.#peer;
   }
 
-  /** Whether answers can be expected. */
+  /** Whether the handshake is complete and the peer is responsive. */
   get isUp(): boolean {
     return this.#peer !== undefined && !this.#silent && !this.#closed;
   }
@@ -203,7 +203,7 @@ export class Link {
     this.#count();
     this.#probe?.watch();
     this.#hasUrgent ||= !DEFERRABLE.has(message.type);
-    // A message to go to sleep is sent with the heartbeats, since a message after it would wake the group again.
+    // A quiesce message is sent with the heartbeats, since a message after it would wake the group again.
     if (message.type === 'heartbeat' || message.type === 'quiesce')
       this.#heartbeats.push({ group, message });
     else if (message.type === 'heartbeat-response')

@@ -8,7 +8,7 @@ export const HEARTBEAT_RESPONSES = 5;
 export const REQUEST = 6;
 export const REPLY = 7;
 export const HEALTH = 8;
-/** The progress of the sender's log. It is sent only to peers whose hello has `progress`. Older builds would take it for damage. */
+/** The progress of the sender's log. It is sent only to peers whose hello has `progress`. Older builds would reject it as malformed. */
 export const POSITION = 9;
 /** The state of the sender's disk. It is sent only to peers whose hello has `levels`, for the same reason. */
 export const DISK_STATE = 10;

@@ -69,7 +69,7 @@ export interface PeersHandler {
   onSilent(name: string): void;
   /** The link to a peer has become suspect, or works again (R11). */
   onSuspicion?(name: string, isSuspect: boolean): void;
-  /** The connection to a peer is lost. `refused` is true if no process listens at its address, so that it has ended (R10). */
+  /** The connection to a peer is lost. `refused` is true if no process listens at its address, which means that it has exited (R10). */
   onDown(name: string, refused: boolean): void;
 }
 
@@ -94,8 +94,8 @@ export interface PeersOptions {
 
 /**
  * The connections to all other nodes, one for each. In each pair, the node whose name sorts first dials. A node that loses the
- * connection tests at once whether the process still exists. As long as the main connection stands, there may also be one bulk
- * stream in each direction for large data (bulk.ts).
+ * connection tests at once whether the process still exists. As long as the main connection is up, there may also be one bulk stream
+ * in each direction for large data (bulk.ts).
  */
 export class Peers {
   readonly #options: PeersOptions;
@@ -155,7 +155,7 @@ export class Peers {
     if (!this.#closed) this.#connect(address, undefined);
   }
 
-  /** Why the last call of the address has found no node, for the operator; undefined if it has, or is in progress. */
+  /** Why the last dial of this address reached no node, for the operator. Undefined if it succeeded or is in progress. */
   missed(address: string): string | undefined {
     return this.#missed.get(address);
   }
@@ -196,7 +196,7 @@ export class Peers {
     return service !== undefined && (this.#options.watchedServices?.includes(service) ?? false);
   }
 
-  /** Whether the peer has a connection that does not work. The connection of a process which has ended is closed instead. */
+  /** Whether the peer has a connection that does not work. The connection of a process which has exited is closed instead. */
   isSuspect(name: string): boolean {
     const link = this.#links.get(name);
     return link !== undefined && (link.isSuspect || !link.isUp);
@@ -373,7 +373,7 @@ export class Peers {
       },
     });
     const timeout = clock.after(DIAL_TIMEOUT_MS, () => {
-      // The attempt was a pause by itself, and a further one would only prolong a partition.
+      // The dial timeout has already served as backoff, and more would only prolong a partition.
       if (name !== undefined && this.#dials(name)) this.#redials.set(name, 0);
       connection.close();
     });

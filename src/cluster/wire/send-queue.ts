@@ -1,19 +1,20 @@
 import type { Clock } from '../../base/ports/index.ts';
 import type { Link } from './link.ts';
 
-/** The frames that leave in one turn, besides the urgent ones. A node with at most this many peers holds nothing back. */
+/** The maximum number of frames sent in one turn, besides the urgent ones. A node with at most this many peers holds nothing back. */
 export const FRAMES_PER_TURN = 8;
-/** A message that has waited this long leaves with the next turn, however thin its frame is. Milliseconds. */
+/** A message that has waited this long is sent in the next turn, however small its frame is. */
 export const HOLD_MS_MAX = 10;
 
 type Queued = Pick<Link, 'queued' | 'queuedAt' | 'isUrgent' | 'flush'>;
 
 /**
- * Decides which frames leave at the end of a turn.
+ * Decides which frames are sent at the end of a turn.
  *
- * A frame costs both nodes as much as a third of a whole read, and with many peers most frames of a turn would have a single message. So
- * only the fullest ones leave, and the others wait for the next turn. On an idle node that turn follows at once. A busy node first reads
- * its sockets, which adds messages to the frames that wait. No timer is involved, and a node never sleeps while it has something to send.
+ * A frame costs both nodes as much as a third of a whole read, and with many peers most frames of a turn would have a single
+ * message. So only the fullest ones are sent, and the others wait for the next turn. On an idle node that turn follows at once. A
+ * busy node first reads its sockets, which adds messages to the frames that wait. No timer is involved, and a node never sleeps
+ * while it has something to send.
  */
 export class SendQueue {
   readonly #clock: Pick<Clock, 'monotonic' | 'endOfTurn'>;

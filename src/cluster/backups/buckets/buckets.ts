@@ -3,7 +3,7 @@ import { isListedPrefix, isObjectKey, isStoreName, StoreError } from '../../../b
 import type { Backups } from '../backups.ts';
 import { repeated, type StoreAccess } from '../folder.ts';
 
-/** An export or an import cannot go on. Clients see code and message, and only operators see the cause. */
+/** An export or an import has failed permanently. Clients see code and message, and only operators see the cause. */
 export class TransferError extends Error {
   override readonly name = 'TransferError';
   readonly code: string;
@@ -14,7 +14,7 @@ export class TransferError extends Error {
   }
 }
 
-/** Without configured buckets, they are the folders in this one of the backup store. */
+/** If no buckets are configured, each subfolder of this folder of the backup store is a bucket. */
 const BUCKETS = 'buckets';
 const READ_BYTES = 4 * 1024 * 1024;
 /** An import of DynamoDB has the same limit. */
@@ -82,7 +82,7 @@ export class NamedBucket {
     const placed = { ...object, key: this.#root + object.key };
     for (let offset = 0; offset < object.bytes; offset += READ_BYTES) {
       const length = Math.min(READ_BYTES, object.bytes - offset);
-      // The place has listed the key, and refuses one that it cannot read safely.
+      // The key comes from the bucket's own listing, and the bucket rejects any key that it cannot read safely.
       yield await this.#call(object.key, true, () => this.#place.read(placed, offset, length));
     }
   }

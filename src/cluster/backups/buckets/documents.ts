@@ -8,7 +8,7 @@ import type { InputFormat, OutputFormat } from './ports.ts';
 export interface ExportPlan {
   readonly kind: 'export';
   readonly bucket: string;
-  /** The beginning of the keys of all exports with this prefix. It ends with a slash. */
+  /** The common key prefix of all exports with this prefix. It ends with a slash. */
   readonly prefix: string;
   readonly format: OutputFormat;
   /** The id of the table's archive, and the instant of the export in microseconds since the Unix epoch. */
@@ -38,12 +38,15 @@ export interface Transfer {
   readonly request: TransferRequest | undefined;
 }
 
-/** The beginning of the keys of an export's files. */
+/** The key prefix of an export's files. */
 export function exportFolderOf({ prefix }: Pick<ExportPlan, 'prefix'>, id: string): string {
   return `${prefix}${id}/`;
 }
 
-/** The name of a record has what lists and repeated requests look for, so that they read only the records that they need. */
+/**
+ * The name of a record contains the fields that listings and retried requests filter by, so that they read only the records they
+ * need.
+ */
 export function recordNameOf(kind: TransferKind, id: string, tableName: string): string {
   return `${kind}.${id}.${crc32c(utf8(tableName)).toString(16)}`;
 }
@@ -51,7 +54,7 @@ export function recordNameOf(kind: TransferKind, id: string, tableName: string):
 /** The folders of the backup store in which a cluster keeps its exports and imports. */
 export class TransferFolders {
   readonly records: Folder;
-  /** It has a folder for each job, with its request, its checkpoints and its runs. */
+  /** Contains a folder for each job, with its request, its checkpoints and its runs. */
   readonly work: Folder;
   readonly #access: StoreAccess;
   readonly #path: string;
@@ -67,7 +70,7 @@ export class TransferFolders {
     return new Folder(this.#access, `${this.work.path}/${id}`);
   }
 
-  /** It has the lists of the bad rows of an import. */
+  /** The folder that lists the invalid rows of an import. */
   errorsOf(id: string): Folder {
     return new Folder(this.#access, `${this.#path}/errors/${id}`);
   }
@@ -77,7 +80,7 @@ export class TransferFolders {
     return this.records.putRoot(recordNameOf(kind, id, tableName), transfer);
   }
 
-  /** The names of all records, with what they say. */
+  /** The names of all records, with the fields parsed from them. */
   async recordNames(): Promise<
     { readonly name: string; readonly kind: string; readonly id: string }[]
   > {

@@ -4,7 +4,7 @@ import type { Item, KeyType } from '../../../state/item/index.ts';
 /** The things that exports and imports need from their environment, apart from the backup store. */
 export interface TransferPorts {
   readonly formats: ItemFormats;
-  /** The places that `S3Bucket` stands for. Undefined: each bucket is a folder of the backup store. */
+  /** The locations to which `S3Bucket` names resolve. If undefined, each bucket is a folder of the backup store. */
   readonly buckets?: ReadonlyMap<string, Bucket> | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface InputFormat {
 
 export type OutputFormat = 'dynamodb-json' | 'ion';
 
-/** A valid item, or the reason why a row is none. A problem without a line says why the rest of the file cannot be read. */
+/** A valid item, or the reason why a row is invalid. A problem without a line says why the rest of the file cannot be read. */
 export type FileRow =
   | { readonly line: number; readonly item: Item; readonly problem?: undefined }
   | { readonly line?: number; readonly item?: undefined; readonly problem: string };

@@ -33,7 +33,7 @@ const TOKEN_MS = 8 * 60 * 60_000;
 export const TRANSFER_RECORD_MS = 90 * DAY_MS;
 const ATTEMPTS_MAX = 3;
 
-/** The requests for exports or for imports, which any node takes. Methods reject like those of {@link Backups}. */
+/** The requests for exports or for imports, which any node accepts. Methods reject like those of {@link Backups}. */
 export class Transfers {
   readonly #backups: Backups;
   readonly #kind: TransferKind;

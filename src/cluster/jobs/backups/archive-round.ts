@@ -56,7 +56,7 @@ import { SettingsSteps } from './settings-steps.ts';
 /** The maximum number of tables that are read and uploaded concurrently. */
 const TABLES_MAX = 4;
 
-/** What the work between the rounds has found: a run that replaces others, or the owner of a damaged file. */
+/** A result of the work between rounds: a merged run that replaces its inputs, or the owner of a damaged file. */
 export type Finding = { readonly archive: number } & (
   | { readonly inputs: readonly Run[]; readonly output: Run }
   | { readonly damaged: string; readonly problem: string }
@@ -77,7 +77,7 @@ export interface RoundInput {
   /** The timestamps that the cluster's time has skipped or repeated. */
   readonly gaps: readonly Window[];
   readonly allowance: Allowance;
-  /** The beginning of the names of new files. They are not garbage-collected until the round has ended. */
+  /** Returns a name prefix for new files. They are not garbage-collected until the round has ended. */
   readonly newOwner: (kind: string) => string;
 }
 
@@ -91,7 +91,7 @@ export class ArchiveRound {
   readonly drained: number[] = [];
   readonly positions: Drained['positions'][number][] = [];
   readonly reports: ArchiveReport[] = [];
-  /** What can no longer be restored, in one line each. */
+  /** One line for each part that can no longer be restored. */
   readonly losses: string[] = [];
   /** Whether records are left for the next round. */
   isCutShort = false;
@@ -178,7 +178,7 @@ export class ArchiveRound {
   /** The keys and the schedule with their history. They are uploaded if they have changed, or their file is damaged. */
   async #settings(): Promise<{ readonly settings: HeadSettings; readonly file: FileRef }> {
     const { before, map, newOwner } = this.#input;
-    // A deleted table can be restored to the beginning of its period for as long again.
+    // A deleted table keeps its recovery period, and is itself retained for as long again.
     const earliest = fromMs(this.#agedTo - 2 * RECOVERY_DAYS_MAX * DAY_MS);
     const settings = this.#steps.ofCluster(before.settings, map, earliest);
     const known = this.#unlessDamaged(before.head?.settings);

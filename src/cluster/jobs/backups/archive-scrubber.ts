@@ -7,7 +7,7 @@ import { type FileSet, StoreScrubber } from './store-scrubber.ts';
 
 /** Checks the files of the committed head between the rounds. The next round drops what is damaged, or writes it again (P20). */
 export class ArchiveScrubber {
-  /** No committed round has taken them yet. */
+  /** The findings that no committed round has processed yet. */
   findings: readonly Finding[] = [];
   readonly #node: LocalNode;
   readonly #context: JobContext;
@@ -38,7 +38,7 @@ export class ArchiveScrubber {
     }
     await claim.check();
     const damage = await this.#scrubber.pass(sets, () => this.#node.leadsController);
-    // A store that was unmounted meanwhile has lost nothing.
+    // Files only appear to be missing if the store was unmounted meanwhile.
     if (damage.size > 0) await claim.check();
     this.findings = sets.flatMap(({ archive, key }) => {
       const error = damage.get(key);

@@ -12,14 +12,14 @@ const ENDED_KEPT = 16;
 /** The archives as of a head that the controller has committed, or the beginning of a new archive. */
 export interface ArchiveSnapshot {
   readonly name: string;
-  /** What the map has. Before the first round, it is not the head of this archive. */
+  /** The pointer in the map. Before the first round, it does not refer to this archive. */
   readonly pointer: ArchivePointer | undefined;
   /** Both are undefined before the first round. */
   readonly head: Head | undefined;
   readonly settings: HeadSettings | undefined;
   /** Keyed by the ids of the tables' archives. */
   readonly indexes: ReadonlyMap<number, ArchiveIndex>;
-  /** What the first head takes over from the archives before. */
+  /** The fields that the first head inherits from earlier archives. */
   readonly inherited?: Pick<Head, 'after' | 'passed'> | undefined;
 }
 
@@ -40,7 +40,7 @@ export async function loadArchive(context: Context, map: ClusterMap): Promise<Ar
     );
   }
   const archive = pointer.name;
-  // From that level on, the claim finds this, and more.
+  // From that level on, the store claim detects this case and others.
   if (
     !supports(map.level, 'store-claims') &&
     (await catalogue.highestHead(archive)) > 1 + (numberOfName(pointer.head) ?? 0)

@@ -15,12 +15,12 @@ import type { GroupSurvey } from './group-survey.ts';
 export const UNCERTAIN = 'the clocks of the hosts disagree, or have just jumped';
 const UNREWOUND = 'its groups have stamps from a clock that was ahead';
 
-/** What a round works with. */
+/** The inputs of a round. */
 export interface Judged {
   /** The archive that it continues, or a new one. */
   readonly before: ArchiveSnapshot;
   readonly survey: GroupSurvey;
-  /** The timestamps that were given before their time. */
+  /** The intervals of timestamps that were issued ahead of the clock. */
   readonly ahead: readonly Window[];
 }
 

@@ -22,7 +22,7 @@ import { GroupSurvey } from './group-survey.ts';
 import { RunMerger } from './run-merger.ts';
 import { SettingsLog } from './settings-log.ts';
 
-/** After a round that has left a table behind, as while a shard moves, the next one comes after this part of the interval. */
+/** After a round that has left a table behind, as while a shard moves, the next one comes after this fraction of the interval. */
 const RETRY_SHARE = 1 / 5;
 const POLL_MS = 1_000;
 /** The maximum number of rounds in quick succession while tables wait for their bases, and the pause between them. */
@@ -48,14 +48,14 @@ export class Archiver {
   readonly #settings = new SettingsLog();
   readonly #clockWatch = new ClockWatch();
   #committed: ArchiveSnapshot | undefined;
-  /** What the groups have yet to learn. If it is lost, records are archived twice. */
+  /** The acknowledgements not yet sent to the groups. If they are lost, records are archived twice. */
   readonly #acknowledged = new Map<GroupId, AcknowledgedPosition[]>();
   #highestStamp = 0;
   #allowance = ALLOWANCE_MAX;
   #roundAt = 0;
   #quickRounds = 0;
   #hasRetried = false;
-  /** Whether the last head is not known to be of this process. */
+  /** Whether another process may have written the last head. */
   #isTakeover = true;
   #wake: (() => void) | undefined;
   /** The owners of the files that the round in progress is writing. */
@@ -174,7 +174,7 @@ export class Archiver {
     await this.#context.runner.pause(0);
   }
 
-  /** The archives stay as far as they were known to be. Archives that this leader has never advanced count from now. */
+  /** Each archive keeps its last known progress. For archives that this leader has never advanced, lag counts from now. */
   #reportFailure(obstacle: string): void {
     const { map, monitor, clusterClock } = this.#node;
     const known = new Map(monitor.backups.archives.map((report) => [report.table, report]));
@@ -244,7 +244,7 @@ export class Archiver {
     return round.reports;
   }
 
-  /** Resolves with whether the controller is known to have taken the head. */
+  /** Resolves with whether the controller is known to have committed the head. */
   async #commit(
     map: ClusterMap,
     before: ArchiveSnapshot,

@@ -25,7 +25,7 @@ import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 import { Garbage } from './garbage.ts';
 
-/** An attempt to cut that is this old has lost its node, in milliseconds. */
+/** A cut attempt that is this old is considered abandoned by its node. */
 const UNCUT_MS_MAX = 3 * REQUEST_TIMEOUT_MS;
 const UPLOADS_MAX = 8;
 
@@ -70,7 +70,7 @@ export class BackupReconciler {
     }
     const cancelled = failures.flatMap(({ name, reason }) => (reason === CANCELLED ? name : []));
     this.#discarded = this.#discarded.filter((id) => cancelled.includes(id));
-    // With this key, it follows an attempt to complete the backup, which may still write the manifest.
+    // Sharing the task key serializes this after any attempt to complete the backup, which may still write the manifest.
     for (const id of cancelled)
       if (!this.#discarded.includes(id)) runner.begin(id, () => this.#discard(id));
     if (changed) return;

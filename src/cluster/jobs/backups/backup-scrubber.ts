@@ -12,7 +12,7 @@ import { StoreScrubber } from './store-scrubber.ts';
 /** A root in the folder of a backup that names a damaged file. The next leader then reads that one first. */
 const NOTE = 'damaged';
 
-/** On the controller's leader: checks the cluster's complete backups again and again, and reports those that cannot be restored (P20). */
+/** On the controller's leader: periodically checks the cluster's complete backups, and reports those that cannot be restored (P20). */
 export class BackupScrubber {
   readonly #node: LocalNode;
   readonly #context: JobContext;

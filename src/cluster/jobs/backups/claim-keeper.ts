@@ -47,7 +47,7 @@ export class ClaimKeeper {
     this.#place = place;
   }
 
-  /** Whether there is something to do that no other work may ask for: after a start, a change of the leader, or a failure. */
+  /** Whether the claim needs a check even if no other job requests one: after a start, a leader change, or a failure. */
   isDue(): boolean {
     const { map, leadsController, monitor } = this.#node;
     if (!leadsController) {
@@ -160,11 +160,11 @@ export class ClaimKeeper {
     return backups.map();
   }
 
-  /** A store that is full takes no file, and the work that makes room must go on. The next check tries again. */
+  /** A full store rejects the file, but the work that frees space must continue. The next check retries. */
   async #write(folder: Folder, file: string, stored: readonly string[]): Promise<void> {
     try {
       await folder.putRoot(file, { node: this.#node.record.name });
-      // The newest file that was found stays, in case the store has only pretended to take this one.
+      // Keeps the newest existing file, in case the store has silently dropped this write.
       for (const name of stored.slice(0, -1)) await folder.delete(name);
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;

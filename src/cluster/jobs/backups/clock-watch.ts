@@ -1,10 +1,10 @@
 import { CLOCK_SKEW_MS, fromMs } from '../../../base/ports/index.ts';
 import type { Window } from '../../backups/index.ts';
 
-/** The monotonic clock may gain or lose this share on the time of day. */
+/** The monotonic clock may drift from the wall clock by this fraction. */
 const DRIFT = 1 / 4;
 
-/** Notices jumps of the cluster's time. The times that a jump has skipped, or shows a second time, do not name one state (P17). */
+/** Detects jumps of the cluster's time. Times that a jump skips or repeats do not identify a single state (P17). */
 export class ClockWatch {
   /** In timestamps, oldest first. The archives have yet to learn of them. */
   gaps: readonly Window[] = [];
@@ -29,12 +29,12 @@ export class ClockWatch {
     return true;
   }
 
-  /** The archives have taken these gaps. */
+  /** Drops the gaps that the archives have recorded. */
   settle(taken: readonly Window[]): void {
     this.gaps = this.gaps.filter((gap) => !taken.includes(gap));
   }
 
-  /** Another node is in charge. The monotonic clock of this one may stand still without any effect on the archives. */
+  /** Called when another node leads. A pause of this node's monotonic clock then has no effect on the archives. */
   forget(): void {
     [this.gaps, this.#last] = [[], undefined];
   }

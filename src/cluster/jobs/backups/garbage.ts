@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/ports/index.ts';
 
 /**
- * Files in the store that nothing names. Another node may be about to name one, or may still be reading it, so a file is deleted only when
- * it has been unused in every scan for some time.
+ * Tracks unreferenced files in the store. Another node may be about to reference one, or may still be reading it, so a file is
+ * deleted only when it has been unused in every scan for some time.
  */
 export class Garbage {
   readonly #clock: Clock;
@@ -28,7 +28,7 @@ export class Garbage {
     return unused.filter((name) => now - (known.get(name) ?? now) >= this.#graceMs);
   }
 
-  /** Another node is in charge, and may use any of the files again. */
+  /** Called when another node leads, since it may reference any of the files again. */
   forget(): void {
     this.#unusedSince.clear();
   }

@@ -2,7 +2,7 @@ import type { GroupId, ShardId, Table, TableArchive } from '../../../state/contr
 import { type ArchiveState, consumerOf, lowestShard } from '../../../state/store/index.ts';
 import type { ReportedSegment } from './journal-drain.ts';
 
-/** The answers of the groups in one round. All were asked after the map of the round was read. */
+/** The responses of the groups in one round. All were queried after the map of the round was read. */
 export class GroupSurvey {
   readonly #states: ReadonlyMap<GroupId, ArchiveState>;
   /** Why no table can advance in this round. */
@@ -36,7 +36,7 @@ export class GroupSurvey {
     return new GroupSurvey(this.#states, obstacle);
   }
 
-  /** Whether one of these groups has given a timestamp above this one that does not say when its change was made. */
+  /** Whether one of these groups has issued a timestamp above `after` that does not reflect when its change was made. */
   hasMisdated(groups: readonly GroupId[], after: number): boolean {
     return groups.some((group) => (this.#states.get(group)?.misdated ?? 0) > after);
   }

@@ -9,16 +9,16 @@ import type { JobContext } from '../job-context.ts';
 const RUN_RECORDS = 10_000;
 const RUN_BYTES = 8 * 1024 * 1024;
 
-/** What the journals had for one archive. */
+/** The result of draining the journals for one archive. */
 export interface Drained {
   readonly runs: readonly Run[];
   /** The positions to acknowledge to the groups once a committed head names the runs. */
   readonly positions: readonly (AcknowledgedPosition & { readonly group: GroupId })[];
-  /** Records were trimmed before they were read. None of them had a higher timestamp. 0: none was. */
+  /** An upper bound on the timestamps of records that were trimmed before they were read, or 0 if none was. */
   readonly lostUpTo: number;
-  /** A group that has stopped answering before its last record. */
+  /** A group that has stopped responding before its last record. */
   readonly silent: GroupId | undefined;
-  /** Whether records were left for the next round, since this one has had its share. */
+  /** Whether records were left for the next round, since this one has used up its allowance. */
   readonly isCutShort: boolean;
 }
 
@@ -27,7 +27,7 @@ export interface Allowance {
   bytes: number;
 }
 
-/** Passes over the records of an archive that nothing needs, since the next base will have their changes. */
+/** Skips the records of an archive that nothing needs, since the next base will have their changes. */
 export function skipJournals(segments: readonly ReportedSegment[]): Drained {
   const positions = segments.flatMap(({ group, segment }) =>
     segment.last > segment.acknowledged ? { group, segment, position: segment.last } : [],

@@ -95,7 +95,7 @@ export class RunMerger {
     } catch (error) {
       const damaged =
         error instanceof DamagedError && inputs.find((run) => error.file.includes(run.owner));
-      // A store that is not mounted has lost nothing.
+      // Files only appear to be missing if the store is not mounted.
       if (damaged) await this.#context.claim.check();
       if (damaged) merge.result = { archive, damaged: damaged.owner, problem: error.message };
       throw error;

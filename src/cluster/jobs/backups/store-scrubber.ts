@@ -20,7 +20,7 @@ export interface FileSet {
   readonly documents?: readonly FileRef[];
   readonly bases?: readonly Base[];
   readonly lists?: readonly FileList[];
-  /** The name of a file that was damaged at an earlier look. */
+  /** The name of a file that was damaged in an earlier pass. */
   readonly suspect?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ interface Progress {
   readonly since: number;
   /** The last pass that has read a data file of the set. 0: none has. */
   pass: number;
-  /** The place of the next one among its data files. */
+  /** The index of the next data file to read. */
   next: number;
 }
 

@@ -38,9 +38,9 @@ const MORE = '; …';
 const PIECE_BYTES = 64 * 1024;
 
 /**
- * Reads the objects of an import, and sorts their items into runs in the backup store, from which the table is loaded like a restored one
- * (P11). The timestamp of an item is the number of its row, so that the last one with a key wins. The places of the checkpoints follow from
- * the rows alone, so that a deposed leader writes the same lists of bad rows.
+ * Reads the objects of an import, and sorts their items into runs in the backup store, from which the table is loaded like a
+ * restored one (P11). The timestamp of an item is the number of its row, so that the last one with a key wins. The positions of the
+ * checkpoints follow from the rows alone, so that a deposed leader writes the same lists of bad rows.
  */
 export class ImportReader {
   readonly #task: TransferTask;
@@ -109,7 +109,7 @@ export class ImportReader {
     // As in DynamoDB, a prefix without objects gives an empty table.
     const found = await this.#bucket.objects(this.#plan.prefix);
     if (found.length === 0) await this.#bucket.checkExists();
-    // Empty objects stand for folders, and would be no valid gzip.
+    // Empty objects represent folders, and are not valid gzip.
     const objects = await this.#task.folder.putDocument(
       'objects',
       found.filter(({ bytes }) => bytes > 0),

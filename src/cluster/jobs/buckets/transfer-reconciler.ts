@@ -98,7 +98,7 @@ export class TransferReconciler {
     else this.#awaited.set(id, map.backups?.archive?.head);
   }
 
-  /** Ends the job, or throws the error again if the job may succeed later. */
+  /** Fails the job, or rethrows the error if a retry may succeed. */
   async #fail(task: TransferTask, error: unknown): Promise<void> {
     const failure = this.#failureOf(task.job, error);
     if (!failure) throw error;
@@ -118,7 +118,7 @@ export class TransferReconciler {
     if (error instanceof MissingKeyError)
       return new TransferError('MasterKeyMissing', error.message);
     if (!(error instanceof StoreError)) return undefined;
-    // A directory that refuses may only be unmounted, so that it is waited for.
+    // A directory that rejects a call may only be unmounted, so the job keeps retrying.
     if (error.s3Code) {
       const code = error.refusal === 'no-bucket' ? 'S3NoSuchBucket' : 'S3AccessDenied';
       return new TransferError(code, `The backup store refuses: ${error.s3Code}`, error);

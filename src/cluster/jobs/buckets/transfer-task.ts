@@ -5,7 +5,7 @@ import { BackupRefusal, NamedBucket, TransferError, TransferFolders } from '../.
 import type { JobContext } from '../job-context.ts';
 import type { LocalNode } from '../local-node.ts';
 
-/** The job has ended, has another checkpoint or another leader. Its next task begins with what the map says. */
+/** The job has ended, or its checkpoint or leader has changed. Its next task starts from the state in the map. */
 export class Superseded extends Error {
   override readonly name = 'Superseded';
 }

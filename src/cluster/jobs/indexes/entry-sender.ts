@@ -40,7 +40,7 @@ export interface Sent {
   readonly isExpired: boolean;
   /** New entries were held back, because the disk of their group is full (L4). */
   readonly isDiskFull: boolean;
-  /** Resolves when the groups have answered that did not in time. Undefined: all have. */
+  /** Resolves when the groups that missed the timeout have responded. Undefined if none missed it. */
   readonly late: Promise<void> | undefined;
 }
 

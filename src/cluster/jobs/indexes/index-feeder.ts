@@ -42,9 +42,9 @@ const PAUSE_SHARE = 4;
 const SEND_TIMEOUT_MS = 500;
 
 /**
- * Brings the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends what the
- * indexes have to apply, and notes which of them have done so. The next leader continues with the rest. A change that is sent again does no
- * harm. Each table has steps of its own, so that a backlog of one does not delay the indexes of another (Q1).
+ * Delivers the changes of items to the global indexes (I2). The leader of a group reads the changes that are pending there, sends
+ * what the indexes have to apply, and notes which of them have done so. The next leader continues with the rest. A change that is
+ * sent again does no harm. Each table has steps of its own, so that a backlog of one does not delay the indexes of another (Q1).
  */
 export class IndexFeeder {
   readonly #node: LocalNode;
@@ -106,7 +106,7 @@ export class IndexFeeder {
       if (left === 0 || expiries % 2 === 1) continue;
       // The second message knew the time and came too late. More of them at once would keep a congested connection congested.
       if (isExpired) await this.#runner.pause(Math.min(PAUSE_MS * expiries, CONGESTED_MS_MAX));
-      // The controller may be away, and the changes do not need it (C4).
+      // The controller may be unavailable, and the changes do not need it (C4).
       this.#runner.begin('map', () => this.#client.refreshMap());
       const isFull = isDiskFull && cursor.isAtStart;
       await this.#runner.pause((isFull ? DISK_FULL_MS : AWAITED_PAUSE_MS) + PAUSE_SHARE * readMs);

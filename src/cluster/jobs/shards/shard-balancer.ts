@@ -27,9 +27,9 @@ const NEW_GROUPS_MAX = 64;
 const STUCK_MS = 10 * 60_000;
 
 /**
- * Runs on the node that leads the controller. It adds groups as the data grows (C13), moves shards from groups with a high weight to groups
- * with a low one, and has neighbouring shards merged that were small and idle for a long time. It waits while any group changes its members,
- * since that may restore redundancy. If the change is stuck, the other groups go on without that one.
+ * Runs on the node that leads the controller. It adds groups as the data grows (C13), moves shards from groups with a high weight to
+ * groups with a low one, and has neighbouring shards merged that were small and idle for a long time. It waits while any group
+ * changes its members, since that may restore redundancy. If the change is stuck, the other groups proceed without that one.
  */
 export class ShardBalancer {
   readonly #node: LocalNode;

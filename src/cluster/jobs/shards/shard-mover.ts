@@ -32,7 +32,7 @@ const SMALL_PART_BYTES = 1024;
 const PARTS_IN_FLIGHT = 4;
 /** Sorts before the id of every change for global indexes. */
 const FIRST = new Uint8Array(0);
-/** The pause after a step that failed, in milliseconds. */
+/** The backoff after a failed step. */
 const PAUSE_MS = 100;
 /** A part that is not applied after this time, in milliseconds, counts as lost. */
 const TIMEOUT_MS = 10_000;
@@ -50,9 +50,8 @@ const LATE_MS = 1_000;
  * 4. With the last part, the new group serves the shard.
  * 5. It takes over what global indexes have yet to apply, and tells the controller.
  *
- * If the new group was down for so long that the list is incomplete, it deletes its copy and starts
- * again. Every step is an entry in the log of one of the two groups, and repeating it does no harm.
- * So the next leader goes on from the state of the groups.
+ * If the new group was down for so long that the list is incomplete, it deletes its copy and starts again. Every step is an entry in
+ * the log of one of the two groups, and repeating it does no harm. So the next leader resumes from the state of the groups.
  */
 export class ShardMover {
   readonly #node: LocalNode;
@@ -123,7 +122,7 @@ export class ShardMover {
     if (held.state === 'serving') {
       if (this.#arrived.get(shard) !== epoch) {
         if (!(await this.#takeChanges(record, group))) return false;
-        // The controller may be away for long.
+        // The controller may be unavailable for a long time.
         this.#arrived.set(shard, epoch);
       }
       await this.#controller.command({
@@ -195,8 +194,8 @@ export class ShardMover {
   }
 
   /**
-   * Takes over what global indexes have yet to apply (K1). The controller does not know before that the shard has moved: afterwards it may
-   * remove the old group.
+   * Takes over the changes that global indexes have yet to apply (K1). This precedes reporting the move to the controller, which may
+   * then remove the old group.
    */
   async #takeChanges(
     { id: shard, epoch, group: source }: ShardRecord,
@@ -256,8 +255,8 @@ export class ShardMover {
   }
 
   /**
-   * Waits for a part whose proposal was abandoned. If entries take long, the part may still be taken
-   * in while this node leads the group.
+   * Waits for a part whose proposal was abandoned. If entries take long, the part may still be applied while this node leads the
+   * group.
    */
   async #isTaken(shard: ShardId, number: number): Promise<boolean> {
     for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += PAUSE_MS) {

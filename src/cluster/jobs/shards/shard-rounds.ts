@@ -5,7 +5,7 @@ import type { LedGroup } from '../local-node.ts';
 /** With a step every two seconds, a round through 10 000 shards takes a little more than three minutes. */
 const STEP_SHARDS = 100;
 
-/** Goes through the shards of each group again and again, some at a time, so that idling costs the same however many there are. */
+/** Cycles through the shards of each group in batches, so that the idle cost does not depend on their number. */
 export class ShardRounds {
   readonly #rounds = new Map<GroupId, Iterator<Readonly<Shard>>>();
 

@@ -27,8 +27,8 @@ interface Due {
 }
 
 /**
- * Has shards of the groups that this node leads split: those that have become large, and those that
- * have had a high load for a while. A shard is split where half of its bytes lie on either side.
+ * Requests splits for the shards that this node leads: those that have become large, and those that have had a high load for a
+ * while. A shard is split where half of its bytes lie on either side.
  */
 export class ShardSplitter {
   readonly #node: LocalNode;

@@ -141,7 +141,7 @@ export class ShardSteps {
     return this.#take(group, shard, command, lacksExpiryEntries);
   }
 
-  /** Gives the items of a shard that are stored as JSON the compact form. */
+  /** Converts a shard's items from JSON to the compact form. */
   rewrite(group: LedGroup, shard: ShardEpoch): Promise<boolean> {
     const command = (keys: number) => ({ kind: 'rewrite-items', ...shard, keys }) as const;
     // Nothing waits for a rewrite, since items are read in both forms.

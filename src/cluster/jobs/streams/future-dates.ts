@@ -1,8 +1,8 @@
 import { CLOCK_ERROR_MS, type Clock } from '../../../base/ports/index.ts';
 
 /**
- * Ages what a wrong clock has dated in the future by the monotonic clock, so that it is not kept until that time has passed (Y5). It is
- * never deleted early, even if it is the present time that is wrong.
+ * Uses the monotonic clock to age data that a wrong clock has dated in the future, so that it is not retained until that date (Y5).
+ * Nothing is deleted early, even if it is the current time that is wrong.
  */
 export class FutureDates {
   readonly #clock: Pick<Clock, 'monotonic'>;
@@ -15,7 +15,7 @@ export class FutureDates {
     this.#lifeMs = lifeMs;
   }
 
-  /** Takes all dates that there are, and returns those that have been in the future for a whole life. */
+  /** Given all current dates, returns those that have been in the future for a whole retention period. */
   outlived(dates: readonly number[], now: number): number[] {
     const at = this.#clock.monotonic();
     const known = this.#seenAt;

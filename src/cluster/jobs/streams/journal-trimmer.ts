@@ -16,9 +16,9 @@ import type { JobRunner } from '../job-runner.ts';
 import type { LedGroup, LocalNode } from '../local-node.ts';
 import { FutureDates } from './future-dates.ts';
 
-/** A journal that has reached its budget is trimmed by this part of it besides, so that it needs few commands. */
+/** A journal that reaches its budget is trimmed this fraction below it, so that trim commands are infrequent. */
 const SLACK = 1 / 32;
-/** While a journal grows by this part of its budget within `QUICK_MS`, it is polled more often than the jobs run. */
+/** While a journal grows by this fraction of its budget within `QUICK_MS`, it is polled more often than the jobs run. */
 const QUICK_GROWTH = 1 / 256;
 const QUICK_MS = 2_000;
 const FAST_POLL_MS = 50;

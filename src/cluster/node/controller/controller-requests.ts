@@ -27,7 +27,7 @@ const ASKED = json<Asked>();
 const ANSWERED = json<Answered>();
 const UNAVAILABLE = { kind: 'unavailable' } as const;
 
-/** Carries requests to the controller's replica on any node. A node that does not serve yet says so. */
+/** Sends requests to the controller's replica on any node. A node that does not serve yet responds that it is not ready. */
 export class ControllerRequests {
   readonly #rpc: Rpc;
   readonly #map: () => ClusterMap;

@@ -30,7 +30,7 @@ interface Watcher {
 /** The part of `Replicas` that is needed here. */
 export type HeldController = Pick<Replicas, 'controller' | 'nodeOf' | 'confirm'>;
 
-/** Answers requests to the controller's replica on this node. Any node answers requests for a map that need not be the newest. */
+/** Handles requests to the controller's replica on this node. Any node serves requests for a map that need not be the newest. */
 export class ControllerService {
   readonly #replicas: HeldController;
   readonly #clock: Clock;
@@ -92,7 +92,7 @@ export class ControllerService {
           reply({ kind: 'unavailable' });
           return;
         }
-        // The command can only be judged when all entries of earlier terms are applied, because it may refer to them.
+        // The command can only be validated when all entries of earlier terms are applied, because it may refer to them.
         if (replica.isCurrent) {
           const reason = machine.mistakeIn(command);
           if (reason !== undefined) {
@@ -146,8 +146,8 @@ export class ControllerService {
   }
 
   /**
-   * The sender may have dated the command by its own clock, as it does just after its start. The map keeps such times, and deletes by them
-   * (X1). Undefined: this node is about to know the time.
+   * The sender may have dated the command by its own clock, as it does just after its start. The map keeps such times, and deletes
+   * by them (X1). Returns undefined if this node does not know the time yet, but soon will.
    */
   #dated(command: ControllerCommand, { level }: ClusterMap): ControllerCommand | undefined {
     if (command.time === undefined || !supports(level, 'cluster-clock')) return command;
@@ -158,8 +158,8 @@ export class ControllerService {
   }
 
   /**
-   * Answers when no restart can bring back older keys (A7). A replica applies an entry as soon as a majority has it, so that its own disk
-   * may be behind. It is flushed first, or the node would start with no keys that it may use.
+   * Responds once no restart can bring back older keys (A7). A replica applies an entry as soon as a majority has it, so that its
+   * own disk may be behind. It is flushed first, or the node would start with no keys that it may use.
    */
   async #durableMap(after: number): Promise<ControllerReply> {
     const held = this.#replicas.controller;

@@ -14,7 +14,7 @@ const MIB = 1024 * 1024;
 /** The limits on one table's backlog for its global indexes in a group, in changes and in bytes. These bound an index's lag. */
 const CHANGES_MAX = 50_000;
 const PENDING_BYTES_MAX = 64 * MIB;
-/** A table whose outbox is smaller is not the cause of what the node holds in all, in bytes. */
+/** A table whose outbox is smaller than this is not throttled for the node's total backlog. */
 const OUTBOX_BYTES_MIN = 64 * 1024;
 /** Indexes store up to four bytes for each pending byte, and the groups of other nodes have as much pending again. */
 const SPACE_PER_PENDING_BYTE = 8;
@@ -22,15 +22,16 @@ const SPACE_PER_PENDING_BYTE = 8;
 const DELETES_FACTOR = 2;
 
 /**
- * The bytes of a group's responses in memory from which on a table that holds at least the minimum gets no further items back, and from which
- * on no table with large responses does. The state machine refuses every write at 64 MiB, of which the index of retry tokens may take half.
+ * Thresholds for the size of a group's responses in memory. Above the first, writes that return items are refused for tables that
+ * hold at least the minimum. Above the second, they are refused for every table with large responses. The state machine refuses
+ * every write at 64 MiB, of which the index of retry tokens may take half.
  */
 const UNRELEASED_BYTES_SOFT = 16 * MIB;
 const UNRELEASED_BYTES_HARD = 24 * MIB;
 const UNRELEASED_BYTES_MIN = MIB;
 /** The bytes by which a shard's responses on disk may exceed the ordinary size. DynamoDB writes 1 MB a second to a partition. */
 const EXCESS_BYTES_PER_SHARD = 128 * MIB;
-/** The responses of all tables may take this part of the free space, and those of each table the minimum. */
+/** The responses of all tables may take this fraction of the free space, and those of each table the minimum. */
 const RETAINED_SHARE = 1 / 8;
 const RETAINED_BYTES_MIN = 4 * MIB;
 
@@ -56,7 +57,7 @@ export class Backlogs {
     this.#options = options;
   }
 
-  /** The refusal of a command that writes these items; undefined if their tables may go on. */
+  /** The refusal of a command that writes these items; undefined if their tables are not throttled. */
   refusal(held: DataReplica, items: readonly WrittenItem[]): GroupReply | undefined {
     const { machine, replica } = held;
     for (const item of items) {

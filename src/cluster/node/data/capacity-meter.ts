@@ -15,7 +15,7 @@ interface Account {
   skippedMs: number;
 }
 
-/** Gives out the capacity units of tables to all nodes, so that these together do not exceed a table's throughput. */
+/** Leases the capacity units of tables to all nodes, so that these together do not exceed a table's throughput. */
 export class CapacityMeter {
   readonly #accounts = new Map<string, Account>();
   readonly #testSettings: () => TestSettings;

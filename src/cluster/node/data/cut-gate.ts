@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../../base/ports/index.ts';
 import type { CutShardsCommand, DataCommand } from '../../../state/store/index.ts';
 import type { Replica } from '../../group/index.ts';
 
-/** The maximum time for which writes wait for a cut. If they go on before it is taken, the cut is void and is tried again. */
+/** The maximum time for which writes wait for a cut. If they resume before it is taken, the cut is void and is tried again. */
 const HOLD_MS_MAX = 500;
 
 interface Hold {
@@ -15,8 +15,8 @@ interface Hold {
 }
 
 /**
- * Holds the writes of a backup's tables back between the two commands of its cut, so that a busy table can be cut at all (P2). Nothing
- * depends on it but progress: the state machine notices every change in between, such as those of a new leader.
+ * Holds the writes of a backup's tables back between the two commands of its cut, so that a busy table can be cut at all (P2). Only
+ * liveness depends on it: the state machine notices every change in between, such as those of a new leader.
  */
 export class CutGate {
   readonly #clock: Clock;

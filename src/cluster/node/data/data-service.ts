@@ -25,7 +25,7 @@ import { ShardRates } from './shard-rates.ts';
 /** The part of `Replicas` that is needed here. */
 export type HeldGroups = Pick<Replicas, 'data' | 'allData' | 'nodeOf'>;
 
-/** Answers the requests of routers to the data groups on this node. */
+/** Handles the requests of routers to the data groups on this node. */
 export class DataService {
   readonly rates: ShardRates;
   readonly locks: LockQueues;
@@ -136,7 +136,7 @@ export class DataService {
     this.#meter.forgetDeleted(map);
   }
 
-  /** Proposes a command to the group. Takes over the command's bytes. */
+  /** Proposes a command to the group. Takes ownership of the command's bytes. */
   propose(held: DataReplica, command: Uint8Array, reply: (reply: GroupReply) => void): void {
     const { replica } = held;
     if (!replica.isLeader) {

@@ -1,4 +1,7 @@
-/** A queue for each table. The tables take turns, so that one with many waiting requests delays another by only one of them (Q1). */
+/**
+ * A queue for each table. The tables are served round-robin, so that one with many waiting requests delays another by only one of
+ * them (Q1).
+ */
 export class FairQueue<Request> {
   /** In the order of their turns. No queue is empty. */
   readonly #queues = new Map<number, Request[]>();

@@ -16,7 +16,10 @@ export const GROUP: Endpoint = { number: 1, route: 'relayed' };
 const PART_OF_SHARD: Endpoint = { ...GROUP, route: 'bulk' };
 const NO_LEADER: GroupReply = { kind: 'not-leader', leader: '' };
 
-/** Carries requests to the data groups of any node. A node that does not serve yet says so, so that the sender need not wait for a timeout. */
+/**
+ * Sends requests to the data groups of any node. A node that does not serve yet responds that it is not ready, so that the sender
+ * need not wait for a timeout.
+ */
 export class GroupRequests {
   readonly #rpc: Rpc;
   readonly #map: () => ClusterMap;

@@ -5,7 +5,7 @@ import type { Range } from '../../../storage/engine/index.ts';
 import type { Replicas } from '../hosting/replicas.ts';
 import type { DataService } from './data-service.ts';
 
-// These functions show the groups of this node to the jobs in `jobs/`.
+// These functions expose the groups of this node to the jobs in `jobs/`.
 
 /**
  * The data groups that this node leads, once everything of earlier terms is applied. `commandBytesMax` is the largest size of a command

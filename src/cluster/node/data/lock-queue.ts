@@ -49,7 +49,7 @@ export interface LockQueueOptions {
   readonly counts: LockCounts;
   /** The bound for the requests that wait (S4). */
   readonly bytesMax: number;
-  /** Proposes a command, and takes over its bytes. */
+  /** Proposes a command, and takes ownership of its bytes. */
   readonly propose: (bytes: Uint8Array, command: DataCommand, reply: Reply) => void;
   /** Asks for the recovery of an attempt. May be called repeatedly. */
   readonly onObstacle: (attempt: Attempt) => void;
@@ -116,12 +116,12 @@ export class LockQueue {
     if (this.#admit(waiter)) this.#reads.push(waiter);
   }
 
-  /** Takes a single write that has met a lock. The command's bytes belong to the log. */
+  /** Queues a single write that is blocked by a lock. The command's bytes belong to the log. */
   write(command: Uint8Array, write: WriteCommand, reply: Reply): void {
     this.#enqueue(this.#waiter(command, [nameOf(write.key)], write, reply));
   }
 
-  /** Proposes the command when its items are free and no older transaction waits for them. Takes over its bytes. */
+  /** Proposes the command when its items are free and no older transaction waits for them. Takes ownership of its bytes. */
   prepare(command: Uint8Array, prepare: PrepareCommand, reply: Reply): void {
     this.#age = Math.max(this.#age, prepare.attempt.age);
     const names = prepare.items.map(({ key }) => nameOf(key));
@@ -131,7 +131,7 @@ export class LockQueue {
     else this.#enqueue(waiter);
   }
 
-  /** Proposes the command. The next holders of its locks follow it into the log at once. Takes over its bytes. */
+  /** Proposes the command. The next holders of its locks follow it into the log at once. Takes ownership of its bytes. */
   settle(command: Uint8Array, settle: SettleCommand, reply: Reply): void {
     const { ledger, propose } = this.#options;
     const freed: ItemRecord[] = [];
@@ -272,7 +272,7 @@ export class LockQueue {
     clock.after(ASK_MS, () => (this.#reads.length > 0 ? replica.confirmRead(done) : done()));
   }
 
-  /** Lets a waiter go or answers it, unless it has to stay. */
+  /** Releases or rejects a waiter. Returns true if it must keep waiting instead. */
   #stays({ since, bytes, reply }: Waiter, mayGo: boolean, go: () => void): boolean {
     const { clock, replica } = this.#options;
     if (replica.isClosed) reply({ kind: 'not-leader', leader: '' });
@@ -294,7 +294,7 @@ export class LockQueue {
     return ledger.isOver(attempt) || items.every(({ position }) => ledger.find(attempt, position));
   }
 
-  /** Whether no other transaction has or is about to get an item of the waiter. Presses those that have one. */
+  /** Whether no other transaction holds or is about to acquire a lock that the waiter needs. Pushes the current holders. */
   #isFree({ names, prepare }: WaitingWrite): boolean {
     let isFree = true;
     for (const name of names) {

@@ -33,7 +33,7 @@ export class LockQueues {
     this.#bytesMax = bytesMax;
   }
 
-  /** Proposes a command in its turn. `bytes` is its encoded form, which is taken over. */
+  /** Proposes a command in its turn. `bytes` is its encoded form, which the caller must not reuse. */
   propose(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
     if (command.kind === 'prepare') this.#of(held).prepare(bytes, command, reply);
     else if (command.kind === 'settle') this.#of(held).settle(bytes, command, reply);

@@ -30,8 +30,8 @@ const TRANSACTION_BYTES_SOFT = 16 * 1024 * 1024;
 const SMALL_TRANSACTION_WORK = 128 * 1024;
 
 /**
- * The session time of a group on its leader. It goes on from the last session time that was applied, with the leader's monotonic clock
- * (S1).
+ * The session time of a group on its leader. It continues from the last session time that was applied, with the leader's monotonic
+ * clock (S1).
  */
 interface SessionClock {
   readonly term: number;
@@ -71,7 +71,7 @@ export class Proposer {
     this.#budget = { freeBytes: options.waitingBytes };
   }
 
-  /** Proposes a command that is applicable and waits for no lock. `bytes` is its encoded form, which is taken over. */
+  /** Proposes a command that is applicable and waits for no lock. `bytes` is its encoded form, which the caller must not reuse. */
   propose(held: DataReplica, bytes: Uint8Array, command: DataCommand, reply: Reply): void {
     const items = held.machine.writtenItems(command);
     const queue = queueOf(command, items);

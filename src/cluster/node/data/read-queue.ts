@@ -20,7 +20,7 @@ export class ReadQueue {
     this.#unitsMax = unitsMax;
   }
 
-  /** `work` is what counts the work of the read. */
+  /** `work` is the counter that the read advances. */
   run(table: number, work: Work, read: () => void): void {
     if (this.#isPaused) this.#waiting.push(table, { work, read });
     else this.#read(work, read);

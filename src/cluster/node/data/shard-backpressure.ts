@@ -17,7 +17,7 @@ const BURST_STEPS = 4;
 /** Without a step for this long, the other side is unreachable, and throttling would not help it. */
 const LAPSE_MS = 3_000;
 
-/** The move or the split of one shard, as its leader has seen it. It goes on when a copy begins again. */
+/** Tracks the move or split of one shard on its leader. It is kept when the copy restarts. */
 interface Work {
   readonly budget: number;
   steps: number;
@@ -26,15 +26,16 @@ interface Work {
   limit: number;
   /** The writes that are allowed now. A command with many items leaves a debt. */
   credit: number;
-  /** The writes that were admitted in this round, and the place in the change log at which it began. */
+  /** The writes that were admitted in this round, and the position in the change log at which it began. */
   writes: number;
   changes: number;
 }
 
 /**
- * Makes moves and splits end under any load (C12). Each write to the shard may add to their work, and clients can write faster than
- * background work is allowed to copy. If the work has taken too many steps and does not gain on the writes, the writes that each step
- * allows are halved from round to round, as in the live migration of virtual machines. Only writes to that shard are refused.
+ * Ensures that moves and splits finish under any load (C12). Each write to the shard may add to their work, and clients can write
+ * faster than background work is allowed to copy. If the work has taken too many steps and does not gain on the writes, the writes
+ * that each step allows are halved from round to round, as in the live migration of virtual machines. Only writes to that shard are
+ * refused.
  *
  * It counts steps and not time, so that it does not depend on the speed of disks and networks. A new leader begins without limits.
  */

@@ -1,7 +1,7 @@
 import type { GroupId, ShardId } from '../../../state/controller/index.ts';
 import type { DataReplica } from '../hosting/replicas.ts';
 
-/** The weight of the newest measurement in a rate. A short burst shows, but does not decide. */
+/** The weight of the newest sample in the moving average. A short burst affects the rate, but does not dominate it. */
 const NEWEST = 0.3;
 /** A lower rate per second is forgotten, so that shards without load cost nothing. */
 const RATE_MIN = 0.01;
@@ -11,7 +11,7 @@ type ByShard = Map<ShardId, number>;
 interface Seen {
   readonly sessionTime: number;
   readonly leads: boolean;
-  /** Whether it led at the measurement before, too. */
+  /** Whether this node also led the group at the previous measurement. */
   readonly isMeasured: boolean;
 }
 

@@ -6,9 +6,9 @@ import { WINDOW_MAX, WorkWindow } from './work-window.ts';
 
 /** A table may always have this much in flight, so that a quiet one does not wait for a turn. */
 const TABLE_SHARE = 64 * 1024;
-/** Many tables together must not make the log as long as they like. */
+/** Bounds the sum of all tables' shares, so that many tables together cannot grow the log without limit. */
 const SHARES_MAX = 2 * WINDOW_MAX;
-/** A write of more work than this waits while the node rests from applying. */
+/** A write with more work than this waits while applying exceeds its share of the node's time. */
 const EXPENSIVE = 8 * 1024;
 /** If the first write of a table has waited for this long, further ones are refused at once. */
 const LATE_MS = 1_000;
@@ -23,7 +23,7 @@ const WAITING_OVERHEAD_BYTES = 1024;
 export interface ScheduledWrite {
   /** The size of the command. */
   readonly bytes: number;
-  /** Gives the write its refusal and returns true, if something else than the window keeps it from being proposed now. */
+  /** Rejects the write and returns true if anything other than the window prevents proposing it now. */
   isRefused(): boolean;
   /** Predicts the work. It reads the state, and is called at most once, when the write is the first of its table. */
   estimate(): number;
@@ -41,7 +41,7 @@ interface Waiting {
   work: number | undefined;
 }
 
-/** The part of `Replica` that says how much it can take. */
+/** The part of `Replica` that reports its capacity. */
 export interface Capacity {
   readonly isCongested: boolean;
   readonly state: { readonly isNearlyFull: boolean; readonly work: Pick<Work, 'restMs'> };
@@ -204,7 +204,7 @@ export class WriteScheduler {
     return true;
   }
 
-  /** Time alone ends a rest and makes writes late, and the end of a flush or of a congestion is not reported. */
+  /** A timer is needed because pauses and deadlines expire without an event, and the end of a flush or of congestion is not reported. */
   #wakeAt(time: number): void {
     if (time >= this.#timerAt) return;
     this.#timerAt = time;

@@ -43,7 +43,7 @@ export class DiskSpaceMonitor {
   #announced: DiskState = 'roomy';
   #isDeleting = false;
   #isAnyPeerFull = false;
-  /** The ticks since no disk was full. */
+  /** The number of consecutive ticks in which some disk was full. */
   #fullTicks = 0;
   #peersLowOnSpace: readonly NodeName[] = [];
   readonly #journalRoom = new JournalRoom();

@@ -41,7 +41,7 @@ export interface Verdict extends Trouble {
   readonly isSick: boolean;
 }
 
-/** A node with any other fault passes requests on as well as its peers would, or has its clients nearby. */
+/** With any other fault, a node either forwards requests as well as its peers would, or is still the closest to its clients. */
 const SICKNESSES: ReadonlySet<Trouble['kind']> = new Set(['slow', 'cut-off', 'stalled', 'disk']);
 const DISK_FULL: Trouble = { kind: 'full', reason: 'the disk is full' };
 
@@ -62,12 +62,12 @@ export interface StatesView {
 }
 
 /**
- * Decides whether this node can keep up as a leader (R8): its disk has free space and writes fast enough, its engine keeps up, its event loop
- * turns, and its links are as good as those of the others. A slow follower delays no request, since the others are a majority. A slow
- * leader delays every request, and one with a full disk refuses requests that others could serve (L4).
+ * Decides whether this node can keep up as a leader (R8): its disk has free space and writes fast enough, its engine keeps up, its
+ * event loop is responsive, and its links are as good as those of the others. A slow follower delays no request, since the others
+ * are a majority. A slow leader delays every request, and one with a full disk refuses requests that others could serve (L4).
  *
- * The engine matters because a node that comes back has all entries in its log long before it has applied them. By its log alone it would
- * be made a leader, which could not answer while its engine frees space.
+ * The engine matters because a node that comes back has all entries in its log long before it has applied them. By its log alone it
+ * would be made a leader, which could not respond while its engine frees space.
  *
  * The node calls `tick`, which observes the log from outside, so that a write that never returns is noticed, too.
  */

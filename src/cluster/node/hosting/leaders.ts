@@ -106,7 +106,7 @@ export class Leaders {
   async stepAside(): Promise<void> {
     const { replicas, clock } = this.#options;
     this.#goes = true;
-    // Otherwise they would give back what this node should lead.
+    // Otherwise the peers would transfer back the groups whose preferred leader is on this node.
     this.#options.peers.sendHealth(false);
     const until = clock.monotonic() + STEP_ASIDE_MS_MAX;
     const led = [...replicas.all()].filter((replica) => replica.isLeader && replica.hasPeers);

@@ -1,8 +1,8 @@
 import { TURNS_PER_TRIP } from '../../wire/index.ts';
 
-/** The number of ticks that count. It covers the time for which a link remembers its round trips. */
+/** The number of ticks in the window. It covers the time for which a link remembers its round trips. */
 const TICKS = 50;
-/** A process that gets more than this part of a core is slow because of its work, and not for lack of a processor. */
+/** A process that gets more than this fraction of a core is slow because of its work, and not for lack of a processor. */
 const BUSY_SHARE = 0.2;
 
 /**

@@ -34,7 +34,7 @@ import {
   writeRoster,
 } from '../records/roster.ts';
 
-/** The time after which a step is tried again that found the disk full, in milliseconds. */
+/** The delay before retrying a step that found the disk full. */
 const NO_ROOM_MS = 2_000;
 /** A node may open hundreds of replicas. It yields to the event loop at this interval, so that its peers still get heartbeats. */
 const OPENING_TURN_MS = 50;
@@ -350,9 +350,9 @@ export class Replicas {
   }
 
   /**
-   * Deletes replicas that are on the disk but not in the roster: the last process may have ended before it deleted them. A replica stays if
-   * it may be newer than the roster. `isNewest` says that the roster is the newest, so that no replica can be. A map that has
-   * arrived since must not count, because the replicas that it removes are still open.
+   * Deletes replicas that are on the disk but not in the roster: the last process may have exited before it deleted them. A replica
+   * stays if it may be newer than the roster. `isNewest` says that the roster is the newest, so that no replica can be. A map that
+   * has arrived since must not count, because the replicas that it removes are still open.
    */
   async #clearOthers(roster: Roster, isNewest = false): Promise<void> {
     const { host, states, recovered, self } = this.#options;

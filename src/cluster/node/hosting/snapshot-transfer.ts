@@ -38,7 +38,7 @@ export function snapshotRequests(rpc: Rpc): Pick<ReplicaHost, 'askForPiece' | 'u
 }
 
 export function serveSnapshots(rpc: Rpc, replicas: Replicas, isServing: () => boolean): void {
-  // A piece is written at once, since its buffer is used again.
+  // A piece is written at once, since its buffer is reused.
   rpc.receive(SNAPSHOT, (payload, respond, from) => {
     const piece = SNAPSHOT.request.read(payload);
     const use = (bytes?: Uint8Array) =>

@@ -46,9 +46,9 @@ export class Ticker {
     this.#timer = clock.after(delay, () => {
       const lateMs = clock.monotonic() - this.#at - delay;
       const late = lateMs > TICK_MS;
-      // A stall of this process is not silence of the leader (R10). What has arrived in the meantime is still in the sockets, so these are
-      // read before the tick counts. A stall counts as one tick, however long it was, so that time is slow for a node that always stalls,
-      // but does not stand still.
+      // A stall of this process is not silence of the leader (R10). Data that has arrived in the meantime is still in the sockets,
+      // so these are read before the tick counts. A stall counts as one tick, however long it was, so that time is slow for a node
+      // that always stalls, but does not stand still.
       if (late) clock.endOfTurn(() => this.#tick(lateMs), 2);
       else this.#tick(lateMs);
     });

@@ -2,7 +2,7 @@ import type { NodeName } from '../../../state/controller/index.ts';
 import type { Replica } from '../../group/index.ts';
 import type { Replicas } from './replicas.ts';
 
-/** The memory and the log of a sleeping replica are looked after once in this many ticks, which is once a second. */
+/** A quiesced replica's memory and log are compacted at this interval in ticks, which is once a second. */
 const COMPACTION_TICKS = 10;
 
 /**

@@ -16,7 +16,7 @@ const FIRST_READINGS_MS = 2_000;
 
 /** A peer's time must be further ahead than this to show a freeze, in milliseconds. Peers keep their connections through shorter ones. */
 const HIDDEN_FREEZE_MS = 5_000;
-/** After a freeze, the time of the peer that has revealed it stands in until the readings have caught up. */
+/** After a freeze, the time of the peer that has revealed it is used until the readings have caught up. */
 const CATCH_UP_MS = 2 * READING_LIFE_MS;
 
 /** A node's response, in milliseconds since the Unix epoch. */
@@ -40,7 +40,7 @@ export interface ClusterClockOptions {
 }
 
 interface Reading {
-  /** The wall time that the node has shown. */
+  /** The wall time that the node reported. */
   readonly wall: number;
   /** The node's wall time minus the monotonic time here. */
   readonly offset: number;
@@ -59,14 +59,14 @@ interface Reading {
  * minute, and the time is uncertain meanwhile. A jump backwards is followed at once.
  */
 export class ClusterClock {
-  /** Called when a peer shows that the clocks of this machine have stood still, with the time that they have missed. */
+  /** Called with the missed time when a peer reveals that this machine's clocks were paused. */
   onMissed: ((missedMs: number) => void) | undefined;
   readonly #options: ClusterClockOptions;
   readonly #readings = new Map<HostName, Reading>();
   readonly #asking = new Set<HostName>();
   /** The cluster's time minus the monotonic time. Undefined until it has been certain once. */
   #offset: number | undefined;
-  /** The offset of the later of two clocks that disagree. It stands in for the time until that is set. */
+  /** The offset of the later of two clocks that disagree. It is the fallback until the cluster's time is set. */
   #guess: number | undefined;
   #isCertain = false;
   /** The monotonic time at which the jump was noticed that is being ignored. */
@@ -76,7 +76,7 @@ export class ClusterClock {
   #followedAt = Number.NEGATIVE_INFINITY;
   /** The monotonic time since which some work has been waiting for the first readings. */
   #awaitedAt: number | undefined;
-  /** The offset of the peer that has last shown that, and the monotonic time of its hello. */
+  /** The offset of the peer that last revealed a freeze, and the monotonic time of its hello. */
   #peerAhead: { readonly offset: number; readonly at: number } | undefined;
 
   constructor(options: ClusterClockOptions) {
@@ -85,7 +85,7 @@ export class ClusterClock {
 
   /**
    * The best estimate, in whole milliseconds since the Unix epoch. It may go back. Until another clock has been read, which takes a
-   * moment after the start, it is the wall time of this node. In doubt it is rather late than early, so that nothing is dated too old.
+   * moment after the start, it is the wall time of this node. It errs on the late side, so that nothing is dated too old.
    */
   now(): number {
     const { clock } = this.#options;
@@ -104,15 +104,16 @@ export class ClusterClock {
   }
 
   /**
-   * A time that most of the clocks have really shown, for deleting what is old. It is up to a second behind {@link now}, and may be much
-   * more while the time is uncertain. Undefined if the cluster has other hosts, and none of them has answered lately.
+   * A time that most of the clocks have actually reached, which is safe for deleting old data. It is up to a second behind
+   * {@link now}, and may be much more while the time is uncertain. Undefined if the cluster has other hosts, and none of them has
+   * responded recently.
    */
   confirmed(): number | undefined {
     const walls = this.#current()?.map(({ wall }) => wall);
     return walls && Math.min(this.now(), middleOf(walls)[0]);
   }
 
-  /** The time that was certain last, continued by the monotonic clock. Undefined: it has never been since the start. */
+  /** The last certain time, extrapolated with the monotonic clock. Undefined if the time has not been certain since startup. */
   get remembered(): number | undefined {
     return this.#offset === undefined ? undefined : this.now();
   }
@@ -261,7 +262,7 @@ export class ClusterClock {
   }
 }
 
-/** The two values in the middle, which are the same one of an odd number. */
+/** The two middle values. They are equal if the count is odd. */
 function middleOf(values: readonly number[]): readonly [number, number] {
   const sorted = values.toSorted((a, b) => a - b);
   return [sorted[(values.length - 1) >> 1] as number, sorted[values.length >> 1] as number];

@@ -12,8 +12,8 @@ const CONTINUITY: PeerService<undefined, boolean> = {
 };
 
 /**
- * Knows whether the cluster has run without a break since its last start as a whole was dealt with. That is kept only in memory, and passed
- * from process to process, since all disks may be older copies after such a start.
+ * Tracks whether the cluster has run continuously since its last full restart was handled. The flag is kept only in memory and
+ * passed between processes, since after a full restart all disks may be stale copies.
  */
 export class Continuity {
   /** A process that was frozen may have been restored from a snapshot, and has to ask again. */
@@ -36,7 +36,7 @@ export class Continuity {
     this.#isFenced = this.fence?.register();
   }
 
-  /** Learns it from any of these nodes that knows it. */
+  /** Asks these nodes, and sets the flag if any of them has it. */
   async ask(nodes: readonly NodeName[]): Promise<void> {
     const known = await Promise.all(nodes.map((one) => this.#rpc.ask(one, CONTINUITY, undefined)));
     this.isKnown ||= known.includes(true);

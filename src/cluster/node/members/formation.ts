@@ -35,7 +35,7 @@ export interface FormationOptions {
   readonly send: (name: string, record: ClusterRecord) => void;
   /** Logs one line for the operator. */
   readonly notice: (message: string) => void;
-  /** Called if the node cannot go on, with the reason in one line (C7). See `NodeOptions`. */
+  /** Called if the node cannot continue, with the reason in one line (C7). See `NodeOptions`. */
   readonly refuse: (reason: string, isRemoved?: boolean) => void;
 }
 
@@ -123,7 +123,7 @@ export class Formation {
     const text = `${name} refuses this node: ${reason}`;
     if (isFinal || !this.#record) this.#options.refuse(text, isFinal);
     else if (!this.#refusedBy.has(name)) {
-      // The node tries to connect again and again. A message is logged once for each peer.
+      // The node keeps reconnecting. A message is logged once for each peer.
       this.#refusedBy.add(name);
       this.#options.notice(text);
     }

@@ -11,12 +11,15 @@ import {
 import type { Peers } from '../../wire/index.ts';
 
 const TIMEOUT_MS = 4_000;
-/** The pauses grow by the first one. A connection, or the leader that another node has named, is usually there at once. */
+/**
+ * The backoff grows linearly in steps of this size. A connection, or the leader that another node has named, is usually available at
+ * once.
+ */
 const FIRST_PAUSE_MS = 25;
 const PAUSE_MS = 200;
-/** After this many turns, the node calls the given addresses again and forgets what it knows about the controller. */
+/** After this many attempts, the node dials the given addresses again and forgets what it knows about the controller. */
 const TURNS_OF_A_ROUND = 15;
-/** A node that waits for a higher level says so about once a minute. */
+/** A node that waits for a higher level logs a warning about once a minute. */
 const TURNS_OF_A_WARNING = 20 * TURNS_OF_A_ROUND;
 
 export interface JoiningOptions {
@@ -108,8 +111,8 @@ export async function joinCluster(options: JoiningOptions): Promise<ClusterMap |
 }
 
 /**
- * Why a further node of a host cannot join yet. An older build would add it without regard to its host (C14). The node waits instead of
- * ending, since the level of a new or upgraded cluster rises by itself.
+ * Why a further node of a host cannot join yet. An older build would add it without regard to its host (C14). The node waits instead
+ * of exiting, since the level of a new or upgraded cluster rises by itself.
  */
 function levelObstacle({ host }: NodeRecord, { level }: ClusterMap): string | undefined {
   if (host === undefined || supports(level, 'hosts')) return undefined;

@@ -32,7 +32,7 @@ interface Others extends Pick<MembershipOptions, 'peers' | 'replicas' | 'askCont
 
 export type Members = ReturnType<typeof assembleMembers>;
 
-/** Assembles the parts that make this node a member of its cluster. They answer other nodes from the start. */
+/** Assembles the parts that make this node a member of its cluster. They respond to other nodes from the start. */
 export function assembleMembers(
   node: NodeOptions,
   { cluster, rollbacks, log }: OpenedDirectory,

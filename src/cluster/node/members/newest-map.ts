@@ -10,7 +10,7 @@ import type { Peers } from '../../wire/index.ts';
 
 const TIMEOUT_MS = 4_000;
 const PAUSE_MS = 200;
-/** After this many turns without a response, the operator gets a notice. */
+/** After this many attempts without a response, the operator gets a notice. */
 const NOTICE_TURNS = 50;
 
 export interface NewestMapOptions {

@@ -11,11 +11,11 @@ import type { ControllerReplica, Replicas } from '../hosting/replicas.ts';
 import type { NodeOptions } from '../options.ts';
 
 /**
- * The default of `--replace-after`: how long a node may be away before its replicas are given to others, in milliseconds.
+ * The default of `--replace-after`: how long a node may be unreachable before its replicas are given to others, in milliseconds.
  *
- * It has to be longer than a node needs from its start to its hello, which it sends when it has read its log. That takes about a second for
- * every 100 MiB. A log usually has 128 MiB, 1 024 MiB with a follower that is behind, and more only while large snapshots are sent. What
- * takes longer comes after the hello: opening the replicas, a new engine, or snapshots.
+ * It has to be longer than a node needs from its start to its hello, which it sends when it has read its log. That takes about a
+ * second for every 100 MiB. A log usually has 128 MiB, 1 024 MiB with a follower that is behind, and more only while large snapshots
+ * are sent. The slower steps come after the hello: opening the replicas, a new engine, or snapshots.
  */
 const REPLACE_AFTER_MS = 5 * 60_000;
 /** The interval at which the controller's leader looks for work, in milliseconds. */

@@ -27,12 +27,13 @@ interface Watching {
 }
 
 /**
- * Keeps the map of a node new if no replica of the controller on this node does.
+ * Keeps the map of a node up to date if no replica of the controller on this node does.
  *
- * A controller replica that has a leader gets every change itself. One that was removed in the meantime has no leader any more, and one
- * that does not know its leader's address cannot answer and gets nothing. In these cases the node asks the controller's members in turn.
- * From time to time it asks any other node, which has a map, too: when a node comes back, all members that it knew may have been replaced.
- * These include the connected nodes that it does not know yet. It may need one of their replicas for a majority of the controller.
+ * A controller replica that has a leader gets every change itself. One that was removed in the meantime has no leader any more, and
+ * one that does not know its leader's address cannot respond and gets nothing. In these cases the node asks the controller's members
+ * in turn. From time to time it asks any other node, which has a map, too: when a node comes back, all members that it knew may have
+ * been replaced. These include the connected nodes that it does not know yet. It may need one of their replicas for a majority of
+ * the controller.
  */
 export function watchMap(
   node: Watching,

@@ -33,8 +33,8 @@ export interface Identity {
 }
 
 /**
- * What a node stores about its cluster. It is written once: when the cluster is formed, with the same content on each first node (C7), or
- * when the node joins.
+ * A node's durable record of its cluster. It is written once: when the cluster is formed, with the same content on each first node
+ * (C7), or when the node joins.
  */
 export interface ClusterRecord {
   readonly clusterId: string;

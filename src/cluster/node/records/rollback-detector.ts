@@ -38,7 +38,7 @@ export class RollbackDetector {
     );
   }
 
-  /** Refuses a node whose log is shorter than it was. The refusal carries what this node remembers, so that the other can recover. */
+  /** Refuses a node whose log is shorter than it was. The refusal carries the remembered position, so that the other can recover. */
   judge({ name, incarnation, run, progress }: Hello): PeerRejection | undefined {
     const seen = this.#seen.get(incarnation);
     if (!progress || !seen || !isBefore(progress, seen)) return undefined;
@@ -64,7 +64,7 @@ export class RollbackDetector {
     this.#take({ incarnation, run, lineage: progress.lineage, position, replica });
   }
 
-  /** Takes over what another node remembers, where that is newer. */
+  /** Merges the positions that another node has witnessed, where they are newer. */
   learn(witnessed: readonly Witnessed[]): void {
     for (const one of witnessed) this.#take(one);
   }

@@ -16,9 +16,9 @@ import { readIfWhole, writeRecord } from './small-file.ts';
 const ROSTER_FILE = 'replicas';
 
 /**
- * What a node knows about the cluster without asking: the nodes with their addresses, and which node has which replica, those of the
- * controller included (C6). It has the number of the map that it was made from. Only a newer one replaces it, in memory and on the disk
- * (C4).
+ * A node's locally stored view of the cluster: the nodes with their addresses, and which node has which replica, those of the
+ * controller included (C6). It has the number of the map that it was made from. Only a newer one replaces it, in memory and on the
+ * disk (C4).
  */
 export interface Roster {
   readonly number: ConfigNumber;

@@ -37,8 +37,8 @@ export async function writeRecord(disk: Disk, path: string, record: unknown): Pr
 }
 
 /**
- * Returns undefined if neither the file nor a copy exists. Rejects with {@link StartError} if at least one of them exists, but neither is
- * whole.
+ * Returns undefined if neither the file nor a copy exists. Rejects with {@link StartError} if at least one of them exists, but
+ * neither is intact.
  */
 export async function readRecord(disk: Disk, path: string): Promise<unknown> {
   const own = await read(disk, path);
@@ -53,7 +53,7 @@ export function hasCopy(disk: Disk, path: string): Promise<boolean> {
   return disk.exists(copyOf(path));
 }
 
-/** Reads a record that can also be had from elsewhere. Returns undefined if it is missing or damaged. */
+/** Reads a record that can also be obtained elsewhere. Returns undefined if it is missing or damaged. */
 export async function readIfWhole(disk: Disk, path: string): Promise<unknown> {
   return (await read(disk, path)).record;
 }

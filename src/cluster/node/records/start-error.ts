@@ -1,4 +1,4 @@
-/** The data directory or the options do not fit. The message is one line for the operator, and nothing was changed. */
+/** The data directory or the options are unusable. The message is one line for the operator, and nothing was changed. */
 export class StartError extends Error {
   override readonly name = 'StartError';
 }

@@ -15,8 +15,8 @@ export function isOwnDifference(
 }
 
 /**
- * Ends the node because the state of one of its replicas differs from the majority (S3). The node hands over its groups first. At the next
- * start, the replica is emptied and rebuilt, and does not vote. Resolves with the error to end with.
+ * Stops the node because the state of one of its replicas differs from the majority (S3). The node hands over its groups first. At
+ * the next start, the replica is emptied and rebuilt, and does not vote. Resolves with the error to exit with.
  */
 export async function endWithDifference(
   { group, replica, index, digest, expected }: Difference,

@@ -18,8 +18,8 @@ import type { Roster } from '../records/roster.ts';
 import { collectRemains, type InventoryHost, type Situation, sourcesOf } from './remains.ts';
 import { nameOf, newestRoster, planRescue, type Survey, type Surveys } from './rescue.ts';
 
-// `nodes forget`, as the node that was asked carries it out (C10). `rescue.ts` continues single groups, `remains.ts` collects what is
-// left, and controller/rebuild/ makes the new map of it.
+// Runs `nodes forget` on the node that received the command (C10). `rescue.ts` recovers individual groups, `remains.ts` collects the
+// surviving state, and controller/rebuild/ builds the new map from it.
 
 /** How long a command looks for the leader of the controller, and the pause between two nodes. */
 const CONTROLLER_MS = 10_000;
@@ -56,7 +56,7 @@ export interface RescueHost extends InventoryHost {
   forget(nodes: readonly NodeName[]): Promise<ControllerOutcome | undefined>;
 }
 
-/** What the operator agrees to lose. */
+/** The data loss that the operator accepts. */
 export interface Consent {
   /** Everything that only the lost nodes had, whether it was acknowledged or not. */
   readonly loseData: boolean;
@@ -162,7 +162,7 @@ function needless({ lost, surveys, plan }: Situation, expected?: RebuiltState): 
   return expected?.differs ? undefined : `there is no node ${lost.join(', ')}`;
 }
 
-/** Below the level of recoveries, the controller can only go on with its own map. That must not cost data which is intact. */
+/** Below the level of recoveries, the controller can only continue with its own map. That must not lose intact data. */
 function beyondLevel(
   { surveys, plan }: Situation,
   expected: RebuiltState | undefined,
@@ -209,7 +209,7 @@ async function rescueAll(
   return undefined;
 }
 
-/** Stops the controller, rescues the groups, and gives the controller a map that says what they hold. */
+/** Stops the controller, rescues the groups, and gives the controller a map that reflects what they hold. */
 async function recover(
   host: RescueHost,
   situation: Situation,

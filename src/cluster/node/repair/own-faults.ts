@@ -23,8 +23,8 @@ export interface OwnFaultsOptions {
 }
 
 /**
- * Ends the node when its peers show that its own data cannot be trusted: its directory is an older copy of itself (F28), or its replicas
- * have other states than those of the other nodes (S3). Before that it writes down what the next start has to do.
+ * Stops the node when its peers show that its own data cannot be trusted: its directory is an older copy of itself (F28), or its
+ * replicas have other states than those of the other nodes (S3). Before that it records what the next start has to do.
  */
 export class OwnFaults {
   readonly #options: OwnFaultsOptions;

@@ -12,7 +12,7 @@ import {
 import type { Inventory, InventoryRequest, ReplicaHoldings } from './inventory.ts';
 import { newestRoster, type Plan, type Surveys, survivorsOf } from './rescue.ts';
 
-/** How long a recovery waits for the leaders of the groups, and how often it asks. */
+/** How long a recovery waits for the leaders of the groups, and how often it polls. */
 const LEADERS_MS = 6_000;
 const POLL_MS = 200;
 
@@ -29,7 +29,7 @@ export interface Situation {
 }
 
 /**
- * Collects what the nodes that are left know, or returns the reason in one line why it cannot. `leader` is the node that leads the
+ * Collects the state of the surviving nodes, or returns the reason in one line why it cannot. `leader` is the node that leads the
  * controller once the groups are rescued. Before that, the entries that replicas have not applied yet are not seen.
  */
 export async function collectRemains(

@@ -67,7 +67,7 @@ export class Repair {
     this.faults = new OwnFaults({ ...options, comparison: this.comparison });
   }
 
-  /** The replicas are open. From now on the node answers questions about them. */
+  /** The replicas are open. From now on the node serves requests about them. */
   serve(): void {
     const { rpc, replicas, levels, map, node } = this.#options;
     rpc.serve(DIGESTS, (group) => this.comparison.digestsOf(group));

@@ -20,11 +20,11 @@ import type { Roster } from '../records/roster.ts';
 import { BOOLEAN, json, NOTHING, trailing } from '../rpc/codecs.ts';
 import type { PeerService } from '../rpc/rpc.ts';
 
-// An operator can continue groups that have lost their majorities permanently. The nodes that are left report their replicas, and each such
-// group goes on with the replica that has the most up-to-date log (Raft paper §5.4.1). That replica has every committed entry that is left
-// anywhere.
+// An operator can recover groups that have lost their majorities permanently. The surviving nodes report their replicas, and each
+// such group continues from the replica that has the most up-to-date log (Raft paper §5.4.1). That replica has every committed entry
+// that survives anywhere.
 
-/** How long a node waits until a replica leads alone, and how often it looks. */
+/** How long a node waits until a replica leads alone, and how often it polls. */
 const TIMEOUT_MS = 5_000;
 const POLL_MS = 50;
 
@@ -40,7 +40,7 @@ export interface Survey {
   readonly isRecovering?: boolean;
 }
 
-/** A replica on a node that is left. */
+/** A replica on a surviving node. */
 export interface Survivor {
   readonly group: GroupId;
   readonly id: ReplicaId;
@@ -51,11 +51,11 @@ export interface Survivor {
   readonly config: Config;
   /** Whether it still has everything that it has promised, so that it may vote. */
   readonly mayVote: boolean;
-  /** Whether it also has everything that it needs to go on alone. */
+  /** Whether it also has everything that it needs to continue as the sole voter. */
   readonly isWhole: boolean;
 }
 
-/** A group that has lost its majority, and the node whose replica it goes on with. */
+/** A group that has lost its majority, and the node whose replica it continues from. */
 interface Rescue {
   readonly group: GroupId;
   readonly node: NodeName;
@@ -126,7 +126,8 @@ function hasMajority(left: readonly Left[]): boolean {
 }
 
 /**
- * The replica that is the group's only voter already, if there is one. An earlier attempt may have ended before the controller was told.
+ * The replica that is the group's only voter already, if there is one. An earlier attempt may have stopped before notifying the
+ * controller.
  */
 function alone(left: readonly Left[]): Left | undefined {
   const newest = left.find(({ mayVote }) => mayVote);

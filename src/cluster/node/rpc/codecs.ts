@@ -25,7 +25,7 @@ export const VARINT: Codec<number> = {
   read: (reader) => reader.varint(),
 };
 
-/** It takes the rest of the message. */
+/** A JSON codec, which consumes the rest of the message. */
 export function json<Value>(): Codec<Value> {
   return {
     write: (writer, value) => writer.raw(utf8(JSON.stringify(value))),

@@ -12,7 +12,7 @@ import {
 } from '../../wire/index.ts';
 import type { Codec } from './codecs.ts';
 
-/** Where a kind of request between nodes goes. */
+/** The address of an RPC service. */
 export interface Endpoint {
   /** Its number on the wire. The numbers 1 to 17 are taken, and none is ever used for another service. */
   readonly number: number;
@@ -20,7 +20,7 @@ export interface Endpoint {
   readonly route: 'relayed' | 'direct' | 'bulk';
 }
 
-/** One kind of request between nodes. Its record stands beside the code that answers it. */
+/** An RPC service between nodes. Each is defined next to its handler. */
 export interface PeerService<Request, Response> extends Endpoint {
   /** A connected peer whose build lacks this feature is not asked, since it would not answer. */
   readonly feature?: Feature;
@@ -29,7 +29,7 @@ export interface PeerService<Request, Response> extends Endpoint {
   readonly response: Codec<Response>;
 }
 
-/** Answers a peer. `payload` is valid only during the call. */
+/** Handles a peer's request. `payload` is valid only during the call. */
 type Receiver = (payload: ByteReader, respond: Responder, from: NodeName) => void;
 
 export const RELAYED: Endpoint = { number: 10, route: 'direct' };
@@ -84,7 +84,7 @@ export class Rpc {
     });
   }
 
-  /** From now on this node answers the service. Until then requests for it time out. */
+  /** Registers the handler of a service. Until then requests for it time out. */
   serve<Request, Response>(
     service: PeerService<Request, Response>,
     handle: (request: Request, from: NodeName) => Response | Promise<Response>,

@@ -7,7 +7,7 @@ import {
   type NodeName,
 } from '../../../state/controller/index.ts';
 
-/** What a node says about the snapshots that it receives. */
+/** A node's report on the snapshots that it is receiving. */
 export interface Arrivals {
   readonly bytesPerSecond: number;
   /** The bytes that have arrived, by group. */
@@ -16,7 +16,7 @@ export interface Arrivals {
   readonly withoutRoom?: readonly GroupId[];
 }
 
-/** How far the copying of replicas has come. The sizes are estimates. */
+/** The progress of copying replicas. The sizes are estimates. */
 export interface CopyProgress {
   readonly groups: number;
   readonly bytesLeft: number;
@@ -27,7 +27,7 @@ export interface CopyProgress {
   readonly withoutRoom?: readonly GroupId[];
 }
 
-/** What the leader of a group says about it. */
+/** A leader's report on its group. */
 export interface LedReport {
   readonly voters: readonly NodeName[];
   readonly sums?: { readonly items: number; readonly bytes: number };
@@ -93,7 +93,7 @@ export function copiesIn(
       if (own.length === 0) return undefined;
       return progressOf(own.length, sum(own.map(({ bytesLeft }) => bytesLeft)), own);
     },
-    /** What has to be copied elsewhere until the node is empty. */
+    /** The data that must still be copied elsewhere to drain the node. */
     from(node: NodeName): CopyProgress {
       const held = groups.filter((group) => holdersOf(group).includes(node));
       const ids = new Set(held.map(({ id }) => id));

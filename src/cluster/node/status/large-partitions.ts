@@ -43,7 +43,7 @@ export function indivisibleShards(
   });
 }
 
-/** Adds what the map knows, and puts the largest first. */
+/** Adds details from the map, and sorts by size in descending order. */
 export function largePartitionsIn(
   map: ClusterMap,
   shards: readonly IndivisibleShard[],

@@ -113,7 +113,7 @@ export interface ClusterStatus {
     readonly level: FeatureLevel | null;
     /** Whether its disk has no more free space than the reserve for deletes. */
     readonly diskFull: boolean;
-    /** Why it leaves leading to others. Undefined if it has had no trouble for 30 s. */
+    /** Why it is ineligible for leadership. Undefined if it has had no fault for 30 s. */
     readonly unfit?: Verdict | undefined;
     /** The members to which it has no connection. Undefined if it reports none. */
     readonly unreached?: readonly NodeName[] | undefined;
@@ -146,7 +146,7 @@ export interface ClusterStatus {
     readonly lag: Readonly<Record<NodeName, number | null>>;
     /** The replicas that lack entries older than a second, and for how long their leader has seen that. */
     readonly behindSeconds: Readonly<Record<NodeName, number>>;
-    /** For how long the oldest change has waited for a global index. Null unless the leader of a data group says so. */
+    /** For how long the oldest change has waited for a global index. Null unless the leader of a data group reports it. */
     readonly indexLagMs: number | null;
     /** The replicas that never vote or acknowledge again, with the reason, file and offset. */
     readonly quarantined: Readonly<Record<NodeName, string>>;
@@ -377,7 +377,7 @@ class Said {
     group: GroupId,
   ): { readonly leader: NodeName; readonly report: GroupStatus } | undefined {
     const leaders = [...(this.#groups.get(group) ?? [])].filter(([, { isLeader }]) => isLeader);
-    // After a partition, two replicas may believe that they lead. The one with the higher term does.
+    // After a partition, two replicas may believe that they lead. The one with the higher term is the leader.
     const [first] = leaders.sort(([, a], [, b]) => b.term - a.term);
     return first && { leader: first[0], report: first[1] };
   }

@@ -27,7 +27,7 @@ export interface HotKey {
   readonly perSecond: number;
 }
 
-/** The wall times at which a node was asked and had answered. */
+/** The wall times at which a request was sent to a node and its response arrived. */
 export type RoundTrip = readonly [askedAt: number, answeredAt: number];
 
 export function nodeVitals(

@@ -14,7 +14,7 @@ import { heldBeside } from './held-indexes.ts';
 const WAIT_MS = 3_000;
 /** After a timeout, readers of the table wait only this long until its indexes have caught up, so that an outage does not slow down each. */
 const SHORT_WAIT_MS = 100;
-/** A read that has waited this long gives its place in the admission to others (Q1). */
+/** A read that has waited this long releases its admission slot (Q1). */
 const BACKOFF_AFTER_MS = 20;
 /** Writes are remembered by this many leading bits of their hashes. That bounds the memory of a table, and outlasts its shards. */
 const SLOT_BITS = 8;
@@ -32,7 +32,7 @@ interface OfTable {
   isBehind: boolean;
 }
 
-/** What one read of a global index asks of the replicas that serve it. */
+/** The freshness that one read of a global index requires of the replicas that serve it. */
 export interface IndexWait {
   /** They must have everything up to this delivery (`OwnWrites.hasDelivery`). */
   readonly delivery: number;

@@ -91,7 +91,7 @@ export class SegmentRequest<Kind extends ReplyKind>
     this.#unconfirmed = reply;
     this.#hasLeft = false;
     this.#read = new ReplicaRead(this.#memory, true);
-    // The replica has done nothing wrong, and is asked again.
+    // The replica has not failed, so the retry goes to it again.
     if (attempts.asked !== undefined) attempts.redirect(attempts.asked);
     return verdict;
   }

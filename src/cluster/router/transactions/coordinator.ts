@@ -52,8 +52,8 @@ const GET = encodeAction({ kind: 'get' });
 const ANONYMOUS: TransactionIdentity = { token: undefined, call: undefined };
 
 /**
- * Runs the transactions that clients send to this node. It keeps nothing that others need: the votes in the logs of the groups decide each
- * attempt, so that any node can end it. docs/internals/transactions.md explains the protocol.
+ * Runs the transactions that clients send to this node. It keeps nothing that others need: the votes in the logs of the groups
+ * decide each attempt, so that any node can resolve it. docs/internals/transactions.md explains the protocol.
  */
 export class Coordinator {
   readonly #memory: RouterMemory;

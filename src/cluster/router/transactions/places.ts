@@ -12,14 +12,14 @@ import type { RetryState } from '../retry-state.ts';
 import type { RoutingTable } from '../routing-table.ts';
 import type { OnBackoff } from '../types.ts';
 
-/** Something that is sent to the group that has a place. */
+/** Something that is sent to the group that owns its storage place. */
 export interface Placed {
   readonly place: StoragePlace;
   /** The work that it causes there, in bytes. */
   readonly bytes: number;
 }
 
-/** One question that is asked about many items. Its methods get the items that go to one group in one message. */
+/** A scatter-gather request for many items. Its methods get the items that go to one group in one message. */
 export interface Question<Item> {
   /** The time of `RequestTime.now` at which the question times out. */
   readonly until: number;
@@ -28,7 +28,7 @@ export interface Question<Item> {
     items: readonly Item[],
     attempts: RetryState,
   ): Promise<GroupReply> | Verdict<'done' | 'singly'>;
-  /** Keeps the response. The verdict is `stale` only if the group itself has said that it lacks some of the items. */
+  /** Records the response. The verdict is `stale` only if the group itself has reported that it lacks some of the items. */
   judge(
     reply: GroupReply,
     group: GroupId,
@@ -42,14 +42,14 @@ export interface Question<Item> {
 type End = 'done' | 'divided' | 'singly';
 
 export const DONE: Verdict<'done'> = { kind: 'answer', answer: 'done' };
-/** Each item of the message is asked for by itself. */
+/** Retries each item of the message separately. */
 export const SINGLY: Verdict<'singly'> = { kind: 'answer', answer: 'singly' };
 const DIVIDED: Verdict<'divided'> = { kind: 'answer', answer: 'divided' };
 
 /** A message has more than one item only up to this size. */
 const MESSAGE_BYTES = 512 * 1024;
 
-/** Asks all groups at once, and follows each item wherever its shard goes. Resolves when all have answered or the time is over. */
+/** Asks all groups at once, and follows each item wherever its shard goes. Resolves when all have responded, or at the deadline. */
 export async function askPlaces<Item extends Placed>(
   client: ClusterClient,
   items: readonly Item[],
@@ -68,7 +68,7 @@ export async function askPlaces<Item extends Placed>(
   );
 }
 
-/** Where a place is by one map. Places with the same `name` can be asked for together. */
+/** The destination of a storage place according to one map. Places with the same `name` can share a message. */
 type Destination = { readonly name: string | number } & (
   | { readonly kind: 'gone' }
   /** The map does not have the table, and may be too old for it. */

@@ -20,12 +20,12 @@ import { DONE, type Placed, type Question, SINGLY } from './places.ts';
 
 export interface TransactionItem extends PreparedItem, Placed {}
 
-/** Collects the votes for one attempt (T1). After silence, a lock or a moved shard it asks again under the same id (T6). */
+/** Collects the votes for one attempt (T1). After a timeout, a lock or a moved shard it retries under the same id (T6). */
 export class Preparation implements Question<TransactionItem> {
   readonly until: number;
   /** By position; undefined while it is not known. */
   readonly votes: (Vote | undefined)[];
-  /** Set if a group has turned its items down for lack of room. */
+  /** Set if a group has rejected its items for lack of capacity. */
   failure: Failure | undefined;
   /** Whether a message got no reply, so that it may have taken effect. */
   isUncertain = false;

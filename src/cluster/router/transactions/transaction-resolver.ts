@@ -45,7 +45,7 @@ export interface Owner {
   floor(): LowWatermark;
 }
 
-/** Brings attempts to their end, for their router or in its place (T2, T3). The steps of many attempts go to a group together. */
+/** Resolves attempts, for their router or in its place (T2, T3). The steps of many attempts go to a group together. */
 export class TransactionResolver {
   readonly #client: ClusterClient;
   readonly #owner: Owner | undefined;

@@ -2,7 +2,7 @@ const CONCURRENCY_FIRST = 2;
 const CONCURRENCY_MAX = 32;
 /** The concurrency grows while searches take less time than this. */
 const TARGET_MS = 1_500;
-/** While each sample is below this part of the one before, more concurrency still raises the throughput. */
+/** While each sample is below this fraction of the one before, more concurrency still raises the throughput. */
 const FALLING = 0.85;
 /** Searches compete for a processor once one takes this many times as long as the fastest, within these bounds. */
 const SATURATION = { factor: 1.25, msMin: 500, msMax: 1_000 };

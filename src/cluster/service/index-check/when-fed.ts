@@ -48,7 +48,7 @@ async function whenLagIsShorter(
     const isFed = ({ group, answer }: SeenItem) => {
       const [before, now] = [first.get(group), present.get(group)];
       if (!before || !now || before.indexLagMs === null || now.indexLagMs === null) return false;
-      // A replica that was opened meanwhile takes all its changes for new, and a deposed leader lacks some.
+      // A replica that was opened meanwhile treats all its changes as new, and a deposed leader lacks some.
       return (
         now.term === before.term && now.applied >= answer.index && DRIFT * now.indexLagMs < ageMs
       );
