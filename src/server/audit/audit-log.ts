@@ -13,7 +13,7 @@ export interface AuditLogOptions {
   readonly waitingBytesMax?: number;
 }
 
-/** Keeps records in memory until the disk has taken them. At most one write is in flight. */
+/** Buffers records in memory until they are written. At most one write is in flight. */
 export class AuditLog {
   /** Numbers of records since the start. */
   written = 0;

@@ -13,7 +13,7 @@ export interface AuditFilesOptions {
   readonly node: string;
   /** The size of all files together. */
   readonly budgetBytes: number;
-  /** Is called with the last record of each file that is complete. */
+  /** Called with the last record of each file that is complete. */
   readonly onFull: (head: Link) => void;
 }
 

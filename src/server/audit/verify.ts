@@ -12,7 +12,7 @@ export interface Verification {
   last: Link | undefined;
   /** The records that the node could not write, by its own count. */
   lost: number;
-  /** The starts that follow no stop. The last records before each may be missing. */
+  /** The number of starts without a preceding clean stop. The last records before each may be missing. */
   crashes: number;
 }
 

@@ -38,7 +38,7 @@ export class Authenticator {
   readonly #region: string | undefined;
   /** Signers whose signatures were right, by `signerName`. Making one costs several times as much as checking a signature. */
   readonly #signers = new SignerCache<Signer>();
-  /** The signer of the last request that was proven on its bytes. The next one often has the same. */
+  /** The signer of the last request that was verified by the fast path. The next one often has the same. */
   #latest: Signer | undefined;
 
   /** Without a `region`, signatures may name any. */

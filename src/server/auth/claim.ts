@@ -30,7 +30,7 @@ export interface Signed {
   readonly signature: string;
 }
 
-/** What a signature must be made for. Without a `region`, any is accepted. */
+/** The credential scope that a signature must have. Without a `region`, any is accepted. */
 export interface Scope {
   readonly region: string | undefined;
   readonly service: string;

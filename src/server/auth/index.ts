@@ -1,13 +1,13 @@
 /**
- * Finds out who has sent a request: AWS Signature Version 4, access keys and their secrets.
+ * Authenticates requests: AWS Signature Version 4, access keys and their secrets.
  *
  * In: requests, the keys in the controller's map, and the master keys from a file. Out: a `Caller` or a refusal.
  * Assumed: all nodes have the same master keys, and clocks differ by less than 15 minutes.
  * Promised: a caller is returned only if the holder of a valid secret has signed the operation and the body (A1 to A7). No secret
  * reaches the map, and so the disk, without encryption (SEC-T2).
  *
- * Most requests come from a known signer in a plain form, and plain-check.ts proves them on their bytes. Only the general check in
- * authenticator.ts refuses.
+ * Most requests come from a known signer in a plain form, and plain-check.ts verifies them on their raw bytes. Only the general
+ * check in authenticator.ts refuses.
  */
 
 export { AuthFailure } from './auth-failure.ts';

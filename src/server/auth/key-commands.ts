@@ -51,7 +51,7 @@ const UNAVAILABLE: KeyAnswer = {
 };
 const OTHER_MASTER = refused('the keys of the cluster need a master key that this node lacks');
 
-/** Carries out what operators ask about keys. Secrets are made and encrypted here, so that the controller never sees one. */
+/** Executes operators' commands on access keys. Secrets are generated and encrypted here, so that the controller never sees one. */
 export class KeyCommands {
   readonly #client: ClusterClient;
   readonly #masters: () => MasterKeys;

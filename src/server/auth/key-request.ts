@@ -73,7 +73,7 @@ const MEMBERS = new Map<unknown, Readonly<Record<string, Shape<unknown>>>>([
   ['reseal', {}],
 ]);
 
-/** Returns the mistake, in one line, if the JSON is not such a request. */
+/** Returns a one-line error message if the JSON is not such a request. */
 export function readKeyRequest(json: string): KeyRequest | string {
   return orMessage(() => {
     const request: Record<string, unknown> = Object(parsedJson(json, 'the body'));

@@ -33,7 +33,7 @@ export class KeyRing {
     this.#sources = sources;
   }
 
-  /** Takes over the present keys. Returns true if they have changed, so that no identity that was found before may be used. */
+  /** Loads the current keys. Returns true if they have changed, so that no identity that was found before may be used. */
   update(): boolean {
     const keys = this.#sources.keys();
     const masters = this.#sources.masters();

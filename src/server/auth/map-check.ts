@@ -3,8 +3,8 @@ import { type Clock, wait } from '../../base/ports/index.ts';
 /** While requests come, the map is confirmed this often. All times here are milliseconds. */
 const INTERVAL_MS = 1_000;
 /**
- * After this long without a check, requests wait for one: the node has just started, or may have stood still. A revocation waits longer
- * than this for a silent node (router/map-spread.ts), which therefore asks before it serves again (A7).
+ * After this long without a check, requests wait for one: the node has just started, or may have been frozen. A revocation waits
+ * longer than this for a silent node (router/map-spread.ts), which therefore asks before it serves again (A7).
  */
 const AGE_MS_MAX = 2_500;
 /** The longest wait for the controller. It is short, since data is served without it (C4). */
@@ -33,7 +33,7 @@ export class MapCheck {
     this.#refresh = refresh;
   }
 
-  /** Whether a request may go on without waiting for a check. Begins the next check when it is due. */
+  /** Whether a request may proceed without waiting for a check. Begins the next check when it is due. */
   admit(now: number): boolean {
     if (Math.abs(now - this.#askedAt) > INTERVAL_MS) void this.check();
     return Math.abs(now - this.#checkedAt) <= AGE_MS_MAX;

@@ -23,7 +23,7 @@ export function newMasterKey(random: Random): string {
 
 /** One master key. It encrypts the secrets of access keys, and the credentials of `root` and the keys of backups are derived from it. */
 export class MasterKey {
-  /** Names the key without telling anything about it. */
+  /** Identifies the key without revealing anything about it. */
   readonly id: string;
   readonly #material: Buffer;
   readonly #cipherKey: Buffer;
@@ -41,7 +41,7 @@ export class MasterKey {
     };
   }
 
-  /** The result opens only under the same key id. */
+  /** The result can be decrypted only under the same key id. */
   seal({ accessKeyId: keyId, secretAccessKey }: Credentials, random: Random): SealedSecret {
     const nonce = randomBytes(random, NONCE_BYTES);
     const cipher = createCipheriv(CIPHER, this.#cipherKey, nonce).setAAD(Buffer.from(keyId));
@@ -92,7 +92,7 @@ export class MasterKeys {
     this.newest = newer.at(-1) ?? oldest;
   }
 
-  /** Returns the mistake if the text is not such a file. The mistake quotes nothing of it. */
+  /** Returns an error message if the text is not such a file. The message quotes none of the text. */
   static parse(text: string): MasterKeys | string {
     const lines = text.split('\n').map((line) => line.trim());
     const wrong = lines.findIndex((line) => !/^((retired +)?[0-9a-f]{64})?$/i.test(line));

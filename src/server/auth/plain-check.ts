@@ -46,9 +46,9 @@ interface Line {
 let lastWriter: PlainCheck | undefined;
 
 /**
- * Checks further signatures of a known signer on the bytes of the request, at half the cost of building strings. It never refuses: what
- * it does not prove goes to the general check. Spaces in a row are not collapsed here, so that such a request goes there, too, unless
- * the holder of the secret has signed them as they stand.
+ * Checks further signatures of a known signer on the bytes of the request, at half the cost of building strings. It never refuses: a
+ * request that it cannot verify falls back to the general check. Spaces in a row are not collapsed here, so that such a request goes
+ * there, too, unless the holder of the secret has signed them uncollapsed.
  *
  * It gains about 5 % on eventually consistent reads with `--auth` (`npm run bench -- protection --only eventually`, with and without it).
  */

@@ -41,7 +41,7 @@ export function checkNodes({ nodes }: ClusterStatus): readonly Finding[] {
   return orOk(findings, `${nodes.length} of ${nodes.length} are up`);
 }
 
-/** Reports a persistent fault of a node. A passing one needs no action, and the check of the disks reports a full one. */
+/** Reports a persistent fault of a node. A transient one needs no action, and the check of the disks reports a full one. */
 function unfitness({ name, unfit }: ClusterStatus['nodes'][number]): Finding[] {
   if (!unfit?.isLasting || unfit.kind === 'full') return [];
   const report = unfit.isSick ? problem : warning;
@@ -69,7 +69,7 @@ export function checkGroups({ groups, nodes }: ClusterStatus): readonly Finding[
   return orOk(findings, `all ${groups.length} have a leader and can lose any one ${unitOf(nodes)}`);
 }
 
-/** The most that one failure takes away. */
+/** The largest unit that a single failure takes down. */
 function unitOf(nodes: ClusterStatus['nodes']): string {
   return nodes.some(({ host }) => host !== undefined) ? 'host' : 'node';
 }

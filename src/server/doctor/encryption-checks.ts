@@ -1,7 +1,7 @@
 import type { ClusterStatus } from '../../cluster/node/index.ts';
 import { type Finding, warning } from './finding.ts';
 
-/** Finds what looks encrypted and is not. */
+/** Reports data that appears to be encrypted but is not. */
 export function checkEncryption({ tablesWithSse = 0, nodes }: ClusterStatus): readonly Finding[] {
   const reports = nodes.flatMap(({ name, vitals }) =>
     vitals?.access ? { name, ...vitals.access } : [],

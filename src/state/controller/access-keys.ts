@@ -69,7 +69,7 @@ function mayName(text: string, name: string): boolean {
   return plain.includes(`:user/${name}"`);
 }
 
-/** The ids of the master keys with which the secrets are encrypted that have not expired. */
+/** The ids of the master keys that encrypt the unexpired secrets. */
 export function mastersInUse(keys: readonly AccessKey[], now: number): string[] {
   const secrets = keys.flatMap((key) => key.secrets);
   const valid = secrets.filter(({ expiresAt }) => expiresAt === undefined || now < expiresAt);

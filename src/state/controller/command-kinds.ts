@@ -138,7 +138,7 @@ const KINDS: { readonly [Of in Kind]: CommandKind<Of> } = {
   'check-call': { decide: () => DONE, feature: 'late-attempts' },
 };
 
-/** Each row is given commands of its own kind only, which the type of a lookup cannot say. */
+/** Each row is given commands of its own kind only, which the type of a lookup cannot express. */
 const BY_NAME = new Map(Object.entries(KINDS) as unknown as [string, CommandKind<Kind>][]);
 
 export function decide(state: ControllerState, command: ControllerCommand): Change {
@@ -152,7 +152,7 @@ export function featureOf({ kind }: ControllerCommand): Feature | undefined {
   return BY_NAME.get(kind)?.feature;
 }
 
-/** Returns the reason why a cluster of this level does not take the command, or undefined if it does. */
+/** Returns the reason why a cluster of this level does not accept the command, or undefined if it does. */
 export function levelRefusal(level: FeatureLevel, command: ControllerCommand): string | undefined {
   const feature = featureOf(command);
   return feature && !supports(level, feature) ? LEVEL_TOO_LOW : undefined;

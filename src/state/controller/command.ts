@@ -64,8 +64,8 @@ interface Caused {
 /**
  * The controller's commands. They are encoded as JSON, since there are few of them, and an operator can read them in a log.
  *
- * Each command is idempotent, since senders repeat it until it is answered. A repeated command finds that its work is done, and has
- * the same outcome as the first time.
+ * Each command is idempotent, since senders retry it until they get a response. A repeated command finds that its work is done, and
+ * has the same outcome as the first time.
  */
 export type ControllerCommand = Timed & Caused & UntimedCommand;
 
@@ -261,7 +261,7 @@ type UntimedCommand =
   | {
       readonly kind: 'undrain-node';
       readonly node: NodeName;
-      /** The nodes that cannot be reached. Moves away from them go on. Only set from level 4 on. */
+      /** The nodes that cannot be reached. Moves away from them continue. Only set from level 4 on. */
       readonly down?: readonly NodeName[];
       readonly request?: RequestToken;
     }
@@ -272,9 +272,9 @@ type UntimedCommand =
       readonly request?: RequestToken;
     }
   /**
-   * Removes nodes that are lost permanently with all their data. Their groups continue without them. This is refused if a group has no
-   * other replica, since its data is lost. A group that has lost its majority must have been told before to continue without it.
-   * From level 4 on, a recovery takes the place of this command.
+   * Removes nodes that are lost permanently with all their data. Their groups continue without them. This is refused if a group has
+   * no other replica, since its data is lost. A group that has lost its majority must already have been forced to continue without
+   * it. From level 4 on, a recovery takes the place of this command.
    */
   | {
       readonly kind: 'forget-nodes';
@@ -388,7 +388,7 @@ type BackupCommand =
       readonly restorable: readonly number[];
       /** Deleted tables whose last records are in the store. */
       readonly drained: readonly number[];
-      /** From level 5 on: what the round has found to be lost. */
+      /** From level 5 on: the losses that the round has found. */
       readonly failures?: readonly BackupFailure[] | undefined;
     }
   /** Adds a file to the cluster's claim in the backup store, unless `after` is not its last one. */
@@ -402,7 +402,7 @@ type BackupCommand =
       readonly anew?: { readonly reason: string; readonly id?: string | undefined } | undefined;
       readonly time: number;
     }
-  /** Says where the data directory of a node lies. */
+  /** Records the fingerprint of a node's data directory. */
   | { readonly kind: 'place-directory'; readonly incarnation: string; readonly place: string }
   | ({ readonly kind: 'range-loaded'; readonly table: TableId; readonly time: number } & HashRange)
   /** Begins an export, or an import into a new table of this `spec`. `known` has the ids with the same ending that the sender has examined. */
@@ -461,7 +461,7 @@ export type OperatorRequest = Command<(typeof OPERATOR_KINDS)[number]>;
 export type Command<Kind extends ControllerCommand['kind']> = ControllerCommand & { kind: Kind };
 
 export type ControllerOutcome =
-  /** Only a recovery has `findings`: what the operator has to know, in one line each. */
+  /** Only a recovery has `findings`: one-line notices for the operator. */
   | { readonly kind: 'done'; readonly findings?: readonly string[] }
   | { readonly kind: 'created'; readonly table: Table }
   | { readonly kind: 'exists' }

@@ -66,7 +66,7 @@ const EMPTY: ControllerState = {
 
 /** The state machine of the controller group. Each command and map determine the next map. */
 export class ControllerMachine {
-  /** Has each map, also those that were replaced within a turn. Another node may have seen them. */
+  /** Contains every map, even one that was replaced within a turn, since another node may have seen it. */
   readonly recent = new RecentMaps();
   #state: ControllerState = EMPTY;
   #hasGroupRecords = true;
@@ -123,7 +123,7 @@ export class ControllerMachine {
     return this.#history.find(number, state);
   }
 
-  /** This machine keeps nothing only in memory. */
+  /** This state machine has no state that exists only in memory. */
   cacheWrites(): readonly Write[] {
     return [];
   }

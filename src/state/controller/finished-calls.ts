@@ -7,13 +7,13 @@ import type { ClusterMap } from './types.ts';
 
 const SPACE = 0x09;
 
-/** Calls are forgotten by their number and not by their age, so that no clock has to be right. */
+/** Calls are evicted by count rather than by age, so that eviction does not depend on a clock. */
 export const FINISHED_CALLS_MAX = 10_000;
 /** Groups keep the responses of writes as long. A wrong clock only decides between an error and a success without effect. */
 const AWAITED_MS = 150_000;
 
 interface Finished {
-  /** Counts all records, and is their key. */
+  /** The sequence number of the record, which is also its key. */
   readonly sequence: number;
   readonly token: string;
   /** The last attempt that is superseded. Undefined if all are. */

@@ -1,13 +1,13 @@
 /**
  * The controller: the state machine of one small Raft group that decides which group has which shard.
  *
- * Input: commands (`ControllerCommand`). Each is idempotent, so that its sender can repeat it until it is answered. Output: an
+ * Input: commands (`ControllerCommand`). Each is idempotent, so that its sender can retry it until it gets a response. Output: an
  * outcome for each command, and the map (`ClusterMap`) with its next number. The map has the nodes, the groups with their replicas,
  * and the tables with their shards. It is immutable. Receivers that know one of the last maps get only the changes.
  *
  * It assumes that the replicas apply the same commands in the same order. It promises that all of them compute the same map, and
- * that ids of replicas, shards and tables are never used again (C6, S6). If the controller is down, data groups and routers
- * continue with the map that they have (C4).
+ * that ids of replicas, shards and tables are never reused (C6, S6). If the controller is down, data groups and routers continue
+ * with the map that they have (C4).
  *
  * The files for each decision are:
  *
@@ -21,7 +21,7 @@
  * | which nodes belong to the cluster                          | nodes.ts, with hosts.ts for the nodes of one machine    |
  * | which nodes have the replicas of a group                   | spread.ts decides, steps.ts and members.ts carry it out |
  * | the first groups of a cluster, the first shards of a table | placement.ts                                            |
- * | which map follows the loss of a majority                   | recovery/, beginning with rebuild-state.ts              |
+ * | which map follows the loss of a majority                   | rebuild/, beginning with rebuild-state.ts               |
  */
 export { mastersInUse } from './access-keys.ts';
 export { archivingGroups } from './backups/archives.ts';

@@ -39,7 +39,7 @@ export interface MapChanges extends MapVersion {
   readonly level?: FeatureLevel;
   /** The limit in the new map, whether or not it has changed. */
   readonly backgroundLimit?: number | undefined;
-  /** Likewise. */
+  /** The value in the new map, whether or not it has changed. */
   readonly leaderZone?: string | undefined;
   /** Likewise. */
   readonly clockLags?: ClusterMap['clockLags'];
@@ -80,8 +80,8 @@ export function changesBetween(before: ClusterMap, after: ClusterMap): MapChange
 }
 
 /**
- * Returns the map `changes.number`, made from the map with which the changes were requested. Throws MalformedError if the changes
- * do not fit to it.
+ * Returns the map `changes.number`, made from the map with which the changes were requested. Throws MalformedError if the changes do
+ * not apply to it.
  */
 export function withChanges(known: ClusterMap, changes: MapChanges): ClusterMap {
   const {

@@ -13,8 +13,9 @@ export type ControllerRequest =
   /** The configuration with this number, or with -1 the newest one. It is at least as new as the request, which needs a leader. */
   | { readonly kind: 'query'; readonly number: ConfigNumber }
   /**
-   * The map as soon as its number is above `after`. Any replica or node that has such a map answers. After a long wait, the response
-   * is `unavailable`. With `durable`, which is sent from level 3 on, a node answers only when no restart can bring back older keys.
+   * The map as soon as its number is above `after`. Any replica or node that has such a map responds. After a long wait, the
+   * response is `unavailable`. With `durable`, which is sent from level 3 on, a node responds only when no restart can bring back
+   * older keys.
    */
   | { readonly kind: 'watch'; readonly after: ConfigNumber; readonly durable?: true };
 

@@ -1,7 +1,7 @@
 // Lists of records in ascending order of their ids. They are immutable, and share the records that have not changed. A list may have ten
 // thousand records, so that unchanged ones are only copied as references, and a list remembers how it was made.
 
-/** The changes of records whose ids are never used again. */
+/** The changes of records whose ids are never reused. */
 export interface RecordChanges<T> {
   /** The new versions of changed records, and new records. */
   readonly changed: readonly T[];

@@ -53,7 +53,7 @@ export interface RemovedNode {
 
 /** The record of a replica. A node creates a replica only if there is such a record (C6). */
 export interface ReplicaRecord {
-  /** Unique in the cluster and never used again. */
+  /** Unique in the cluster and never reused. */
   readonly replica: number;
   readonly node: NodeName;
   readonly incarnation: string;
@@ -147,7 +147,7 @@ export interface TableSpec {
   readonly tags: readonly Tag[];
   /** Only in clusters of level 2 or higher. Undefined: there are none. */
   readonly localIndexes?: readonly LocalIndexSpec[] | undefined;
-  /** Likewise. */
+  /** Only in clusters of level 2 or higher. Undefined if there are none. */
   readonly globalIndexes?: readonly GlobalIndexSpec[] | undefined;
   /** Only in clusters of level 3 or higher. */
   readonly policy?: TablePolicy | undefined;
@@ -186,7 +186,7 @@ export interface TablePolicy {
   readonly text: string;
   /** Undefined if the table was created with this policy. */
   readonly revision?: string;
-  /** The keys that the names in the text stand for. An Allow for a name that is not listed holds for whichever key has it (Z6). */
+  /** The keys that the names in the text refer to. An Allow for a name that is not listed holds for whichever key has it (Z6). */
   readonly keys?: readonly NamedKey[] | undefined;
 }
 
@@ -336,7 +336,7 @@ export interface ThroughputHistory {
 }
 
 export interface Table {
-  /** An id that is never used again. If a table is created again with the same name, it has another id (S6). */
+  /** An id that is never reused. If a table is created again with the same name, it has another id (S6). */
   readonly id: TableId;
   readonly spec: TableSpec;
   readonly status: TableStatus;
@@ -383,9 +383,12 @@ export interface TableRestore {
 
 export type StreamView = 'NEW_IMAGE' | 'OLD_IMAGE' | 'NEW_AND_OLD_IMAGES' | 'KEYS_ONLY';
 
-/** The changes of one table from the moment that they were asked for. It stays in the map for a day after its end, even without the table. */
+/**
+ * The changes of one table from the moment that the stream was enabled. It stays in the map for a day after its end, even without
+ * the table.
+ */
 export interface Stream extends Pick<TableSpec, 'partitionKey' | 'sortKey'> {
-  /** It is counted together with the ids of shards, and never used again. */
+  /** Allocated from the same counter as shard ids, and never reused. */
   readonly id: number;
   readonly table: TableId;
   readonly tableName: string;
@@ -394,9 +397,9 @@ export interface Stream extends Pick<TableSpec, 'partitionKey' | 'sortKey'> {
   readonly createdAt: number;
   /** ENABLED: every shard of the table writes to the stream. DISABLED: none does (Y4). */
   readonly status: 'ENABLING' | 'ENABLED' | 'DISABLING' | 'DISABLED';
-  /** In the order of their births. */
+  /** In order of creation. */
   readonly segments: readonly SegmentRecord[];
-  /** What has decided on the rights to the table when it was deleted. */
+  /** The tags and the policy that governed access to the table when it was deleted. */
   readonly guard?: Pick<TableSpec, 'tags' | 'policy'> | undefined;
   /** The stream's own policy, which always has a revision. Only in clusters of level 5 or higher. */
   readonly policy?: TablePolicy | undefined;
@@ -413,7 +416,7 @@ export interface SegmentRecord extends ShardEpoch {
   readonly group: GroupId;
   /** `opening` until the group has reported that the shard writes to the stream. A segment that is `closed` gets no more records. */
   readonly state: 'opening' | 'open' | 'closed';
-  /** Whole milliseconds since the Unix epoch. Each segment of a stream is born later than the one before. */
+  /** Whole milliseconds since the Unix epoch. Each segment of a stream is created later than the one before. */
   readonly bornAt: number;
   readonly closedAt?: number | undefined;
   /** The segment that has the earlier changes of the same items. */

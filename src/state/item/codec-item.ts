@@ -19,7 +19,7 @@ import type { StoredItem } from './operation.ts';
  * Puts have the second form from the level of `compact-items` on. Everything else needs `compact-changes`.
  */
 
-/** The layouts that one command or block has spelled out so far. The ids of a dictionary would mean nothing outside its group. */
+/** The layouts that one command or block has written inline so far. The ids of a dictionary would mean nothing outside its group. */
 export class EarlierLayouts {
   readonly #layouts: Layout[] = [];
   /** Keyed by their checksums. Only writers fill this. */

@@ -11,7 +11,7 @@ import type { AttributeValue } from './value.ts';
 const NAME = 0;
 const POSITION = 1;
 const EARLIER_NAME = 2;
-/** Stands in the place of the tag of a type. */
+/** Written in place of a type tag. */
 const EARLIER_VALUE = 0xff;
 
 /** Names and values that take fewer bytes have no number. */

@@ -2,8 +2,8 @@ import { equalValues } from './compare.ts';
 import type { AttributeValue } from './value.ts';
 
 /**
- * Gives equal values of an expression one identity, under which results can be remembered. Whether they were one object before depends on
- * the way by which the expression came, and must not change the work that is counted.
+ * Interns the values of an expression, so that results can be memoized by identity. Whether they were one object before depends on
+ * how the expression arrived, and must not change the work that is counted.
  */
 export class Constants {
   readonly #byHash = new Map<number, AttributeValue>();

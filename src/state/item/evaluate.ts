@@ -14,7 +14,7 @@ export const MAX_EXPRESSION_LEVELS = 512;
 
 const NOTHING: Item = new Map();
 
-/** Results are remembered once an evaluation has taken this many steps. Ordinary conditions end long before. */
+/** Results are memoized once an evaluation has taken this many steps. Ordinary conditions end long before. */
 const DIRECT_STEPS_MAX = 32 * 1024;
 
 type Search = Extract<Condition, { kind: 'contains' }>;
@@ -40,7 +40,7 @@ export class ConditionEvaluator implements Meter {
     this.#stepsMax = stepsMax;
   }
 
-  /** Returns whether the item meets the condition, or undefined if the response takes more than `stepsMax` steps. */
+  /** Returns whether the item meets the condition, or undefined if the evaluation takes more than `stepsMax` steps. */
   evaluate(item: Item | undefined): boolean | undefined {
     this.steps = 0;
     this.#item = item ?? NOTHING;

@@ -111,7 +111,7 @@ function hashOf(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * The beginning of the sort keys of entries. If `isWhole`, only entries with this sort key in the index have it, otherwise all entries
+ * The prefix of the sort keys of entries. If `isWhole`, only entries with this sort key in the index have it, otherwise all entries
  * whose sort keys begin with these bytes.
  */
 export function indexSortPrefix(sort: Uint8Array, isWhole: boolean): Uint8Array {

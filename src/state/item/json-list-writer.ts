@@ -4,14 +4,14 @@ import { Scratch } from './compact/scratch.ts';
 import { roomFor, unpackInto, unpackPathsInto } from './compact/unpack.ts';
 import { type Chunk, COMMA, chunkOf, JsonList } from './json-list.ts';
 
-/** The least room for a chunk. Most pages fit, and the buffer stays in the processor's cache. */
+/** The minimum capacity of a chunk. Most pages fit, and the buffer stays in the processor's cache. */
 const CHUNK_BYTES = 256 * 1024;
 
 // The length of a page is only known at its end. All writers therefore share one buffer, from which each chunk is copied once.
 const scratch = new Scratch();
 let owner: JsonListWriter | undefined;
 
-/** Writes the JSON of items into a list. It keeps no reference to what it is given. Writers may take turns, and may be abandoned. */
+/** Writes the JSON of items into a list. It keeps no reference to what it is given. Writers may be interleaved, and may be abandoned. */
 export class JsonListWriter {
   readonly #chunks: Chunk[] = [];
   /** The values in the shared buffer, and where they end. */

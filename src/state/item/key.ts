@@ -86,7 +86,7 @@ export function storageKey(tableId: number, key: ItemKey): Uint8Array {
   return build(tableId, key, key.sort);
 }
 
-/** Returns the common beginning of the storage keys of all items with this partition key. */
+/** Returns the common prefix of the storage keys of all items with this partition key. */
 export function partitionPrefix(tableId: number, key: ItemKey): Uint8Array {
   return build(tableId, key, undefined);
 }

@@ -121,7 +121,7 @@ export interface PageWork {
 export interface PageOutcome {
   /** The JSON of each item that passed the filter, after the projection, in order. Empty for `countOnly`. */
   readonly items: JsonList;
-  /** Stands for `items` on the way to another node, which converts it when it decodes the page (packed-list.ts). */
+  /** Replaces `items` in transit to another node, which converts it when it decodes the page (packed-list.ts). */
   readonly packed?: Uint8Array | undefined;
   readonly count: number;
   readonly scannedCount: number;

@@ -26,7 +26,7 @@ export class PageCollector {
   readonly #items = new JsonListWriter();
   readonly #packed: PackedListWriter | undefined;
   readonly #filter: ConditionEvaluator | undefined;
-  /** Reads what decides whether an item passes, and what it counts. */
+  /** Reads the attributes that determine whether an item passes the filter and what size it counts for. */
   readonly #seen: PathReader | undefined;
   /** The projection, for compact items. */
   readonly #returned: PathNode | undefined;

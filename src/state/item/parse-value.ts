@@ -67,7 +67,7 @@ function parse<T>(reading: Reading, run: (parser: ValueParser) => T): Parsed<T> 
   }
 }
 
-/** Ends the parser at once. DynamoDB checks the JSON types of the whole value before it validates any part of it. */
+/** Aborts the parser at once. DynamoDB checks the JSON types of the whole value before it validates any part of it. */
 class WrongJson extends Error {}
 
 const INVALID = 'One or more parameter values were invalid: ';

@@ -15,7 +15,7 @@ const CLOSE_BRACE = 0x7d;
 
 const [OPEN, COMMA, CLOSE] = ['{', ',', '}'].map(utf8) as [Uint8Array, Uint8Array, Uint8Array];
 
-/** Where a name and its value stand in the JSON. */
+/** The positions of a name and its value in the JSON. */
 interface Member {
   readonly name: string;
   readonly start: number;

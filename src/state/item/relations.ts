@@ -5,7 +5,7 @@ import { hasMember, isSet } from './sets.ts';
 import type { AttributeValue } from './value.ts';
 import { byteSteps, type Meter, STEPS, textSteps } from './work.ts';
 
-/** The questions that a condition asks about two values. Each response adds its work to a meter. */
+/** The comparisons that a condition makes between two values. Each adds its work to a meter. */
 export interface Relations {
   equal(a: AttributeValue, b: AttributeValue, meter: Meter): boolean;
   /** See `compareValues`. */
@@ -14,7 +14,7 @@ export interface Relations {
   contains(value: AttributeValue, member: AttributeValue, meter: Meter): boolean;
 }
 
-/** Computes every response from the values, in linear time. */
+/** Computes every result from the values, in linear time. */
 export const DIRECT: Relations = {
   equal: equalValues,
 

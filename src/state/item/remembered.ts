@@ -17,7 +17,7 @@ const SEARCHES_BEFORE_INDEX = 3;
 type MembersOf = (value: AttributeValue) => Iterable<AttributeValue>;
 
 /**
- * Answers each question about two values once, by their identities, and reads a value once for many searches. It serves one evaluation of
+ * Memoizes each comparison of two values by their identities, and reads a value once for many searches. It serves one evaluation of
  * a condition on one item.
  */
 export class RememberedRelations implements Relations {
@@ -60,7 +60,7 @@ export class RememberedRelations implements Relations {
     });
   }
 
-  /** Answers all searches in a string or binary together, if that is less work. */
+  /** Runs all searches in a string or binary together, if that is less work. */
   #searchAll(value: Searchable, known: Map<AttributeValue, boolean>, meter: Meter): void {
     const members = [...new Set(this.#membersOf(value))]
       .filter(isSearchable)
@@ -81,7 +81,7 @@ export class RememberedRelations implements Relations {
 class Answers<T> {
   readonly #answers = new Map<AttributeValue, Map<AttributeValue, T>>();
 
-  /** `compute` gets the responses that are known for `a`. */
+  /** `compute` gets the memoized results for `a`. */
   get(
     a: AttributeValue,
     b: AttributeValue,
@@ -99,7 +99,7 @@ class Answers<T> {
 /** Longer strings are not hashed, since V8 hashes very long ones by their length alone. */
 const HASHED_LENGTH_MAX = 1024;
 
-/** Finds the strings and numbers of a list without passing its elements. */
+/** Finds the strings and numbers of a list without scanning its elements. */
 class ListIndex {
   readonly #hashed = { S: new Set<string>(), N: new Set<string>() };
   readonly #others: AttributeValue[] = [];

@@ -47,7 +47,7 @@ function encodeText(text: string): Uint8Array {
 // pass without backtracking.
 const NEEDS_ESCAPES = /[^ !#-[\]-\uffff]/;
 
-/** A name as it stands between its quotes. */
+/** A name as it appears between its quotes. */
 export function escaped(name: string): string {
   return NEEDS_ESCAPES.test(name) ? JSON.stringify(name).slice(1, -1) : name;
 }

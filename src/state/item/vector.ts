@@ -8,7 +8,7 @@ import type { AttributeValue, Item, KeyType } from './value.ts';
 // In a table, a vector is a list of numbers. In the entry of a vector index it is a binary value with a float32 for each dimension, in
 // little-endian order, so that no search parses decimals.
 
-/** Stored formats have the positions, so a new one goes to the end. */
+/** Stored formats encode the positions in this list, so new values must be appended. */
 export const DISTANCE_FUNCTIONS = ['COSINE', 'EUCLIDEAN', 'DOT_PRODUCT'] as const;
 
 export type DistanceFunction = (typeof DISTANCE_FUNCTIONS)[number];

@@ -117,7 +117,7 @@ function runUpdate(
   part: Part | undefined,
   level: FeatureLevel,
 ): WriteResult {
-  // What only the condition reads is neither measured nor encoded again.
+  // Attributes that only the condition reads are neither measured nor re-encoded.
   const updated = part && only(part.attributes, new Set(namesInUpdate(operation.update)));
   const result = applyUpdate(operation.update, updated ?? before, operation.key, level);
   if (!result.ok) {

@@ -61,7 +61,7 @@ export class BlockStream {
     return this.#closed * 0x1_0000 + this.#openLength;
   }
 
-  /** The room of the last `reserve`: write into `buffer` from `openLength` on, then `advance`. */
+  /** The buffer of the last `reserve`: write into `buffer` from `openLength` on, then `advance`. */
   get buffer(): Uint8Array {
     return this.#open;
   }

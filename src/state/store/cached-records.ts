@@ -16,7 +16,7 @@ const [NEVER_FLUSHED, RESTORED] = [-1, -2];
  * Finds the writes that bring a range of the state up to date with records in memory. Responses and locks may hold large items, so that
  * reading the stored ones for a comparison would take too long for one turn (E9).
  *
- * The caller may drop the writes, and does not say so. But whenever it keeps them, it also stores the session time. A version is therefore
+ * The caller may drop the writes without notice. But whenever it keeps them, it also stores the session time. A version is therefore
  * stored if the stored time has changed since the version was first among the writes.
  */
 export class CachedRecords {

@@ -109,7 +109,7 @@ export function contentsText({ items, bytes, digestHigh, digestLow }: Contents):
   return `${items} items, ${bytes} bytes, digest ${digestHigh} ${digestLow}`;
 }
 
-/** The value's checksum stands for its content. */
+/** The value's checksum represents its content. */
 function lanesOf({ high, low }: Hash64, value: Uint8Array): readonly [number, number] {
   const checksum = checksumIn(value);
   return [laneOf(high, checksum, 0x85ebca6b), laneOf(low, checksum, 0xc2b2ae35)];

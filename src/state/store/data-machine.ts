@@ -39,8 +39,8 @@ export interface StateDigest {
 const DIGEST_INTERVAL_MS = 1_000;
 const DIGESTS_KEPT = 32;
 /**
- * Names what goes into a digest. Replicas compare digests of one version only, so that a group of the first level keeps the version of the
- * level 1 build (V3).
+ * Identifies the inputs of a digest. Replicas compare digests of one version only, so that a group of the first level keeps the
+ * version of the level 1 build (V3).
  */
 const DIGEST_VERSION = 4;
 const FIRST_DIGEST_VERSION = 3;
@@ -246,12 +246,12 @@ export class DataMachine {
     return this.#group.ledger;
   }
 
-  /** Whether this group is the one that answers for transactions on a place. */
+  /** Whether this group is responsible for transactions on a place. */
   answersFor(place: StoragePlace): boolean {
     return this.#group.shards.voting(place) !== undefined;
   }
 
-  /** The records of transactions for which the group answers. Records of shards that are moving in or out are omitted. */
+  /** The records of transactions for which the group is responsible. Records of shards that are moving in or out are omitted. */
   transactions(): ItemRecord[] {
     return this.#group.ledger.recordsIn((place) => this.answersFor(place));
   }

@@ -62,7 +62,7 @@ export class GroupState {
   index = 0;
   /** The rules by which the next entry is applied (V3). */
   level: FeatureLevel = FIRST_LEVEL;
-  /** Writes of the current entry to what is remembered for clients, and to the dictionary. They follow the writes that the command returns. */
+  /** Writes of the current entry to the idempotency stores, and to the dictionary. They follow the writes that the command returns. */
   extra: Write[] = [];
   /** Called when a feed gets a record after the other region had confirmed all earlier ones. */
   onFed: () => void = () => {};

@@ -1,5 +1,5 @@
 /**
- * The replicated database of one data group: the state machine that the entries of its log drive, and the language in which it is asked.
+ * The replicated database of one data group: the state machine that the entries of its log drive, and its request protocol.
  *
  * In: encoded commands (`encodeCommand`), one for each log entry, which the leader stamps with the group's session time; reads and pages,
  * which the host orders by a read index first if they must be linearizable.
@@ -10,11 +10,11 @@
  * Promised: the same results and writes on every replica (S1, S2, S5). A command that took effect gives its first response again, to the
  * router by its session and to the client by its retry token. An item whose checksum fails is never served (E4).
  *
- * Begin with `data-machine.ts`. `commands/` has one file for each kind of command, `queries/` one for each kind of read, and `sections/`
- * one for each kind of state that moves with a shard. `transactions/` has the locks and votes of transactions, `expiry/`
+ * Begin with `data-machine.ts`. `commands/` has one file for each kind of command, `queries/` one for each kind of read, and
+ * `sections/` one for each kind of state that moves with a shard. `transactions/` has the locks and votes of transactions, `expiry/`
  * the index of the items that have a time to live, `journal/` the records of streams, archives and feeds, `backups/` the cuts of
- * backups, `regions/` the timestamps and tombstones of global tables, and `vectors/` the search of vector indexes.
- * `shards/` has the records of shards, `indexes/` the secondary indexes, `retries/` what deduplicates repeated commands, and `compact/` the
+ * backups, `regions/` the timestamps and tombstones of global tables, and `vectors/` the search of vector indexes. `shards/` has the
+ * records of shards, `indexes/` the secondary indexes, `retries/` the deduplication of repeated commands, and `compact/` the
  * dictionaries of compact items.
  */
 

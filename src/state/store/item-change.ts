@@ -51,7 +51,7 @@ interface Indexed {
   readonly whole: WholeItems | undefined;
 }
 
-/** Who makes a change: a client, or the database itself, as when an item expires. The record of a stream shows it. */
+/** The author of a change: a client, or the database itself, as when an item expires. The record of a stream shows it. */
 export type Author = 'client' | 'service';
 
 /**

@@ -7,14 +7,14 @@ import type { ItemId } from './transactions/attempt.ts';
 /**
  * The first byte of each key in a data group's state. docs/internals/on-disk.md has the whole table.
  *
- *     01 · storage key (item/key.ts)   an item: stored-value.ts. With a table id from 2^30 on, a tombstone: replication/tombstones.ts,
+ *     01 · storage key (item/key.ts)   an item: stored-value.ts. With a table id from 2^30 on, a tombstone: regions/tombstones.ts,
  *                                      and from 2^31 on, a saved image: backups/cuts.ts
  *     02 · shard id, u32               a shard that the group holds: shards.ts
  *     03 · router id, u64              a router's session: sessions.ts
  *     04                               session time, u64
  *     05                               which of the following are there: idempotency-store.ts
  *     05 · generation, u32 · block, u32  retry tokens with short responses: retry-generation.ts
- *     06 · generation, u32 · block, u32  longer answers: likewise
+ *     06 · generation, u32 · block, u32  longer responses: likewise
  *     07 · shard id, u32 · sequence, u64  a change in a shard's log: the storage key of the item
  *     08                               the number of the newest map that was followed, u64
  *     09                               the level of the group, u8; absent at level 1

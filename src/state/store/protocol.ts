@@ -12,7 +12,7 @@ import { QUERY_KINDS, type QueryReply, type QueryRequest, queryKindOf } from './
  * without encoding.
  */
 export type GroupRequest =
-  /** Asks the leader to propose an encoded command (commands/envelope.ts). The receiver takes over its bytes. */
+  /** Asks the leader to propose an encoded command (commands/envelope.ts). The receiver takes ownership of its bytes. */
   | { readonly kind: 'propose'; readonly group: number; readonly command: Uint8Array }
   | QueryRequest
   /**
@@ -27,7 +27,7 @@ export type GroupRequest =
       readonly wanted: number;
     };
 
-/** The resources for whose lack a request is refused. The wire has their positions, so a new one goes to the end. */
+/** The resources whose exhaustion causes a refusal. The wire format encodes their positions, so new values must be appended. */
 const OVERLOAD_REASONS = [
   'table-writes',
   'stored-responses',
@@ -53,7 +53,7 @@ export type GroupReply =
   /** The request has timed out while waiting for a transaction, and nothing was done. */
   | { readonly kind: 'locked' }
   | { readonly kind: 'units'; readonly units: number }
-  /** The change log no longer has all changes that the copy needs to go on at the cursor. */
+  /** The change log no longer has all changes that the copy needs to resume at the cursor. */
   | { readonly kind: 'begin-anew' }
   /** Nothing was done. `leader` is the name of a node, or empty if the leader is not known. */
   | { readonly kind: 'not-leader'; readonly leader: string }

@@ -23,13 +23,13 @@ import type { NameDictionary } from './compact/name-dictionary.ts';
  * An item as a value of the engine (E4): a header of 16 bytes, and the item in one of four forms.
  *
  *     header   crc32c, u32 · size by DynamoDB's rules, u32 · version, u64
- *     JSON     as a plain GetItem answers with it
+ *     JSON     as a plain GetItem returns it
  *     compact  01 · length of the JSON · length of the layout · layout · values
  *     shared   02 · length of the JSON · id of the layout in the group's dictionary · values
  *     named    03 · length of the JSON · length of the next two · table · layout, abbreviated by that table's names · values
  *
- * The version is the shard's sequence number of the write (S5). In an entry of a global index, it is that of the item. If the top bit of the
- * size is set, the header ends with the stamp of a global table, as a u64 (replication/versions.ts).
+ * The version is the shard's sequence number of the write (S5). In an entry of a global index, it is that of the item. If the top
+ * bit of the size is set, the header ends with the stamp of a global table, as a u64 (regions/versions.ts).
  *
  * With JSON, the checksum is that of everything after it. Otherwise it is that of the layout, the rest of the header, and the values. It
  * is thus the same whether or not a group shares the layout, and it fails if an id leads to other names.
@@ -140,8 +140,8 @@ const DEFERRED_BYTES_MAX = 4096;
 const deferred = new Crc32cBatch(4 * DEFERRED_BYTES_MAX);
 
 /**
- * Like {@link openStoredValue}, for one of many items. Its checksum may be left to {@link verifyDeferred}, which the caller must call in
- * the same turn, before it lets out any result or error.
+ * Like {@link openStoredValue}, for one of many items. Its checksum may be left to {@link verifyDeferred}, which the caller must
+ * call in the same turn, before it returns any result or error.
  */
 export function openDeferred(
   bytes: Uint8Array,
@@ -227,7 +227,7 @@ function damaged(length: number): Error {
   return new InvariantError(`a stored item of ${length} bytes fails its checksum`);
 }
 
-/** The checksum in a stored value. It stands for the item when contents are compared. */
+/** The checksum in a stored value. It represents the item when contents are compared. */
 export function checksumIn(value: Uint8Array): number {
   return readU32(value, 0);
 }

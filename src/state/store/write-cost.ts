@@ -78,9 +78,9 @@ export function returnsItem(action: Action): boolean {
 }
 
 /**
- * Predicts the work that commands will cause on every replica, in bytes that take as long to copy (Q1). A command of a hundred bytes may
- * update an item of 400 KB in 20 indexes, so the prediction reads the stored item, and at what the commands in flight may add to it.
- * Only a leader uses this, and it has no influence on the state.
+ * Predicts the work that commands will cause on every replica, in bytes that take as long to copy (Q1). A command of a hundred bytes
+ * may update an item of 400 KB in 20 indexes, so the prediction reads the stored item, and accounts for what the commands in flight
+ * may add to it. Only a leader uses this, and it has no influence on the state.
  */
 export class WorkEstimator {
   /** The bytes that commands in flight may add to items, by hashes of their keys. A collision only makes a prediction too high. */

@@ -73,8 +73,8 @@ export function archiveAdvanced(
 }
 
 /**
- * Completes the change that a command makes by its consequences for archives. A group that gets a shard of an archived table may have
- * records from then on. The archive of a table that is deleted stays in the map until its last records are in the store.
+ * Extends a command's change with its effects on archives. A group that gets a shard of an archived table may have records from then
+ * on. The archive of a table that is deleted stays in the map until its last records are in the store.
  */
 export function withArchives(
   state: ControllerState,

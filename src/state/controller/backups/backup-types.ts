@@ -33,7 +33,7 @@ export interface CopiedPart extends HashRange {
   readonly stamp: number;
 }
 
-/** A table is being copied to the store: as of a cut for a backup, or as it is for the base of its archive. */
+/** A table is being copied to the store: as of a cut for a backup, or in its current state for the base of its archive. */
 export type TableCopy = {
   /** With a backup, this is the id of the cut. */
   readonly id: number;
@@ -48,7 +48,7 @@ export type TableCopy = {
 
 /** Point-in-time recovery of a table. */
 export interface TableArchive {
-  /** It is counted together with the ids of shards. The table gets another one when recovery is switched on again. */
+  /** Allocated from the same counter as shard ids. The table gets another one when recovery is switched on again. */
   readonly id: number;
   readonly days: number;
   /** The groups that may have records for the archive, since they have or had shards of the table. */
@@ -66,7 +66,7 @@ export type RestoreSource = { readonly folder: string } & (
   | { readonly index: FileRef; readonly stamp: number }
 );
 
-/** Where a restored table has come from. */
+/** The origin of a restored table. */
 export interface TableOrigin {
   readonly tableName: string;
   /** The id of the backup. Undefined: the table was restored to a point in time. */
@@ -113,7 +113,7 @@ export interface BackupFailure {
   readonly reason: string;
 }
 
-/** What the cluster knows of its claim to its files in the backup store (P19). It exists from level 5 on. */
+/** The cluster's record of its claim to its files in the backup store (P19). It exists from level 5 on. */
 export interface StoreClaim {
   /** The cluster's id in the store. A cluster that turns out to be a copy takes a new one. */
   readonly id: string;
@@ -123,7 +123,7 @@ export interface StoreClaim {
   readonly former?: readonly string[] | undefined;
   /** The newest of them that was found in the store. */
   readonly found?: string | undefined;
-  /** Where each node's data directory lies, by its incarnation. */
+  /** The fingerprint of each node's data directory, keyed by incarnation. */
   readonly places: Readonly<Record<string, string>>;
   /** The incarnations whose directories were found to be copies since the last file. */
   readonly copied: readonly string[];
@@ -164,7 +164,7 @@ export interface TransferCounts {
 export interface TransferEnd {
   readonly time: number;
   readonly status: 'COMPLETED' | 'FAILED' | 'CANCELLED';
-  /** Clients see it, so that it never says where a bucket is. */
+  /** Clients see this, so it never reveals the location of a bucket. */
   readonly failure?: { readonly code: string; readonly message: string } | undefined;
 }
 

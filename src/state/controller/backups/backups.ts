@@ -60,7 +60,7 @@ export function copiesOfCut(
     );
 }
 
-/** Whether the parts have all hashes. */
+/** Whether the parts cover all hashes. */
 export function isCopied(parts: readonly HashRange[]): boolean {
   return missingIn({ hashStart: FIRST_HASH, hashEnd: '' }, united(parts)) === undefined;
 }
@@ -80,7 +80,7 @@ export function obstacleToBackup(
     : `Table has ${others.length} backups in progress: ${spec.name}`;
 }
 
-/** Whether the schedule asks for a backup. It does not wait for a time that a wrong clock has left. */
+/** Whether a scheduled backup is due. A due time that a wrong clock has left in the future does not delay it. */
 export function isBackupDue(map: Pick<ClusterMap, 'backups' | 'level'>, time: number): boolean {
   const { dueAt = Number.POSITIVE_INFINITY } = backupsOf(map).schedule ?? {};
   return dueAt <= time || isMisdated(map, time);
@@ -149,7 +149,7 @@ export function backupCut({ map }: ControllerState, { cut, time }: Command<'back
   return { ...DONE, head, tables: changed(tables) };
 }
 
-/** Backups keep their rhythm, so that a daily one stays at its time of day. Missed backups are skipped. */
+/** Backups keep their cadence, so that a daily one stays at its time of day. Missed backups are skipped. */
 function nextDue({ dueAt, everyMs }: NonNullable<BackupState['schedule']>, time: number): number {
   return dueAt + everyMs * Math.max(1, Math.floor((time - dueAt) / everyMs) + 1);
 }

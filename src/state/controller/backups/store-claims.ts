@@ -45,7 +45,7 @@ export function claimStore(
     archive: undefined,
     jobs: [],
     failures,
-    // No backup of the schedule is the cluster's any more.
+    // The earlier scheduled backups no longer belong to this cluster.
     schedule: state.schedule && { ...state.schedule, dueAt: time },
   };
   const tables = map.tables.flatMap((table) =>
@@ -69,7 +69,7 @@ export function placeDirectory(
   return { ...DONE, head: headWith(map, { claim: { ...claim, places, copied } }) };
 }
 
-/** A place has several marks with blanks between them. A copy changes all of them, and a file system that is mounted again at most some. */
+/** A place is a space-separated fingerprint of a directory. A copy changes all of its fields, and a remount changes at most some. */
 export function isSamePlace(known: string | undefined, place: string): boolean {
   const marks = place.split(' ');
   return known?.split(' ').some((mark, i) => mark === marks[i]) ?? false;

@@ -96,7 +96,7 @@ export function transferRecorded(
   return { ...DONE, head: headWith(map, { transfers }) };
 }
 
-/** Completes a change: the imports end whose tables it makes ACTIVE or deletes. */
+/** Extends a change to end the imports whose tables it activates or deletes. */
 export function withImports(
   state: ControllerState,
   change: Change,

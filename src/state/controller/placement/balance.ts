@@ -19,7 +19,7 @@ export interface ShardMove {
 }
 
 /**
- * A shard moves only if its weight, increased by this part, is at most the difference between the two groups. Otherwise, the
+ * A shard moves only if its weight, increased by this fraction, is at most the difference between the two groups. Otherwise, the
  * difference would be about the same in the other direction afterwards, and a small change of the weights or of rounding could move
  * the shard back.
  */
@@ -42,7 +42,7 @@ interface Load {
  * The moves belong together, since some of them alone might make the balance worse. To make a single move, use the first one of
  * {@link stepsToBalance}.
  *
- * `tolerance` is a part of the mean weight of a group. Smaller differences cause no moves.
+ * `tolerance` is a fraction of the mean weight of a group. Smaller differences cause no moves.
  */
 export function balance(
   shards: readonly WeighedShard[],

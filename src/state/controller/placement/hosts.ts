@@ -5,7 +5,7 @@ import type { HostName, NodeName, NodeRecord } from '../types.ts';
 
 type Named = Pick<NodeRecord, 'name' | 'host'>;
 
-/** With this ending, the name of a host means its first node alone. */
+/** With this suffix, the name of a host refers to its first node only. */
 const FIRST = '.1';
 
 export function hostOf({ name, host }: Named): HostName {
@@ -27,13 +27,13 @@ export function nodeOfProcess(host: HostName, process: number): NodeName {
   return process === 1 ? host : `${host}.${process}`;
 }
 
-/** Returns the nodes that a name in an operator's command stands for: all nodes of a host, or a single one. */
+/** Returns the nodes that a name in an operator's command refers to: all nodes of a host, or a single one. */
 export function nodesNamed<Node extends Named>(nodes: readonly Node[], name: string): Node[] {
   const named = nodes.filter((node) => node.name === name || node.host === name);
   return named.length > 0 ? named : nodes.filter((node) => `${node.name}${FIRST}` === name);
 }
 
-/** Returns the name that stands for this node alone in an operator's command. */
+/** Returns the name that refers to this node alone in an operator's command. */
 export function nameAlone(nodes: readonly Named[], name: NodeName): string {
   return nodes.some(({ host }) => host === name) ? `${name}${FIRST}` : name;
 }

@@ -18,7 +18,7 @@ import { REPLICAS } from './placement.ts';
 export interface Troubles {
   /** Nodes that get no new replicas. */
   readonly down: readonly NodeName[];
-  /** The nodes among them whose replicas are to be replaced, since they have been away for too long. */
+  /** The nodes among them whose replicas are to be replaced, since they have been unreachable for too long. */
   readonly dead: readonly NodeName[];
 }
 
@@ -389,7 +389,7 @@ function neededStep(board: Board, group: Seats): Step | undefined {
     if (lost === undefined) return redirectStep(board, group);
     const others = [...nodes.filter((name) => name !== lost), ...leaving];
     const step = others.filter(lives).length >= quorum ? replace(lost) : undefined;
-    // Without a node to take its place, the replica is given up, if the others can go on without it.
+    // If no node can replace the replica, it is dropped, provided that the others can continue without it.
     const canGoOn = nodes.every((name) => name === lost || board.isUp(name));
     return step ?? (board.followsData && canGoOn ? takeAway(lost) : undefined);
   }

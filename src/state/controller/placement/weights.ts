@@ -23,28 +23,28 @@ export type Weights = ReadonlyMap<ShardId, ShardWeight>;
 export interface Weighing {
   /** The size of the items in each group whose leader answered. The journal does not count, since no new group could take any of it. */
   readonly groupBytes: readonly number[];
-  /** Only as far as they may lead to a move or a merge. */
+  /** Only the weights that may lead to a move or a merge. */
   readonly shards: Weights;
   /** The groups whose leaders are too new to know their rates. */
   readonly unmeasured?: ReadonlySet<GroupId>;
 }
 
 /**
- * Two shards are merged only if together they have at most this part of the limits for a split. Otherwise, the result might soon be
- * split again.
+ * Two shards are merged only if together they have at most this fraction of the limits for a split. Otherwise, the result might soon
+ * be split again.
  */
 const COLD = 1 / 4;
-/** The least weight of a shard. It makes sure that empty shards are distributed as well. */
+/** The minimum weight of a shard. It makes sure that empty shards are distributed as well. */
 const LEAST = 1 / 64;
 /**
- * A shard moves only if the weights of two groups differ by more than both of these: a part of the mean weight of a group, and a
- * part of the weight at which a shard is split.
+ * A shard moves only if the weights of two groups differ by more than both of these: a fraction of the mean weight of a group, and a
+ * fraction of the weight at which a shard is split.
  */
 const TOLERANCE = 0.2;
 const LEAST_GAP = 1 / 4;
 /** If a table has more shards than this for each group, further splits would not distribute its load any better. */
 const SHARDS_PER_GROUP = 4;
-/** The part of `splitAfterMs` for a table that has fewer shards than the cluster has nodes. */
+/** The fraction of `splitAfterMs` for a table that has fewer shards than the cluster has nodes. */
 const NARROW_WAIT = 1 / 6;
 
 /** Groups are added when they are this full on average, since they may differ by `TOLERANCE`. */

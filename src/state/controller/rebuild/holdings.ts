@@ -9,7 +9,7 @@ import type {
   TimeToLive,
 } from '../types.ts';
 
-/** What a data group really holds. After the loss of a majority, this may be older or newer than any map that is left. */
+/** The shards that a data group actually holds. After the loss of a majority, this may be older or newer than any surviving map. */
 export interface Holdings {
   readonly group: GroupId;
   /** The number of the newest map that the group has followed. */

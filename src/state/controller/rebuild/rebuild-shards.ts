@@ -7,7 +7,7 @@ import { type Copy, highest, maximum, overlaps } from './holdings.ts';
 // newest items that are left, whatever the map says.
 
 export interface Groups {
-  /** The data groups that are left. */
+  /** The surviving data groups. */
   readonly left: ReadonlySet<GroupId>;
   /** The groups among them that continued with one replica, and may have lost the end of their history. */
   readonly rescued: ReadonlySet<GroupId>;
@@ -19,7 +19,7 @@ export interface RebuiltShards {
   readonly shards: readonly ShardRecord[];
   /** Whether any record was replaced. */
   readonly isChanged: boolean;
-  /** The ranges of which only a copy is left that is older than the map. */
+  /** The ranges whose only surviving copy is older than the map. */
   readonly outdated: readonly HashRange[];
 }
 
@@ -71,7 +71,7 @@ export function rebuildShards(
   };
 }
 
-/** The records that do not say what the groups hold, in the order of their hashes. Both shards of a merge fit, or neither. */
+/** The records that do not match what the groups hold, in the order of their hashes. Both shards of a merge match, or neither. */
 export function unfitAmong(
   records: readonly ShardRecord[],
   copies: readonly Copy[],

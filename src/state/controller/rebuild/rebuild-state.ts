@@ -25,10 +25,10 @@ const SHARDS_OF_A_MAP = 21 * 8;
 /** A map gives each group at most one new replica, and three to each new group. */
 const NEW_REPLICAS_OF_A_MAP = 16;
 
-/** Everything that the nodes which are left know about the cluster. */
+/** Everything that the surviving nodes know about the cluster. */
 export interface Remains {
   readonly lost: readonly NodeName[];
-  /** The state of the controller's replica that goes on. */
+  /** The state of the controller replica from which the cluster continues. */
   readonly controller: ControllerState;
   /** The newest map that any node has in memory. */
   readonly map: ClusterMap;
@@ -36,7 +36,7 @@ export interface Remains {
   readonly roster: Pick<ClusterMap, 'number' | 'nodes' | 'removed' | 'groups'>;
   /** The newest map with which any node has confirmed a change of keys or policies (A7). */
   readonly confirmed: ConfigNumber;
-  /** The groups that go on with one replica. */
+  /** The groups that continue with one replica. */
   readonly rescued: readonly {
     readonly group: GroupId;
     readonly node: NodeName;
@@ -59,7 +59,7 @@ export interface RebuiltState {
   readonly state: ControllerState;
   /** Whether the controller's own map differs from what the nodes know or the groups hold. */
   readonly differs: boolean;
-  /** What the operator has to know, in one line each. */
+  /** One-line notices for the operator. */
   readonly findings: readonly string[];
 }
 
@@ -70,7 +70,7 @@ export function lastKnownTable({ controller, map }: Pick<Remains, 'controller' |
 }
 
 /**
- * Computes the state with which the controller goes on after the loss of nodes (C10): the newest map that is left, without the lost
+ * Computes the state with which the controller continues after the loss of nodes (C10): the newest surviving map, without the lost
  * nodes, and with the shards that the groups really hold. The function is pure.
  */
 export function rebuildState(remains: Remains): RebuiltState {

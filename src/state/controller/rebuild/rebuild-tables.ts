@@ -21,7 +21,7 @@ export interface RebuiltTables extends Pick<ControllerState, 'nextTable' | 'next
   readonly tables: readonly Table[];
   /** Whether the groups hold other shards or indexes than the map says. */
   readonly differ: boolean;
-  /** What the operator has to know, in one line each. */
+  /** One-line notices for the operator. */
   readonly findings: readonly string[];
 }
 
@@ -84,7 +84,7 @@ class Rebuilder {
     );
   }
 
-  /** The deletion goes on without the groups that are gone, and without the moves that might never end. */
+  /** The deletion continues without the groups that are gone, and without the moves that might never end. */
   #deleting(table: Table): Table[] {
     const shards = table.shards
       .filter(({ group }) => this.#survey.groups.left.has(group))
@@ -164,7 +164,7 @@ class Rebuilder {
     this.#addWithIndexes({ ...table, spec, status, shards }, isAffected);
   }
 
-  /** Shards that have their settings from a newer map know better. A time to live that was switched off must not come back. */
+  /** Shard settings from a newer map take precedence. A time to live that was switched off must not come back. */
   #withTimeToLive({ id, spec }: Table): Table['spec'] {
     const settings = highest(this.#copiesOf(id), (copy) => copy.settings.map)?.settings;
     if (!settings || settings.map <= this.#map.number) return spec;
@@ -213,7 +213,7 @@ class Rebuilder {
     return unfit.size === 0 && !this.#hasAffected(entries);
   }
 
-  /** The global indexes of a table. Shards that have their settings from a newer map know better than this one. */
+  /** The global indexes of a table. Shard settings from a newer map take precedence over this one. */
   #indexesOf({ id, spec }: Table): readonly GlobalIndexSpec[] {
     const known = spec.globalIndexes ?? [];
     const settings = highest(this.#copiesOf(id), (copy) => copy.settings.map)?.settings;

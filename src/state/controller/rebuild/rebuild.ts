@@ -10,7 +10,7 @@ const KINDS = ['begin-recovery', 'recovery-part', 'end-recovery'] as const;
 
 export type RecoveryCommand = Command<(typeof KINDS)[number]>;
 
-/** The reason with which all other commands are refused during a recovery. Their senders are told to try again. */
+/** The reason with which all other commands are refused during a recovery. Their senders are asked to retry. */
 export const REBUILDING = 'the controller waits for the end of nodes forget';
 
 export function isRebuildCommand(command: ControllerCommand): command is RecoveryCommand {

@@ -12,9 +12,9 @@ const NODES_LOST = {
 };
 
 /**
- * After a recovery, tables may have lost writes that their archives have, and archives may lack records. The archives then start over in
- * another folder, and nothing touches the old one again, since it may be the best copy of what was lost (P9). Backups in progress are
- * aborted. Exports go on, since they read only the store, and imports fare like restores.
+ * After a recovery, tables may have lost writes that their archives have, and archives may lack records. The archives then start
+ * over in another folder, and nothing touches the old one again, since it may be the best copy of what was lost (P9). Backups in
+ * progress are aborted. Exports continue, since they read only the store, and imports are treated like restores.
  */
 export function withRenewedBackups(
   state: ControllerState,

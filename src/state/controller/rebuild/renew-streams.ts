@@ -5,7 +5,7 @@ import { isOn, withStreams } from '../tables/streams.ts';
 import type { ClusterMap, GroupId, Stream } from '../types.ts';
 
 export interface StreamsSurvey {
-  /** The newest map that is left. */
+  /** The newest surviving map. */
   readonly before: ClusterMap;
   /** Whether a group is gone, or may have lost the end of its history. */
   readonly isLost: (group: GroupId) => boolean;
@@ -16,8 +16,8 @@ export interface StreamsSurvey {
 }
 
 /**
- * After a recovery, a stream may lack records, or its readers may have seen writes that are lost. Such a stream is disabled, and its table
- * gets a new one, so that no reader goes on as if nothing had happened (Y7). What is left of the old one can still be read.
+ * After a recovery, a stream may lack records, or its readers may have seen writes that are lost. Such a stream is disabled, and its
+ * table gets a new one, so that no reader continues as if nothing had happened (Y7). The remainder of the old one can still be read.
  */
 export function withRenewedStreams(
   state: ControllerState,

@@ -27,7 +27,7 @@ const UNKNOWN_SHARD: ShardRecord = {
   parents: [],
 };
 
-/** Stands for a key that no attribute matches. The items are kept all the same. */
+/** A placeholder for a key that no attribute matches. The items are still kept. */
 const UNKNOWN_KEY: KeyAttribute = { name: 'unknown', type: 'B' };
 
 /** Makes the record of a table from the copies of its shards, without its global indexes. */

@@ -20,7 +20,10 @@ export function isStranded(table: Table): boolean {
   return isJoining(table) && !table.replication?.members.some(isSource);
 }
 
-/** Whether the replica is being deleted, and waits for its peers to confirm its writes. Its record stays ACTIVE, so that its jobs go on (U9). */
+/**
+ * Whether the replica is being deleted, and waits for its peers to confirm its writes. Its record stays ACTIVE, so that its jobs
+ * keep running (U9).
+ */
 export function isDraining(table: Table): boolean {
   return (
     table.replication !== undefined &&
@@ -99,9 +102,9 @@ export interface Counters {
 }
 
 /**
- * Merges the member list of another region. A new peer gets a feed and a backfill. After a removal all peers get one, since the lost region
- * may have reached only some of them. The same holds after the restart of a peer, which may have lost changes. What was reported as
- * delivered says nothing about such changes.
+ * Merges the member list of another region. A new peer gets a feed and a backfill. After a removal all peers get one, since the lost
+ * region may have reached only some of them. The same holds after the restart of a peer, which may have lost changes. Earlier
+ * delivery reports do not cover such changes.
  */
 export function withMembers(
   uuid: string,

@@ -13,7 +13,7 @@ export function indexOverride(
   return override?.indexes?.find((index) => index.name === name);
 }
 
-/** What `set` does not name stays as it is. The overrides of indexes that the table no longer has are dropped. */
+/** Fields that `set` omits are unchanged. The overrides of indexes that the table no longer has are dropped. */
 export function mergedOverride(
   known: ReplicaOverride | undefined,
   set: ReplicaOverride,

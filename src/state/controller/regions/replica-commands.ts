@@ -64,7 +64,7 @@ export type ReplicaCommand =
       readonly table: string;
       readonly peer: string;
     }
-  /** Ends the retention of tombstones if its time is over. */
+  /** Ends the retention of tombstones if it has expired. */
   | { readonly kind: 'release-tombstones'; readonly table: number }
   /** Takes one step towards the shared settings. */
   | { readonly kind: 'follow-settings'; readonly table: number };

@@ -52,7 +52,7 @@ export function replicationOf(
   );
 }
 
-/** What the shards of a table have to know. */
+/** The replication settings that the shards of a table need. */
 export function replicationSettingsOf({ replication }: Table) {
   if (!replication) return undefined;
   const { peers, sealed, floor } = replication;
@@ -214,7 +214,7 @@ function unwantedSender(known: TableReplication, report: ReplicaReport): Replica
 function ownAsReported(table: Table, heard: ReplicaMember): ReplicaMember {
   // Only a round ends the creation, since the table must become ACTIVE with it.
   const state = isJoining(table) && heard.state !== 'removed' ? 'creating' : heard.state;
-  // A start that only others know of was lost with the disks, and the clock has been set back since.
+  // If only the peers know of a restart, its record was lost with the disks, and the clock has been set back since.
   const { restartedAt = 0 } = heard;
   const isLost = restartedAt > (ownMember(table)?.restartedAt ?? 0);
   return { ...heard, state, ...(isLost && { restartedAt: restartedAt + 1 }) };

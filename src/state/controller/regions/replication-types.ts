@@ -1,7 +1,10 @@
 import type { Timestamp } from '../../../base/ports/index.ts';
 import type { HashRange } from '../backups/backup-types.ts';
 
-/** Stands for a timestamp that is not known yet. It is below 0, the timestamp of items that are older than their table's first replica. */
+/**
+ * The sentinel for a timestamp that is not known yet. It is below 0, the timestamp of items that are older than their table's first
+ * replica.
+ */
 export const NO_TIMESTAMP = -1;
 
 /** The states of a member, in the only order in which they follow each other. When two regions disagree, the later state therefore wins. */
@@ -22,9 +25,9 @@ export interface ReplicaMember {
   readonly isDeleting?: boolean | undefined;
 }
 
-/** What this region keeps about another member that is not removed. Timestamps are in microseconds since the Unix epoch. */
+/** This region's state for another member that is not removed. Timestamps are in microseconds since the Unix epoch. */
 export interface ReplicaPeer extends Pick<ReplicaMember, 'uuid' | 'region'> {
-  /** Names the segments of the journals that have the changes for the peer. It is counted together with the ids of shards. */
+  /** Names the segments of the journals that have the changes for the peer. It is allocated from the same counter as shard ids. */
   readonly feed: number;
   /** This region has all changes of the peer up to this timestamp, as reported for the present members. */
   readonly delivered: Timestamp;
@@ -110,7 +113,7 @@ export interface ReplicaReport
   readonly heard: Timestamp;
 }
 
-/** What a round has found out about one table. */
+/** The result of a round for one table. */
 export interface ReplicaProgress {
   readonly table: number;
   /** The lowest closed timestamp among its shards, if all are known. */
@@ -136,7 +139,7 @@ export interface IndexOverride extends ReadOverride {
 export interface ReplicaOverride extends ReadOverride {
   readonly indexes?: readonly IndexOverride[] | undefined;
   readonly tableClass?: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS' | undefined;
-  /** It is returned, and has no effect. */
+  /** Returned to clients, but has no effect. */
   readonly kmsKey?: string | undefined;
   /** Whether the replica is protected against disassociation. By default it is. */
   readonly isProtected?: boolean | undefined;

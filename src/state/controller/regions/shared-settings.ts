@@ -134,7 +134,7 @@ export function withSetting(shared: Shared, name: string, value: unknown, time =
   return mergedSettings(shared, [{ name, stamp, value: textOf(value) }]);
 }
 
-/** Completes the change that a client's command makes to a global table by the timestamps of its settings. */
+/** Extends the change that a client's command makes to a global table with timestamps for its settings. */
 export function withSharedSettings(
   { map }: ControllerState,
   change: Change,

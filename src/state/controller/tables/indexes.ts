@@ -100,8 +100,8 @@ export function deleteIndex(
 }
 
 /**
- * The table is deleted by its groups from now on. Moves, splits and merges of its shards end without a result. With `keepsMoves` the map
- * goes on naming both groups of a move, because either may have the shard's transactions (T9).
+ * The table is deleted by its groups from now on. Moves, splits and merges of its shards end without a result. With `keepsMoves` the
+ * map still names both groups of a move, because either may have the shard's transactions (T9).
  */
 export function deleted(table: Table, deletion: string, keepsMoves = false): Table {
   const shards = table.shards.map((shard) => {

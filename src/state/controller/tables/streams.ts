@@ -17,10 +17,7 @@ import {
 // The streams of the map follow from its tables. Whichever command changes a table, the same change of the map closes the segments of
 // the shards that are gone and publishes their children (Y3).
 
-/**
- * Completes the change that a command makes by its consequences for streams. `time` is the time of day at which the command was sent, if
- * it has one.
- */
+/** Extends a command's change with its effects on streams. `time` is the time of day at which the command was sent, if it has one. */
 export function withStreams(
   state: ControllerState,
   change: Change,
@@ -188,7 +185,7 @@ function following(
   let bornAt = stream.segments.at(-1)?.bornAt ?? 0;
   const now = Math.floor(time ?? Math.max(bornAt, stream.createdAt));
   const add = (segment: Omit<SegmentRecord, 'bornAt'>) => {
-    // Ids sort by birth, so that a client which lists the shards after the last one that it knows misses none.
+    // Ids sort by creation time, so that a client which lists the shards after the last one that it knows misses none.
     bornAt = Math.max(bornAt + 1, now);
     born.push({ ...segment, bornAt });
   };

@@ -12,8 +12,8 @@ import type { GroupId, ShardId, Table, TableId } from '../types.ts';
 const LOOKUPS = new WeakMap<readonly Table[], TableLookup>();
 
 /**
- * Answers questions about the tables of a map without going through all of them. The responses depend on the list alone. The result must be
- * used at once, because the next call may turn it to another list.
+ * An index over the tables of a map. Its results depend only on the list. It must be used at once, because the next call may point
+ * it at another list.
  */
 export function lookupOf(tables: readonly Table[]): TableLookup {
   return sharedBy(tables).turnTo(tables);

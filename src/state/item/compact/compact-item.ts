@@ -3,12 +3,12 @@ import type { StoredItem } from '../operation.ts';
 import type { Layout } from './layout.ts';
 import { unpack } from './unpack.ts';
 
-/** An item in the compact form (format.ts). Its JSON is only made if someone asks for it, so that a spread of this object lacks it. */
+/** An item in the compact form (format.ts). Its JSON is generated lazily, so that a spread of this object lacks it. */
 export class CompactItem implements StoredItem {
   readonly size: number;
   readonly jsonLength: number;
   readonly layout: Layout;
-  /** The values stand from `start` to the end of these bytes. */
+  /** The values extend from `start` to the end of these bytes. */
   readonly bytes: Uint8Array;
   readonly start: number;
   #json: Uint8Array | undefined;

@@ -2,7 +2,7 @@ import { allocateBytes, copyBytes, dataViewOf, utf8Text } from '../../../base/by
 import type { AttributeValue } from '../value.ts';
 import { charactersOf, DIGITS, damaged, HEX_TEXT, NUMBER } from './format.ts';
 
-/** A shorter list is decoded at once. */
+/** A shorter list is decoded eagerly. */
 const BYTES_MIN = 32;
 const [POINT, MINUS] = [DIGITS.indexOf('.'), DIGITS.indexOf('-')];
 const POWERS_OF_TEN = Float64Array.from({ length: 32 }, (_, exponent) => Number(`1e${exponent}`));

@@ -96,7 +96,7 @@ const CLOSE_BRACKET = 0x5d;
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
 const [S, N, B, M, L] = [0x53, 0x4e, 0x42, 0x4d, 0x4c];
-/** Stands for a position in JSON that is not as it must be. */
+/** Returned instead of a position if the JSON is malformed. */
 const MALFORMED = -1;
 
 const [BOOL_TYPE, NULL_TYPE] = [utf8('"BOOL"'), utf8('"NULL"')];

@@ -29,7 +29,7 @@ import { NumberList } from './number-list.ts';
 import { PathNode } from './path-node.ts';
 import { unpackValue } from './unpack.ts';
 
-/** Stands in a list for the elements before one that is wanted. */
+/** A placeholder for the list elements that precede a wanted one. */
 const SKIPPED: AttributeValue = { type: 'NULL' };
 /** These are the objects that JSON is decoded to, since the steps of an evaluation may depend on the identity of values. */
 const CONSTANTS = new Map([

@@ -1,6 +1,6 @@
 const KEPT_BYTES_MAX = 2 * 1024 * 1024;
 
-/** Memory that one conversion after the other uses. The memory of an unusually large conversion is released at the next. */
+/** A scratch buffer that successive conversions reuse. The memory of an unusually large conversion is released at the next. */
 export class Scratch {
   bytes = new Uint8Array(4096);
   view = new DataView(this.bytes.buffer);

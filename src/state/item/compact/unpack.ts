@@ -104,7 +104,7 @@ function wordsOf(text: string): Int32Array {
   return Int32Array.from([0, 4, 8].map((at) => view.getInt32(at, true)).concat(text.length));
 }
 
-/** What follows `{"` in the JSON of a value, by its tag. */
+/** The text that follows `{"` in the JSON of a value, indexed by its tag. */
 const HEADS = Array.from({ length: 256 }, (_, tag) => {
   const text = {
     [TRUE]: 'BOOL":true',
@@ -351,7 +351,7 @@ function copy(start: number, end: number, from: number): number {
   return to;
 }
 
-/** Copies up to eight bytes too many, which what follows overwrites. */
+/** May copy up to eight extra bytes, which later writes overwrite. */
 function copyWords(
   words: DataView,
   start: number,

@@ -37,8 +37,8 @@ const DIGIT_NIBBLES = nibblesOf(DIGITS);
 const HEX_NIBBLES = nibblesOf(HEX_DIGITS);
 
 /**
- * Writes the values and the layout of one item at a time (format.ts). It takes strings, numbers and names as they stand between the quotes
- * of canonical JSON. All its choices are rules of the state machine (V3).
+ * Writes the values and the layout of one item at a time (format.ts). It takes strings, numbers and names as they appear between the
+ * quotes of canonical JSON. All its choices are rules of the state machine (V3).
  */
 export class CompactWriter {
   readonly #scratches = [new Scratch(), new Scratch(), new Scratch()] as const;

@@ -33,9 +33,9 @@ interface CutShard {
 }
 
 /**
- * A saved image is what an item was at a cut. It lies among the items, under a table id of its own from this number on. The change log and
- * the parts of a move can therefore name it like an item. It never changes, so a copy that an earlier move has left behind does no harm.
- * It has its own layout, since it may outlast the shards of its table.
+ * A saved image is the value that an item had at a cut. It lies among the items, under a table id of its own from this number on.
+ * The change log and the parts of a move can therefore name it like an item. It never changes, so a copy that an earlier move has
+ * left behind does no harm. It has its own layout, since it may outlast the shards of its table.
  */
 const FIRST_SPACE = 0x8000_0000;
 /** The image of an item that did not exist. */

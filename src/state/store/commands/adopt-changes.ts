@@ -12,8 +12,8 @@ import { type CommandKind, done, refused } from './command-kind.ts';
 import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.ts';
 
 /**
- * The group takes over what global indexes have yet to apply of a shard that has just come from another group (K1). Changes that come twice
- * are sent to the indexes twice, which does no harm.
+ * The group takes over the pending index changes of a shard that has just come from another group (K1). Changes that come twice are
+ * sent to the indexes twice, which does no harm.
  */
 export interface AdoptChangesCommand extends ShardEpoch {
   readonly kind: 'adopt-changes';

@@ -26,7 +26,7 @@ import { READ_BYTES_MAX } from './prepare.ts';
  */
 export interface ApplyChangesCommand {
   readonly kind: 'apply-changes';
-  /** The id of this region's feed for the sender. A shard without it takes nothing, so that a removed region is shut out (U6). */
+  /** The id of this region's feed for the sender. A shard without it accepts nothing, so that a removed region is fenced off (U6). */
   readonly feed: number;
   /** The changes of one table, in the order of their storage keys. */
   readonly changes: readonly ReplicatedChange[];
@@ -39,7 +39,7 @@ export const RECOVERED = 0;
 /** From level 6 on, this `feed` marks deferred expiries that this region tries again. No real feed has such an id. */
 export const DEFERRED = 2 ** 30;
 
-/** What becomes of a received change. `cancel` drops a deferred expiry, and keeps its item. */
+/** How a received change is handled. `cancel` drops a deferred expiry, and keeps its item. */
 type Verdict = 'install' | 'defer' | 'cancel' | 'ignore';
 
 export const applyChanges: CommandKind<ApplyChangesCommand> = {
@@ -62,7 +62,7 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
 
   items: ({ changes }) => changes.map(({ key }) => key),
 
-  // An item that came twice would be counted twice.
+  // A duplicate item would be counted twice.
   isApplicable: ({ feed, changes, now }, level) =>
     (now === undefined || supports(level, 'early-expiry')) &&
     (feed !== DEFERRED || now !== undefined) &&
@@ -113,7 +113,10 @@ export const applyChanges: CommandKind<ApplyChangesCommand> = {
   },
 };
 
-/** A change at or below the GC threshold has been here before. If its key holds nothing, the tombstone that beat it has been collected (U5). */
+/**
+ * A change at or below the GC threshold was received before. If its key holds nothing, the tombstone that superseded it has been
+ * collected (U5).
+ */
 function isNewer(
   received: ReplicatedChange,
   value: Uint8Array | undefined,

@@ -74,7 +74,7 @@ const KINDS = [
 type CommandOf<Kind> = Kind extends CommandKind<infer Command> ? Command : never;
 export type DataCommand = CommandOf<(typeof KINDS)[number]>;
 
-/** Each kind is given commands of its own kind only, which the type of a table cannot say. */
+/** Each kind is given commands of its own kind only, which the type of a table cannot express. */
 type AnyKind = CommandKind<DataCommand>;
 
 const BY_NAME = new Map<string, AnyKind>();

@@ -54,7 +54,7 @@ export const loadItems: CommandKind<LoadItemsCommand> = {
 
   items: ({ items }) => items.map(({ key }) => key),
 
-  // An item that came twice would be counted twice.
+  // A duplicate item would be counted twice.
   isApplicable: ({ items }) =>
     items.every(({ key }, i) => {
       const before = items[i - 1];

@@ -55,7 +55,7 @@ export function addShard(command: NewShard, as: ShardState, group: GroupState): 
   if (held && held.epoch !== epoch) return refused(group);
   if (held) return done(group);
   const range = { id, table, epoch, hashStart, hashEnd };
-  // So has every shard that this one was a part of, or that became a part of it.
+  // The same applies to every shard that contained this one, or that became part of it.
   if (checksOverlaps(group) && shards.overlapping(range).length > 0) return refused(group);
   shards.add(range, as);
   return done(group);

@@ -193,7 +193,7 @@ function blockerOf(
   return !givesUp && items.some(({ key }) => ledger.holder(key)) ? 'locked' : undefined;
 }
 
-/** Every item gets a record, also one that is only checked, since a recovery takes an item without one for unprepared. */
+/** Every item gets a record, also one that is only checked, since a recovery treats an item without one as unprepared. */
 function record(
   attempt: Attempt,
   items: readonly Candidate[],

@@ -13,7 +13,7 @@ export interface RaiseLevelCommand {
 export const raiseLevel: CommandKind<RaiseLevelCommand> = {
   kind: 'raise-level',
   code: 10,
-  // It comes to groups of the first level. The level 1 build does not know it and never meets it.
+  // This command is applied to groups at the first level. The level 1 build cannot decode it, but never receives it.
   level: FIRST_LEVEL,
   usesReserve: () => true,
   write: (writer, { level }) => void writer.varint(level),

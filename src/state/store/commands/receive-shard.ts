@@ -3,8 +3,8 @@ import type { CommandKind } from './command-kind.ts';
 import { addShard, type NewShard, readNewShard, writeNewShard } from './new-shard.ts';
 
 /**
- * The group gets ready to take a shard in from another group, under the epoch that the shard will have here. Refused while the group holds
- * the rest of an earlier copy.
+ * The group prepares to receive a shard from another group, under the epoch that the shard will have here. Refused while the group
+ * holds the rest of an earlier copy.
  */
 export interface ReceiveShardCommand extends NewShard {
   readonly kind: 'receive-shard';

@@ -8,7 +8,7 @@ import {
 import { readVote, type Vote, writeVote } from '../transactions/vote.ts';
 
 /**
- * What applying a command answers. It always has the group's session time, from which routers reckon deadlines.
+ * The result of applying a command. It always has the group's session time, from which routers compute deadlines.
  * - `done`: for a write, `outcome` is there, and for a batch `members`.
  * - `wrong-shard`: the group does not serve the shard under this epoch, and the sender needs a newer map (S2).
  * - `expired`: the deadline is past, or so far ahead that the session could be forgotten before it. Nothing was done.

@@ -19,8 +19,8 @@ import { FORGOTTEN, REFUSED, type Vote } from '../transactions/vote.ts';
 import { type CommandKind, refused, voted } from './command-kind.ts';
 
 /**
- * Brings items of many transactions nearer to their end (T2, T3). Any node may send it, and repeating it does no harm. The result has a
- * vote for each step of the kind `refuse`.
+ * Advances the resolution of items of many transactions (T2, T3). Any node may send it, and it is idempotent. The result has a vote
+ * for each step of the kind `refuse`.
  */
 export interface SettleCommand {
   readonly kind: 'settle';
@@ -75,7 +75,7 @@ export const settle: CommandKind<SettleCommand> = {
   apply({ steps, floors }, group, state) {
     const { ledger, sessions } = group;
     const shards = steps.map(({ place }) => group.shards.voting(place));
-    // Only the group that has an item may speak for it: that another one has no lock confirms nothing (T2).
+    // Only the group that owns an item may confirm a step for it. The absence of a lock in another group proves nothing (T2).
     if (shards.includes(undefined)) return refused(group);
     for (const floor of floors) ledger.raise(floor, sessions.time);
     const writes: Write[] = [];

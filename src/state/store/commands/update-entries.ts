@@ -21,7 +21,7 @@ import { readShardEpoch, type ShardEpoch, writeShardEpoch } from './shard-epoch.
 export interface IndexEntry {
   /** The storage key of the entry. */
   readonly key: Uint8Array;
-  /** The version of the item by which the entry is there, or by which it is gone. */
+  /** The version of the item that wrote or removed the entry. */
   readonly version: number;
   /** Undefined: the entry is removed. It is sent as JSON until the cluster has `compact-changes`. */
   readonly item: StoredItem | undefined;

@@ -6,7 +6,7 @@ import { tombstoneKey } from '../regions/tombstones.ts';
 import { decodeCommand, readsRanges } from './envelope.ts';
 import { type DataCommand, kindOf } from './kinds.ts';
 
-// What commands will read, so that it can be fetched from the disk first (E12). It has no influence on what they do.
+// Predicts the keys that commands will read, so that they can be prefetched (E12). This does not affect their results.
 
 /** The steps of splits and recounts end after fewer bytes. A purge reads only keys, but its flush reads the values. */
 const RANGE_BYTES = 4 * 1024 * 1024;

@@ -27,7 +27,7 @@ export const BATCH_BYTES_MAX = 64 * 1024;
 const MEMBERS_MAX = 25;
 
 export interface BatchMember {
-  /** Its place in the client's request, from which its retry token follows. */
+  /** Its position in the client's request, from which its retry token follows. */
   readonly position: number;
   /** Storage key (item/key.ts). */
   readonly key: Uint8Array;

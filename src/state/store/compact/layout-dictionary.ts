@@ -27,7 +27,10 @@ const ASSURED_BYTES = 4 * 1024;
 const NAME_BYTES_MAX = 128;
 const NAME_ENTRY_BYTES = 16;
 const TABLE_NAME_BYTES_MAX = 32 * 1024;
-/** Names within maps may be data, such as ids. They get only this part of a table's room, so that later attributes still find some. */
+/**
+ * Names within maps may be data, such as ids. They get only this fraction of a table's budget, which leaves space for later
+ * attributes.
+ */
 const NESTED_SHARE = 3 / 4;
 
 interface TableLayouts {

@@ -10,7 +10,7 @@ export interface ExpiringShard {
   readonly settings: ShardSettings;
 }
 
-/** What a replica knows of the entries of one setting. */
+/** A replica's in-memory schedule for the entries of one setting. */
 export interface ExpirySchedule {
   readonly id: number;
   readonly table: number;
@@ -95,7 +95,7 @@ export class ExpiryIndex {
     return next;
   }
 
-  /** The leader has to look at the setting's entries from this second on, as soon as it has come. */
+  /** Schedules the leader to scan the setting's entries from this second on, once that second arrives. */
   wake({ id, table }: Pick<ExpirySchedule, 'id' | 'table'>, second: number): void {
     this.#lowered(id, table, second);
   }

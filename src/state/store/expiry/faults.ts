@@ -6,8 +6,8 @@ import type { Query } from '../queries/query.ts';
 import { entriesFromSetting, entryIn, entryOf } from './entries.ts';
 
 /**
- * Compares the expiry index of a group with its items at once, and returns what is wrong, in words (X3). The group must be at rest: entries
- * that a backfill has yet to write count as missing, and those of an earlier setting as left over.
+ * Compares the expiry index of a group with its items at once, and returns descriptions of the inconsistencies (X3). The group must
+ * be at rest: entries that a backfill has yet to write count as missing, and those of an earlier setting as left over.
  */
 export const expiryFaults: Query<readonly string[]> = ({ shards, layouts }, state) => {
   const faults: string[] = [];

@@ -30,7 +30,7 @@ type Size = { -readonly [Member in keyof OutboxSize]: number };
 interface Change {
   readonly item: ChangedItem;
   readonly version: number;
-  /** The session time at which it came, or at which this replica was opened. */
+  /** The session time at which the change arrived, or at which this replica was opened. */
   readonly since: number;
   /** Counts the changes in the order in which they came to this replica. */
   readonly number: number;
@@ -52,7 +52,7 @@ interface TableOutbox {
   delivered: number;
 }
 
-/** The part of the outbox that changes nothing. */
+/** The read-only interface of the outbox. */
 export type OutboxView = Pick<
   IndexOutbox,
   'size' | 'sizeOf' | 'itemsOf' | 'deliveredOf' | 'tables' | 'since' | 'isAwaited'

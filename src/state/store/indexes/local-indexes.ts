@@ -50,8 +50,8 @@ export function itemIn(value: Uint8Array, layouts: Layouts): Item {
 }
 
 /**
- * Compares the entries and the sizes of a shard's indexes with its items. `range` gives the engine's keys of the shard in a table or an index. Returns
- * what is wrong, in words.
+ * Compares the entries and the sizes of a shard's indexes with its items. `range` gives the engine's keys of the shard in a table or
+ * an index. Returns descriptions of the inconsistencies.
  */
 export function indexFaults(
   { id: shard, table, settings: { localIndexes }, indexSizes }: Indexed,

@@ -41,7 +41,7 @@ export function* blocksAfter(
   if (tail) yield tail;
 }
 
-/** What {@link blocksAfter} will read for this many bytes (E12). */
+/** The range that {@link blocksAfter} will read for this many bytes (E12). */
 export function wantedAfter(id: SegmentId, position: number, bytes: number): WantedRange {
   return { ...journalBlocksAfter(id, position), keys: BLOCKS_MAX, bytes };
 }

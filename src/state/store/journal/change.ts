@@ -2,7 +2,7 @@ import type { StoredItem } from '../../item/index.ts';
 import type { StreamSettings } from '../shards/settings.ts';
 import type { Change } from './record.ts';
 
-/** What a stream keeps of a write. */
+/** Builds the stream record of a write. */
 export function changeFor(
   { hasOldImages, hasNewImages }: StreamSettings,
   { key, version, isByService }: Pick<Change, 'key' | 'version' | 'isByService'>,

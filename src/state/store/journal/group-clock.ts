@@ -2,11 +2,11 @@ import type { ByteReader, ByteWriter } from '../../../base/bytes/index.ts';
 import { CLOCK_ERROR_MS, CLOCK_SKEW_MS, fromMs } from '../../../base/ports/index.ts';
 
 /**
- * The time of day as the entries of a group have brought it, and the hybrid clock that orders the changes of archived tables (P5). Times are
+ * The time of day carried by the entries of a group, and the hybrid clock that orders the changes of archived tables (P5). Times are
  * in milliseconds since the Unix epoch, and timestamps in microseconds.
  */
 export class GroupClock {
-  /** Whether the group has the level at which it recovers from wrong clocks. Below it, every time is believed. */
+  /** Whether the group has the level at which it recovers from wrong clocks. Below it, every time is trusted. */
   readonly #distrusts: () => boolean;
   #time = 0;
   #isCertain = true;
@@ -95,7 +95,10 @@ export class GroupClock {
     this.#misdated = 0;
   }
 
-  /** The numbers that only level 5 has. There are none while they have their first values, so that lower levels store what they did. */
+  /**
+   * The fields that were added at level 5. They are omitted while they have their initial values, so that the format of lower levels
+   * is unchanged.
+   */
   get doubts(): readonly number[] {
     const hasNone = this.#isCertain && this.#misdated === 0 && this.#passed === 0;
     return hasNone ? [] : [Number(this.#isCertain), this.#misdated, this.#passed];

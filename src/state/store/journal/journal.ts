@@ -96,7 +96,7 @@ export class Journal {
     return this.#trimmedTime;
   }
 
-  /** The numbers that stand for the journal in the group's digest (S3). */
+  /** The numbers that represent the journal in the group's digest (S3). */
   get sums(): readonly number[] {
     return [
       this.time,

@@ -25,7 +25,7 @@ export interface JournalRecord<Image = Uint8Array> {
   readonly version: number;
   readonly existed: boolean;
   readonly exists: boolean;
-  /** The database has made the change, and no client. */
+  /** Whether the database itself made the change, rather than a client. */
   readonly isByService: boolean;
   /** The size of the images by DynamoDB's rules, in bytes. */
   readonly size: number;
@@ -43,7 +43,7 @@ const BY_SERVICE = 4;
 const COMPACT_OLD = 8;
 const COMPACT_NEW = 16;
 const COMPACT = COMPACT_OLD | COMPACT_NEW;
-/** The record spells out a layout, to which later ones may refer. */
+/** The record contains a layout inline, to which later ones may refer. */
 const HAS_LAYOUT = 32;
 
 const NO_IMAGE = new Uint8Array(0);
@@ -98,7 +98,7 @@ function readJson(reader: ByteReader): Uint8Array | undefined {
   return reader.skip(0) ? undefined : reader.bytes();
 }
 
-/** `readImage` is told whether the flags announce the image. */
+/** `readImage` is passed whether the flags mark the image as present. */
 function readRecord<Image>(
   all: ByteReader,
   readImage: (reader: ByteReader, isAnnounced: boolean) => Image | undefined,
@@ -128,7 +128,7 @@ function readCompact(block: Uint8Array, { start }: RecordPlace, earlier: Earlier
   );
 }
 
-/** The layouts that the first records of a block spell out. They are views. */
+/** The layouts that the first records of a block contain inline. They are views. */
 export function layoutsIn(block: Uint8Array, places: readonly RecordPlace[]): EarlierLayouts {
   const earlier = new EarlierLayouts();
   for (const place of places) if (place.flags & HAS_LAYOUT) readCompact(block, place, earlier);

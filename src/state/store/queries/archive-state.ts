@@ -7,7 +7,7 @@ import { consumerOf, readSegmentId, writeSegmentId } from '../journal/segment.ts
 import type { Query, QueryKind } from './query.ts';
 import { lowestPrepared } from './resolved.ts';
 
-/** Asks how far the archived tables of a group are complete, and which records they have in its journal. */
+/** Requests the resolved timestamps of a group's archived tables, and their records in its journal. */
 export interface ArchiveStateRequest {
   readonly kind: 'archive-state';
   readonly group: number;

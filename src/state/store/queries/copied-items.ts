@@ -15,7 +15,7 @@ export type CopyView = { readonly cut: number } | { readonly archive: number };
 export interface CopiedSlice {
   /** In the order of their storage keys. The bytes are copies. */
   readonly items: readonly (StoredItem & { readonly key: Uint8Array })[];
-  /** The storage key from which to go on. Undefined at the end of the shard. */
+  /** The storage key at which to resume. Undefined at the end of the shard. */
   readonly next: Uint8Array | undefined;
   /** No item has a change with a higher timestamp. */
   readonly stamp: number;
@@ -107,7 +107,7 @@ export interface FoundImages {
   readonly space: number;
   /** Storage keys of that space, perhaps none. */
   readonly keys: readonly Uint8Array[];
-  /** The storage key from which to go on. */
+  /** The storage key at which to resume. */
   readonly next: Uint8Array;
 }
 

@@ -36,9 +36,9 @@ export interface DueEntries {
   readonly bytes: number;
   /** Where the next slice begins. Undefined: there are no more entries that are due. */
   readonly next: ExpiryPlace | undefined;
-  /** The first second of the entries that were passed over or are not due yet. Infinity: there are none. */
+  /** The first second of the entries that were skipped or are not due yet. Infinity: there are none. */
   readonly left: number;
-  /** Whether an item was passed over because it is locked. */
+  /** Whether an item was skipped because it is locked. */
   readonly isAnyLocked: boolean;
 }
 

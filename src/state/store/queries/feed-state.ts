@@ -12,7 +12,7 @@ import {
 import type { Query, QueryKind } from './query.ts';
 import { lowestPrepared } from './resolved.ts';
 
-/** Asks how far the shards of global tables in a group are closed, and how far their feeds are confirmed. */
+/** Requests the closed timestamps of a group's global table shards, and the acknowledged positions of their feeds. */
 export interface FeedStateRequest {
   readonly kind: 'feed-state';
   readonly group: number;

@@ -34,7 +34,7 @@ type Listed = (typeof KINDS)[number];
 export type QueryRequest = ReturnType<Listed['read']>;
 export type QueryReply = ReturnType<Listed['reply']['read']>;
 
-/** Each kind is given requests of its own kind only, which the type of a table cannot say. */
+/** Each kind is given requests of its own kind only, which the type of a table cannot express. */
 export type AnyQueryKind = QueryKind<QueryRequest, QueryReply>;
 
 export const QUERY_KINDS = KINDS as readonly unknown[] as readonly AnyQueryKind[];

@@ -28,7 +28,7 @@ const SLICE_BYTES = 128 * 1024;
 /** A slice also ends after this much work of a filter (item/work.ts). */
 const SLICE_STEPS = 1024 * 1024;
 const FIRST_FETCHED_ITEMS = 16;
-/** To pass a deleted key costs a tenth of an item, or less. */
+/** Skipping a deleted key costs at most a tenth as much as reading an item. */
 const DELETED_PER_ITEM = 10;
 /**
  * A page ends early after this many slices full of deleted keys. This is more than memtables have, unless they cannot be flushed, since many

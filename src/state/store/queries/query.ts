@@ -14,7 +14,7 @@ export interface Query<Result> {
 }
 
 /**
- * Says what the next call of a query will read, so that it can be fetched from the disk first (E12). Each list is fetched before the next
+ * Lists the keys that the next call of a query will read, so that it can be prefetched (E12). Each list is fetched before the next
  * one is asked for, so that a list may depend on reading what the one before has named. No cursor may be open in between.
  */
 export type Ahead = (group: GroupState, state: Reader) => Iterable<readonly Wanted[]>;

@@ -8,7 +8,7 @@ import {
 } from '../indexes/pending-changes.ts';
 import { type Query, type QueryKind, WRONG_SHARD } from './query.ts';
 
-/** Asks for what global indexes have yet to apply of a shard that the group has fenced: some changes after the one with this id. */
+/** Requests the pending index changes of a shard that the group has fenced: some changes after the one with this id. */
 export interface ChangesRequest {
   readonly kind: 'changes';
   readonly group: number;
@@ -20,7 +20,7 @@ export interface ChangesRequest {
   readonly bytesMax: number;
 }
 
-/** Without any change, there are no more. */
+/** An empty reply means that there are no more changes. */
 export interface ChangesReply {
   readonly kind: 'changes';
   readonly changes: readonly StoredChange[];

@@ -31,8 +31,8 @@ export interface PartReply {
 }
 
 /**
- * Undefined: the group does not log the shard's changes under this epoch. `begin-anew`: the log was cut, and no longer has all changes that
- * the other group needs to go on at the cursor.
+ * Undefined: the group does not log the shard's changes under this epoch. `begin-anew`: the log was truncated, and no longer has all
+ * changes that the other group needs to resume at the cursor.
  */
 export function partOf(
   id: number,

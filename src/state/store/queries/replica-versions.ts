@@ -18,7 +18,7 @@ import { type Ahead, type Query, withAhead } from './query.ts';
 export interface VersionSlice {
   /** In the order of their storage keys. The bytes are copies. */
   readonly changes: readonly ReplicatedChange[];
-  /** The storage key from which to go on. Undefined at the end of the shard. */
+  /** The storage key at which to resume. Undefined at the end of the shard. */
   readonly next: Uint8Array | undefined;
   /** The size of what was read. */
   readonly bytes: number;
@@ -86,7 +86,7 @@ export function versionsAhead(id: number, first: Uint8Array): Ahead {
 }
 
 export interface TombstoneSlice extends VersionSlice {
-  /** The number of those that were passed over, since they are still needed. */
+  /** The number of tombstones that were skipped because they are still needed. */
   readonly kept: number;
   /** The deferred expiries among them. */
   readonly deferred: readonly ReplicatedChange[];

@@ -48,7 +48,7 @@ export function countJsonItems(id: number): Query<number> {
   };
 }
 
-/** Compares the local indexes of a shard with its items at once, and returns what is wrong, in words (I7). */
+/** Compares the local indexes of a shard with its items at once, and returns descriptions of the inconsistencies (I7). */
 export function localIndexFaults(id: number): Query<readonly string[]> {
   return ({ shards, layouts }, state) => {
     const shard = shards.get(id);

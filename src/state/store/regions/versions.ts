@@ -3,7 +3,7 @@ import type { Timestamp } from '../../../base/ports/index.ts';
 import { readList, type StoredItem } from '../../item/index.ts';
 import { decodeStoredValue, type Layouts, stampIn } from '../stored-value.ts';
 
-/** What a key of a global table holds: an item, or the tombstone of one. Timestamps are in microseconds since the Unix epoch. */
+/** The version of a key in a global table: an item or a tombstone. Timestamps are in microseconds since the Unix epoch. */
 export interface Version {
   readonly timestamp: Timestamp;
   /**

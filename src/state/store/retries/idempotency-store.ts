@@ -30,11 +30,11 @@ interface Rules {
   /** A response is remembered for at least this long after its command took effect, or after the last attempt that got it again. */
   readonly windowMs: number;
   /**
-   * Answers are forgotten by the generation, which has the responses of `units` times {@link UNIT_MS}. A response may therefore stay that much
-   * longer.
+   * Responses expire a generation at a time, and a generation spans `units` times {@link UNIT_MS}. A response may therefore stay
+   * that much longer.
    */
   readonly units: number;
-  /** Above this size in memory, answers are forgotten earlier, though never within `windowMinMs`. */
+  /** Above this size in memory, responses are evicted earlier, though never within `windowMinMs`. */
   readonly bytesMax: number;
   readonly windowMinMs: number;
   /** A generation of this size in memory ends early, so that `bytesMax` removes only a part of all responses at a time. */
@@ -86,8 +86,8 @@ interface Found {
  * Remembers the responses of the last minutes by retry token. A request that an SDK sends again, through any router, therefore changes
  * nothing and gets its first response (S1).
  *
- * New answers go into the newest generation until its time is over. A generation is forgotten as a whole when its last response is past the
- * window. This depends on the time in the entries alone, so that it happens at the same entry on every replica (G20).
+ * New responses go into the newest generation until its time is over. A generation is forgotten as a whole when its last response is
+ * past the window. This depends on the time in the entries alone, so that it happens at the same entry on every replica (G20).
  *
  * The responses are in the engine, in blocks that are written when they are full. Memory has an index and the blocks that are not full, which
  * `cacheWrites` writes. It compares them with what the engine has, so that nothing special is needed after a failed flush, after a
@@ -161,8 +161,8 @@ export class IdempotencyStore {
   }
 
   /**
-   * The outcome that an attempt gets again, as a copy. Undefined: the attempt is to be evaluated. A first attempt always is, unless a later
-   * attempt was faster.
+   * A copy of the stored outcome to replay for an attempt, or undefined if the attempt must be evaluated. A first attempt is always
+   * evaluated, unless a later attempt has overtaken it.
    */
   again(
     token: RetryToken,
@@ -234,7 +234,10 @@ export class IdempotencyStore {
     this.#add(entry, writes, (last & WITHOUT_KIND) | (isFirst ? LEFT_BY_FIRST : 0));
   }
 
-  /** Takes in answers of another group, except those that are known here. Answers that come together must be passed together. */
+  /**
+   * Adopts responses from another group, except those already stored here. Responses that arrive together must be passed in one
+   * call.
+   */
   adopt(entries: readonly RetryEntry[], state: Reader, writes: Write[]): void {
     // All are looked for first, because remembering one may close a block, which is not in the state before this entry is applied.
     const found = this.#findEach(entries, state, 0xff);
@@ -280,7 +283,7 @@ export class IdempotencyStore {
     let generation = this.#generations.at(-1);
     if (!generation || this.#isOver(generation)) {
       const number = Math.floor(this.#time / UNIT_MS);
-      // The new one gets room for as many answers as the one before, because growing the index takes time.
+      // The new generation is sized for as many responses as the previous one, because growing the index is slow.
       generation = new RetryGeneration(
         number,
         this.#kind.keys,

@@ -70,7 +70,7 @@ export class RetryGeneration {
     this.#slots = new Uint32Array(2 * slots);
   }
 
-  /** Throws MalformedError when the state does not have what it should. */
+  /** Throws MalformedError when the state is incomplete. */
   static restore(
     ends: GenerationEnds,
     keys: RetryKeys,

@@ -12,7 +12,7 @@ export interface ClientAttempt {
   readonly token: RetryToken;
   /** The client says that this is its first attempt. If the token is known already, it belongs to another request. */
   readonly isFirst: boolean;
-  /** Set instead of `isFirst` for a signed request, which may be a recording (A8). It is in no command. */
+  /** Set instead of `isFirst` for a signed request, which may be a replay (A8). It is in no command. */
   readonly isFirstOrReplay?: true;
   /** The client says that it has sent the call before, so that an earlier attempt may arrive later (S8). Only set from level 6 on. */
   readonly isRetry?: true;

@@ -65,8 +65,8 @@ export type RepeatCheck =
 /**
  * Remembers the responses of commands that a router may send again, so that each command takes effect once (S1; Raft thesis §6.3).
  *
- * Every command says which answers its router has, so that a session holds no others. The time comes with the entries, so that all replicas
- * forget the same sessions at the same entry (G20).
+ * Every command acknowledges the responses that its router has received, so that a session holds no others. The time comes with the
+ * entries, so that all replicas forget the same sessions at the same entry (G20).
  */
 export class Sessions {
   readonly #sessions = new Map<number, Session>();
@@ -134,7 +134,7 @@ export class Sessions {
    */
   admit(tag: SessionTag, otherBytes = 0): RepeatCheck {
     const session = this.#sessions.get(tag.router);
-    // This comes before the deadline, because a command that took effect is never called expired.
+    // This precedes the deadline check, because a command that took effect must never be reported as expired.
     const answer = session?.answers.get(tag.sequence);
     if (answer) return { kind: 'repeated', answer: answer.result };
     if (!this.isInTime(tag.deadline)) return { kind: 'expired' };

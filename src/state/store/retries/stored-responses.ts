@@ -5,7 +5,7 @@ const SWEPT_BYTES_MIN = 64 * 1024;
 
 /** The responses that a group keeps for one table so that writes take effect once (S1), in bytes. Small responses are left out. */
 export interface TableResponses {
-  /** In memory, until their routers have said that they received them. */
+  /** In memory, until their routers have acknowledged them. */
   readonly unreleasedBytes: number;
   /** On disk, for as long as an SDK may retry. */
   readonly retainedBytes: number;

@@ -127,7 +127,7 @@ export function takeItems(
   });
 }
 
-/** Returns where to go on; undefined: all items were read. */
+/** Returns the key at which to resume, or undefined if all items were read. */
 function copyItems(
   { ranges, state }: CopySource,
   first: Uint8Array,
@@ -158,8 +158,8 @@ function copyRange(range: Range, state: Reader, copied: CopiedItems): Uint8Array
 }
 
 /**
- * Copies the changed items as they are now. A change is skipped if its item changes again a little later, so that an item that changes
- * all the time travels once for many changes (C12). Returns the sequence of the last change that was dealt with.
+ * Copies the changed items as they are now. A change is skipped if its item changes again a little later, so that an item that
+ * changes all the time is sent once for many changes (C12). Returns the sequence of the last change that was dealt with.
  */
 function copyChanges(
   source: CopySource,
@@ -237,7 +237,7 @@ class CopiedItems {
     return this.#read >= PART_ITEMS || this.#part.isFull;
   }
 
-  /** Throws if the value's checksum does not match, so that damage does not travel. */
+  /** Throws if the value's checksum does not match, so that corruption does not propagate. */
   add(key: Uint8Array, stored: Uint8Array | undefined): void {
     const value = stored && selfContained(stored, this.#layouts);
     this.#read++;

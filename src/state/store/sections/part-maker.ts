@@ -4,8 +4,8 @@ import { type MoveCursor, type Pieces, SECTION_LIST, type SectionName } from './
 import type { ShardPart } from './shard-part.ts';
 
 /**
- * A full part takes small pieces up to this share of its size. Otherwise one large item that changes all the time would fill each part,
- * and the responses to its writes would never travel (C12).
+ * A full part takes small pieces up to this share of its size. Otherwise one large item that changes all the time would fill each
+ * part, and the responses to its writes would never be sent (C12).
  */
 const SLACK = 1 / 8;
 

@@ -13,8 +13,8 @@ import type { Ledger } from '../transactions/ledger.ts';
  * One kind of state that a shard holds. Moves and purges treat all kinds alike, one section after the other in the order of the table in
  * `sections.ts` (K1). A new kind is a file in this folder and a line in that table.
  *
- * A `Place` says how far a section was read, and a `Piece` is what travels of it. Splits and merges have nothing to do, because the state
- * of every section is found by table and hash.
+ * A `Place` says how far a section was read, and a `Piece` is its unit of transfer. Splits and merges have nothing to do, because
+ * the state of every section is found by table and hash.
  */
 export interface ShardSection<Place, Piece> {
   /** The place before everything. */
@@ -35,7 +35,7 @@ export interface ShardSection<Place, Piece> {
 
   /** Puts pieces into the part from the place on, until everything was read or the part is full. */
   copy(source: CopySource, place: Place, part: PartRoom<Piece>): Copied<Place>;
-  /** Takes in the pieces of one part. Adds the writes that this needs. */
+  /** Applies the pieces of one part. Adds the writes that this needs. */
   take(pieces: readonly Piece[], target: TakeTarget): void;
   /** Adds the writes that delete what is there from the place on, and returns the next place. Without this method the state expires. */
   purge?(target: PurgeTarget, place: Place): Place;

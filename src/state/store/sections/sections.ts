@@ -29,7 +29,7 @@ export type Pieces = {
   readonly [Name in SectionName]: readonly PieceOf<(typeof SECTIONS)[Name]>[];
 };
 
-/** Each section is given its own places and pieces only, which the type of a list cannot say. */
+/** Each section is given its own places and pieces only, which the type of a list cannot express. */
 type AnySection = ShardSection<unknown, unknown>;
 
 export const SECTION_LIST = Object.entries(SECTIONS) as unknown as readonly (readonly [

@@ -19,9 +19,10 @@ import {
 } from './sections.ts';
 
 /**
- * A part of a shard that moves from one group to another (C3). The group that serves the shard makes the parts, and the other group takes
- * them in as entries of its log, one after the other. Each part says where the next one begins, so that new leaders of both groups can go
- * on anywhere. An item that is in a part twice, or again in a later part, does no harm, because the newest value comes last.
+ * A part of a shard that moves from one group to another (C3). The group that serves the shard makes the parts, and the other group
+ * applies them as entries of its log, one after the other. Each part says where the next one begins, so that new leaders of both
+ * groups can resume anywhere. An item that is in a part twice, or again in a later part, does no harm, because the newest value
+ * comes last.
  */
 export interface ShardPart {
   readonly pieces: Pieces;
@@ -36,7 +37,7 @@ export interface ShardEnd extends Readonly<Contents> {
   readonly sequence: number;
   /** The other group takes them over if they are newer than its own, because it continues what they say (K2). */
   readonly settings: ShardSettings;
-  /** Set if the shard has cuts or is archived. The other group's timestamps go on above that of this one. */
+  /** Set if the shard has cuts or is archived. The other group's timestamps continue above that of this one. */
   readonly backups?: { readonly cuts: readonly Cut[]; readonly stamp: number } | undefined;
 }
 

@@ -3,8 +3,8 @@ import type { Write } from '../../../storage/engine/index.ts';
 import { changeKey } from '../keys.ts';
 
 /**
- * Who reads the changes of a shard, each with the sequence up to which it needs none of them any more. Undefined: there is no such reader.
- * Changes are logged while there is a reader.
+ * The readers of a shard's changes, each with the sequence up to which it needs none of them any more. Undefined: there is no such
+ * reader. Changes are logged while there is a reader.
  */
 export interface ChangeReaders {
   /** The group that fetches the shard (C3). */
@@ -20,7 +20,7 @@ interface LoggedShard {
   readonly readers: ChangeReaders;
 }
 
-/** The length at which the log of a shard is cut: the larger one of `min` and `perItem` for each of its items. */
+/** The length at which the log of a shard is truncated: the larger one of `min` and `perItem` for each of its items. */
 export interface ChangeLogLimits {
   readonly min: number;
   readonly perItem: number;

@@ -14,7 +14,7 @@ import {
   type VectorSettings,
 } from '../../item/index.ts';
 
-/** What a shard has to know to record the changes of its items for a stream. */
+/** The settings that a shard needs to record its changes for a stream. */
 export interface StreamSettings {
   /** The id of the stream in the map. */
   readonly id: number;
@@ -29,7 +29,7 @@ export interface ExpirySettings {
   readonly attribute: string;
 }
 
-/** What a shard of a global table knows of its replicas. A table keeps these settings when it has lost them all. */
+/** The replication settings of a global table's shard. A table keeps them after its last peer is gone. */
 export interface ReplicationSettings {
   /** One for each other replica. The shard takes changes only from those. */
   readonly feeds: readonly number[];
@@ -121,10 +121,13 @@ const FIELDS: {
   },
 };
 
-/** Each field is given its own values only, which the type of a list cannot say. */
+/** Each field is given its own values only, which the type of a list cannot express. */
 const FIELD_LIST = Object.entries(FIELDS) as [keyof TaggedSettings, Field<unknown>][];
 
-/** Tagged fields follow this byte. It stands where builds before level 4 have the number of local indexes, which is at most 5. */
+/**
+ * Tagged fields follow this byte. It occupies the position where builds before level 4 have the number of local indexes, which is at
+ * most 5.
+ */
 const TAGGED = 0x7f;
 
 export function hasTaggedSettings(settings: TaggedSettings): boolean {
@@ -189,7 +192,10 @@ export function readSettings(reader: ByteReader): ShardSettings {
   };
 }
 
-/** The settings of a vector index follow this byte. It stands where other indexes have the length of their partition key. */
+/**
+ * The settings of a vector index follow this byte. It occupies the position where other indexes have the length of their partition
+ * key.
+ */
 const VECTOR = 0x7f;
 
 function writeIndexes(writer: ByteWriter, indexes: readonly SecondaryIndex[]): void {

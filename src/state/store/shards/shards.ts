@@ -61,7 +61,7 @@ export interface Shard extends Contents {
   cuts: readonly Cut[];
 }
 
-/** What a part of a shard holds. */
+/** The counts of a part of a shard. */
 export interface Counts extends Contents {
   readonly indexSizes: IndexSizes | undefined;
 }
@@ -80,7 +80,7 @@ export interface LowerPart extends Contents {
  * - `serving`
  * - `fenced`: the group has all of the shard and serves it no longer, while another group fetches the rest (C3).
  * - `receiving`: the shard is moving to this group.
- * - `closing`: the table is being deleted, and the group only brings the transactions on the shard to their end (T9).
+ * - `closing`: the table is being deleted, and the group only resolves the transactions on the shard (T9).
  * - `purging`: the group deletes the items.
  * - `reclaiming`: a recovery has made the shard of items that the group has. They are counted before it is served (C10).
  */
@@ -252,7 +252,7 @@ export class Shards {
     return undefined;
   }
 
-  /** The shard of this place, if this group is the one that answers for transactions on it (T2). */
+  /** The shard of this place, if this group is responsible for transactions on it (T2). */
   voting(place: StoragePlace): Shard | undefined {
     const shard = this.at(place);
     return shard?.state === 'serving' || shard?.state === 'closing' ? shard : undefined;

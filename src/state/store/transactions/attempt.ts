@@ -24,7 +24,7 @@ export interface AttemptId {
   readonly sequence: number;
 }
 
-/** Everything that a node needs to bring an attempt to its end without the router (T3). */
+/** Everything that a node needs to resolve an attempt without the router (T3). */
 export interface Attempt extends AttemptId {
   /** The logical time at which the transaction began. All of its attempts have the same, and lower ones go first (T6). */
   readonly age: number;

@@ -61,8 +61,8 @@ export function evaluateTogether(items: readonly Candidate[], group: GroupState)
 }
 
 /**
- * Finds the vote of each item by itself. A vote that cancels the client's call is remembered for the call, so that no other attempt of the
- * call commits after the client was told so (T7).
+ * Finds the vote of each item by itself. A vote that cancels the client's call is remembered for the call, so that no other attempt
+ * of the call commits after the client has seen the cancellation (T7).
  */
 export function ballot(
   items: readonly Candidate[],

@@ -15,7 +15,7 @@ export interface CommittedItem {
   readonly token: RequestToken | undefined;
 }
 
-/** Lets the action on one item take effect, and remembers its token (T7). */
+/** Applies the action to one item, and remembers its token (T7). */
 export function commitItem(
   item: CommittedItem,
   group: GroupState,

@@ -16,8 +16,8 @@ import {
 } from './record.ts';
 
 /**
- * The floor of a router is kept for this long after it rose last, in milliseconds of session time. A router gives an attempt up after
- * seconds, so that only one that stood still for a week without any of its clocks showing it could outlive its floor.
+ * The floor of a router is kept for this long after it rose last, in milliseconds of session time. A router abandons an attempt
+ * after seconds, so that only one that was frozen for a week without any of its clocks showing it could outlive its floor.
  */
 const FLOOR_LIFE_MS = 7 * 24 * 3_600_000;
 
@@ -34,7 +34,7 @@ export interface KeptFloor extends LowWatermark {
   readonly lifeMs: number;
 }
 
-/** The part of the ledger that changes nothing. */
+/** The read-only interface of the ledger. */
 export type LedgerView = Pick<
   Ledger,
   'find' | 'isOver' | 'holder' | 'locks' | 'lockCount' | 'records' | 'onChange'

@@ -20,9 +20,9 @@ const ERROR_NORM = 4;
 const SQUARED_NORM = 5;
 const ROW_STATS = 6;
 
-/** Bounds are widened by this part of the norms. It exceeds what doubles lose in sums of 4,096 terms. */
+/** Bounds are widened by this fraction of the norms. It exceeds the rounding error of doubles in sums of 4,096 terms. */
 const SLACK = 1e-9;
-/** Each of the two norms whose product bounds q·e is widened by this part. */
+/** Each of the two norms whose product bounds q·e is widened by this fraction. */
 const NORM_SLACK = Math.sqrt(SLACK);
 const FLOAT_MAX = (2 - 2 ** -23) * 2 ** 127;
 
@@ -53,7 +53,7 @@ export function centreOf(vectors: readonly Float64Array[], dimensions: number): 
   return centre;
 }
 
-/** What bounds need besides the kernel's results. */
+/** The statistics that the bounds need in addition to the kernel's results. */
 export interface CodeStats {
   /** The number of vectors, which is also the row of their centre. */
   readonly rows: number;

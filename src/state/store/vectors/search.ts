@@ -63,7 +63,7 @@ const SLICE_CANDIDATES = 32;
 const CODES_PER_UNIT = 8192;
 const ROWS_PER_UNIT = 64;
 const STEPS_PER_UNIT = 256;
-/** With more, candidates are scored before the scan goes on, which bounds their memory. */
+/** Above this number, candidates are scored before the scan continues, which bounds their memory. */
 const CANDIDATES_MAX = 4096;
 /** A larger block is read again instead of copied. Changes that bring long filter values would otherwise let it grow without limit. */
 const COPIED_BYTES_MAX = 2 * 1024 * 1024;
@@ -75,8 +75,9 @@ interface Candidate {
 }
 
 /**
- * Searches a range of one shard in slices. The codes of an entry bound its cost from both sides. An entry is passed over if `limit` others
- * are sure to be better, and the rest are scored from the engine at the end. Hits are therefore exact, whatever the cache holds.
+ * Searches a range of one shard in slices. The codes of an entry bound its cost from both sides. An entry is pruned if `limit`
+ * others are sure to be better, and the rest are scored from the engine at the end. Hits are therefore exact, whatever the cache
+ * holds.
  *
  * Entries may change between slices. Each key is visited once, and a hit has cost, filter values and attributes of one version.
  */
@@ -127,7 +128,7 @@ export class Search {
     this.#promised = new Lowest(limit);
   }
 
-  /** What the next slice reads from the engine. */
+  /** The keys that the next slice will read from the engine. */
   ahead(codes: ShardCodes): readonly Wanted[] {
     if (this.#isScoring) return this.#candidates.slice(-SLICE_CANDIDATES).map(({ key }) => key);
     const held = codes.from(this.#at);
@@ -317,7 +318,7 @@ export class Search {
 
   #finish(): SearchOutcome | 'more' {
     const { from, to, limit } = this.#operation;
-    // Entries were passed over for the sake of candidates that have changed since. The second pass scores each before it relies on it.
+    // Entries were pruned in favour of candidates that have changed since. The second pass scores each before it relies on it.
     if (this.#promised && this.#ranking.costMax > this.#promised.last) {
       this.#promised = undefined;
       this.#ranking = new Ranking(limit, this.#operation.bytesMax);
