@@ -57,6 +57,7 @@ export class NodePool {
   readonly #suspects = new Set<PoolMember>();
   #usable: readonly PoolMember[];
   #list: NodeList | undefined;
+  #listedUrls: ReadonlySet<string> = new Set();
   #refreshedAt = Number.NEGATIVE_INFINITY;
   #roundAt = Number.NEGATIVE_INFINITY;
   #roundTokens = ROUNDS.burst;
@@ -80,14 +81,16 @@ export class NodePool {
   /** Whether most nodes have recently been slow or down, which points to overload rather than to one sick node. */
   get isCongested(): boolean {
     const now = this.#options.timers.now();
-    const nodes = this.#usable.filter((member) => !member.isAlias);
+    const nodes = this.#usable.filter((member) => this.#countsAsNode(member));
     return 2 * nodes.filter((member) => now < member.probationEnd).length > nodes.length;
   }
 
   /** Must be called for each request. Probes all members in the background if that is due. */
   refresh(): void {
     const now = this.#options.timers.now();
-    const isTroubled = this.#usable.some((member) => now < member.probationEnd);
+    const isTroubled = this.#usable.some(
+      (member) => now < member.probationEnd && !this.#hasLeft(member),
+    );
     const interval = REFRESH_MS[isTroubled ? 'troubled' : this.#list ? 'usual' : 'unsupported'];
     if (now - this.#refreshedAt < interval) return;
     this.#refreshedAt = now;
@@ -100,7 +103,7 @@ export class NodePool {
     const ranked = this.#ranked(now).filter((member) => !isExcluded(member));
     const least = ranked[0]?.penalty(now);
     // Probation alone never concentrates the load on fewer than half of the nodes.
-    const half = ranked.filter((member) => !member.isAlias).length / 2;
+    const half = ranked.filter((member) => this.#countsAsNode(member)).length / 2;
     const best = ranked.filter((member, i) => {
       const penalty = member.penalty(now);
       return penalty === PENALTY.probation ? i < half : penalty === least;
@@ -124,6 +127,27 @@ export class NodePool {
     this.#suspects.clear();
   }
 
+  #countsAsNode(member: PoolMember): boolean {
+    return !member.isAlias && !this.#hasLeft(member);
+  }
+
+  /** A seed stays in the pool after its node was removed, but its failures then say nothing about the cluster. */
+  #hasLeft({ state, url, list }: PoolMember): boolean {
+    if (state !== 'down' || !this.#list) return false;
+    return (
+      !this.#listedUrls.has(url.href) && !this.#list.nodes.some(({ name }) => name === list?.node)
+    );
+  }
+
+  /** After a stall of this process, timers run before sockets are read. The second timer lets waiting responses in. */
+  #afterResponses(ms: number, callback: () => void): () => void {
+    const { timers } = this.#options;
+    let cancel = timers.after(ms, () => {
+      cancel = timers.after(2, callback);
+    });
+    return () => cancel();
+  }
+
   #ranked(now: number): PoolMember[] {
     const remaining = (member: PoolMember) => Math.max(0, member.probationEnd - now);
     return this.#usable.toSorted(
@@ -138,9 +162,8 @@ export class NodePool {
     const onResponse = () => {
       if (!isFirst) return;
       isFirst = false;
-      // After a stall of this process, timers run before sockets are read. The second timer lets waiting responses in.
       const after = (ms: number, judge: () => void) =>
-        timers.after(ms + 2 * (timers.now() - sentAt), () => timers.after(2, judge));
+        this.#afterResponses(ms + 2 * (timers.now() - sentAt), judge);
       after(slackMs, () => this.#failLateProbes(sentAt));
       if (suspects.length > 0)
         after(LAG.slackShare * slackMs, () => this.#avoidLagging(suspects, sentAt));
@@ -168,7 +191,7 @@ export class NodePool {
     const probe = { sentAt, isLate: false };
     member.probe = probe;
     const timeout = new AbortController();
-    const cancel = timers.after(slackMs + PROBE_TIMEOUT_MS, () => timeout.abort());
+    const cancel = this.#afterResponses(slackMs + PROBE_TIMEOUT_MS, () => timeout.abort());
     const url = new URL(member.url);
     url.pathname = url.pathname.replace(/\/?$/, NODES_PATH);
     const response = await get(url, timeout.signal).catch(() => undefined);
@@ -186,6 +209,8 @@ export class NodePool {
     const home = [...this.#members.values()].find((member) => member.isSeed && member.list);
     const cluster = (home?.list ?? this.#list)?.cluster;
     source.isReady = !list || isReadyIn(list, list.node);
+    // Without its name, no later list could correct what its peers have reported.
+    if (!list) source.isReadyForPeers = true;
     if (list && list.cluster === cluster) {
       // An unhealthy node may have a stale map, and mistakes its own broken links for failures of the others.
       const isReliable = source.isReady && source.state === 'up';
@@ -207,8 +232,9 @@ export class NodePool {
 
   #adopt(list: NodeList, protocol: string): void {
     this.#list = list;
-    if (this.#options.seedsOnly) return;
     const listed = new Set(list.nodes.flatMap(({ address }) => hrefOf(protocol, address) ?? []));
+    this.#listedUrls = listed;
+    if (this.#options.seedsOnly) return;
     for (const [href, { isSeed }] of this.#members)
       if (!isSeed && !listed.has(href)) this.#members.delete(href);
     const added = [...listed]

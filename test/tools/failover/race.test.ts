@@ -36,6 +36,7 @@ class ScriptedNode {
   cluster = 'ours';
   isDead = false;
   ready = true;
+  listsNodes = true;
   error: Error | undefined;
   /** The time of the network, which probes take too, and the further time of a request. */
   linkMs = () => 1;
@@ -56,6 +57,7 @@ class Scene {
   }
 
   async #reach({ hostname }: URL, signal?: AbortSignal): Promise<ScriptedNode> {
+    if (!(hostname in this.nodes)) throw REFUSED;
     const node = this.nodes[hostname as 'a'];
     await delay(node.linkMs(), signal);
     if (node.isDead) throw REFUSED;
@@ -64,7 +66,8 @@ class Scene {
 
   readonly get = async (url: URL, signal: AbortSignal) => {
     this.probes++;
-    const { cluster } = await this.#reach(url, signal);
+    const { cluster, listsNodes } = await this.#reach(url, signal);
+    if (!listsNodes) return { status: 404, text: '' };
     const nodes = NAMES.map((name) => ({
       name,
       address: `${name}:8000`,
@@ -168,6 +171,55 @@ test('a node with a CPU quota gets few calls, although its probes are never late
   await pass(1_000);
   await scene.load(30);
   expect(scene.count(/^a/)).toBe(10);
+});
+
+describe('seeds that have left the cluster', () => {
+  async function withRemovedSeeds(): Promise<Scene> {
+    const scene = new Scene(['a', 'x', 'y']);
+    await scene.load(30);
+    return scene;
+  }
+
+  test('do not delay a failover', async () => {
+    const scene = await withRemovedSeeds();
+    scene.nodes.a.linkMs = () => NEVER;
+    expect(await scene.load(100)).toBeLessThan(300);
+  });
+
+  test('do not keep a lagging node in use', async () => {
+    const scene = await withRemovedSeeds();
+    Object.assign(scene.nodes.a, { linkMs: () => 60, workMs: () => 200 });
+    await scene.load(300);
+    expect(scene.count(/^a/)).toBeLessThan(20);
+  });
+
+  test('do not cause more rounds of probes', async () => {
+    const scene = await withRemovedSeeds();
+    scene.probes = 0;
+    await scene.load(1_000);
+    expect(scene.probes).toBe(2 * 5);
+  });
+});
+
+test('a seed that is rolled back to a build without discovery returns to use', async () => {
+  const scene = new Scene(['a', 'b']);
+  scene.nodes.b.ready = false;
+  await scene.load(30);
+  await pass(5_000);
+  await scene.load(30);
+  Object.assign(scene.nodes.b, { ready: true, listsNodes: false, linkMs: () => 0 });
+  await pass(5_000);
+  await scene.load(31);
+  expect(scene.count(/^b/)).toBeGreaterThanOrEqual(10);
+});
+
+test('responses that are read right after the timeout, as after a stall of the client, mark no node as down', async () => {
+  const scene = new Scene([...NAMES]);
+  const { pool } = scene.routing;
+  for (const node of Object.values(scene.nodes)) node.linkMs = () => 2_101;
+  pool.refresh();
+  await pass(3_000);
+  expect(pool.members.map(({ state }) => state)).toEqual(['up', 'up', 'up']);
 });
 
 test('when all nodes are slow, at most 1 % of the calls get a copy, and probes stay few', async () => {
