@@ -42,7 +42,7 @@ export class PeerConnections implements Regions {
   readonly #options: PeerOptions;
   readonly #open = new Map<
     string,
-    { readonly settings: string; readonly endpoints: RegionEndpoints }
+    { readonly peer: PeerRegion; readonly endpoints: RegionEndpoints }
   >();
   readonly #timer: NodeJS.Timeout | undefined;
   #mistake: string | undefined;
@@ -64,15 +64,15 @@ export class PeerConnections implements Regions {
         'content-type': MESSAGE_TYPE,
         ...(isLarge && { 'content-encoding': 'gzip' }),
       };
-      const endpoints = this.#open.get(region)?.endpoints;
-      if (!endpoints) throw new RangeError(`${region} is not among the peers`);
-      const response = await endpoints.post({
+      const open = this.#open.get(region);
+      if (!open) throw new RangeError(`${region} is not among the peers`);
+      const response = await open.endpoints.post({
         path: REGIONS_PATH,
         headers,
         body,
         isIdempotent: true,
       });
-      return response.status === 200 ? response.body : failureIn(response);
+      return response.status === 200 ? response.body : failureIn(response, open.peer);
     } catch (error) {
       return {
         kind: 'unreachable',
@@ -105,7 +105,8 @@ export class PeerConnections implements Regions {
   #connect(peers: readonly PeerRegion[]): readonly string[] {
     const wanted = new Map(peers.map((peer) => [peer.region, peer]));
     const changed = [...new Set([...this.peers, ...wanted.keys()])].filter(
-      (region) => JSON.stringify(wanted.get(region)) !== this.#open.get(region)?.settings,
+      (region) =>
+        JSON.stringify(wanted.get(region)) !== JSON.stringify(this.#open.get(region)?.peer),
     );
     for (const region of changed) {
       this.#open.get(region)?.endpoints.retire();
@@ -116,8 +117,10 @@ export class PeerConnections implements Regions {
       );
       const peer = wanted.get(region);
       if (!peer) continue;
+      const emptyKey = emptyKeyText(peer);
+      if (emptyKey) this.#options.warn(`${emptyKey}, which a region with --auth refuses`);
       const endpoints = new RegionEndpoints(peer);
-      this.#open.set(region, { settings: JSON.stringify(peer), endpoints });
+      this.#open.set(region, { peer, endpoints });
       this.forwarders.set(region, endpoints.send);
     }
     this.peers = [...wanted.keys()];
@@ -125,7 +128,17 @@ export class PeerConnections implements Regions {
   }
 }
 
-function failureIn({ status, body }: Response): RegionFailure {
+/** An empty key usually comes from an unset variable in a template. It is accepted, since a region without `--auth` ignores it. */
+function emptyKeyText({ region, credentials }: PeerRegion): string | undefined {
+  const empty = [
+    ...(credentials?.accessKeyId === '' ? ['access-key-id'] : []),
+    ...(credentials?.secretAccessKey === '' ? ['secret-access-key'] : []),
+  ];
+  if (empty.length === 0) return undefined;
+  return `the file of --peers has an empty ${empty.join(' and ')} for ${region}`;
+}
+
+function failureIn({ status, body }: Response, peer: PeerRegion): RegionFailure {
   if (status === 404)
     return {
       kind: 'unreachable',
@@ -137,5 +150,5 @@ function failureIn({ status, body }: Response): RegionFailure {
   if (!REFUSALS.test(String(type))) return { kind: type ? 'busy' : 'unreachable', reason };
   const [, year, month, day, ...clock] = PEER_TIME.exec(reason) ?? [];
   const time = year && RealDate.parse(`${year}-${month}-${day}T${clock.join(':')}Z`);
-  return { kind: 'refused', reason, time: time || undefined };
+  return { kind: 'refused', reason: emptyKeyText(peer) ?? reason, time: time || undefined };
 }

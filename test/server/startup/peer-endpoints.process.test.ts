@@ -67,3 +67,26 @@ test('requests for a region that a reloaded file lacks are refused, not served l
     'eu is not among the peers',
   );
 });
+
+test.each([
+  ['access-key-id', { accessKeyId: '', secretAccessKey: 'secret' }],
+  ['secret-access-key', { accessKeyId: 'id', secretAccessKey: '' }],
+])('an empty %s is named in one warning, and in each refusal', async (setting, credentials) => {
+  const refusal = JSON.stringify({ __type: '#InvalidSignatureException', message: 'no match' });
+  const endpoints = [await serve((_, response) => response.writeHead(400).end(refusal))];
+  const regions = [{ region: 'eu', endpoints, credentials }];
+  const warnings: string[] = [];
+  const peers = new PeerConnections('us', regions, {
+    readPeers: () => regions,
+    notice() {},
+    warn: (message) => warnings.push(message),
+  });
+  onTestFinished(() => peers.close());
+  peers.reload();
+  const diagnosis = expect.stringContaining(`--peers has an empty ${setting} for eu`);
+  expect(warnings).toEqual([diagnosis]);
+  expect(await peers.send('eu', new Uint8Array(1))).toMatchObject({
+    kind: 'refused',
+    reason: diagnosis,
+  });
+});
