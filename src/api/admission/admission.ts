@@ -17,7 +17,7 @@ const ACCEPTING_MS = 100;
  */
 const ACCEPTED_MIN = 256;
 const ACCEPTING_MS_MAX = 500;
-/** The pause ends after this many connections if most have only replaced others, since a few clients can go on with that for ever. */
+/** The pause ends after this many connections if most have only replaced others, since a few clients can keep reconnecting forever. */
 const REPLACING_MAX = 32;
 
 export interface Classifier<Request> {
@@ -32,8 +32,8 @@ export interface AdmissionOptions<Request> {
   readonly counters: AdmissionCounters;
   readonly budgets: Pick<Budgets, 'admissionQueue' | 'heldRefusals' | 'requests'>;
   /**
-   * What the transport has left of `budgets.requests`. It is negative while clients do not read their responses. By default, the transport
-   * holds nothing.
+   * The transport's remaining bytes of `budgets.requests`. It is negative while clients do not read their responses. By default, the
+   * transport holds nothing.
    */
   readonly freeBytes?: (() => number) | undefined;
 }
@@ -167,7 +167,7 @@ export class Admission<Request extends Arrival> {
     if (!this.#isInTurn && this.hasWaiting()) this.#beginTurn(this.#loop.monotonic());
   };
 
-  /** Time alone also makes room, and makes requests late. */
+  /** A timer is needed because slots and deadlines also expire without any event. */
   #wakeLater(): void {
     if (this.#hasTimer) return;
     this.#hasTimer = true;

@@ -9,7 +9,7 @@ export interface RequestClass {
   readonly countedMs: number;
   /** The number of queued requests that does not count as overload yet, since they may be a burst on a slow machine. */
   readonly burst: number;
-  /** More are an overload if the first has waited for this long. */
+  /** A longer queue counts as overload if its first request has waited this long. */
   readonly lateMs: number;
   /** No request waits longer. */
   readonly waitMsMax: number;

@@ -42,7 +42,7 @@ export class ConcurrencyLimiter {
   readonly #onAnswer: () => void;
   /** Oldest first. */
   readonly #cohorts: Cohort[] = [];
-  /** The measurement of the pace that is going on, and the limit that the last one gave. */
+  /** The current throughput measurement, and the limit derived from the previous one. */
   #period = { since: 0, idleMs: 0, answered: 0, requests: 0, largestBytes: 0 };
   #paced = IN_FLIGHT_MAX;
   #requestsPerMs = 0;

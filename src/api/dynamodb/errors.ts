@@ -1,7 +1,6 @@
 /**
- * Every error that the API responses with, in one table: the name that SDKs see, the prefix of
- * `__type`, the HTTP status, and whether a client may send the same request again. Source: the
- * DynamoDB API reference, "Error handling with DynamoDB".
+ * Every error that the API responds with, in one table: the name that SDKs see, the prefix of `__type`, the HTTP status, and whether
+ * a client may send the same request again. Source: the DynamoDB API reference, "Error handling with DynamoDB".
  */
 interface ErrorEntry {
   readonly prefix: string;

@@ -13,7 +13,7 @@ import { TokenBucket } from './token-bucket.ts';
 export type Priority = 'catchUp' | 'index' | 'bulk' | 'deferrable';
 type Counted = Exclude<Priority, 'deferrable'>;
 type Paced = Exclude<Counted, 'index'>;
-/** The most pressing work that a queue has. */
+/** The highest priority of the work in a queue. */
 type Pressing = Exclude<Priority, 'index'>;
 
 /** The fixed cost of processing an item, in bytes, which is added to its size. */
@@ -25,13 +25,13 @@ const FIRST_RATE = 16 * MIB;
 /** The initial rate for deferrable work on a node that has clients. */
 const FIRST_DEFERRABLE_RATE = MIB / 2;
 /**
- * A rate that deferrable work has found says nothing about what other work may take, so that work begins at the first rate once it has
- * reached this size. Less of it, such as the expiry of a few items, would only make a backup run too fast again and again.
+ * A rate learned from deferrable work does not apply to other work, so the rate is reset to its initial value once other work
+ * reaches this size. Resetting for less, such as the expiry of a few items, would repeatedly make a backup run too fast.
  */
 const PRESSING_BYTES = MIB / 4;
 /**
- * Work must end however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has to gain on
- * the log, and moves have to keep up with a bulk load.
+ * Work must finish however busy the node is, so it gets at least these rates, plus a multiple of what is written here. A replica has
+ * to gain on the log, and moves have to keep up with a bulk load.
  */
 const MINIMUM_RATE = { catchUp: 4 * MIB, bulk: 2 * MIB, deferrable: MIB / 4 };
 const PROPOSALS_FACTOR = 2;
@@ -42,8 +42,8 @@ const TOLERANCE: Readonly<Record<Pressing, Tolerance>> = {
   deferrable: { factor: 1.2, slackMs: 0.5 },
 };
 /**
- * The part of the rate that is left after each window in which clients were delayed. A flush delays them for a second or two, whatever the
- * rate is, and a catch-up should not have to begin again at its minimum after each one.
+ * The fraction of the rate that is left after each window in which clients were delayed. A flush delays them for a second or two,
+ * whatever the rate is, and a catch-up should not have to begin again at its minimum after each one.
  */
 const KEPT: Readonly<Record<Pressing, number>> = { catchUp: 0.8, bulk: 0.5, deferrable: 0.5 };
 /** The interval at which the rate is adjusted. */
@@ -93,7 +93,7 @@ export class BackgroundBudget {
   readonly #lanes: Readonly<Record<Paced, Lane>> = { catchUp: newLane(), bulk: newLane() };
   #rate = FIRST_RATE;
   #delayedAt = Number.NEGATIVE_INFINITY;
-  /** When bulk work that is not deferrable last went on, and when clients last had requests. */
+  /** When bulk work that is not deferrable last ran, and when clients last had requests. */
   #pressedAt = Number.NEGATIVE_INFINITY;
   #servedAt = Number.NEGATIVE_INFINITY;
   /** The size of other work since deferrable work has lowered the rate. Undefined if the rate is not one of deferrable work. */
@@ -111,8 +111,8 @@ export class BackgroundBudget {
   }
 
   /**
-   * Must be called after each piece of work, with its size. Resolves when the work may go on, in the order of the calls and never within
-   * the same turn's work. Work that is or becomes urgent does not wait for the rate.
+   * Must be called after each piece of work, with its size. Resolves when the work may continue, in the order of the calls and never
+   * within the same turn's work. Work that is or becomes urgent does not wait for the rate.
    */
   spend(asked: Priority, bytes: number, isUrgent?: () => boolean): Promise<void> {
     invariant(bytes >= 0, 'background work has a negative size');

@@ -1,5 +1,5 @@
 /**
- * What a node may use: memory for each of its queues, and a rate for all background work.
+ * The resource budgets of a node: memory for each of its queues, and a rate for all background work.
  *
  * In: the memory limit; the pieces of background work, and the requests of clients. Out: sizes, and pauses.
  * Promised: background work always gets a minimum rate, unless an operator sets a lower limit (Q2). No budget influences the replicated

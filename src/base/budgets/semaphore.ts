@@ -1,4 +1,4 @@
-/** How urgent a task is at present. A higher number goes first, and true counts as 1. */
+/** The current urgency of a task. A higher number goes first, and true counts as 1. */
 type Urgency = () => number | boolean;
 
 interface Waiter {
@@ -9,14 +9,14 @@ interface Waiter {
 /** Lets a few tasks run at a time, in the order in which they came, and urgent ones first. A task that asks again goes to the end. */
 export class Semaphore {
   readonly #waiting: Waiter[] = [];
-  /** Negative while more tasks run than there are turns. */
+  /** Negative while more tasks run than there are permits. */
   #free: number;
 
   constructor(count: number) {
     this.#free = count;
   }
 
-  /** Resolves with a function that must be called once, and ends the turn. */
+  /** Acquires a permit. Resolves with a function that releases it, and must be called once. */
   take(urgency: Urgency = () => 0): Promise<() => void> {
     const end = () => this.#end();
     if (this.#free > 0) {
@@ -42,7 +42,7 @@ export class Semaphore {
     return this.#waiting.reduce((most, { urgency }) => Math.max(most, Number(urgency())), 0);
   }
 
-  /** Lets the urgent tasks begin now, beside those that have the turns. */
+  /** Starts the urgent tasks now, in addition to those that hold permits. */
   admitUrgent(): void {
     while (this.urgency > 0) this.#beginNext();
   }

@@ -1,6 +1,6 @@
 // Text that users bring may be in any encoding of Unicode.
 
-/** What stands in a text for bytes that are not valid in its encoding, such as a letter in Windows-1252. */
+/** The replacement character for bytes that are not valid in its encoding, such as a letter in Windows-1252. */
 export const UNDECODABLE = '\ufffd';
 
 export interface Encoding {
@@ -37,7 +37,7 @@ export function unitAt(bytes: Uint8Array, at: number, { width, isBigEndian }: En
   return unit;
 }
 
-/** What a message calls the character at which a parser has stopped. */
+/** Describes the character at which a parser stopped, for an error message. */
 export function nameOfCharacter(codePoint: number | undefined): string {
   if (codePoint === undefined) return 'the end of the file';
   const character = String.fromCodePoint(codePoint);

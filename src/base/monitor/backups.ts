@@ -1,4 +1,4 @@
-/** What a node has last seen of its backup store. Times are in milliseconds since 1970. */
+/** A node's latest observation of its backup store. Times are in milliseconds since 1970. */
 export interface StoreReport {
   readonly location: string;
   readonly checkedAt: number;
@@ -39,7 +39,7 @@ export interface BackupVitals {
 /** The maximum number of archives that are reported to other nodes. */
 const REPORTS_MAX = 20;
 
-/** What the jobs for backups have found on this node. */
+/** The findings of the backup jobs on this node. */
 export class BackupMonitor {
   store: StoreReport | undefined;
   /** Empty unless the node leads the controller. */
@@ -51,7 +51,7 @@ export class BackupMonitor {
   /** On the controller's leader: why the store is not recognized as this cluster's. */
   unclaimed: string | undefined;
 
-  /** The report that is sent to other nodes. Members that say nothing are left out. */
+  /** The report that is sent to other nodes. Empty members are left out. */
   report(): BackupVitals {
     const { store, unclaimed, archives, damaged } = this;
     return {

@@ -19,7 +19,7 @@ export function emptyExpiryReport(table: string): ExpiryReport {
   return { table, delayMs: 0, notNumbers: 0, tooOld: 0, tooFar: 0, isAll: true };
 }
 
-/** What the job for expiry has found in the groups that this node leads. */
+/** The findings of the expiry job in the groups that this node leads. */
 export class ExpiryMonitor {
   reports: readonly ExpiryReport[] = [];
   /** The number of items that have expired since the node started. */

@@ -28,7 +28,7 @@ export interface HostVitals {
     | undefined;
 }
 
-/** What one kind of background work has done on this node since its start. The job's runner keeps it up to date. */
+/** The statistics of one background job on this node since its start. The job's runner keeps it up to date. */
 export interface JobReport {
   readonly name: string;
   /** The numbers of tasks. */

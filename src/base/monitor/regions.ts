@@ -1,4 +1,4 @@
-/** How one node fares with the changes that it has to send to another region. */
+/** The state of one node's replication to another region. */
 export interface RegionReport {
   readonly region: string;
   /** The age of the oldest change that the region has not confirmed, in milliseconds. 0: there is none. */
@@ -23,7 +23,7 @@ export interface RegionReport {
   readonly unheardMs?: number | undefined;
 }
 
-/** What the nodes of a status report about the other regions. */
+/** Collects the nodes' reports on the other regions from a status. */
 export function regionsIn(
   nodes: readonly {
     readonly vitals: { readonly regions?: readonly RegionReport[] } | null;

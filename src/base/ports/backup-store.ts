@@ -13,7 +13,10 @@ export class StoreError extends Error {
   }
 }
 
-/** A file is encrypted with a master key that is not at hand. Neither the file nor the store is at fault, and the key may be added later. */
+/**
+ * A file is encrypted with a master key that is not available. Neither the file nor the store is at fault, and the key may be added
+ * later.
+ */
 export class MissingKeyError extends Error {
   override readonly name = 'MissingKeyError';
   readonly file: string;
@@ -75,8 +78,8 @@ export interface BackupStore extends Bucket {
   /** Deleting a missing file succeeds. */
   delete(name: string): Promise<void>;
   /**
-   * The last segments of the files and folders directly in a folder, in any order. A folder that does not exist is empty. What an
-   * incomplete `put` has written may be among them, under the file's name with a dot and more after it.
+   * The last segments of the files and folders directly in a folder, in any order. A folder that does not exist is empty. The
+   * temporary file of an incomplete `put` may be among them, under the file's name with a dot and more after it.
    */
   list(folder: string): AsyncIterable<string>;
 }

@@ -15,7 +15,10 @@ export interface ConnectionHandler {
   onOpen(): void;
   /** The chunk may be a view of a larger buffer. Data that is needed after the call must be copied. */
   onData(chunk: Uint8Array): void;
-  /** Called exactly once, as the last event. With `refused`, no process listens there, so that the peer's process has ended. */
+  /**
+   * Called exactly once, as the last event. With `refused`, no process listens there, which means that the peer's process has
+   * exited.
+   */
   onClose(reason: 'closed' | 'refused' | 'failed'): void;
 }
 

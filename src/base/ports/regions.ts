@@ -9,7 +9,7 @@ export interface RegionFailure {
   readonly time?: number | undefined;
 }
 
-/** The way to the clusters of other regions. Messages may be lost, late or doubled. */
+/** The transport to the clusters of other regions. Messages may be lost, delayed or duplicated. */
 export interface Regions {
   /** The name of this cluster's region. */
   readonly own: string;
@@ -17,6 +17,6 @@ export interface Regions {
   readonly peers: readonly string[];
   /** Set if all regions run in one process, and so have one clock. A test may delay their messages. */
   readonly local?: { readonly delayMs: number };
-  /** Sends a message to some node of a peer, and to the others if that fails. It never rejects, and always ends. */
+  /** Sends a message to some node of a peer, and to the others if that fails. It never rejects, and always resolves. */
   send(region: string, message: Uint8Array): Promise<Uint8Array | RegionFailure>;
 }

@@ -11,8 +11,8 @@ export interface IndexChoice {
 }
 
 /**
- * What a test has set for the nodes of a local cluster. Moving the clock changes no timestamp and no timer: it only makes items due, and
- * makes everything older that existed before.
+ * The settings that a test has applied to the nodes of a local cluster. Moving the clock changes no timestamp and no timer: it only
+ * makes items due, and makes everything older that existed before.
  */
 export interface TestSettings {
   /** Whether requests of the API pass the controls of the test. */

@@ -6,7 +6,7 @@ import { missingMasterKeys } from './master-keys.ts';
 const DAY_MS = 86_400_000;
 const GIB = 1024 ** 3;
 
-/** The values above which something is a warning, and a problem. The second ones are those of the alert rules, where there are any. */
+/** The thresholds for a warning and for a problem. The latter match the alert rules, where those exist. */
 type Limits = readonly [warning: number, problem: number];
 
 const CLOCK_MS: Limits = [1_000, 60_000];
@@ -15,7 +15,7 @@ const WRITE_MS: Limits = [25, 100];
 const PENDING_WRITE_MS: Limits = [1_000, 5_000];
 const EXPIRED_MS: Limits = [-30 * DAY_MS, -14 * DAY_MS];
 const SCRUB_MS: Limits = [30 * DAY_MS, Number.POSITIVE_INFINITY];
-/** With fewer files, a node takes fewer connections than it could. */
+/** With a lower limit on open files, a node accepts fewer connections than it could. */
 const FILES_WANTED = 10_256;
 
 type Measured = NodeVitals & { readonly name: string; readonly host: string | undefined };

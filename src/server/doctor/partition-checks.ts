@@ -40,7 +40,7 @@ export function findingOfPartition(partition: NamedPartition): Finding {
   );
 }
 
-/** Finds the value of the key, which the status does not tell, among those of its segment. */
+/** Finds the value of the key, which the status does not reveal, among those of its segment. */
 export async function withKey(partition: LargePartition, scan: Scan): Promise<NamedPartition> {
   const { table, index, segment, attributes } = partition;
   const names = attributes.map((name, i) => [`#${i}`, name] as const);

@@ -3,7 +3,10 @@ import { CONSOLE_API_PATH } from './console/paths.ts';
 import type { HttpRequest } from './request.ts';
 import { ADMIN_PREFIX } from './routes.ts';
 
-/** Classifies an HTTP request for admission control. Health checks, metrics and administration are not of the API, and never wait. */
+/**
+ * Classifies an HTTP request for admission control. Health checks, metrics and administration are not part of the API, and never
+ * wait.
+ */
 export const HTTP_CLASSIFIER: Omit<Front<HttpRequest>, 'serve'> = {
   isOfApi: ({ method, path }) =>
     method === 'POST' &&

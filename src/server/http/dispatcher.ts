@@ -24,7 +24,7 @@ export interface DispatcherOptions extends Service {
   readonly site?: ConsoleSite | undefined;
   /** Only `flotilla dev` has these, on the port of its console. */
   readonly dev?: DevControls | undefined;
-  /** On that port, it gives the requests that need a node to one of the nodes. */
+  /** On that port, forwards the requests that need a node to one of the nodes. */
   readonly forward?: Answer | undefined;
   /** Undefined if the node has no master key. */
   readonly authentication?: Authentication | undefined;
@@ -143,7 +143,7 @@ function handlerOf(route: Route, options: DispatcherOptions): Answer | undefined
   return (request) => route.handler(request, service);
 }
 
-/** Answers a request that no route fits. `endpoints` are those of its path for other methods. */
+/** Handles a request that matches no route. `endpoints` are those of its path for other methods. */
 function withoutRoute(
   request: HttpRequest,
   endpoints: Endpoints | undefined,
@@ -154,7 +154,7 @@ function withoutRoute(
   const origin = request.header('origin');
   // HAProxy checks a server like this by default.
   if (method === 'OPTIONS' && path === '/' && origin === undefined) return root(request, options);
-  // A browser asks first whether a page of another site may send what an SDK sends.
+  // A browser sends a CORS preflight before a cross-origin page may send an SDK's request.
   if (method === 'OPTIONS' && origins.areNamed && !path.startsWith(ADMIN_PREFIX)) {
     const isAdmitted = origin === undefined || origins.admit(origin, request.header('host'));
     return isAdmitted ? textReply(200, '') : FOREIGN_PAGE;

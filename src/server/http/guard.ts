@@ -13,7 +13,7 @@ export type Access =
       readonly action: `flotilla:${string}`;
       /** The route needs a caller even if the node runs without authentication. */
       readonly always?: true;
-      /** HTTP Basic authentication will do, for programs that cannot sign. */
+      /** HTTP Basic authentication is accepted, for programs that cannot sign. */
       readonly takesPassword?: true;
     };
 

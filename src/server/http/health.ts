@@ -1,6 +1,6 @@
 import { performance } from '../../platform/timers/index.ts';
 
-/** A load balancer asks more often than this, in milliseconds. */
+/** A load balancer is assumed to poll more often than this. */
 const BALANCER_MS = 60_000;
 
 /** The state that a node reports to load balancers and orchestrators (O1). */
@@ -10,13 +10,16 @@ export class Health {
   #isLeaving = false;
   #askedAt = Number.NEGATIVE_INFINITY;
 
-  /** `canServe` says whether reads and writes would be answered through this node now. It must answer at once, and so must `trouble`, which names any other obstacle. */
+  /**
+   * `canServe` reports whether reads and writes would succeed through this node now, and `trouble` names any other obstacle. Both
+   * must return immediately.
+   */
   constructor(canServe: () => boolean, trouble?: () => string | undefined) {
     this.#trouble = trouble;
     this.#canServe = canServe;
   }
 
-  /** From now on the node is not ready. It goes on serving for a while. */
+  /** Marks the node as not ready. It keeps serving for a while. */
   leave(): void {
     this.#isLeaving = true;
   }
@@ -25,12 +28,12 @@ export class Health {
     return this.#isLeaving;
   }
 
-  /** Whether a load balancer seems to ask for it regularly. */
+  /** Whether a load balancer appears to be polling regularly. */
   get isWatched(): boolean {
     return performance.now() - this.#askedAt < BALANCER_MS;
   }
 
-  /** Answers a load balancer with {@link obstacle}. */
+  /** Returns {@link obstacle} for a load balancer's health check. */
   ask(): string | undefined {
     this.#askedAt = performance.now();
     return this.obstacle();

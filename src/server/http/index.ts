@@ -1,24 +1,21 @@
 /**
  * The HTTP side of the API port: an adapter between sockets and `handle` of dynamodb/.
  *
- * Every path that is answered is a row of the table in routes.ts. All other requests, malformed
- * HTTP included, are answered with an error in DynamoDB's form.
+ * Every path that is served is a row of the table in routes.ts. All other requests, malformed HTTP included, are answered with an
+ * error in DynamoDB's form.
  *
- * There are two ways in on one port. Nearly every request has one plain form, and the fast path
- * (fast-path.ts, head-parser.ts) reads exactly that from the raw socket. It does not judge a
- * request that deviates in a single byte. When every earlier response is written, the connection goes
- * to node:http (standard-path.ts) permanently, and the bytes that were read are put back. What the
+ * There are two request paths on one port. Nearly every request has one plain form, and the fast path (fast-path.ts, head-parser.ts)
+ * reads exactly that from the raw socket. It does not handle a request that deviates in a single byte. When every earlier response
+ * is written, the connection goes to node:http (standard-path.ts) permanently, and the bytes that were read are put back. What the
  * fast path accepts means the same to node:http (H1, H3).
  *
- * Both ways have the same bounds (H2): for body and head, for the bytes of all requests and answers
- * in memory, for the requests and bytes of one connection, for the number of connections, and for
- * the time that each step may take. Whatever exceeds them is refused early, with an error that SDKs
- * retry. Answers on a connection keep the order of their requests.
+ * Both paths have the same bounds (H2): for body and head, for the bytes of all requests and responses in memory, for the requests
+ * and bytes of one connection, for the number of connections, and for the time that each step may take. Whatever exceeds them is
+ * refused early, with an error that SDKs retry. Responses on a connection keep the order of their requests.
  *
  * Whole requests of the API pass admission/, where they wait or are refused in an overload (H6).
  *
- * {@link RequestHandler} is the interface behind both ways: it gets whole requests and gives whole
- * replies.
+ * {@link RequestHandler} is the interface behind both paths: it gets whole requests and gives whole replies.
  */
 
 export { BACKLOG, drainAcceptQueue } from './accept-queue.ts';

@@ -21,7 +21,7 @@ export function isForKms(request: HttpRequest): boolean {
   return request.header('x-amz-target') === 'TrentService.DescribeKey';
 }
 
-/** Answers the requests for which {@link isForKms} holds, with the ARN that DescribeTable shows. Any valid key may ask (A11). */
+/** Handles the requests for which {@link isForKms} holds, with the ARN that DescribeTable shows. Any valid key may ask (A11). */
 export function kmsAnswer({ authentication, regions, place = DEFAULT_PLACE }: KmsOptions): Answer {
   return (request) => {
     const region = (regions && peerOf(request, regions)) ?? place.region;

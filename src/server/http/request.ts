@@ -24,7 +24,7 @@ export const HEADER_NAMES = [
 
 export type HeaderName = (typeof HEADER_NAMES)[number];
 
-/** One whole request, whichever way it came in. */
+/** A complete request, from either the fast path or node:http. */
 export interface HttpRequest extends SignedRequest {
   readonly method: string;
   /** The path without the query, which follows the `?`. */
@@ -70,14 +70,14 @@ export interface HttpReply {
   readonly requestId?: string;
 }
 
-/** Takes the response to one request. */
+/** Receives the response to one request. */
 export interface Responder {
-  /** Must be called exactly once, at once or later. It has no effect if the client is gone. */
+  /** Must be called exactly once, synchronously or later. It has no effect if the client is gone. */
   respond(reply: HttpReply): void;
 }
 
 /**
- * Answers requests. It never throws: errors are replies, too. It calls back instead of returning a
- * promise, since each promise costs a turn of the microtask queue and every request passes here.
+ * Handles requests. It never throws: errors are replies, too. It calls back instead of returning a promise, since each promise costs
+ * a turn of the microtask queue and every request passes here.
  */
 export type RequestHandler = (request: HttpRequest, responder: Responder) => void;

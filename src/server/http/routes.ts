@@ -70,8 +70,8 @@ function admin(
 const DEV = { ...admin('ChangeCluster'), caller: 'dev' } as const;
 
 /**
- * Everything that a node answers over HTTP. A new path needs a row here, and a file in handlers/ if
- * it takes more than a few lines. Requests for STS have no path of their own: see sts.ts.
+ * Everything that a node serves over HTTP. A new path needs a row here, and a file in handlers/ if it takes more than a few lines.
+ * Requests for STS have no path of their own: see sts.ts.
  */
 export const ROUTES: readonly Route[] = [
   { path: '/', method: 'POST', ...CLIENT, access: 'key', handler: callApi },

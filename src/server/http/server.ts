@@ -52,7 +52,7 @@ export interface HttpServerOptions
    * To be shared by all listeners of a node, so that each of them can show what all have counted.
    */
   readonly counters?: HttpCounters;
-  /** Likewise. The default is a node that is always ready. */
+  /** Shared by all listeners of a node. By default the node is always ready. */
   readonly health?: Health;
   readonly audit?: Audit | undefined;
   /** While this returns true, each connection ends with its response, so that the client may reach a better node. */
@@ -68,12 +68,9 @@ export interface HttpServer {
   readonly address: string;
   /** The API within the rates of the keys, so that another listener can share them. */
   readonly api: Api;
-  /**
-   * Takes connections on a further `host:port`, within the same bounds. Rejects with the reason if
-   * it cannot listen there.
-   */
+  /** Accepts connections on a further `host:port`, within the same bounds. Rejects with the reason if it cannot listen there. */
   listenAlso(address: string): Promise<void>;
-  /** Goes on as before, but every connection ends with its next response, so that clients go elsewhere. */
+  /** Keeps serving, but closes each connection after its next response, so that clients go elsewhere. */
   leave(): void;
   /**
    * Accepts no more connections. Idle ones have a moment for one more request, requests in flight
@@ -121,7 +118,7 @@ const READING_TURNS = 2;
 /** The options with which node:http accepts its own connections. */
 const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true };
 
-/** One port with two ways in: the fast path and node:http. */
+/** One port with two request paths: the fast path and node:http. */
 export class HttpListener {
   readonly #options: HttpListenerOptions;
   readonly #limits: HttpLimits;

@@ -21,7 +21,7 @@ import type { HttpReply, HttpRequest } from './request.ts';
 
 /** Everything that the handlers of a listener can use. */
 export interface Service {
-  /** Answers a request of the DynamoDB API. Rejects only when something is broken here. */
+  /** Handles a request of the DynamoDB API. Rejects only on an internal error. */
   readonly handle: (request: ApiRequest) => Promise<ApiResponse>;
   /** `host:port` of the listener. */
   readonly address: string;
@@ -40,7 +40,7 @@ export interface Service {
   readonly discovery?: Discovery | undefined;
 }
 
-/** What is needed to tell clients the nodes of the cluster. */
+/** The inputs of node discovery for clients. */
 export interface Discovery {
   readonly node: Pick<Node, 'record' | 'isFit' | 'levelOf'> & {
     readonly map: Pick<Node['map'], 'number' | 'clusterId' | 'level' | 'nodes'>;
@@ -58,7 +58,7 @@ export interface PeerRegions {
   readonly sharesPort: boolean;
 }
 
-/** The way from a node of a local cluster to the controls that tests have over it. See `TestControls` and `runTestCommand`. */
+/** The link from a node of a local cluster to the controls that tests have over it. See `TestControls` and `runTestCommand`. */
 export interface TestLink {
   readonly settings: TestSettings;
   intercept(request: Intercepted, serve: Serve): Promise<Outcome>;
@@ -82,7 +82,7 @@ export interface ConsoleSite {
   readonly node: string;
   /** The URL of the DynamoDB API. */
   readonly endpoint: string;
-  /** Answers the console's requests of the DynamoDB API, on a listener that does not have that API itself. */
+  /** Handles the console's requests of the DynamoDB API, on a listener that does not have that API itself. */
   readonly api?: Service['handle'];
   /** The directory with the files. The default is the one in the package. */
   readonly directory?: string;
@@ -110,8 +110,7 @@ export interface Administration {
 }
 
 /**
- * Answers the requests of one route. Throws or rejects when the node fails to answer, never for
- * what is in the request: the client then gets an InternalServerError. The request's body is gone
- * when the handler has returned.
+ * Handles the requests of one route. Throws or rejects only on an internal failure, never because of the request's content: the
+ * client then gets an InternalServerError. The request's body is invalid once the handler has returned.
  */
 export type Handler<S> = (request: HttpRequest, service: S) => HttpReply | Promise<HttpReply>;

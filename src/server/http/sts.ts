@@ -26,7 +26,7 @@ export function isForSts(request: HttpRequest): boolean {
   return targetOf(request) === undefined && actionOf(request) !== undefined;
 }
 
-/** Answers the requests for which {@link isForSts} holds. Any valid key may ask who it is, whatever its policy says (A11). */
+/** Handles the requests for which {@link isForSts} holds. Any valid key may ask who it is, whatever its policy says (A11). */
 export function stsAnswer(
   authentication: Authentication | undefined,
   nextId: () => string,

@@ -3,8 +3,8 @@ import type { Connection, ConnectionHandler, Network } from '../../base/ports/in
 const DEAF: ConnectionHandler = { onOpen: () => {}, onData: () => {}, onClose: () => {} };
 
 /**
- * Cuts a node off from the other nodes. Its connections break, and so does each new one before a byte has passed. Its port stays open,
- * since a refused connection would tell the others that the node has ended, which a partition does not.
+ * Cuts a node off from the other nodes. Its connections break, and so does each new one before a byte has passed. Its port stays
+ * open, since a refused connection would tell the others that the node has exited, which a partition does not.
  */
 export class Isolation {
   readonly #connections = new Set<Connection>();

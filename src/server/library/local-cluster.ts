@@ -239,7 +239,7 @@ export class LocalCluster {
   async #whenServing(member: Member): Promise<void> {
     if (!member.isConnected || !this.#hasMajorities(this.#connected())) return;
     await member.whenReady();
-    // This read is linearizable. The node may still have believed in the leaders from before its isolation.
+    // This read is linearizable. The node may still have cached the leaders from before its isolation.
     await localClient(member.send).call('ListTables', { Limit: 1 });
   }
 

@@ -15,7 +15,7 @@ const CATCH_UP_MS = 60_000;
 const ASYNC_DISPOSE: typeof Symbol.asyncDispose =
   Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
-/** The names of the regions, of which there is one unless `regions` is set. Throws RangeError if the options do not fit. */
+/** The names of the regions, of which there is one unless `regions` is set. Throws RangeError if the options are invalid. */
 export function regionsOf({
   regions,
   region = REGION,

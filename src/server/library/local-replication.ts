@@ -1,7 +1,7 @@
 import type { RegionFailure, Regions } from '../../base/ports/index.ts';
 import { nodeClock } from '../../platform/system/index.ts';
 
-/** A message waits for this many milliseconds for the end of a pause, and then fails as if the region were away. */
+/** A message waits for this many milliseconds for the end of a pause, and then fails as if the region were unreachable. */
 const PAUSED_MS = 1_000;
 const PAUSED: RegionFailure = { kind: 'unreachable', reason: 'replication is paused' };
 

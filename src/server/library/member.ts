@@ -37,7 +37,7 @@ export type SharedOptions = Pick<
 interface Run {
   readonly server: Server;
   readonly clock: StoppableClock;
-  /** Rejects when the node cannot go on. */
+  /** Rejects when the node cannot continue. */
   readonly failed: Promise<never>;
 }
 

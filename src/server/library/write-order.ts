@@ -11,7 +11,7 @@ const WAIT_MS_MAX = 250;
 
 interface RegionTimes {
   readonly clocks: Map<string, () => number>;
-  /** No write that the region has answered has a later time. */
+  /** No write that the region has acknowledged has a later time. */
   writtenAt: number;
 }
 

@@ -4,7 +4,7 @@ import type { Authentication } from '../http/index.ts';
 import type { MasterKeyFile } from './master-key-file.ts';
 import type { ServerOptions } from './options.ts';
 
-/** Puts together what a node with a master key needs to check signatures and to administer keys. */
+/** Assembles the parts that a node with a master key needs to check signatures and to administer keys. */
 export function authenticationOf(
   file: Pick<MasterKeyFile, 'keys'>,
   client: ClusterClient,

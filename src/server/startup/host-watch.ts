@@ -4,7 +4,7 @@ import { clearTimeout, setTimeout } from '../../platform/timers/index.ts';
 
 const POLL_MS = 5_000;
 
-/** Looks at the file system and the open files in the background, so that no report waits for a disk that hangs. */
+/** Polls the file system and the open files in the background, so that no report waits for a disk that hangs. */
 export class HostWatch {
   vitals: HostVitals = {};
   readonly #directory: string | undefined;

@@ -2,9 +2,9 @@
  * One node in a process of Node.js: its data directory, its addresses and its listeners. The
  * command line and `startCluster` start all nodes through it.
  *
- * In: the options of the command line, already parsed. Out: a `Server`.
- * Promised: options, addresses and a data directory that do not fit are refused with a `StartError`
- * of one line, before anything on the disk is changed. `stop` closes everything that was opened.
+ * In: the options of the command line, already parsed. Out: a `Server`. Promised: options, addresses and a data directory that are
+ * unusable are refused with a `StartError` of one line, before anything on the disk is changed. `stop` closes everything that was
+ * opened.
  */
 export { StartError } from '../../cluster/node/index.ts';
 export { storeInMemory } from './backup-store.ts';

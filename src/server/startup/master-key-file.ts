@@ -12,7 +12,7 @@ const OTHERS_MAY_READ = 0o004;
 
 type Log = Pick<ServerOptions, 'warn' | 'notice'>;
 
-/** The file of `--master-key`. It is read again and again, so that the key is rotated without a restart. */
+/** The file of `--master-key`. It is polled, so that the key can be rotated without a restart. */
 export class MasterKeyFile {
   readonly #path: string;
   readonly #log: Log;

@@ -26,10 +26,7 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   /** See `HttpServerOptions`. */
   readonly corsOrigins?: readonly string[] | undefined;
   readonly consoleHosts?: readonly string[] | undefined;
-  /**
-   * How long a stopping node serves on if load balancers ask for its health, in milliseconds. The
-   * default is 0.
-   */
+  /** How long a stopping node keeps serving if load balancers poll its health, in milliseconds. The default is 0. */
   readonly stopDelayMs?: number | undefined;
   /** The file with the keys that encrypt the secrets of access keys. */
   readonly masterKey?: string | undefined;
@@ -61,7 +58,7 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly backupStore?: StoreOptions | BackupStore | undefined;
   /** Encrypt what the node writes to backups and archives. It needs `masterKey`, which is enough for reading them. */
   readonly encryptBackups?: boolean | undefined;
-  /** The places that `S3Bucket` in a request stands for. By default, each bucket is a folder of the backup store. */
+  /** The locations to which `S3Bucket` names in requests resolve. By default, each bucket is a folder of the backup store. */
   readonly buckets?: ReadonlyMap<string, StoreOptions> | undefined;
   /** See `HttpLimits`. */
   readonly connectionsPerAddress?: number | undefined;
@@ -74,7 +71,7 @@ export interface ServerOptions extends Omit<ServiceOptions, 'onCreated' | 'onBro
   readonly watchdog?: SharedWatchdog | undefined;
   /** Logs an error that the server survives. */
   readonly warn: (message: string, error?: unknown) => void;
-  /** Put something between the node and one of its ports or its engine, for tests that inject faults. */
+  /** Wrappers around the node's ports or its engine, for tests that inject faults. */
   readonly wrapDisk?: (disk: Disk) => Disk;
   readonly wrapClock?: (clock: Clock) => Clock;
   readonly wrapNetwork?: (network: Network) => Network;
@@ -91,7 +88,7 @@ export interface SharedHost {
   readonly admin: SharedPort;
   /** The metrics of all of them. */
   reports(): Promise<readonly ProcessReport[]>;
-  /** Says that this node has answered its last request. Resolves when the others do not need it for theirs. */
+  /** Signals that this node has completed its last request. Resolves when the others do not need it for theirs. */
   drained(): Promise<void>;
 }
 

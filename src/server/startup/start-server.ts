@@ -44,14 +44,13 @@ export interface Server {
   readonly backups: Backups;
   readonly catchUp: Service['catchUp'];
   readonly globalTables: Service['globalTables'];
-  /** Answers a request of the API from this process, which is neither authenticated nor throttled. */
+  /** Handles a request of the API from this process, which is neither authenticated nor throttled. */
   handle(request: ApiRequest): Promise<ApiResponse>;
   /** See `forgetPast` in service/. */
   forgetPast(deleteTables: () => Promise<void>): Promise<void>;
   /**
-   * Hands leadership to other nodes and serves on until load balancers know that the node goes. Then
-   * it answers the requests in flight, and makes everything durable. `isWatched` says that
-   * load balancers have asked another process of the host.
+   * Hands leadership to other nodes and keeps serving until load balancers know that the node is stopping. Then it completes the
+   * requests in flight, and makes everything durable. `isWatched` says that load balancers have asked another process of the host.
    */
   stop(isWatched?: boolean): Promise<void>;
   state(): ServerState;
@@ -63,10 +62,7 @@ export interface Server {
 /** Closes one thing that was opened. */
 type Close = () => Promise<void> | void;
 
-/**
- * Rejects with `StartError` if the options or the data directory do not fit. Then nothing on the
- * disk was changed.
- */
+/** Rejects with `StartError` if the options or the data directory are unusable. Then nothing on the disk was changed. */
 export async function startServer(options: ServerOptions): Promise<Server> {
   await checkClusterOptions(options);
   const connections = connectionsMax(options);

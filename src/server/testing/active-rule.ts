@@ -27,7 +27,7 @@ export class ActiveRule {
   readonly #seen = new Map<string, number>();
   /** The operations and tables in which a part has seen a request that its fault could have affected. */
   readonly #hadChance = new Set<string>();
-  /** What ends each pause, and whether an advance of the clock does so. */
+  /** The function that ends each pause, and whether advancing the clock calls it. */
   readonly #pauses = new Map<() => void, boolean>();
   #isOver = false;
 

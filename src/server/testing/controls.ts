@@ -23,7 +23,7 @@ export interface TestedNodes {
   readonly replication?: (Replication & { reset(): void }) | undefined;
 }
 
-/** What only the program that has started the cluster can do. */
+/** Operations that only the program that started the cluster can perform. */
 export interface Owner {
   /** Waits until its triggers have the changes so far. Resolves with the reason if they have not. */
   readonly awaitTriggers?: (() => Promise<string | undefined>) | undefined;
@@ -85,7 +85,10 @@ export class TestControls {
     return this.#advances.reduce((sum, { ms }) => sum + ms, 0);
   }
 
-  /** Sets what holds for the whole life of the cluster, and comes back after each `clear`. Each advance waits for the owner's triggers. */
+  /**
+   * Applies the settings that last for the lifetime of the cluster, and are restored after each `clear`. Each advance waits for the
+   * owner's triggers.
+   */
   begin(
     strict: boolean | number | undefined,
     log?: (request: RecordedRequest) => void,
@@ -98,7 +101,7 @@ export class TestControls {
     return this.clear();
   }
 
-  /** Rejects with `ControlError` if the rule has a mistake. */
+  /** Rejects with `ControlError` if the rule is invalid. */
   async addFault(given: unknown): Promise<ActiveRule> {
     let rule = checkedRule(given);
     if (rule.fault === 'strict' || rule.probability !== undefined)
@@ -171,7 +174,7 @@ export class TestControls {
     this.#rules = [];
   }
 
-  /** Rejects with `ControlError` if the duration has a mistake, or if a group has no leader. */
+  /** Rejects with `ControlError` if the duration is invalid, or if a group has no leader. */
   async advanceTime(given: unknown): Promise<void> {
     const ms = checkedDuration(given);
     const done = this.#advancing.then(() => this.#advance(ms));
@@ -184,7 +187,7 @@ export class TestControls {
     const behind = await this.owner.awaitTriggers?.();
     if (behind) this.#announce(`${behind}; it may miss the records that expire`);
     for (const rule of this.#rules) rule.onAdvance();
-    // What was written before the call must be dated before the advance.
+    // Data written before the call must be dated before the advance.
     await wait(nodeClock, 2);
     this.#advances = [...this.#advances, { at: Math.floor(nodeClock.wall()), ms }];
     await this.#publish();

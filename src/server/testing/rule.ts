@@ -6,7 +6,7 @@ import { FAULT_KINDS, type SingleFault } from './faults/kinds.ts';
 import { THROTTLING_LIMITS } from './faults/throttling.ts';
 import { objectOf } from './seen-request.ts';
 
-/** A user has given something that makes no sense. The message says what, in one line. */
+/** Invalid input from a user. The message describes the problem in one line. */
 export class ControlError extends Error {
   override readonly name = 'ControlError';
 }

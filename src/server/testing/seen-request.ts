@@ -29,7 +29,7 @@ export interface Served extends ApiResponse {
   readonly reads?: ReadReport;
 }
 
-/** Lets the node that has got a request answer it, or another one in its place. */
+/** Has the node that received a request handle it, or handle a substitute request. */
 export type Serve = (request: Intercepted) => Promise<Served>;
 
 /** A response, or the end of the connection without one. */

@@ -5,11 +5,12 @@ const KEPT_MAX = 50_000;
 const FIRST_NUMBER = -8_007_199_254_740_991;
 
 /**
- * The keys with which empty pages end. Each stands for the place at which its page began, and is new, since the paginators of boto3 and the
- * AWS CLI fail if they get a key twice. It has the attributes of a real one, since applications pass keys through their own types.
+ * The keys with which empty pages end. Each represents the position at which its page began, and is new, since the paginators of
+ * boto3 and the AWS CLI fail if they get a key twice. It has the attributes of a real one, since applications pass keys through
+ * their own types.
  */
 export class StandIns {
-  /** By the value that was made up, the ExclusiveStartKey that it stands for. The oldest first. */
+  /** Maps each synthetic value to the ExclusiveStartKey that it represents, oldest first. */
   readonly #starts = new Map<string, unknown>();
   #count = 0;
 
@@ -30,7 +31,7 @@ export class StandIns {
     return { ...key, [name]: value };
   }
 
-  /** The request with the ExclusiveStartKey for which its own stands. */
+  /** Returns the request with its synthetic ExclusiveStartKey replaced by the real one. */
   resolve(request: SeenRequest): SeenRequest {
     const names = Object.values(objectOf(request.input['ExclusiveStartKey'])).map(nameOf);
     const name = names.find((one) => this.#starts.has(one));

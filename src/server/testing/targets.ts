@@ -10,7 +10,7 @@ import {
   textOf,
 } from './seen-request.ts';
 
-/** What a request, or one member of a batch or a transaction, is about. */
+/** The target of a request, or of one member of a batch or a transaction. */
 export interface Target {
   readonly table: string | undefined;
   readonly index?: string | undefined;

@@ -131,7 +131,7 @@ export function authorizeItems(
 /** A stream shows every attribute of every item, so that a condition which limits a caller to some must not hold. */
 const ALL_OF_ITEMS: Facts = { leadingKeys: EVERY, attributes: EVERY };
 
-/** Only a caller who might use a table of this name is told that there is none. */
+/** Only a caller who might use a table of this name learns that it does not exist. */
 export function authorizeMissing(call: Call, name: string, index?: string): void {
   const table = { name, tags: [] };
   const { actions } = call.access;

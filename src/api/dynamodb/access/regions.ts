@@ -3,7 +3,7 @@ import { type Caller, REPLICATE, rightsOf, type Source } from '../../policy/inde
 import { defaultArn } from '../arn.ts';
 import type { Trail } from './trail.ts';
 
-/** The actions under which the audit log has what another region does. */
+/** The actions under which the audit log records the messages of another region. */
 const ACTIONS: Readonly<Record<Intent, string>> = {
   create: 'CreateTable',
   delete: 'DeleteTable',
@@ -12,7 +12,7 @@ const ACTIONS: Readonly<Record<Intent, string>> = {
   read: 'DescribeTable',
 };
 
-/** Decides whether the caller may speak for another region about a table, which need not exist yet. */
+/** Decides whether the caller may act for another region on a table, which need not exist yet. */
 export function replicationGate(
   caller: Caller | undefined,
   source: Source | undefined,

@@ -17,7 +17,7 @@ import { ApiError, type ErrorName, validationError } from '../errors.ts';
 import { type Operation, operation } from '../operations/operation.ts';
 import { describedTable, failureError } from '../plan/table.ts';
 
-// What the operations on backups have in common.
+// Helpers that the backup operations share.
 
 const ARN =
   /^arn:aws[a-z-]*:dynamodb:[^:]*:[^:]*:table\/([a-zA-Z0-9_.-]{3,255})\/backup\/([a-zA-Z0-9-]{1,64})$/;
@@ -33,12 +33,15 @@ const ERROR_NAMES: Readonly<Record<BackupRefusal['kind'], ErrorName>> = {
   unavailable: 'InternalServerError',
 };
 
-/** A request fails if the store keeps it waiting for longer, in milliseconds. It holds a place in the admission meanwhile. */
+/** A request fails if the store keeps it waiting for longer, in milliseconds. It holds an admission slot meanwhile. */
 const STORE_MS_MAX = 15_000;
 
 export const backupArnShape = string({ max: 1024 });
 
-/** Like `operation`. Clients are not told where the store is or what it has answered: operators find that with `flotilla doctor`. */
+/**
+ * Like `operation`. Errors reveal neither the store's location nor its response to clients: operators find that with `flotilla
+ * doctor`.
+ */
 export function backupOperation<I>(
   name: string,
   input: Shape<I>,

@@ -53,7 +53,7 @@ const TARGET_ACTIONS = [
   'BatchWriteItem',
 ] as const;
 
-/** Creates the new table, and answers when it is ACTIVE or after a few seconds. The right to the source has been checked. */
+/** Creates the new table, and responds when it is ACTIVE or after a few seconds. The right to the source has been checked. */
 export async function restoreTable(
   call: Call,
   snapshot: TableSnapshot,

@@ -17,7 +17,7 @@ interface SizeConstraints {
   readonly unseen?: (path: string) => string;
 }
 
-/** Notes a wrong size; `print` gives the value as it stands in the message. */
+/** Notes a wrong size; `print` gives the value as it appears in the message. */
 function checkSize(
   size: number,
   { min, max, unseen }: SizeConstraints,
@@ -60,7 +60,7 @@ export function list<T>(member: Shape<T>, size: SizeConstraints = {}): Shape<rea
 interface MapConstraints<T> extends SizeConstraints {
   /** Prints the map for the message about keys, if that is not what Java prints. */
   readonly print?: (value: ReadonlyMap<string, T>) => string;
-  /** Every constraint of a key as it stands in the message, and whether a key keeps them all. */
+  /** Every constraint of a key as it appears in the message, and whether a key satisfies them all. */
   readonly keys?: { readonly constraints: readonly string[]; accepts(key: string): boolean };
   /** Likewise for the length of a value that is a list. */
   readonly valueLength?: { readonly min: number; readonly max: number };

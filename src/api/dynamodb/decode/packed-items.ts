@@ -12,14 +12,14 @@ import { type JsonObject, parseBody } from './json.ts';
 
 /** Where the request of an operation has members `Item`. Other members of this name at the same depth must be unknown to the operation. */
 export interface ItemPlaces {
-  /** The way to the objects that have such a member. `*` stands for all members of a list or map. */
+  /** The path to the objects that have such a member. `*` stands for all members of a list or map. */
   readonly path: readonly string[];
   readonly reading?: Reading;
 }
 
 /** No valid request has more items. */
 const ITEMS_MAX = 100;
-/** The number that stands for each item. The blank keeps it apart from whatever follows. */
+/** The numeric placeholder for each item. The blank keeps it apart from whatever follows. */
 const STAND_INS = Array.from({ length: ITEMS_MAX }, (_, i) => utf8(`${i} `));
 const ITEM = utf8('"Item"');
 const [QUOTE, COLON, BACKSLASH] = [0x22, 0x3a, 0x5c];

@@ -117,7 +117,7 @@ export function decodeString(json: unknown): string {
   return json;
 }
 
-/** One of `members`, which stand in the message in this order. */
+/** One of `members`, which appear in the message in this order. */
 export function oneOf<const M extends string>(...members: readonly M[]): Shape<M> {
   return {
     // An unknown word is a broken constraint and not a wrong type: `check` reports it before the

@@ -93,10 +93,7 @@ function countCharacters(text: string): number {
   return count;
 }
 
-/**
- * Returns the table's name in an ARN. Any other text is returned unchanged, and the pattern judges
- * it.
- */
+/** Returns the table's name in an ARN. Any other text is returned unchanged, and the pattern validates it. */
 export function nameOf(nameOrArn: string): string {
   if (!nameOrArn.startsWith('arn:')) return nameOrArn;
   return ARN.exec(nameOrArn)?.[1] ?? nameOrArn;

@@ -9,7 +9,7 @@ import {
 } from '../../../state/item/index.ts';
 import { type ExpressionReader, showPath } from './reader.ts';
 
-/** Stands for a missing path until the reader throws. */
+/** A placeholder for a missing path until the reader throws. */
 export const NOWHERE: Path = [''];
 
 const TYPES: readonly AttributeType[] = ['B', 'NULL', 'SS', 'BOOL', 'L', 'BS', 'N', 'NS', 'S', 'M'];

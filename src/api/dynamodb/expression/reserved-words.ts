@@ -1,7 +1,4 @@
-/**
- * Words that may not stand bare in an expression, in any case. Source: DynamoDB Developer Guide,
- * "Reserved words in DynamoDB".
- */
+/** Words that may not appear unescaped in an expression, in any case. Source: DynamoDB Developer Guide, "Reserved words in DynamoDB". */
 const WORDS = `
 ABORT ABSOLUTE ACTION ADD AFTER AGENT AGGREGATE ALL ALLOCATE ALTER ANALYZE AND ANY ARCHIVE ARE
 ARRAY AS ASC ASCII ASENSITIVE ASSERTION ASYMMETRIC AT ATOMIC ATTACH ATTRIBUTE AUTH AUTHORIZATION

@@ -28,7 +28,7 @@ export interface DevState {
 export interface LoadState {
   readonly table: string;
   readonly isRunning: boolean;
-  /** Why the load has ended by itself; otherwise empty. */
+  /** Why the load has stopped on its own; otherwise empty. */
   readonly endedBecause: string;
   readonly acknowledged: number;
   /** The attempts that failed or timed out, and were repeated on another node. */

@@ -14,7 +14,7 @@ const JSON_TYPES = [JSON_TYPE, 'application/x-amz-json-1.1', 'application/json']
  */
 const FORM_TYPE = 'application/x-www-form-urlencoded';
 
-/** Answers a request of the DynamoDB API. The response has the type of the request. */
+/** Handles a request of the DynamoDB API. The response has the content type of the request. */
 export function callApi(request: HttpRequest, api: Service): HttpReply | Promise<HttpReply> {
   // A page of another site can send text/plain without asking the browser for permission (W1).
   const sent = request.header('content-type');

@@ -6,10 +6,7 @@ import { type OperatorCommand, readOperatorCommand } from './operator-command.ts
 
 const COMMAND_BYTES_MAX = 64 * 1024;
 
-/**
- * The JSON with which a command is answered. Statuses: 200, 409, 503, and 400, 403, 413 or 415 for
- * a malformed request.
- */
+/** The JSON response to a command. Statuses: 200, 409, 503, and 400, 403, 413 or 415 for a malformed request. */
 export interface CommandAnswer {
   readonly outcome: 'done' | 'refused' | 'unavailable' | 'malformed';
   /** The reason in one line. It is empty when the command was done. */

@@ -23,7 +23,7 @@ export async function devCommand(request: HttpRequest, dev: DevControls): Promis
   return { ...jsonReply(reason ? 409 : 200, answer), command };
 }
 
-/** Returns the mistake, in one line, if the body is not a valid command. */
+/** Returns a one-line error message if the body is not a valid command. */
 function readCommand(body: Uint8Array): DevCommand | string {
   let members: Record<string, unknown>;
   try {

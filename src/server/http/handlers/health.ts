@@ -3,8 +3,8 @@ import type { HttpReply, HttpRequest } from '../request.ts';
 import type { Service } from '../service.ts';
 
 /**
- * DynamoDB Local takes `GET /` for a request of the API without a signature. @shelf/jest-dynamodb never reads the response, so that an open
- * connection would keep Jest from exiting.
+ * DynamoDB Local treats `GET /` as a request of the API without a signature. @shelf/jest-dynamodb never reads the response, so that
+ * an open connection would keep Jest from exiting.
  */
 const UNSIGNED: HttpReply = {
   ...errorReply('MissingAuthenticationTokenException', 'Request is missing Authentication Token'),

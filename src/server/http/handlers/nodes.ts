@@ -57,7 +57,7 @@ function machinesOf({ node }: Discovery, { health }: Service): ListedNode[] {
     const machines = new Map<string, ListedNode>();
     for (const member of node.map.nodes) {
       const name = member.host ?? member.name;
-      // A drained process may be gone permanently while its machine serves on.
+      // A drained process may be gone permanently while its machine keeps serving.
       if (member.host !== undefined && member.draining) continue;
       const ready =
         name === own ? isReady : isWell(member.name) && machines.get(name)?.ready !== false;

@@ -31,7 +31,10 @@ const SCOPES: Readonly<Record<Intent, AuditScope>> = {
   read: 'all',
 };
 
-/** Takes a message of another region, or a request of `flotilla regions` in JSON. Rates, policies and the audit log apply as for clients. */
+/**
+ * Handles a message from another region, or a request of `flotilla regions` in JSON. Rates, policies and the audit log apply as for
+ * clients.
+ */
 export async function receiveMessage(
   request: HttpRequest,
   { regions, audit, handle }: Service,
@@ -78,7 +81,7 @@ export function peerOf(request: HttpRequest, { forwarders }: PeerRegions): strin
   return region !== undefined && forwarders.has(region) ? region : undefined;
 }
 
-/** Answers a request of the API that is signed for the region of a peer. */
+/** Handles a request of the API that is signed for the region of a peer. */
 export async function callPeer(
   asked: ApiRequest,
   region: string,

@@ -33,7 +33,7 @@ export async function testCommand(
   return jsonReply(200, { outcome: 'done', reason: '', ...report });
 }
 
-/** Answers a request of the API by way of the controls. */
+/** Handles an API request through the test controls. */
 export async function intercepted(
   request: ApiRequest,
   tests: TestLink,

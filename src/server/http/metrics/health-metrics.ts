@@ -12,7 +12,7 @@ import { gauge, histogram, type Metric } from './metric.ts';
 import { regionMetrics } from './region-metrics.ts';
 import { streamMetrics } from './stream-metrics.ts';
 
-/** The metrics that tell whether the members, the groups and the machine are well. */
+/** The metrics that show whether the members, the groups and the machine are healthy. */
 export function healthMetrics(node: Node): readonly Metric[] {
   return [
     ...clusterMetrics(node),
@@ -84,7 +84,7 @@ function reaches(node: Node, name: NodeName | undefined): boolean {
   return name !== undefined && node.levelOf(name) !== undefined;
 }
 
-/** Only a replica knows the voters. Other nodes answer for a group of which they reach no replica at all. */
+/** Only a replica knows the voters. Other nodes report a group only if they reach none of its replicas. */
 function reachesMajority(node: Node, group: GroupRecord): boolean | undefined {
   const config = node.replicas.get(group.id)?.raft.config;
   if (!config || config.incoming.length === 0) {

@@ -40,6 +40,6 @@ function identifyAll(exchanges: readonly Exchange[], authenticator: Authenticato
   try {
     authenticator.identifyAll(exchanges);
   } catch {
-    // A request without a verdict is checked when it begins. The dispatcher then answers and logs the failure.
+    // A request without a verdict is checked when it begins. The dispatcher then responds and logs the failure.
   }
 }

@@ -1,9 +1,8 @@
 import { InvariantError } from '../../../base/invariant/index.ts';
 
 /**
- * Counts the bytes of requests and answers that are held in memory, over all connections (H2, B2).
- * They are counted as they arrive. A declared length costs nothing, so that no client can take the
- * budget by announcing large bodies.
+ * Counts the bytes of requests and responses that are held in memory, over all connections (H2, B2). They are counted as they
+ * arrive. A declared length costs nothing, so that no client can take the budget by announcing large bodies.
  */
 export class ByteBudget {
   readonly #limit: number;
@@ -79,7 +78,7 @@ export class ByteLease {
     this.#bytes += bytes;
   }
 
-  /** Gives everything back. Nothing can be taken afterwards. */
+  /** Releases all bytes. None can be acquired afterwards. */
   end(): void {
     this.#isEnded = true;
     this.#budget.give(this.#bytes);

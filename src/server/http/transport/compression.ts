@@ -2,7 +2,7 @@ import { promisify } from 'node:util';
 import { deflate, gzip } from 'node:zlib';
 import type { HttpReply } from '../request.ts';
 
-/** Answers above this are compressed for clients that ask for it, as DynamoDB does. */
+/** Responses above this size are compressed for clients that ask for it, as DynamoDB does. */
 const COMPRESSED_ABOVE_BYTES = 4096;
 
 const ENCODERS = { gzip: promisify(gzip), deflate: promisify(deflate) };

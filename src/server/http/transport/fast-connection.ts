@@ -73,7 +73,7 @@ type State = 'reading' | 'leaving' | 'ending' | 'gone';
 
 type Pending = Pick<Exchange, 'charge' | 'reply' | 'header'>;
 
-/** Stands for every request that an overloaded node refuses, so that nothing is allocated for it. */
+/** A shared placeholder for every request that an overloaded node refuses, so that nothing is allocated for it. */
 const REFUSED: Pending = { charge: 0, reply: OVERLOADED, header: () => undefined };
 const BUSY: Pending = { ...REFUSED, reply: busy() };
 
@@ -85,7 +85,7 @@ export class FastConnection implements ExchangeOwner {
   readonly #context: FastPathContext;
   readonly #socket: Socket;
   #state: State = 'reading';
-  /** Requests without a written answer, oldest first. */
+  /** Requests whose responses have not been written, oldest first. */
   readonly #pending: Pending[] = [];
   /**
    * Bytes that #pending has taken from the budget, and bytes of responses that the client has not
@@ -103,7 +103,7 @@ export class FastConnection implements ExchangeOwner {
   #isUsed = false;
   #isParsing = false;
   #isFlushScheduled = false;
-  /** All pending requests were refused, and the admission decides when the client is told. */
+  /** All pending requests were refused, and the admission decides when the refusals are sent. */
   #isHeld = false;
   #movedAt: number;
 
@@ -138,7 +138,7 @@ export class FastConnection implements ExchangeOwner {
     else this.#read(partial.bytes());
   }
 
-  /** Takes the requests in the bytes, of which the first is the beginning of a request. */
+  /** Parses the requests in the bytes, which must start at a request boundary. */
   #read(bytes: Buffer): void {
     const { parser } = this.#context;
     const view = dataViewOf(bytes);
@@ -260,7 +260,7 @@ export class FastConnection implements ExchangeOwner {
     } else if (this.#pending.length === 1) {
       this.#flush();
     } else {
-      // More answers may follow in this turn. They go into the same write.
+      // More responses may follow in this turn. They go into the same write.
       this.#isFlushScheduled = true;
       nextTick(() => this.flush());
     }
@@ -387,10 +387,7 @@ export class FastConnection implements ExchangeOwner {
     else this.drop();
   }
 
-  /**
-   * Ends the connection with a response to bytes that are not a request. `code` is that of
-   * node:http's error.
-   */
+  /** Closes the connection with a response to bytes that are not a request. `code` is that of node:http's error. */
   #refuse(code: string | undefined): void {
     this.#socket.write(this.#context.refusal(refusalOf(code)), 'latin1');
     this.#end();
@@ -404,13 +401,13 @@ export class FastConnection implements ExchangeOwner {
     this.#socket.resume();
   }
 
-  /** Ends the connection at once. */
+  /** Closes the connection immediately. */
   drop(): void {
     this.#detach();
     this.#socket.on('error', this.#onError).destroy();
   }
 
-  /** Ends the connection if no request is in flight on it. */
+  /** Closes the connection if no request is in flight on it. */
   dropIfIdle(): void {
     if (this.#isIdle()) this.drop();
   }
@@ -452,7 +449,7 @@ export class FastConnection implements ExchangeOwner {
     else this.#refuse('ERR_HTTP_REQUEST_TIMEOUT');
   }
 
-  /** Gives back everything that the connection has taken. It may be called again. */
+  /** Releases all resources of the connection. It is idempotent. */
   #detach(): void {
     if (this.#state === 'gone') return;
     this.#state = 'gone';

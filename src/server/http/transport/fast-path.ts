@@ -37,10 +37,7 @@ export interface FastPathOptions {
 const SWEEP_MS_MIN = 50;
 const SWEEP_MS_MAX = 1000;
 
-/**
- * All connections of the fast path. One timer looks after all of them, rather than one or two for
- * each request.
- */
+/** All connections of the fast path. One timer serves all of them, rather than one or two for each request. */
 export class FastPath implements FastPathContext {
   readonly limits: HttpLimits;
   readonly budget: ByteBudget;

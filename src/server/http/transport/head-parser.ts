@@ -3,7 +3,7 @@ import { HEADER_NAMES } from '../request.ts';
 
 /** The head is plain so far, but not whole. */
 export const INCOMPLETE = 0;
-/** The head is not of the plain form: node:http has to judge it. */
+/** The head is not of the plain form: node:http has to parse it. */
 export const OTHER = -1;
 
 const REQUEST_LINE = ascii('POST / HTTP/1.1\r\n');

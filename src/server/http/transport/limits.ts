@@ -5,11 +5,11 @@ export interface HttpLimits {
   readonly bodyBytes: number;
   /** The size of the request line and all headers (DynamoDB: 16 KB). */
   readonly headerBytes: number;
-  /** The size of all requests and answers in memory. */
+  /** The size of all requests and responses in memory. */
   readonly inFlightBytes: number;
   /**
-   * The unanswered requests of one connection, and the bytes of its requests and answers. Beyond
-   * either limit the connection is not read until some are answered.
+   * The unanswered requests of one connection, and the bytes of its requests and responses. Beyond either limit the connection is
+   * not read until some are answered.
    */
   readonly pipelineRequests: number;
   readonly pipelineBytes: number;
@@ -31,7 +31,7 @@ export interface HttpLimits {
    * others need the room.
    */
   readonly tightStallTimeoutMs: number;
-  /** How long a refused client may go on sending before its connection is dropped. */
+  /** How long a refused client may keep sending before its connection is dropped. */
   readonly drainTimeoutMs: number;
   /**
    * How long `close` keeps idle connections. A client that uses one meanwhile gets a response with

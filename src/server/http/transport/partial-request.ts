@@ -45,7 +45,7 @@ export class PartialRequest {
     return true;
   }
 
-  /** Gives everything back. It may be called again. */
+  /** Releases all bytes. It is idempotent. */
   end(): void {
     this.#budget.give(this.#charge);
     this.#charge = 0;

@@ -87,10 +87,7 @@ export class ReplyRenderer {
     this.#closing = `${line}Connection: close\r\n\r\n`;
   }
 
-  /**
-   * Returns a whole answer, or only its head if the body is large. The caller then sends the body
-   * by itself.
-   */
+  /** Returns a whole response, or only its head if the body is large. The caller then sends the body by itself. */
   render(reply: HttpReply, isLast: boolean): Buffer {
     const { body } = reply;
     const head = this.#head(reply, isLast);

@@ -12,7 +12,7 @@ export function sourceOf(socket: Socket, fence: Fence | undefined): Source {
   return source;
 }
 
-/** Ends a connection without the responses that it is waiting for. */
+/** Closes a connection without the responses that it is waiting for. */
 export function hangUp(source: Source): void {
   SOCKETS.get(source)?.destroy();
 }

@@ -7,8 +7,8 @@ import type { HttpLimits } from './limits.ts';
 import { sourceOf } from './source.ts';
 
 /**
- * The number of requests that may wait for each one that may be at work. One chunk of the socket
- * holds some thousand tiny requests.
+ * The number of requests that may wait for each one that may be in flight. One chunk of the socket holds some thousand tiny
+ * requests.
  */
 const WAITING_FACTOR = 64;
 
@@ -27,7 +27,7 @@ export class StandardConnection {
   /** The number of requests that have started, and the place among them of the first that was refused. */
   started = 0;
   firstRefused = Number.POSITIVE_INFINITY;
-  /** Bytes of all its requests and answers. */
+  /** The bytes held by all its requests and responses. */
   readonly held = new ByteBudget(Number.POSITIVE_INFINITY);
   readonly #socket: Socket;
   readonly #limits: HttpLimits;
@@ -35,7 +35,7 @@ export class StandardConnection {
   readonly #waiting: Waiting[] = [];
   #open = 0;
   #working = 0;
-  /** Whether a request is at work whose response may be long. Until it is answered, no other one starts. */
+  /** Whether a request with a potentially long response is in flight. No other request starts until it completes. */
   #isLong = false;
 
   constructor(socket: Socket, limits: HttpLimits, fence: Fence | undefined) {
@@ -44,7 +44,7 @@ export class StandardConnection {
     this.#limits = limits;
   }
 
-  /** Requests without a finished answer. */
+  /** The number of requests whose responses are not finished. */
   get open(): number {
     return this.#open;
   }

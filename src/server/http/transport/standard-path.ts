@@ -30,7 +30,7 @@ export interface StandardPathOptions {
   readonly failed: (event: string, error: unknown) => void;
 }
 
-/** The way in through node:http, for all requests that are not of the plain form. */
+/** The request path through node:http, for all requests that are not of the plain form. */
 export class StandardPath {
   readonly #options: StandardPathOptions;
   readonly #connections = new WeakMap<object, StandardConnection>();
@@ -143,9 +143,8 @@ export class StandardPath {
   }
 
   /**
-   * Answers a request that is not read to its end. The client may still be sending. Closing now
-   * would reset the connection and could take the response with it, so the rest is read and thrown
-   * away for a while.
+   * Responds to a request that is not read to its end. The client may still be sending. Closing now would reset the connection and
+   * could lose the response, so the rest is read and thrown away for a while.
    */
   #refuse(message: IncomingMessage, response: ServerResponse, reply: HttpReply): void {
     writeHead(response, reply, this.#options.nextId(), true);
@@ -164,7 +163,7 @@ export class StandardPath {
     message.resume();
   }
 
-  /** Answers a client whose bytes are not HTTP, have too long a head, or came too slowly. */
+  /** Responds to a client whose bytes are not HTTP, have too long a head, or came too slowly. */
   #refuseClient(error: Error & { code?: string }, socket: Socket): void {
     const connection = this.#connectionOf(socket);
     if (!socket.writable || error.code === 'ECONNRESET') socket.destroy();
@@ -175,7 +174,7 @@ export class StandardPath {
     }
   }
 
-  /** Ends a connection after an error, as soon as all earlier responses are written. */
+  /** Closes a connection after an error, as soon as all earlier responses are written. */
   #endFailed({ open, newest, failure }: StandardConnection, socket: Socket): void {
     if (newest !== undefined && !newest.complete) {
       // The error is in the body of the newest request. The client could not tell a response to it

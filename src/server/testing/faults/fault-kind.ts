@@ -5,7 +5,7 @@ import type { Outcome, SeenRequest, Serve } from '../seen-request.ts';
 import type { StandIns } from '../stand-ins.ts';
 import { type Target, targetsOf } from '../targets.ts';
 
-/** What a rule can use for as long as it is in force. */
+/** The context that a rule can use while it is active. */
 export interface Surroundings {
   /** The fault is a part of `strict`, and may do only what DynamoDB's reference allows. */
   readonly isStrict: boolean;

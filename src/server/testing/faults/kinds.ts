@@ -34,7 +34,7 @@ export interface Part extends FaultRule {
   readonly fault: SingleFault;
   /** It happens at the first chance of each operation and table, so that a mistake shows under every seed. */
   readonly isEager?: boolean;
-  /** It spares the repetitions of an SDK, which would otherwise give up now and then. */
+  /** It skips SDK retries, since the SDK would otherwise occasionally exhaust them. */
   readonly sparesRetries?: boolean;
 }
 

@@ -6,7 +6,7 @@ import { type FaultKind, HOW_OFTEN, isWrite, type Stage, WRITES } from './fault-
 
 /** DynamoDB is usually consistent after a second. */
 const STALE_MS = 1_000;
-/** After that time the indexes of a table are not held again for this long, so that they catch up even if the writes go on. */
+/** After that time the indexes of a table are not held again for this long, so that they catch up even if the writes continue. */
 const CATCH_UP_MS = 250;
 const INDEX_READS = ['Query', 'Scan', 'SearchVectors', 'ExecuteStatement'];
 
