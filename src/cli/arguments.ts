@@ -116,7 +116,7 @@ export function address(text: string): string {
   return text;
 }
 
-/** Returns a name or an IP address as it stands before a port. */
+/** Returns a name or an IP address as it is written before a port. */
 export function host(text: string): string {
   const bare = text.replace(/^\[(.*)\]$/, '$1');
   if (isIPv6(bare)) return `[${bare}]`;

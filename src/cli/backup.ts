@@ -29,7 +29,7 @@ export function askBackups<Kind extends BackupRequest['kind']>(
   return answerTo<BackupAnswers[Kind] & CommandAnswer>(endpoint, PATH, request);
 }
 
-/** Asks for the work in progress until `isDone` says so. The cluster goes on by itself, so that a node may be away meanwhile. */
+/** Polls the work in progress until `isDone` returns true. The cluster continues on its own, so a node may be unreachable meanwhile. */
 export async function awaitProgress(
   endpoint: string,
   isDone: (progress: BackupProgress) => boolean,

@@ -1,4 +1,4 @@
-/** Ends the process with one line and the exit code of a command that was refused or has failed. */
+/** Exits with one line and the exit code of a command that was refused or has failed. */
 export function fail(reason: string): never {
   console.error(`flotilla: ${reason}`);
   process.exit(1);

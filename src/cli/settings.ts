@@ -40,7 +40,7 @@ export class ConfigurableCommand extends Command {
     return parsed;
   }
 
-  /** A command that asks a cluster has only its connection options as settings. No variable must stand for `--lose-data`. */
+  /** A command that asks a cluster has only its connection options as settings. No variable may set `--lose-data`. */
   #settings(): readonly Option[] {
     const names = this.options.map((option) => option.name());
     if (names.includes(CONFIG)) return this.options;

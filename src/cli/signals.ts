@@ -2,7 +2,7 @@ import { isatty } from 'node:tty';
 import type { NodeLog } from './node-log.ts';
 
 export interface Running {
-  /** Stops in good order, and ends the process. */
+  /** Shuts down gracefully and exits. */
   stop(): void;
   /** Undefined without TLS and peers. */
   readonly reloadTls: (() => void) | undefined;
@@ -22,7 +22,8 @@ export function handleSignals({ log }: NodeLog, running: Running): void {
   };
   process.on('SIGTERM', stop);
   process.on('SIGINT', stop);
-  // SIGHUP means that the terminal is gone. If the log goes elsewhere, as under nohup, the node goes on. Node.js would end by default.
+  // SIGHUP means that the terminal is gone. If the log goes elsewhere, as under nohup, the node keeps running. Node.js would exit by
+  // default.
   if (!isatty(2)) process.on('SIGHUP', (signal) => log.info(`${signal}: the node goes on`));
   const { reloadTls } = running;
   if (reloadTls) {

@@ -58,7 +58,7 @@ export interface NodeSettings extends Omit<ServerOptions, 'notice' | 'warn' | 'r
 
 const MIB = 1024 * 1024;
 
-/** Ends the process with one line if flags do not fit together. */
+/** Exits with a one-line error if flags conflict. */
 export function settingsOf(options: StartOptions): NodeSettings {
   return {
     name: options.node,

@@ -18,7 +18,7 @@ import {
   warnOfOpenPorts,
 } from './start-options.ts';
 
-/** `flotilla start`: runs a node, or one for each of `--processes`, until a signal comes or they cannot go on. */
+/** `flotilla start`: runs a node, or one for each of `--processes`, until a signal comes or they cannot continue. */
 export async function start(options: StartOptions): Promise<void> {
   const log = openLog({ node: options.node });
   const settings = settingsOf(options);

@@ -78,7 +78,7 @@ function troubles({ nodes, groups }: ClusterStatus): string[] {
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 
-/** Says what is left to copy, and which background work has failed lately. */
+/** Reports what is left to copy, and which background work has failed lately. */
 function background(cluster: ClusterStatus): string[] {
   const { nodes, backgroundLimit, leaderZone } = cluster;
   const lines = nodes.flatMap(({ name, receiving, drain, vitals }) => [
@@ -108,7 +108,7 @@ function background(cluster: ClusterStatus): string[] {
   return lines.length > 0 ? [lines.join('\n')] : [];
 }
 
-/** Says how often requests have met transactions. The level 1 build has none. */
+/** Reports how often requests have met transactions. The level 1 build has none. */
 function contention({ nodes }: ClusterStatus): string[] {
   const sum = (what: 'waits' | 'conflicts') =>
     nodes.reduce((all, { transactions }) => all + (transactions?.[what] ?? 0), 0);

@@ -198,7 +198,7 @@ function start(options: TriggerOptions, onLoss?: () => void): Promise<Trigger> {
   return startTrigger(options, onLoss).catch((error: Error) => fail(error.message));
 }
 
-/** Resolves at the first signal. A later one ends the process at once. */
+/** Resolves at the first signal. A later one terminates the process at once. */
 function interrupted(): Promise<void> {
   return new Promise((done) => {
     const signals = ['SIGINT', 'SIGTERM'];

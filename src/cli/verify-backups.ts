@@ -102,7 +102,7 @@ function keyLines(use: KeyUse, keys: MasterKeys | undefined): string[] {
     : lines;
 }
 
-/** Without a cluster, a name stands for the newest such backup of each. A name that only one cluster has stays as it is. */
+/** Without a cluster, a name refers to the newest such backup of each. A name that only one cluster has stays as it is. */
 async function idsOf(catalogue: Catalogue, wanted: readonly string[]): Promise<string[]> {
   const ids: string[] = [];
   for (const name of wanted) {

@@ -94,7 +94,7 @@ export class Endpoint implements Connection {
   handler: ConnectionHandler | undefined;
   readonly #wire: Wire;
   #peer: Endpoint | undefined;
-  /** `gone` means that the process has ended or its machine has lost power, so that nothing more is reported here. */
+  /** `gone` means that the process has exited or its machine has lost power, so that nothing more is reported here. */
   #state: 'open' | 'closed' | 'gone' = 'open';
   readonly #outgoing = new Parcels();
   #outgoingBytes = 0;
@@ -169,7 +169,7 @@ export class Endpoint implements Connection {
     this.process.schedule('io', delayMs, () => this.handler?.onClose(reason));
   }
 
-  /** The process has ended. Its kernel still sends its data and the end of the stream. */
+  /** The process has exited. Its kernel still sends its data and the end of the stream. */
   abandon(): void {
     const wasOpen = this.#state === 'open';
     this.#state = 'gone';
@@ -227,7 +227,7 @@ export class Endpoint implements Connection {
         peer.process.runNow('io', peer.#takes);
       }
     } else if (peer.#state === 'gone' && this.#wire.isPassable(peer.machine, this.machine)) {
-      // The machine does not know this connection any more and answers with a reset.
+      // The machine does not know this connection any more and responds with a reset.
       this.endLocally('failed', this.#wire.latency(peer.machine, this.machine));
     }
     this.pump(0);

@@ -325,10 +325,7 @@ export class Machine {
     }
   }
 
-  /**
-   * Ends the process as SIGKILL does. The operating system keeps everything that was written, and
-   * closes the connections.
-   */
+  /** Terminates the process as SIGKILL does. The operating system keeps everything that was written, and closes the connections. */
   kill(): void {
     const process = this.#end();
     this.disk.kill();
@@ -409,10 +406,7 @@ export class Machine {
     return process;
   }
 
-  /**
-   * Ends a process that cannot go on. The other events of this moment still run before its sockets
-   * close.
-   */
+  /** Terminates a process that cannot continue. The other events of this moment still run before its sockets close. */
   #exit(process: SimProcess, exit: Exit): void {
     if (this.#process !== process) return;
     this.exits.push(exit);

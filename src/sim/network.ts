@@ -190,7 +190,7 @@ export class SimNetwork {
     }
   }
 
-  /** The process has ended. Its connections end, and its addresses refuse new ones. */
+  /** The process has exited. Its connections close, and its addresses refuse new ones. */
   onKilled(process: SimProcess): void {
     this.#forget(process, (endpoint) => endpoint.abandon());
   }
@@ -217,7 +217,7 @@ export class SimNetwork {
   }
 
   #listen(process: SimProcess, address: string, accept: Bound['accept']): Promise<Listener> {
-    // Code of a process that has ended must not continue during this event.
+    // Code of a process that has exited must not continue during this event.
     if (!process.isAlive) return new Promise(() => {});
     if (this.#bound.has(address)) return Promise.reject(new Error(`${address} is in use`));
     const bound: Bound = { process, accept, accepted: new Set() };

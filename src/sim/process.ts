@@ -14,7 +14,7 @@ export class SimEvent implements Timer {
   readonly owner: SimProcess | undefined;
   readonly run: () => void;
   isCancelled = false;
-  /** For a timer: how long the clock of its process had stood still when it was set, in milliseconds. */
+  /** For a timer: how long the clock of its process had been paused when it was set, in milliseconds. */
   suspendedMs = 0;
 
   constructor(
@@ -88,7 +88,7 @@ export class SimProcess {
   #held: SimEvent[] = [];
   #heldCount = 0;
   #state: 'running' | 'paused' | 'dead' = 'running';
-  /** How long the monotonic clock has stood still, in milliseconds. A suspension that is in progress is not included. */
+  /** How long the monotonic clock has been paused, in milliseconds. A suspension that is in progress is not included. */
   #suspendedMs = 0;
   #suspendedAt: number | undefined;
 
@@ -203,7 +203,7 @@ export class SimProcess {
     }
   }
 
-  /** Ends the process (SIGKILL). */
+  /** Terminates the process (SIGKILL). */
   kill(): void {
     this.#state = 'dead';
     this.#held = [];
@@ -216,7 +216,7 @@ export class SimProcess {
     else this.runNow(event.kind, event.run);
   }
 
-  /** Returns how much later a timer must run, since the monotonic clock has stood still after it was set. */
+  /** Returns how much later a timer must run, since the monotonic clock was paused after it was set. */
   #missingMs({ kind, suspendedMs }: SimEvent): number {
     return kind === 'timer' ? this.#suspendedMs - suspendedMs : 0;
   }
@@ -233,7 +233,7 @@ export class SimProcess {
     this.#held.push(event);
   }
 
-  /** Ends the process because of an error. */
+  /** Terminates the process because of an error. */
   fail(error: unknown): void {
     if (!this.isAlive) return;
     this.kill();

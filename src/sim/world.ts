@@ -62,7 +62,7 @@ export interface WorldOptions {
   readonly isStrict?: boolean;
   /** Called for each entry of the chronicle. */
   readonly onHappening?: ((happening: Happening) => void) | undefined;
-  /** The time of the worlds of other regions, and the way to them. By default the world is alone. */
+  /** The time of the worlds of other regions, and the transport to them. By default the world is alone. */
   readonly region?: { readonly time: VirtualTime; readonly regions: MachineOptions['regions'] };
 }
 
@@ -195,7 +195,7 @@ export class World {
     return twin;
   }
 
-  /** Takes a machine away permanently, with its disk. */
+  /** Removes a machine permanently, with its disk. */
   takeAway(name: string): void {
     const machine = this.machine(name);
     if (machine.isRunning) machine.powerOff();
@@ -354,7 +354,7 @@ export class World {
     this.network.heal();
   }
 
-  /** The processes that ended because of a broken invariant or a failed disk. There must be none. */
+  /** The processes that exited because of a broken invariant or a failed disk. There must be none. */
   get failures(): readonly Exit[] {
     return this.allMachines.flatMap(({ exits }) => exits).filter(({ kind }) => kind === 'failed');
   }

@@ -8,7 +8,7 @@ import { ApiError, ERRORS, type ErrorName, validationError } from './errors.ts';
 import { failureError, tableNotFound } from './plan/table.ts';
 import { refuseIfLate } from './table-calls.ts';
 
-/** The way to the region for which a request is signed, if that is a peer of this one. */
+/** The route to the region for which a request is signed, if that is a peer of this one. */
 export interface Forwarding {
   readonly region: string;
   /** Sends the request with the key that this cluster has for the peer. Resolves with undefined if there is no response. */
@@ -34,7 +34,7 @@ const FORWARDED: ReadonlySet<string> = new Set([
   'UpdateTimeToLive',
 ]);
 
-/** Answers a request that is signed for a peer's region. */
+/** Handles a request that is signed for a peer's region. */
 export function forwarded(call: Call, { region, send }: Forwarding): Promise<Uint8Array> {
   const { operation } = call;
   const parameters: Readonly<Record<string, unknown>> = FORWARDED.has(operation)

@@ -9,7 +9,7 @@ import { OPERATIONS, type OperationTraits, SERVICES } from './operations.ts';
 import type { ReadProbe } from './read-probe.ts';
 import { finished, tableCallOf } from './table-calls.ts';
 
-/** A request as HTTP brings it. */
+/** A request as it arrives over HTTP. */
 export interface ApiRequest
   extends Partial<
     Pick<
@@ -69,10 +69,7 @@ export function operationOf(
 
 const RELEASED = new Uint8Array();
 
-/**
- * Answers one request. Rejects only when something is broken here, never for what the client or the
- * cluster did.
- */
+/** Handles one request. Rejects only on an internal error, never because of the client or the cluster. */
 export function handle(request: ApiRequest, context: ApiContext): Promise<ApiResponse> {
   if (!context.isAudited) return respond(request, context, undefined);
   const trail = new Trail();

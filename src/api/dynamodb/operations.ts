@@ -58,12 +58,12 @@ import { updateTable } from './operations/update-table.ts';
 
 /**
  * - `built`: does what DynamoDB does, with the exceptions in `notes`.
- * - `empty`: answers as for an account that uses nothing of the feature.
+ * - `empty`: responds as for an account that uses nothing of the feature.
  * - `later`: refused with a ValidationException that names docs/compatibility.md.
  */
 export type OperationState = 'built' | 'empty' | 'later';
 
-/** What the layers around an operation need to know about it, before its body is read. */
+/** The properties of an operation that the surrounding layers need before its body is read. */
 export interface OperationTraits {
   /** The prefix of its X-Amz-Target in AWS's SDKs. Flotilla accepts both prefixes for every operation. */
   readonly service: (typeof SERVICES)[number];
@@ -221,7 +221,7 @@ const READING_ACTIONS: ReadonlySet<string> = new Set([
   'PartiQLSelect',
 ]);
 
-/** Whether an action changes something. Any action does that is not known to read only. */
+/** Whether an action may change something. Every action that is not known to be read-only counts. */
 export function isChanging(action: string): boolean {
   return !READING_ACTIONS.has(action);
 }

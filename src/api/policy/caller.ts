@@ -3,7 +3,7 @@ import { ACCOUNT } from './place.ts';
 /** The name of the caller that has the master key. No access key may have it. */
 export const ROOT = 'root';
 
-/** Who sent a request. What is computed from a caller is kept with the object, so that a changed key needs a new one. */
+/** The sender of a request. Values derived from a caller are cached by object identity, so a changed key needs a new object. */
 export interface Caller {
   /** The name of the key, `aws:username`. It stays the same when the key is rotated. */
   readonly name: string;

@@ -41,7 +41,10 @@ const DENY_ALL: Statement = {
   conditions: [],
 };
 
-/** What a policy needs of the cluster. A string is the reason why the text is not a valid policy, as a sentence without full stop. */
+/**
+ * Returns the cluster features that a policy requires. A string is the reason why the text is not a valid policy, as a sentence
+ * without full stop.
+ */
 export function checkPolicy(text: string, kind: PolicyKind): Readonly<Needs> | string {
   const needs = new Needs();
   const parsed = tryToParse(text, kind, '', needs);

@@ -2,8 +2,9 @@
  * Decides what a caller may do, by policies in the JSON of AWS IAM (docs/policies.md). It knows nothing of requests: the input is an
  * action, a resource and the values of condition keys, and the output is a verdict.
  *
- * A Deny goes before an Allow, and without an Allow the action is refused (Z1). A policy with anything unknown in it, apart from other services,
- * is refused when it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has been authenticated.
+ * A Deny overrides an Allow, and without an Allow the action is refused (Z1). A policy with anything unknown in it, apart from other
+ * services, is refused when it is stored, and denies everything if it is met nevertheless. The folder assumes that the caller has
+ * been authenticated.
  */
 export type { AdminAction, BackupAction, BucketAction, DynamoDbAction } from './actions.ts';
 export { REPLICATE } from './actions.ts';

@@ -12,7 +12,7 @@ const READS = [
   'SearchVectors',
 ];
 
-/** What another region forwards for tools such as Terraform, and what `flotilla regions compare` reads. */
+/** The actions that another region forwards for tools such as Terraform, and those that `flotilla regions compare` needs. */
 const FOR_PEERS = [
   'CreateTableReplica',
   'DeleteTableReplica',

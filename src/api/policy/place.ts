@@ -1,6 +1,6 @@
 /**
- * The region and the account in the ARNs that a node shows. They are only words: nothing is stored or decided by them. Requests may name
- * any, and policies are matched against ARNs of {@link DEFAULT_PLACE}, so that no flag of a node changes a verdict.
+ * The region and the account in the ARNs that a node shows. They are only labels: nothing is stored or decided by them. Requests may
+ * name any, and policies are matched against ARNs of {@link DEFAULT_PLACE}, so that no flag of a node changes a verdict.
  */
 export interface Place {
   readonly region: string;

@@ -157,7 +157,7 @@ export class DevSupervisor implements DevNodes {
 
   #onReady({ name }: LocalNode, child: Child): void {
     this.#wasReady.add(name);
-    // A process that is being restarted goes on sending its state.
+    // A process that is being restarted keeps sending its state.
     if (!child.wasSignalled && this.stateOf(name) === 'starting') this.#states.set(name, 'running');
   }
 
@@ -184,7 +184,7 @@ function show({ name }: LocalNode, text: string): void {
   say(`${styled('cyan', name)} ${text}`);
 }
 
-/** What a person needs of a line of the log. */
+/** The human-readable part of a log line. */
 function textOf(line: string): string {
   type Logged = { level: number; msg?: string; err?: { message: string } };
   try {

@@ -32,7 +32,7 @@ export interface DevOptions extends DevSupervisorOptions, ConsoleOptions {
   readonly logRequests?: boolean;
 }
 
-/** How a node is asked until it listens and its cluster has formed. */
+/** The retry policy for a node until it listens and its cluster has formed. */
 const UNTIL_READY = { pauseMsFirst: 50, pauseMsMax: 50, waitMsMax: 30_000 };
 
 /** `flotilla dev`: runs each node in a process of its own, so that one can be killed to see what the cluster does. */

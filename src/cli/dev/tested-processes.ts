@@ -48,7 +48,7 @@ export class TestedProcesses {
     return link;
   }
 
-  /** Its process has ended. */
+  /** Called when the link's process has exited. */
   disconnect(link: Link): void {
     this.#isResponsive.delete(link);
     link.close();

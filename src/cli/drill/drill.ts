@@ -72,7 +72,7 @@ export async function drill(options: DrillOptions): Promise<void> {
   process.exit(0);
 }
 
-/** It has items in plain, so only its owner may read it, and it is deleted however the process ends, except by SIGKILL. */
+/** It holds unencrypted items, so only its owner may read it, and it is deleted however the process exits, except by SIGKILL. */
 function scratchDirectory(parent: string): string {
   try {
     const directory = mkdtempSync(join(parent, 'flotilla-drill-'));

@@ -53,7 +53,7 @@ export class Calls<Own extends Functions<Own>, Other extends Functions<Other>> {
     else call?.reject(new Error(message.message));
   }
 
-  /** The other process has ended, so that all calls reject. */
+  /** The other process has exited, so that all calls reject. */
   close(): void {
     this.#isClosed = true;
     for (const { reject } of this.#inFlight.values()) reject(new Error('the process has ended'));

@@ -85,7 +85,7 @@ export class Child {
     if (this.#isDrained) this.send({ kind: 'released' });
   }
 
-  /** The socket stays open here, too. A message to a process that has ended is lost, and `onExit` follows. */
+  /** The socket stays open here, too. A message to a process that has exited is lost, and `onExit` follows. */
   send(message: ToProcess, socket?: Socket): void {
     if (this.#process.connected) this.#process.send(message, socket, { keepOpen: true }, () => {});
   }
@@ -104,7 +104,7 @@ export class Child {
     return this.#process.killed;
   }
 
-  /** Says that the tables of `flotilla dev` are there. Resolves when the process knows it, or has ended. */
+  /** Announces that the tables of `flotilla dev` exist. Resolves when the process knows it, or has exited. */
   announceTables(): Promise<void> {
     return new Promise((resolve) => {
       this.#onTablesNoted = resolve;

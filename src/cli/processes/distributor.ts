@@ -71,7 +71,7 @@ export class Distributor {
     this.#dropping--;
   }
 
-  /** Resolves with the port that was taken. Later errors go to `onError`, and the listener goes on. */
+  /** Resolves with the port that was taken. Later errors go to `onError`, and the listener keeps running. */
   listen(address: string, onError: (error: Error) => void): Promise<number> {
     const server = this.#server;
     return new Promise((resolve, reject) => {

@@ -34,7 +34,7 @@ export type ToProcess =
   | CallMessage
   /** The first message. */
   | { readonly kind: 'start'; readonly settings: NodeSettings; readonly role: Role }
-  /** Is answered with `tables-noted`. */
+  /** The response is `tables-noted`. */
   | { readonly kind: 'tables-created' }
   /** Comes with a socket, and is answered with `taken`. `hasMore`: the next connection will follow that answer at once. */
   | {
@@ -45,16 +45,16 @@ export type ToProcess =
       /** When the connection was accepted, according to {@link hostTime}. */
       readonly acceptedAt: number;
     }
-  /** Answers `withdraw`: no further connection will come. */
+  /** The response to `withdraw`: no further connection will come. */
   | { readonly kind: 'withdrawn'; readonly port: PortName }
-  /** Answers `drop-waiting`: all further connections are newer than that message. */
+  /** The response to `drop-waiting`: all further connections are newer than that message. */
   | { readonly kind: 'dropped'; readonly port: PortName }
   /** `isWatched`: a load balancer has lately asked some process of the host for its health. */
   | { readonly kind: 'stop'; readonly isWatched: boolean }
-  /** Answers `drained`: the node may stop. */
+  /** The response to `drained`: the node may stop. */
   | { readonly kind: 'released' }
   | { readonly kind: 'reload-tls' }
-  /** Is answered with `state` and `measured`. */
+  /** The responses are `state` and `measured`. */
   | { readonly kind: 'measure'; readonly id: number }
   | { readonly kind: 'gathered'; readonly id: number; readonly reports: readonly ProcessReport[] };
 
@@ -69,7 +69,7 @@ export type FromProcess =
   /** The process is stopping, and has closed all connections of its clients. */
   | { readonly kind: 'drained' }
   | { readonly kind: 'tables-noted' }
-  /** The process exits, since its node cannot go on. */
+  /** The process exits, since its node cannot continue. */
   | { readonly kind: 'refused'; readonly refusal: Refusal }
   /** Asks for the metrics of all processes, and is answered with `gathered`. */
   | { readonly kind: 'gather'; readonly id: number }

@@ -14,7 +14,7 @@ import type { NodeSettings } from '../start-options.ts';
 
 const MIB = 1024 * 1024;
 const PORT_MAX = 65_535;
-/** The processes get this part of the memory by default. The rest is the page cache of their engines. */
+/** The processes get this fraction of the memory by default. The rest is the page cache of their engines. */
 const MEMORY_SHARE = 1 / 2;
 
 export interface Plan {

@@ -40,8 +40,8 @@ interface Slot {
 }
 
 /**
- * Runs the processes of a host until a signal comes (O3). Rejects with `StartError` before anything is started if the options do not fit.
- * The supervisor holds no data and reads no request. Its processes end with it, however it ends.
+ * Runs the processes of a host until a signal comes (O3). Rejects with `StartError` before anything is started if the options are
+ * invalid. The supervisor holds no data and reads no request. Its processes exit with it, however it exits.
  */
 export async function supervise(
   settings: NodeSettings,

@@ -5,7 +5,7 @@ import type { TestLink } from '../../server/http/index.ts';
 import type { Intercepted, Outcome, Serve, TestReport } from '../../server/testing/index.ts';
 import { type CallMessage, Calls } from './calls.ts';
 
-/** What the process of `flotilla dev`, which has the controls for tests, asks of a node. */
+/** The calls to a node from the `flotilla dev` process, which has the test controls. */
 export interface NodeCalls {
   set(settings: TestSettings): Promise<void>;
   /** Undefined if the node has not started yet. */
@@ -14,7 +14,7 @@ export interface NodeCalls {
   serve(trip: number, request: Intercepted): Promise<ApiResponse>;
 }
 
-/** What a node asks of that process. */
+/** The calls from a node to the `flotilla dev` process. */
 export interface OwnerCalls {
   intercept(trip: number, request: Intercepted): Promise<Outcome>;
   command(command: unknown, requestsMax: number | undefined): Promise<TestReport | string>;

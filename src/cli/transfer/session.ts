@@ -25,7 +25,10 @@ export interface ClusterFlags extends SessionFlags {
   readonly tlsCa?: string;
 }
 
-/** What the long commands share: progress and notices on standard error, the stop by a signal, and the end with one line. */
+/**
+ * The common behaviour of long-running commands: progress and notices on standard error, stopping on a signal, and a one-line final
+ * message.
+ */
 export class Session {
   readonly stop = new AbortController();
   readonly #flags: SessionFlags;
@@ -39,7 +42,10 @@ export class Session {
     setMaxListeners(0, this.stop.signal);
   }
 
-  /** An error ends the command with its line, as `explain` gives it, and the exit code 1. A second signal ends the process at once. */
+  /**
+   * An error ends the command with its line, as `explain` gives it, and the exit code 1. A second signal terminates the process at
+   * once.
+   */
   async run(
     work: () => Promise<void>,
     explain: (error: unknown) => string = reasonOf,

@@ -2,7 +2,7 @@ import type { Credentials } from '../sigv4/index.ts';
 import { kept } from './kept.ts';
 import { SDK_HANDLER } from './sdk-handler.ts';
 
-/** Is called for each request, and keeps what it has found. With `forceRefresh`, it asks its source again. */
+/** Called for each request, and caches its result. With `forceRefresh`, it queries its source again. */
 export type CredentialProvider = (options?: { forceRefresh: boolean }) => Promise<Credentials>;
 
 /** The service that credentials are wanted for. */
@@ -99,7 +99,7 @@ async function chainOf(profile: string, recipient: Recipient): Promise<Credentia
     const chain = (await import('@aws-sdk/credential-provider-node')).defaultProvider(settings);
     return (options) => chain({ ...options, callerClientConfig });
   }
-  // The SDK's chain cannot be told to end before the metadata services.
+  // The SDK's chain cannot be configured to stop before the metadata services.
   const { fromIni } = await import('@aws-sdk/credential-provider-ini');
   const { fromTokenFile } = await import('@aws-sdk/credential-provider-web-identity');
   return kept(() =>

@@ -1,5 +1,6 @@
 /**
- * What a client needs to reach AWS itself: the hosts of its services, and the credentials of the user, the instance or the pod.
+ * Everything that a client needs to reach AWS itself: the hosts of its services, and the credentials of the user, the instance or
+ * the pod.
  *
  * In: the variables of the AWS SDKs, and the files that they name. Out: host names, and credentials that are renewed before they expire.
  * Promised: the SDK's providers are loaded, and files or services are asked, only when credentials are first wanted. No message has a secret.

@@ -490,7 +490,7 @@ export class LmdbEngine implements Engine {
     return new DiskError(full ? 'full' : 'failed', `${this.#file}: ${message}`);
   }
 
-  /** Takes note that nothing can be read or written any more although the data on the disk is intact. The caller throws the result. */
+  /** Records that nothing can be read or written any more although the data on the disk is intact. The caller throws the result. */
   #fail(message: string): DiskError {
     const isFirst = this.#failure === undefined;
     this.#failure ??= new DiskError('failed', `${this.#file}: ${message}`);

@@ -14,8 +14,8 @@ const THREAD_BYTES = 8 * 1024 * 1024;
 /** The maximum number of threads that help with one range, so that the others remain free for single keys. */
 const STRIPES_MAX = 7;
 /**
- * The threads end after one to two of these times without a job, in milliseconds. The time doubles whenever they have to start again: koffi
- * leaks three memory mappings with each thread, and Linux allows a process only 65 530.
+ * The threads exit after being idle for one to two times this long, in milliseconds. The time doubles whenever they have to start
+ * again: koffi leaks three memory mappings with each thread, and Linux allows a process only 65 530.
  */
 const FIRST_IDLE_MS = 30_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -202,7 +202,7 @@ export class ReaderPool {
     for (const { done, result } of jobs) if (result) done(result);
   }
 
-  /** The system may allow no more threads or files. The node goes on with fewer, and without any if need be. */
+  /** The system may allow no more threads or files. The node continues with fewer, and without any if need be. */
   #onError(workers: Workers, error: unknown): void {
     if (workers !== this.#workers) return;
     this.#threadsMax = workers.threads.length >> 1;

@@ -47,7 +47,7 @@ export class ThreadCounters {
   }
 }
 
-/** Returns a function that reads a counter, or undefined if there is no such file. The file is closed when the thread ends. */
+/** Returns a function that reads a counter, or undefined if there is no such file. The file is closed when the thread exits. */
 function counter(path: string, pattern: RegExp): (() => number) | undefined {
   const text = Buffer.allocUnsafeSlow(512);
   try {

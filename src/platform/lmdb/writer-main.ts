@@ -103,7 +103,7 @@ class Writer {
 
   #commit(first: Part): Answer {
     let part = first;
-    /** Takes every part of the commit before it is answered, also if there is an error. */
+    /** Consumes every part of the commit before responding, even after an error. */
     const each = (use: (chunk: Uint8Array) => void) => {
       for (;;) {
         const { chunk } = part;

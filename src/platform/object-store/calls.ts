@@ -11,7 +11,7 @@ export function checkName(name: string): void {
     throw new StoreError(`${JSON.stringify(name)} is not a name of the store`, 'denied');
 }
 
-/** Runs a call within its time, and turns whatever it throws into a `StoreError`. The call may go on after the signal. */
+/** Runs a call with a timeout, and turns whatever it throws into a `StoreError`. The call may continue after the signal. */
 export async function bounded<T>(
   what: string,
   limitMs: number,

@@ -40,7 +40,7 @@ export interface EncryptionOptions {
   readonly keys: () => StoreKeys | undefined;
   /** Set if new files are to be encrypted. It says whether all nodes can read them, and no secret file is written until then. */
   readonly mayEncrypt?: (() => boolean) | undefined;
-  /** Is called for each secret file that is read, with the id of the key that it needs. Undefined: it is plain. */
+  /** Called for each secret file that is read, with the id of the key that it needs. Undefined: it is plain. */
   readonly onRead?: ((keyId: string | undefined) => void) | undefined;
 }
 

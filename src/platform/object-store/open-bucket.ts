@@ -8,7 +8,7 @@ import { S3Client } from './s3-client.ts';
 import { credentialsOf } from './s3-credentials.ts';
 import { S3Store } from './s3-store.ts';
 
-/** Resolves with the mistake if the options cannot be used. */
+/** Resolves with an error message if the options cannot be used. */
 export async function openBucket(options: StoreOptions): Promise<BackupStore | string> {
   const { location, region = 'us-east-1', addressing, credentialsFile, limitMs } = options;
   const [, bucket, rest = ''] =

@@ -3,7 +3,7 @@ import type { BackupStore, BucketObject, FileCodec } from '../../base/ports/inde
 /** The calls of a store that change nothing. */
 type Readable = Omit<BackupStore, 'put' | 'delete'>;
 
-/** Shows the files of a store that must stay as it is. What is written goes to a second store, and only that can be deleted. */
+/** An overlay over a store that must not be modified. Writes go to a second store, and only its files can be deleted. */
 export class OverlayStore implements BackupStore {
   readonly location: string;
   readonly codec: FileCodec;

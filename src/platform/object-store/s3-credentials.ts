@@ -9,7 +9,10 @@ const FILE_MS = 10_000;
 /** A node starts without its credentials if STS or another source takes longer, in milliseconds. */
 const FIRST_MS_MAX = 5_000;
 
-/** Finds the credentials in the file, in Flotilla's variables, or in the sources of AWS. Resolves with the mistake if there are none. */
+/**
+ * Finds the credentials in the file, in Flotilla's variables, or in the sources of AWS. Resolves with an error message if there are
+ * none.
+ */
 export async function credentialsOf(
   file: string | undefined,
   recipient: Recipient,

@@ -13,7 +13,7 @@ export interface SignedRequest {
   readonly plainHead?: PlainHead;
 }
 
-/** The bytes of a head, and where the values of the usual headers stand in them. None of these headers was sent twice. */
+/** The bytes of a head, and the offsets of the usual headers' values in them. None of these headers was sent twice. */
 export interface PlainHead {
   readonly view: DataView;
   readonly start: number;

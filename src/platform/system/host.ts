@@ -2,8 +2,8 @@ import { setFlagsFromString } from 'node:v8';
 import { setImmediate } from '../timers/index.ts';
 
 /**
- * What a simulator needs from its environment: a call when everything else has run, and a way to run all microtasks within that
- * call. JavaScript has no function for the second. One turn of the event loop per simulated event would take longer than most
+ * The hooks that a simulator needs from its environment: a call when everything else has run, and a way to run all microtasks within
+ * that call. JavaScript has no function for the second. One turn of the event loop per simulated event would take longer than most
  * events do. V8 has a function for this that is meant for its own tests. If it is not available, the simulator uses turns of the
  * event loop.
  */

@@ -18,7 +18,7 @@ export function jsonFault(text: string): string | undefined {
   return `line ${lines.length}, column ${column}: expected ${expected}, found ${found}`;
 }
 
-/** Its methods return what was expected at the first fault, where `at` then stands, or undefined if there is no fault. */
+/** Its methods return what was expected at the first fault, where `at` then points, or undefined if there is no fault. */
 class Scanner {
   at = 0;
   readonly #text: string;

@@ -160,7 +160,7 @@ class LockFolder {
     );
   }
 
-  /** Removes the link and the socket of a process that has ended. */
+  /** Removes the link and the socket of a process that has exited. */
   #clear(number: number): void {
     const [socket] = this.#read(number);
     if (socket !== '') rmSync(join(this.#place, socket), { force: true });

@@ -60,7 +60,7 @@ function foldersOf(controller: string, read: ReadFile): string[] {
       controllers.includes(isFirstVersion ? controller : ''),
     );
     const below = posix.relative(root, own?.path ?? root);
-    // A container may see only a mount of its own group, under another path than the one that it is told.
+    // A container may see only a mount of its own group, under another path than the one reported to it.
     const names = below === '' || below.startsWith('..') ? [] : below.split('/');
     return [point, ...names.map((_, i) => posix.join(point, ...names.slice(0, i + 1)))];
   });

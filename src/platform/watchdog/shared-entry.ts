@@ -1,4 +1,4 @@
-/** What the sampling thread needs. It can be passed as `workerData`. */
+/** The input of the sampling thread. It can be passed as `workerData`. */
 export interface WatchdogData {
   readonly memory: SharedArrayBuffer;
   /** The fields that every log line of the process has. */

@@ -192,7 +192,7 @@ export class BackupClient {
       );
   }
 
-  /** What is still in progress or left over, in words. */
+  /** Describes the work that is still in progress or left over. */
   #unfinished(): string | undefined {
     const { map, machines } = this.#world;
     if (map?.backups?.jobs.length) return 'a backup is in progress';
@@ -356,7 +356,7 @@ export class BackupClient {
       );
   }
 
-  /** As `flotilla backup` does. A process that ends meanwhile never answers. */
+  /** Takes a backup as `flotilla backup` does. A process that exits meanwhile never responds. */
   async #backUp(tables: readonly Table[], random: SimRandom): Promise<void> {
     const { time, machines } = this.#world;
     const { backups, process } = random.pick(machines);

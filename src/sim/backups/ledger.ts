@@ -85,8 +85,8 @@ export class Ledger {
   }
 
   /**
-   * What is wrong with the items of both tables as one instant shows them. A backup must lie between the times `from` and `to`. A point in
-   * time has none, and keeps the order only of writes through one process.
+   * Returns the violations in a snapshot of both tables. A backup must lie between the times `from` and `to`. A point in time has
+   * none, and keeps the order only of writes through one process.
    */
   faults(
     items: readonly LedgerItem[],

@@ -38,7 +38,7 @@ export class SimStore {
     this.#random = new SimRandom(seed, 'backup store');
   }
 
-  /** The store as a process with this clock sees it. A process that has ended gets no answer, but its last write may take effect. */
+  /** The store as a process with this clock sees it. A process that has exited gets no response, but its last write may take effect. */
   on(clock: Pick<Clock, 'after'>): BackupStore {
     const random = this.#random;
     const { plain } = this;

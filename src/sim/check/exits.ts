@@ -8,7 +8,7 @@ const LYING_DISK = /damaged|injected|refused/;
 /** This is never expected if a disk only lost unsynced data, since an unfinished write at the end of a log is not damage (L2). */
 const STANDS_BACK = /is quarantined/;
 
-/** Reports processes that ended by themselves for another reason than a fault of their disk. */
+/** Reports processes that exited on their own for any reason other than a disk fault. */
 export function blameExits(
   world: World,
   faults: Faults | undefined,

@@ -15,7 +15,7 @@ function* replicasOf(world: World) {
   }
 }
 
-/** What expiry has yet to do, in words (X4). */
+/** Describes the pending expiry work (X4). */
 export function unsettledExpiry(world: World): string[] {
   const { first, last } = dueSeconds(world.time.wall + SOON_MS);
   const reasons = new Set<string>();

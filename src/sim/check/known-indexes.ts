@@ -2,8 +2,9 @@ import type { DataMachine, Shard } from '../../state/store/index.ts';
 import { InvariantError } from './raft-invariants.ts';
 
 /**
- * Checks that all shards of a table which have their settings from one map know the same global indexes, also after splits, merges and
- * moves (K2, K4). A shard that forgets an index is told again a moment later, and only a write in that moment would show the loss.
+ * Checks that all shards of a table which have their settings from one map know the same global indexes, also after splits, merges
+ * and moves (K2, K4). A shard that forgets an index is reconfigured a moment later, and only a write in that moment would show the
+ * loss.
  */
 export class KnownIndexes {
   /** The ids of the indexes by table and map. */

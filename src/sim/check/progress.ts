@@ -24,8 +24,8 @@ const POLL_MS = 250;
 const LEVEL_MIN = 5;
 
 /**
- * Checks progress under load (Q3). The faults must have ended, and the clients must go on. Once every group has a leader, all pending
- * background work must be done within a bounded time, however much new work comes.
+ * Checks progress under load (Q3). The faults must have ended, and the clients must keep running. Once every group has a leader, all
+ * pending background work must be done within a bounded time, however much new work comes.
  */
 export class Progress {
   /** How often work of each feature was pending, and was done in time. */

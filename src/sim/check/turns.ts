@@ -45,7 +45,7 @@ export class Turns {
   }
 }
 
-/** Adds up the events of a turn. What other checks read between two events is left out. */
+/** Adds up the events of a turn. Reads by other checks between two events are excluded. */
 class Meter {
   readonly #process: SimProcess;
   readonly #work: Work;

@@ -11,7 +11,7 @@ import type { Operator } from './operator.ts';
 const NAMES = ['at-risk-1', 'at-risk-2', 'at-risk-3'];
 const KEYS = 60;
 const WRITE_MS = [5, 40] as const;
-/** The maximum number of writes in flight. One whose process has ended counts for the time of a request, in milliseconds. */
+/** The maximum number of writes in flight. One whose process has exited counts for the time of a request, in milliseconds. */
 const IN_FLIGHT_MAX = 12;
 const REQUEST_MS = 9_000;
 /** The number of attempts that an SDK makes by default. The first write after a long pause may come too late by a clock that is fast. */
@@ -25,7 +25,10 @@ const INDEX: GlobalIndexSpec = {
   throughput: { readCapacity: 0, writeCapacity: 0 },
 };
 
-/** What clients and operators do around a disaster: writes, and all changes of the map that a node can miss. No response is awaited. */
+/**
+ * The activity of clients and operators around a disaster: writes, and all changes of the map that a node can miss. No response is
+ * awaited.
+ */
 export class Activity {
   /** The machines that get no requests. */
   avoided: readonly string[] = [];

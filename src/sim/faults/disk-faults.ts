@@ -196,8 +196,8 @@ export const DAMAGE = {
 
 /**
  * Copies the disk of a machine, and calls back when the copy is old. This happens only if the other nodes can recognize it as old:
- * all of them must be running and must remember the progress of the node. Otherwise, nodes that were away for all of that time
- * might form a majority with the copy.
+ * all of them must be running and must remember the progress of the node. Otherwise, nodes that were down for all of that time might
+ * form a majority with the copy.
  */
 function withOldCopy(
   { world, machine, name, random, later }: Scene,

@@ -127,8 +127,8 @@ export class Faults {
     const world = this.#world;
     world.time.after(this.#random.between(...SUPERVISOR_MS), () => {
       for (const { name, isRunning, exits } of world.machines) {
-        // A node with an empty directory in the place of an old one is refused, and its operator is told. If the disk had no free space,
-        // it is started again, since there may be room later.
+        // A node with an empty directory in the place of an old one is refused, and its operator is notified. If the disk had no
+        // free space, it is started again, since there may be room later.
         const last = exits.at(-1);
         if (last?.kind === 'refused' && !NO_ROOM.test(last.reason)) continue;
         if (!isRunning && (this.#over || !this.#down.has(name))) world.launch(name);

@@ -21,10 +21,7 @@ import type { World } from '../world.ts';
 
 /** The pause before a request is repeated, in milliseconds. */
 const AGAIN_MS = [100, 1_000] as const;
-/**
- * The time after which a request has no response, in milliseconds. It is longer than a node asks the controller, so that the node
- * must have ended.
- */
+/** The request timeout. It exceeds the node's timeout for the controller, so it expires only if the node has exited. */
 const TIMEOUT_MS = 9_000;
 /** The timeout for `nodes forget`, which has several steps. */
 const FORGET_TIMEOUT_MS = 45_000;
@@ -133,7 +130,7 @@ export class Operator {
     return this.#draining !== undefined && !this.#enoughStay(this.#draining, name);
   }
 
-  /** Takes a machine away with its disk and adds a new one. Every group must keep its majority. */
+  /** Removes a machine with its disk and adds a new one. Every group must keep its majority. */
   lose(name: string): boolean {
     if (!this.isIdle || this.#newMachines < 1 || !canDoWithout(this.#world, name)) return false;
     this.#replace(name);
@@ -296,7 +293,7 @@ export class Operator {
     return countHosts(nodes.filter(({ name }) => name !== going && name !== damaged)) >= REPLICAS;
   }
 
-  /** The name that stands for a node without the others of its host, which may be about to join. */
+  /** The name that refers to a node without the others of its host, which may be about to join. */
   #alone(name: NodeName): string {
     const further = this.#world.allMachines.filter((one) => one.first !== one.name);
     return nameAlone(

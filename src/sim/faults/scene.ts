@@ -26,7 +26,7 @@ export interface Scene {
   later(ms: number, run: () => void): void;
   /** Calls `end` after a delay in milliseconds, or when the faults end. */
   until(ms: number, end: () => void): void;
-  /** Prevents that a machine is started before this delay in milliseconds. By default, the delay is random. */
+  /** Keeps a machine from starting before this delay in milliseconds. By default, the delay is random. */
   startLater(name: string, ms?: number): void;
   /** Cuts the network in these directions for a time in milliseconds. By default, the time is random. */
   cut(ways: readonly Way[], ms?: number): void;

@@ -135,7 +135,7 @@ export const MISHAPS = {
     for (const [name, bytes] of earlier) files.set(name, bytes);
   },
 
-  /** All directories are copied, the cluster goes on, and the copies are put back. */
+  /** All directories are copied, the cluster keeps running, and the copies are put back. */
   async 'roll-back'(day) {
     const { world, random, requests, truth, offers, witnesses } = day;
     const copies = await copied(day);
@@ -151,7 +151,7 @@ export const MISHAPS = {
     await offers.restoreTo(random.between(since - 5_000, world.time.wall));
   },
 
-  /** A clone runs on copies of the directories, for long enough to delete what it takes for old. Then the original goes on. */
+  /** A clone runs on copies of the directories, for long enough to delete what it considers old. Then the original resumes. */
   async clone(day) {
     const { world, store, random, requests, truth, offers } = day;
     const copies = await copied(day);

@@ -32,8 +32,8 @@ const TIMES_CHECKED = 6;
 const RESTORE_MS = 60_000;
 
 /**
- * The oracle for backups (P17 to P20): whatever is offered as restorable restores exactly, unless the cluster reports it as damaged. After
- * an external fault, the present is offered again, and the schedule goes on. Faults are thrown as `InvariantError`.
+ * The oracle for backups (P17 to P20): whatever is offered as restorable restores exactly, unless the cluster reports it as damaged.
+ * After an external fault, the present is offered again, and the schedule continues. Faults are thrown as `InvariantError`.
  */
 export class Offers {
   /** The archives and backups of clones, whose writes the truth lacks. */
@@ -159,7 +159,7 @@ export class Offers {
     );
   }
 
-  /** What `flotilla backup list` shows. */
+  /** The output of `flotilla backup list`. */
   async #listing(): Promise<BackupListing | undefined> {
     const { backups } = this.#random.pick(this.#world.machines);
     // The administration of this build cannot drive the nodes of an older one, which offer only what their API does.

@@ -94,7 +94,7 @@ export class RegionOperator {
     await added;
   }
 
-  /** Clients go on writing. The ledger forgives the loss of a write only if the operator abandons its replica (U9). */
+  /** Clients keep writing. The ledger tolerates the loss of a write only if the operator abandons its replica (U9). */
   async deleteWithBacklog(names: readonly string[]): Promise<void> {
     for (const name of names) this.#regions.cut(name, this.#random.pick(REGIONS));
     await this.#timeline.pause(this.#random.between(0, 2_000));

@@ -26,7 +26,7 @@ export class RegionWorlds {
   mishapOnceIn = 0;
   /** Chooses further messages that are lost. */
   loses: ((message: Uint8Array) => boolean) | undefined;
-  /** Answers a message in place of its receiver, as that has done in a past which a snapshot has undone. */
+  /** Responds to a message in place of its receiver, to model a response from a past that a snapshot rollback has undone. */
   answers: ((message: Uint8Array) => Uint8Array | undefined) | undefined;
   /** The capacity of the line from each region to each other one. A message uses it even if its sender has given up. */
   bytesPerSecond = Number.POSITIVE_INFINITY;

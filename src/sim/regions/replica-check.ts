@@ -41,7 +41,7 @@ export function versionsIn(world: World, name: string): ReplicatedChange[] | und
   return all;
 }
 
-/** What one region still has to do for a global table, in words. At rest it has no feed with records, no copy and only retained tombstones. */
+/** Describes a region's pending work for a global table. At rest it has no feed with records, no copy and only retained tombstones. */
 export function unsettledReplica(world: World, name: string): string[] {
   const table = tableIn(world, name);
   const versions = versionsIn(world, name);

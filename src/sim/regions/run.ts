@@ -23,12 +23,12 @@ const SKEW_MS_MAX = 5_000;
 export interface RegionRunReport {
   /** Descriptions of the faults that occurred. There must be none. */
   readonly faults: readonly string[];
-  /** What has happened, with the times. */
+  /** The events of the run, with their times. */
   readonly events: readonly string[];
   readonly writes: number;
   /** The copies that began because a journal had lost records. */
   readonly gaps: number;
-  /** The regions that were removed while they were away. */
+  /** The number of regions that were removed while they were unreachable. */
   readonly losses: number;
   /** How often a region has returned to a recent copy of its disk. */
   readonly setBacks: number;

@@ -41,7 +41,7 @@ export class WriteLedger {
     return this.#byKey.get(key) ?? [];
   }
 
-  /** Takes the writes of a region that had not been acknowledged before this time as lost. */
+  /** Marks the writes of a region that had not been acknowledged before this time as lost. */
   lose(region: string, since = 0): void {
     for (const write of [...this.#byKey.values()].flat())
       if (write.region === region && (write.ended ?? since) >= since) write.isLost = true;

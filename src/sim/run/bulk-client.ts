@@ -33,7 +33,7 @@ type WriteRequest =
 
 /**
  * A client that reads and writes many items at once, by pages of scans, queries and batches. Meanwhile, the shards move, split and
- * merge. Such a request is not atomic: each of its items is read or written at some moment between call and answer.
+ * merge. Such a request is not atomic: each of its items is read or written at some moment between call and response.
  */
 export class BulkClient implements Client {
   readonly #name: string;

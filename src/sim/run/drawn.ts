@@ -78,7 +78,7 @@ export interface Drawn {
   readonly replaceAfterMs: number;
   /** Whether the first nodes start with the previous build and are upgraded during the run. */
   readonly beginsOld: boolean;
-  /** Whether they all are upgraded in the middle of the run, so that the level rises while clients and faults go on. */
+  /** Whether they all are upgraded in the middle of the run, so that the level rises while clients and faults continue. */
   readonly isUpgradedMidway?: boolean;
   /** Whether a majority is lost and forgotten when everything else has been checked. */
   readonly endsInDisaster: boolean;

@@ -30,7 +30,7 @@ export class Histories {
   readonly #versioned = new History(VERSIONED, ({ input, output }) =>
     input.kind === 'put' ? input.value : output?.kind === 'value' ? output.value : undefined,
   );
-  /** Answers that are always wrong. */
+  /** Responses that are always wrong. */
   readonly #wrong: string[] = [];
   readonly #ownWrites = new OwnWritesCheck();
   #stamps = 0;

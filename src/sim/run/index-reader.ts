@@ -40,7 +40,7 @@ export class IndexReader implements Client {
   readonly #requests: Requests;
   #hasTable = false;
   #check = new OwnEntriesCheck();
-  /** A write without a response may take effect at any later time. The client then goes on with other items. */
+  /** A write without a response may take effect at any later time. The client then continues with other items. */
   #generation = 0;
   #values = 0;
 

@@ -24,7 +24,7 @@ export type Value =
 
 export type Attributes = Readonly<Record<string, Value>>;
 
-/** What fills an item. The JSON of `escapes` and `booleans` is six to seven times as long as the item. */
+/** The kinds of item payload. The JSON of `escapes` and `booleans` is six to seven times as long as the item. */
 export const FILLINGS = ['text', 'maps', 'set', 'escapes', 'booleans'] as const;
 export type Filling = (typeof FILLINGS)[number];
 
@@ -130,7 +130,7 @@ export function textIn(item: Attributes | undefined, name: string): string {
   return value && 'S' in value ? value.S : '';
 }
 
-/** A condition of 4 KB with 297 operators, which searches the longest string of an item again and again and is always true. */
+/** A condition of 4 KB with 297 operators, which searches the longest string of an item repeatedly and is always true. */
 export function longCondition(): { expression: string; values: Attributes } {
   const names = Array.from({ length: CONDITION_TERMS }, (_, i) => `:absent_${i}`);
   const terms = names.map((name) => `NOT contains(padding, ${name})`);

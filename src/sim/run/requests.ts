@@ -7,10 +7,7 @@ import type { Machine } from '../machine.ts';
 import type { SimRandom } from '../random.ts';
 import type { World } from '../world.ts';
 
-/**
- * The time after which an attempt has no response, in milliseconds. It is longer than a router tries, so that the node must have
- * ended.
- */
+/** The timeout of an attempt. It exceeds the router's timeout, so it expires only if the node has exited. */
 const TIMEOUT_MS = 9_000;
 /** The time for which a request is repeated with the same id, as SDKs do, in milliseconds. After that, its outcome is unknown. */
 const RETRY_FOR_MS = 40_000;
@@ -204,7 +201,7 @@ export class Requests {
     });
   }
 
-  /** Takes note that a request was sent. Returns a function that must be called at its end. */
+  /** Records that a request was sent. Returns a function that must be called at its end. */
   #begin(life: string): () => void {
     const { time } = this.#world;
     const since = time.now;

@@ -104,8 +104,8 @@ const QUICK_BACKUPS = {
 };
 
 /**
- * Runs one world. After a time with clients and faults, all faults end. Background work must make progress while the clients go on, and
- * the world must converge when they stop. Then the histories of the clients are checked.
+ * Runs one world. After a time with clients and faults, all faults end. Background work must make progress while the clients keep
+ * running, and the world must converge when they stop. Then the histories of the clients are checked.
  */
 export async function runWorld(options: RunOptions): Promise<Report> {
   const { seed, minutes, onProgress } = options;

@@ -17,7 +17,7 @@ import { SteadyWriter } from './steady-writer.ts';
 import { TableClient } from './table-client.ts';
 import { VectorClient } from './vector-client.ts';
 
-/** What a workload is made from. */
+/** The dependencies of a workload. */
 export interface WorkloadContext extends Shared {
   readonly world: World;
   readonly seed: number;

@@ -45,7 +45,7 @@ interface Progress {
   readonly shard: StreamShard;
   iterator?: string | undefined;
   last?: StreamRecord['dynamodb'];
-  /** It goes on with the oldest record that is kept, as after records were trimmed before they were read. */
+  /** It resumes at the oldest record that is kept, as after records were trimmed before they were read. */
   isOvertaken?: boolean;
   isDone?: boolean;
 }

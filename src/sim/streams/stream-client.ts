@@ -54,7 +54,7 @@ export class StreamClient implements Client {
     this.#options = options;
   }
 
-  /** What has happened, for the report of the world. */
+  /** Event counts for the world's report. */
   get counts(): ReadonlyMap<string, number> {
     const all = [...this.#followed.values()];
     const sum = (of: (one: Followed) => number) => all.reduce((total, one) => total + of(one), 0);

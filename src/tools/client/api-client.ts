@@ -2,7 +2,7 @@ import { Backoff, type Host, type Retries } from './backoff.ts';
 import { ApiRefusal, isRefusal, isTransient } from './errors.ts';
 
 const STREAM_OPERATIONS = ['ListStreams', 'DescribeStream', 'GetShardIterator', 'GetRecords'];
-/** What follows `LastEvaluated` and `ExclusiveStart` in the names of the members that lead to the next page. */
+/** The suffix after `LastEvaluated` and `ExclusiveStart` in the names of the members that lead to the next page. */
 const CURSORS = {
   Query: 'Key',
   Scan: 'Key',
@@ -120,5 +120,5 @@ export function jsonIn(text: string): unknown {
   }
 }
 
-/** The user agent of triggers. They stand for Lambda's own readers, so that the faults and recordings of tests leave them out. */
+/** The user agent of triggers. They represent Lambda's own readers, so that the faults and recordings of tests leave them out. */
 export const TRIGGER_AGENT = 'flotilla-trigger';

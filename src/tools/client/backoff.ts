@@ -1,6 +1,6 @@
 import { backoffMs } from '../../base/budgets/index.ts';
 
-/** What a client needs of Node.js or of a browser. */
+/** The functions that a client needs from Node.js or from a browser. */
 export interface Host {
   /** A monotonic time in milliseconds. */
   now(): number;

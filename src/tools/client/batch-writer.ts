@@ -65,7 +65,7 @@ export class BatchWriter {
     }
   }
 
-  /** What is left unprocessed is another request, and goes into a new call with a new invocation id. */
+  /** Unprocessed items form a different request, so they are sent in a new call with a new invocation id. */
   async #send(batch: readonly string[]): Promise<void> {
     type Output = { UnprocessedItems?: Record<string, object[]> };
     const [client, name] = [this.#client, this.#name];

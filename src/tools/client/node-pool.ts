@@ -10,8 +10,8 @@ const ROUNDS = { gapMs: 45, burst: 20, sustainedMs: 250 };
 const WITNESSES = 2;
 const PROBE_TIMEOUT_MS = 2_000;
 /**
- * A suspect whose probe uses up this part of the slack gets no new calls for a while. A process with a CPU quota responds within the
- * quota's period of 100 ms, so that it would count as slow only when its queue is long already.
+ * A suspect whose probe uses up this fraction of the slack gets no new calls for a while. A process with a CPU quota responds within
+ * the quota's period of 100 ms, so that it would count as slow only when its queue is long already.
  */
 const LAG = { slackShare: 1 / 5, avoidedMs: 1_500 };
 
@@ -52,7 +52,7 @@ export interface PoolOptions {
  */
 export class NodePool {
   readonly #options: PoolOptions;
-  /** By URL, with the seeds first. */
+  /** Keyed by URL, with the seeds first. */
   readonly #members = new Map<string, PoolMember>();
   readonly #suspects = new Set<PoolMember>();
   #usable: readonly PoolMember[];

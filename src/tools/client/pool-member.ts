@@ -7,7 +7,7 @@ const PROBATION_MS_MAX = 30_000;
 /** The reasons to avoid a member. Each outweighs all lesser ones together. */
 export const PENALTY = { probation: 1, alias: 2, unready: 4, slow: 8, down: 16 } as const;
 
-/** What a client knows about one endpoint. Times are monotonic milliseconds. */
+/** A client's state for one endpoint. Times are monotonic milliseconds. */
 export class PoolMember {
   readonly url: URL;
   /** Whether the user has named it. */

@@ -1,7 +1,7 @@
 import { concatBytes } from '../../base/bytes/index.ts';
 import type { Bytes } from './rows.ts';
 
-/** Takes bytes from a source in other portions than they come in. */
+/** Reads bytes from a source in sizes that are independent of its chunks. */
 export class ByteQueue {
   readonly #source: AsyncIterator<Uint8Array>;
   #held: Uint8Array = new Uint8Array();

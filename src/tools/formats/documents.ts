@@ -88,7 +88,8 @@ export class DocumentReader {
   }
 
   /**
-   * After a fault, a file with an item on each line goes on in the next line. In an indented one, there is no way to know where to resume.
+   * After a fault, a file with an item on each line resumes at the next line. In an indented one, there is no way to know where to
+   * resume.
    */
   #line(): Row {
     const window = this.#window;

@@ -1,4 +1,5 @@
-// ion-js needs the whole file in memory, and a fault ends its reader without a line number, so that it cannot go on after a bad row.
+// ion-js needs the whole file in memory, and a fault ends its reader without a line number, so that it cannot continue after a bad
+// row.
 import { decodeBase64 } from '../../state/item/index.ts';
 import { ExactNumber, JsonParser } from './json-parser.ts';
 import { shown } from './rows.ts';

@@ -89,7 +89,7 @@ function layoutOf(options: WriteOptions): Layout {
   }
 }
 
-/** What differs between plain JSON and Ion. */
+/** The differences between plain JSON and Ion. */
 interface Dialect {
   name(name: string): string;
   number(canonical: string): string;

@@ -10,7 +10,7 @@ import { interpreterFor } from './python.ts';
 const JAVASCRIPT = ['.js', '.mjs', '.cjs'];
 const TYPESCRIPT = ['.ts', '.mts', '.cts', '.tsx'];
 
-/** Where the handler of a function for Node.js or Python is. */
+/** The location of a Node.js or Python function's handler. */
 export interface Code extends Deployment {
   /** `Runtime` and `Handler`, as the template has them. */
   readonly runtime: string;

@@ -22,7 +22,7 @@ import { functionsOfService, SERVICE_NAME } from './serverless.ts';
 
 /** A function that streams trigger. */
 export interface DeclaredFunction {
-  /** What the template calls it. */
+  /** Its name in the template. */
   readonly label: string;
   /** Its name in Lambda. */
   readonly name: string;

@@ -105,7 +105,7 @@ export class RunningFunction {
     if (await this.#deliver(isWanted)) this.#host.notice(`${shown(code)} is reloaded`);
   }
 
-  /** Tries until the triggers run, since the node may be away. */
+  /** Retries until the triggers run, since the node may be unreachable. */
   async #deliver(isWanted: () => boolean): Promise<boolean> {
     while (isWanted()) {
       try {

@@ -179,7 +179,7 @@ export class Intrinsics {
     );
   }
 
-  /** A reference to a table stands for its name. */
+  /** A reference to a table resolves to its name. */
   #tableName(id: string): string {
     const { Type, Properties } = membersOf(this.#entry('Resources', id));
     if (Type === undefined && !id.includes('.'))

@@ -3,9 +3,9 @@
  * the DynamoDB API, and never runs in a node.
  *
  * In: clients, names of tables, and paths. Out: items in a table or a file, a `status` that can be read at any time, and a result.
- * Promised: memory does not grow with the data, but for a bit for each row of an import. An import writes nothing before it has checked all
- * rows (M3), and an export has its name only when it is whole (M5). An import or a migration that was ended in any way goes on when it is
- * started again (M4, M6). Every error has one line.
+ * Promised: memory does not grow with the data, but for a bit for each row of an import. An import writes nothing before it has
+ * checked all rows (M3), and an export has its name only when it is whole (M5). An import or a migration that was interrupted in any
+ * way resumes when it is started again (M4, M6). Every error has one line.
  *
  * Begin with `import/import.ts`, `export.ts` or `migrate/table-migration.ts`.
  */

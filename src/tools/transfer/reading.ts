@@ -6,7 +6,7 @@ import type { Table } from './table.ts';
 const BATCH_KEYS_MAX = 100;
 const BATCHES_IN_FLIGHT = 4;
 
-/** Where a segment of a scan goes on: after this key, or at one of its ends. */
+/** Where a segment of a scan resumes: after this key, or at one of its ends. */
 export type Cursor = Members | 'start' | 'end';
 
 export interface Page {

@@ -6,7 +6,7 @@ interface Mark {
   readonly sequence: string;
 }
 
-/** How far the delivery of one shard has come, as a time of the monotonic clock: every record is done that the shard had then. */
+/** The delivery watermark of one shard: a monotonic time such that every record that the shard had then is done. */
 export class CatchUp {
   /** The time of the newest mark, whether it is reached or not. */
   markedAt: number;

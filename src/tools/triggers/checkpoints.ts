@@ -1,4 +1,4 @@
-/** Where the reading of a shard goes on. */
+/** The position at which reading a shard resumes. */
 export type Position =
   | { readonly kind: 'at' | 'after'; readonly sequence: string }
   /**

@@ -20,7 +20,7 @@ export interface HandlerFile {
   readonly deployment?: Deployment;
   /** Set for a handler in Python. The name of its module is its path from `root`. */
   readonly python?: { readonly interpreter: string; readonly root: string } | undefined;
-  /** What the context says of the function. */
+  /** The function's ARN in the handler's context. */
   readonly arn?: string;
   readonly memory?: string | undefined;
   /** The time for one call. As in Lambda, the start of a process is not part of it. */

@@ -134,13 +134,13 @@ async function respond(work: () => Promise<unknown>, showsStack = false): Promis
     if (showsStack && owed) console.error(error);
     response.outcome = { error: reasonOf(error) };
   }
-  // A rejection that this call has left unhandled is found first, so that it does not end the process during the next one.
+  // A rejection that this call has left unhandled is found first, so that it does not terminate the process during the next one.
   await new Promise((next) => setImmediate(next));
   if (owed) send?.(response.outcome);
   owed = undefined;
 }
 
-/** As in Lambda, this fails the call in flight and ends the process. */
+/** As in Lambda, this fails the call in flight and terminates the process. */
 function crash(error: unknown): void {
   if (isCrashing) return;
   isCrashing = true;

@@ -33,13 +33,13 @@ export interface Runtime {
   readonly timeoutMs: number;
   /** The first value of `callbackWaitsForEmptyEventLoop`. */
   readonly callbackWaits: boolean;
-  /** Whether a handler has succeeded that has given no answer, and whose own work has ended. */
+  /** Whether a handler that has finished its work without giving a result counts as successful. */
   takesSilence(invocation: Invocation): boolean;
 }
 
 /**
- * The first answer of a handler counts: its promise, an exception, its callback, or `done`, `succeed` or `fail` of its context. A handler
- * that gives none has succeeded when nothing is left that could give one.
+ * The first result of a handler counts: its promise, an exception, its callback, or `done`, `succeed` or `fail` of its context. A
+ * handler that gives none has succeeded when nothing is left that could give one.
  */
 export class Invocation {
   readonly outcome: Promise<unknown>;
@@ -77,12 +77,12 @@ export class Invocation {
     return this.#hasPromised;
   }
 
-  /** Whether no answer can come any more, by the handler's source or because nothing refers to its callback and its context. */
+  /** Whether no result can come any more, by the handler's source or because nothing refers to its callback and its context. */
   get cannotAnswer(): boolean {
     return this.#ignoresAnswers || this.#answerer?.deref() === undefined;
   }
 
-  /** Whether half of the time is over. Work that may last for ever is then no longer waited for, unless an answer may depend on it. */
+  /** Whether half of the time is over. Work that may last for ever is then no longer waited for, unless the result may depend on it. */
   get isLate(): boolean {
     return performance.now() - this.#began > this.#runtime.timeoutMs / 2;
   }

@@ -43,8 +43,8 @@ export function isLoadingFiles(): boolean {
 }
 
 /**
- * The timers, requests and connections that one function has begun, directly or in its callbacks. It stands in for an event loop of that
- * function's own. What the function hands to a connection or a queue that existed before cannot be seen.
+ * The timers, requests and connections that one function has begun, directly or in its callbacks. It stands in for an event loop of
+ * that function's own. Work that the function hands to a connection or a queue that existed before cannot be seen.
  */
 export class PendingWork {
   readonly #isInside = new AsyncLocalStorage<true>();

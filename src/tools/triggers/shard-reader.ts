@@ -151,8 +151,8 @@ export function firstPosition({ SequenceNumberRange: range }: ListedShard): Posi
 }
 
 /**
- * The position in a shard at which a trigger without checkpoints begins. It names a record, because only a reader that asks for a certain
- * record is told when that has been trimmed. `onLoss` is called if records from the time on are gone already.
+ * The position in a shard at which a trigger without checkpoints begins. It names a record, because only a reader that asks for a
+ * certain record gets an error when that has been trimmed. `onLoss` is called if records from the time on are gone already.
  */
 export async function startPosition(
   client: ApiClient,

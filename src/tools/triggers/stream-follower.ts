@@ -41,8 +41,8 @@ export interface FollowerHost {
 }
 
 /**
- * Reads all shards of a stream, each after its parent (X5). When the stream has ended, it goes on with the next stream of a table of the same
- * name. It lives as long as this process holds the checkpoints, and ends with the first error.
+ * Reads all shards of a stream, each after its parent (X5). When the stream has ended, it continues with the next stream of a table
+ * of the same name. It lives as long as this process holds the checkpoints, and ends with the first error.
  */
 export class StreamFollower {
   readonly #host: FollowerHost;
@@ -59,7 +59,7 @@ export class StreamFollower {
   /** Since when each closed shard has been listed without a child. */
   #childless = new Map<string, number>();
   #lacksShards = false;
-  /** The stream of which the user was told that it lacks shards. */
+  /** The stream whose missing shards have already been reported to the user. */
   #goneArn: string | undefined;
   readonly #tasks = new Set<Promise<void>>();
   #start: Start;

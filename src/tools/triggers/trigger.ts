@@ -64,9 +64,9 @@ export function startTriggerWith(
 interface Parts {
   readonly client: ApiClient;
   readonly checkpoints: Checkpoints;
-  /** Is called when records may be lost, before later ones are delivered. */
+  /** Called when records may be lost, before later ones are delivered. */
   readonly onLoss?: (() => void) | undefined;
-  /** Is called when the stream cannot be read, before the trigger begins again. */
+  /** Called when the stream cannot be read, before the trigger begins again. */
   readonly onError?: (error: unknown) => void;
   readonly close?: () => void;
 }

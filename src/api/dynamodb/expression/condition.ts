@@ -5,7 +5,7 @@ import { type ExpressionKind, ExpressionReader } from './reader.ts';
 
 export interface ParsedCondition {
   readonly condition: Condition;
-  /** First names of all paths, and of those that reach into an attribute. */
+  /** The top-level attribute names of all paths, and of those that reach into an attribute. */
   readonly heads: ReadonlySet<string>;
   readonly nestedHeads: ReadonlySet<string>;
 }

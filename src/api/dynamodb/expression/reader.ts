@@ -88,7 +88,7 @@ function isCondition(kind: ExpressionKind): boolean {
 
 /** Walks over one expression's tokens, reads document paths and values, and collects errors. */
 export class ExpressionReader {
-  /** First names of all paths, and of those that reach into an attribute. */
+  /** The top-level attribute names of all paths, and of those that reach into an attribute. */
   readonly heads = new Set<string>();
   readonly nestedHeads = new Set<string>();
   readonly #kind: ExpressionKind;

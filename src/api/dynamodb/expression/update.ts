@@ -11,7 +11,7 @@ import { ExpressionReader } from './reader.ts';
 
 export interface ParsedUpdate {
   readonly actions: readonly UpdateAction[];
-  /** First names of the paths that are read and reach into an attribute. */
+  /** The top-level attribute names of the paths that are read and reach into an attribute. */
   readonly nestedHeads: ReadonlySet<string>;
 }
 
@@ -226,7 +226,7 @@ const TYPE_NAMES: Readonly<Record<AttributeType, string | undefined>> = {
   BS: undefined,
 };
 
-/** Stands for a wrong value until `finish` throws. */
+/** A placeholder for an invalid value until `finish` throws. */
 const NOTHING: Node = { value: { kind: 'path', path: [''] }, type: undefined, wrapped: false };
 
 function pathNode(path: Path): Node {

@@ -12,13 +12,13 @@ import { type Operation, operation } from './operation.ts';
 
 const anything: Shape<unknown> = { decode: (json) => json, check() {}, print: printText };
 
-/** Parameters that would choose from things of which there are none. */
+/** Filter parameters that are ignored, since the result is always empty. */
 function ignored(names: string) {
   const fields = names.split(' ').map((name) => [name, optional(anything, 'ignored')] as const);
   return Object.fromEntries(fields.filter(([name]) => name !== ''));
 }
 
-/** An operation that lists things of which there are none. */
+/** A list operation whose result is always empty. */
 function emptyList(name: string, member: string, parameters: string): Operation {
   const answer = { [member]: [] };
   return operation(name, structure('Input', ignored(parameters)), async () => jsonBytes(answer));
@@ -34,7 +34,7 @@ function unusedByTable(name: string, members: (tableName: string) => object): Op
   });
 }
 
-/** An operation that shows one thing by its name, of which there is none. */
+/** An operation that looks up a resource by name, and never finds one. */
 function nothingBy(
   name: string,
   member: string,

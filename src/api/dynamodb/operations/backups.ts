@@ -24,7 +24,7 @@ import { refuseIfLate } from '../table-calls.ts';
 const LIST_MAX = 100;
 const BackupArn = required(backupArnShape);
 
-/** It answers after the cut, so that the backup has no write that begins after the response (P2). */
+/** Responds after the cut, so that the backup has no write that begins after the response (P2). */
 export const createBackup = backupOperation(
   'CreateBackup',
   structure('CreateBackupInput', {

@@ -41,7 +41,7 @@ const input = structure('BatchExecuteStatementInput', {
   Statements: required(list(batchStatement, { min: 1, max: STATEMENTS_MAX })),
 });
 
-/** A statement that was understood, and what it does to which item. */
+/** A parsed statement, with its action and its item. */
 interface Understood {
   readonly request: StatementRequest;
   readonly plan: ItemStatement | RefusedStatement;
@@ -143,7 +143,7 @@ function refuseIfAllHaveToRetry(outcomes: readonly Outcome[]): void {
     ({ name }) => name === 'InternalServerError' || name === 'ThrottlingException',
   );
   if (temporary.length < outcomes.length) return;
-  // Only this one says that something may have been done.
+  // Only this error indicates that the request may have taken effect.
   throw temporary.find(({ name }) => name === 'InternalServerError') ?? temporary[0];
 }
 

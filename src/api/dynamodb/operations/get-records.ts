@@ -35,7 +35,7 @@ export const getRecords = operation('GetRecords', input, async (parameters, call
   const page = await streams.records(stream, segment, { after, limit }, call.onBackoff);
   if (page.kind !== 'records') throw failureError(page);
   if (after !== undefined && after < page.trimmed) throw trimmedError();
-  // Even an empty page fixes the place, so that a reader which is overtaken afterwards is told (Y5).
+  // Even an empty page pins the position, so that a reader gets an error if later trimming overtakes it (Y5).
   const reached = page.records.at(-1)?.position ?? after ?? page.trimmed;
   const isAtEnd = page.isClosed && reached >= page.last;
   const mayMeetGap = page.isClosed && after !== END_POSITION && (isAtEnd || after === undefined);

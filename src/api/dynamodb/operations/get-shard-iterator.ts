@@ -17,7 +17,7 @@ import {
 import { shardId } from './describe-stream.ts';
 import { operation } from './operation.ts';
 
-/** The clock of a client may be so far ahead when it asks for the present time, in milliseconds. */
+/** The tolerated clock skew of a client that asks for the current time. */
 const AHEAD_MS_MAX = 1_000;
 
 const input = structure('GetShardIteratorInput', {
@@ -92,7 +92,7 @@ async function positionOf(
   const isComplete = sequence === undefined;
   const bounds = await database.streams.bounds(stream, segment, { time, isComplete });
   if (bounds.kind !== 'position') throw failureError(bounds);
-  // A reader that wants no record of a closed shard is not told of a gap behind it.
+  // A reader that wants no record of a closed shard gets no error for a gap after it.
   const end = bounds.isClosed ? END_POSITION : bounds.last;
   if (type === 'LATEST') return { after: end };
   if (sequence === undefined) {

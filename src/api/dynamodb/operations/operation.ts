@@ -7,7 +7,7 @@ import { Violations } from '../validate/violations.ts';
 /** One operation of the API. */
 export interface Operation {
   readonly name: string;
-  /** All that DynamoDB has for it. */
+  /** All parameters that DynamoDB defines for the operation. */
   readonly parameters: ReadonlyMap<string, FieldState>;
   /** Gives the body of the response. Throws an ApiError, or rejects with it. */
   answer(call: Call): Promise<Uint8Array>;

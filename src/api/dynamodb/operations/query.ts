@@ -37,7 +37,7 @@ export const query = operation('Query', input, (parameters, call) => {
       'AttributesToGet',
       'QueryFilter',
       'ConditionalOperator',
-      // The older key conditions may stand beside other expressions.
+      // The older key conditions may be combined with other expressions.
       ...(parameters.KeyConditionExpression === undefined ? [] : ['KeyConditions']),
     ],
   );

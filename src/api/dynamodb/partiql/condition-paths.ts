@@ -1,11 +1,11 @@
 import type { Condition, Path } from '../../../state/item/index.ts';
 
-/** The first names of these paths. */
+/** The top-level attribute names of these paths. */
 export function headsOf(paths: readonly Path[]): ReadonlySet<string> {
   return new Set(paths.map(([head]) => head));
 }
 
-/** The first names of those paths that reach into an attribute. */
+/** The top-level attribute names of those paths that reach into an attribute. */
 export function nestedHeadsOf(paths: readonly Path[]): ReadonlySet<string> {
   return headsOf(paths.filter((path) => path.length > 1));
 }

@@ -132,7 +132,7 @@ function isCollection({ kind }: Expression): boolean {
   return kind === 'list' || kind === 'map' || kind === 'bag';
 }
 
-/** Whether a value may stand at this level. */
+/** Whether a value may appear at this level. */
 function fits(value: AttributeValue, level: number): boolean {
   if (level > MAX_VALUE_LEVELS) return false;
   if (value.type === 'L') return value.value.every((element) => fits(element, level + 1));

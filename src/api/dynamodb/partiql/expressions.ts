@@ -7,7 +7,7 @@ import type { Token } from './tokens.ts';
 import { readTypeName } from './type-names.ts';
 import { classOf, isCallable } from './words.ts';
 
-/** How strongly an operator binds. */
+/** Operator precedence. */
 const POWER = { or: 1, and: 2, not: 3, predicate: 4, sum: 5, product: 6 } as const;
 
 const INFIX: ReadonlyMap<string, number> = new Map([
@@ -20,10 +20,7 @@ const INFIX: ReadonlyMap<string, number> = new Map([
   ...['*', '/', '%'].map((operator) => [operator, POWER.product] as const),
 ]);
 
-/**
- * Parses expressions by the strength of their operators, one token of look-ahead. What an
- * expression may mean in its place is judged afterwards.
- */
+/** A precedence-climbing parser with one token of lookahead. Whether an expression is valid in its context is checked afterwards. */
 export class ExpressionParser {
   readonly #reader: TokenReader;
   /** The number of `?` so far. */
@@ -51,7 +48,7 @@ export class ExpressionParser {
       const token = this.#reader.peek();
       const strength = infixPower(token);
       if (strength === undefined || strength < power) return left;
-      // Only NOT IN, NOT BETWEEN and NOT LIKE stand behind an operand.
+      // Only NOT IN, NOT BETWEEN and NOT LIKE can follow an operand.
       if (this.#reader.isWord('NOT') && !this.#isNegatedPredicate()) return left;
       this.#reader.next();
       this.#reader.countOperator();

@@ -15,7 +15,7 @@ import { validationError } from '../errors.ts';
 export interface Position {
   /** The position of the read in the plan of the statement. */
   readonly read: number;
-  /** The key attributes after which it goes on; undefined: at its beginning. */
+  /** The key attributes after which the read resumes. Undefined to start at its beginning. */
   readonly after: Item | undefined;
 }
 

@@ -6,7 +6,7 @@ const LIST_INDEX_MAX = 0x7fff_ffff;
 /** Elements of a document path, as in the expressions of other operations. */
 const PATH_MAX = 32;
 
-/** Reads `.b`, `['b']` and `[3]` after a path. Any expression may stand in the brackets, as far as the grammar goes. */
+/** Reads `.b`, `['b']` and `[3]` after a path. Any expression may appear in the brackets, as far as the grammar goes. */
 export function readPathTail(
   reader: TokenReader,
   begun: Expression,

@@ -102,9 +102,9 @@ export class TokenReader {
   }
 
   /**
-   * Notes an error of a statement that follows the grammar. It is reported by `finish`, since any
-   * error of the grammar comes first, wherever it stands. The message ends with the place, which is
-   * looked up only for the one that is reported, as that takes time by the length of the statement.
+   * Notes an error of a statement that follows the grammar. It is reported by `finish`, since any error of the grammar comes first,
+   * wherever it occurs. The message ends with the place, which is looked up only for the one that is reported, as that takes time by
+   * the length of the statement.
    */
   complain(problem: string, at?: Place): void {
     this.#complaint ??= { problem, at };
@@ -122,7 +122,7 @@ export class TokenReader {
   }
 }
 
-/** Where a token stands, as messages say it: `line:column:length`, counted in characters from 1. */
+/** The position of a token in error messages: `line:column:length`, counted in characters from 1. */
 export function placeIn(source: string, { start, end }: Place): string {
   const before = source.slice(0, start);
   const lineStart = before.lastIndexOf('\n') + 1;

@@ -63,8 +63,8 @@ export async function selectPage(
 const NO_INDEX = 'The table does not have the specified index';
 
 /**
- * What a SELECT reads. Throws ValidationException if the table does not have the index, without its
- * name, or if it cannot be read so.
+ * Resolves the table or index that a SELECT reads. Throws ValidationException if the index does not exist (the message omits its
+ * name), or cannot be read as requested.
  */
 export function findSource(table: Table, { index }: Target, consistent: boolean): Source {
   const source = indexOf(table, index);

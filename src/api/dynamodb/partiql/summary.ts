@@ -20,7 +20,7 @@ export interface StatementSummary extends Target {
   readonly fixed: readonly Item[];
 }
 
-/** What a statement is about, for the controls of tests. Undefined if it is refused whatever its table is. */
+/** The target of a statement, for the controls of tests. Undefined if it is refused whatever its table is. */
 export function summaryOf(
   text: string,
   parameters: readonly unknown[],

@@ -1,6 +1,6 @@
 import { MAX_ITEM_BYTES } from '../../../state/item/index.ts';
 
-/** What an item that is small or missing is expected to take. */
+/** The memory reserved for a small or missing item. */
 const ITEM_BYTES_MIN = 1024;
 /** A batch of such items is no larger than a page of Query, and is never cut short. */
 const SMALL_BYTES = 10 * 1024;

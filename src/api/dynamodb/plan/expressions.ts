@@ -11,8 +11,8 @@ export interface PlaceholderParameters {
 type Parameters = Readonly<Record<string, unknown>> & PlaceholderParameters;
 
 /**
- * Checks the parameters of a request together. Older ones (`legacy`) may not stand beside
- * expressions, and placeholders not without them. Throws ValidationException.
+ * Checks the parameters of a request together. Older ones (`legacy`) may not be combined with expressions, and placeholders require
+ * expressions. Throws ValidationException.
  */
 export function checkParameters(
   input: Parameters,

@@ -13,7 +13,7 @@ interface FilterParameters {
 
 export interface PlannedFilter {
   readonly condition: Condition | undefined;
-  /** First names of all paths, and of those that reach into an attribute. */
+  /** The top-level attribute names of all paths, and of those that reach into an attribute. */
   readonly heads: ReadonlySet<string>;
   readonly nestedHeads: ReadonlySet<string>;
 }

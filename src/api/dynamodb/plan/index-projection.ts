@@ -28,7 +28,7 @@ export function planProjection(parameter: Decoded<typeof projection>): IndexProj
   throw invalidValue(`ProjectionType is ${kind}, but NonKeyAttributes is specified`);
 }
 
-/** Checks what all indexes of a table have to keep together. Throws ValidationException. */
+/** Checks the constraints that span all indexes of a table. Throws ValidationException. */
 export function checkIndexes(
   indexes: readonly { readonly name: string; readonly projection: IndexProjection }[],
 ): void {

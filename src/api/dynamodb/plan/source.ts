@@ -134,10 +134,7 @@ export function sortBounds({ index }: Source): SortBounds {
   return index ? OF_INDEX : OF_TABLE;
 }
 
-/**
- * The storage key at which an ExclusiveStartKey stands, and its partition. Throws
- * ValidationException.
- */
+/** The storage key of an ExclusiveStartKey, and its partition. Throws ValidationException. */
 export function startOf(
   source: Source,
   startKey: Item,
@@ -189,9 +186,9 @@ interface Wanted {
 }
 
 /**
- * What a page returns of each item, and how it reads the index. Without a projection, a page of an
- * index has the attributes that the index projects. A local index can return others, too, which cost
- * as much as reading the item. Throws ValidationException if a global index lacks some.
+ * Plans which attributes a page returns, and how it reads the index. Without a projection, a page of an index has the attributes
+ * that the index projects. A local index can return others, too, which cost as much as reading the item. Throws ValidationException
+ * if a global index lacks some.
  */
 export function planRead(
   source: Source,

@@ -29,7 +29,7 @@ export function restOfQuery(
       'The provided starting key is outside query boundaries based on provided conditions',
     );
   }
-  // DynamoDB judges the sort key before the partition.
+  // DynamoDB validates the sort key before the partition.
   const sort = start.subarray(sourcePrefix(source, partition).length);
   const moved = concatBytes([sourcePrefix(source, range.partition), sort]);
   const isFarBound = isLastOf(range, moved, reverse) && !isLastOf(range, moved, !reverse);

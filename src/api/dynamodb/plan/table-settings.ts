@@ -62,10 +62,7 @@ export function planSettings(
 
 const NO_MAXIMUM = -1;
 
-/**
- * The maximum of an on-demand table. What the request does not name stays as it was before. -1 removes a maximum. Throws
- * ValidationException.
- */
+/** The maximum of an on-demand table. Values that the request omits are unchanged. -1 removes a maximum. Throws ValidationException. */
 export function planMaximum(
   asked: NonNullable<Parameters['OnDemandThroughput']>,
   billingMode: TableSpec['billingMode'],

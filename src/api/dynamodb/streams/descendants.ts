@@ -17,7 +17,7 @@ export async function isFollowedByGap(
 ): Promise<boolean> {
   const stream = recordWith(await newestStreams(call), id);
   if (!stream) return true;
-  // The time of birth names a segment, and parents are listed before their children.
+  // The creation time identifies a segment, and parents are listed before their children.
   const family = new Set([segment.bornAt]);
   const descendants = stream.segments.filter(
     ({ parent, bornAt }) => parent && family.has(parent.bornAt) && family.add(bornAt),

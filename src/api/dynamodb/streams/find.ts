@@ -44,7 +44,7 @@ function streamIn(streams: readonly Stream[], arn: string): Stream | undefined {
   );
 }
 
-/** Only a caller who might read a stream of this name is told that there is none. */
+/** Only a caller who might read a stream of this name learns that it does not exist. */
 function authorized(call: Call, arn: string, stream: Stream | undefined): Stream {
   const { tableName: name = '', label = '' } = partsOfArn(arn) ?? {};
   authorizeStream(call, stream ? guardOf(call, stream) : { name, tags: [] }, label, stream?.policy);

@@ -32,7 +32,7 @@ export function partsOfArn(
   return tableName === undefined || label === undefined ? undefined : { tableName, label };
 }
 
-/** Consumers read the second field as the time of birth. No two segments of a stream have the same. */
+/** Consumers read the second field as the creation time. No two segments of a stream have the same. */
 export function shardIdOf({ bornAt, shard }: Pick<SegmentRecord, 'bornAt' | 'shard'>): string {
   return `shardId-${digits(bornAt, 20)}-${shard.toString(16).padStart(8, '0')}`;
 }
@@ -62,7 +62,7 @@ export function eventIdOf(stream: Stream, { shard, epoch }: ShardEpoch, position
   return `${hex(stream.id, 8)}${hex(shard, 8)}${hex(epoch, 5)}${hex(position, 11)}`;
 }
 
-/** All that GetRecords needs, so that any node can go on (Y6). */
+/** All that GetRecords needs, so that any node can continue the read (Y6). */
 export interface ShardIterator extends ShardEpoch {
   readonly arn: string;
   readonly stream: number;

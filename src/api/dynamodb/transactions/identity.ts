@@ -11,8 +11,8 @@ import { attemptOf } from '../plan/retry-token.ts';
 const TEXT_LENGTH_MAX = 16 * 1024;
 
 /**
- * How a transaction is recognised when it comes again (T7). `meaning` is what its parameters were parsed into, so that the order of members
- * and the names of placeholders make no difference. Must be called before the operation has returned its promise.
+ * Identifies a transaction across retries (T7). `meaning` is what its parameters were parsed into, so that the order of members and
+ * the names of placeholders make no difference. Must be called before the operation has returned its promise.
  */
 export function identityOf(
   call: Call,

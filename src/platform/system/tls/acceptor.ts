@@ -24,7 +24,7 @@ interface Handshake {
 /** Distinguishes TLS from plain connections on one port, and does the handshakes. */
 export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
-  /** By the addresses of both ends, which a TLS socket shares with the socket below it. Oldest first. */
+  /** Keyed by the addresses of both ends, which a TLS socket shares with the socket below it. Oldest first. */
   readonly #handshakes = new Map<string, Handshake>();
   /** Each identity has a server of its own, so that no session is resumed under other CAs. */
   readonly #servers = new WeakMap<Identity, tls.Server>();

@@ -70,7 +70,7 @@ export class TlsNetwork implements Network {
     const secureContext = this.#credentials.identity.context;
     const socket = tls.connect({ ...splitAddress(address), ...MUTUAL, secureContext });
     socket.setNoDelay(true);
-    // Whatever is sent early stays here until the other side has been judged.
+    // Early writes are buffered until the peer has been verified.
     socket.cork();
     this.#track(socket);
     attach(socket, handler);

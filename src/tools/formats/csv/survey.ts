@@ -20,7 +20,7 @@ interface Example {
   readonly cell: string;
 }
 
-/** What the cells of one column are. */
+/** Statistics on the cells of one column. */
 class Tally {
   cells = 0;
   truths = 0;
@@ -144,7 +144,7 @@ function columnsOf(
     if (better || !ambiguous) return better ?? 'point';
     const [only, second] = used;
     const known = second ? undefined : only;
-    // Whatever writes 12.500 for 12.5 writes 830.000 for 830. The 1.5 of another column may be a version or a day.
+    // A program that writes 12.500 for 12.5 writes 830.000 for 830. The 1.5 of another column may be a version or a day.
     if (known !== 'comma' && padded && tally.hasInteger && !withComma) throw unclear(name, padded);
     if (known) return known;
     if (withComma || !suggestsPoint) throw unclear(name, withComma ?? ambiguous);

@@ -1,5 +1,8 @@
 const MONTH = '(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6}';
-/** What a spreadsheet takes for a formula, an error, a truth value, a number, an amount, a time or a date, and an import for an empty row. */
+/**
+ * Matches text that a spreadsheet interprets as a formula, an error, a boolean, a number, an amount, a time or a date, or that an
+ * import treats as an empty row.
+ */
 const CONVERTED = new RegExp(
   [
     '^(?:[\\t\\r]|\\s*[=+@\\-＝＋＠－]|#(?:N/A|[A-Z/0]+[!?])$)',

@@ -14,7 +14,7 @@ interface Saved {
   readonly refused: number;
 }
 
-/** How far an import has come, in a file. An import that cannot write that file goes on without it. */
+/** The progress of an import, saved in a file. An import that cannot write that file continues without it. */
 export class Progress {
   /** All rows before this one are done. */
   rows = 0;

@@ -12,7 +12,7 @@ const SUMMARY = 'manifest-summary.json';
 export interface Source {
   readonly name: string;
   readonly size: number;
-  /** What the manifest of its export says of it. */
+  /** Its entry in the manifest of its export. */
   readonly listed?: DataFile;
   /** It changes with the contents. */
   version(): string;
@@ -20,7 +20,7 @@ export interface Source {
   close?(): Promise<void>;
 }
 
-/** The files that a path stands for: `-`, a file, a pipe, an export or its manifest, or a directory of files. */
+/** The files that a path refers to: `-`, a file, a pipe, an export or its manifest, or a directory of files. */
 export async function sourcesAt(path: string): Promise<Source[]> {
   if (path === '-') return [await copyOf('standard input', process.stdin)];
   const stats = statSync(path, { throwIfNoEntry: false });

@@ -9,8 +9,8 @@ const LASTING = 64;
 const EXPIRED_SECONDS_MAX = 5 * 365 * 86_400;
 
 /**
- * A hash of all items of a table, in whatever order they come. Items go on expiring, so there is one hash for each class of them: those of
- * the class `n` expire within 2 ** n seconds after `at`, and not within half of that.
+ * A hash of all items of a table, in whatever order they come. Items keep expiring, so there is one hash for each class of them:
+ * those of the class `n` expire within 2 ** n seconds after `at`, and not within half of that.
  */
 export interface Fingerprint {
   /** In seconds since 1970. */

@@ -8,7 +8,7 @@ import type { Pair } from './pair.ts';
 import type { State } from './state.ts';
 
 const BATCH_SIZE = 1_000;
-/** The disk may stall, and a call that is abandoned would go on beside its repetition. */
+/** The disk may stall, and a call that is abandoned would keep running alongside its retry. */
 const APPEND_MS_MAX = 86_400_000;
 const PROBE_MS = 500;
 /** `Saved.currentAt` is rounded down to this, so that an idle migration seldom writes its state. */

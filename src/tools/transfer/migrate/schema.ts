@@ -87,7 +87,7 @@ export async function checkTarget(source: Table, target: Table, notice: Notice):
   if (missing.length > 0) notice(`the table of the target lacks the indexes ${missing.join(', ')}`);
 }
 
-/** A migration goes on without tags if a side does not have or allow them. */
+/** A migration continues without tags if a side does not have or allow them. */
 export async function copyTags(source: Table, target: Table, notice: Notice): Promise<void> {
   try {
     let NextToken: unknown;
@@ -167,7 +167,7 @@ export async function startExpiry(source: Table, target: Table): Promise<void> {
   if (timeToLive !== undefined) await target.enableTimeToLive(timeToLive);
 }
 
-/** Takes back {@link startExpiry} of a switch that has failed. */
+/** Reverts {@link startExpiry} after a failed switch. */
 export async function stopExpiry(target: Table): Promise<void> {
   const AttributeName = await target.timeToLive();
   if (AttributeName === undefined) return;

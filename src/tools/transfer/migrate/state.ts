@@ -23,7 +23,7 @@ export interface GlobalIndex {
   readonly keys: readonly { readonly name: string; readonly type: string }[];
 }
 
-/** What `state.json` has for one table. */
+/** The record of one table in `state.json`. */
 export interface Saved {
   readonly format: typeof FORMAT;
   /** The identities of the two tables. */

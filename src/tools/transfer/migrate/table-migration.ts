@@ -356,7 +356,7 @@ export class TableMigration {
     if (census.hasSuspects) yield* pair.keysOfTarget(cursors);
   }
 
-  /** What the target must be given because of this page. */
+  /** The corrections that the target needs for this page. */
   async #wrongIn(kind: Pass['kind'], page: Page, census: Census): Promise<Items> {
     const items = this.#pair.byKey(page.items);
     if (kind === 'copy') return items;
