@@ -24,10 +24,10 @@ export class CredentialsError extends Error {
   }
 }
 
-/** The errors of STS that pass although their status is 400. */
+/** The errors of STS that are transient although their status is 400. */
 const PASSING = ['Throttling', 'ThrottlingException', 'IDPCommunicationErrorException'];
 const ignore = () => {};
-/** The SDK would warn on the console that AWS_ACCESS_KEY_ID is passed over, which is intended. */
+/** The SDK would warn on the console that AWS_ACCESS_KEY_ID is ignored, which is intended. */
 const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
 /** The credentials in the variables that have this prefix in place of `AWS`, if any. */

@@ -7,7 +7,8 @@ const EARLY_MS = 300_000;
 type Expiring = Credentials & { readonly expiration?: Date | undefined };
 
 /**
- * Keeps the credentials of a source, and asks it with one call at a time. They serve until they expire, even if the source is unavailable.
+ * Caches the credentials of a source, with at most one refresh in flight. They are used until they expire, even if the source is
+ * unavailable.
  */
 export function kept(source: () => Promise<Expiring>) {
   let known: Expiring | undefined;

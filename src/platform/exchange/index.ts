@@ -20,7 +20,7 @@ export interface Request extends Pick<https.RequestOptions, 'agent' | 'ca' | 'pa
   readonly body?: Uint8Array | string;
   /** The time for the request with its whole response. By default, only the signal ends it. */
   readonly timeoutMs?: number;
-  /** How much of the body is wanted of a response with this head. By default, it is all. */
+  /** How many bytes of the body to read, given the response's head. By default, the whole body is read. */
   readonly bytesMax?: (head: Head) => number;
 }
 

@@ -12,7 +12,7 @@ export function proxyFor({ protocol, hostname, port }: URL): URL | undefined {
   return isExcepted ? undefined : namedProxy();
 }
 
-/** Whether HTTPS_PROXY is set to something that {@link proxyFor} passes over. */
+/** Whether HTTPS_PROXY is set to something that {@link proxyFor} ignores. */
 export function hasUnusableProxy(): boolean {
   return variable('https_proxy') !== '' && namedProxy() === undefined;
 }

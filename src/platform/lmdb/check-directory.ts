@@ -17,8 +17,8 @@ const UNCLEAN_EXITS_MAX = 3;
 
 /**
  * Checks the files of an environment before LMDB opens it, since damage can make LMDB terminate the process. Usually, only the meta
- * pages are read. All pages are checked if there are signs that a bad one has ended the last process. Rejects with {@link
- * DamagedFileError} if the content is not what was written.
+ * pages are read. All pages are checked if there are signs that a bad one has crashed the last process. Rejects with
+ * {@link DamagedFileError} if the content is not what was written.
  */
 export async function checkDirectory(
   directory: string,

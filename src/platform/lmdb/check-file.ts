@@ -31,8 +31,8 @@ export async function openFile(path: string): Promise<OpenFile | undefined> {
 }
 
 /**
- * Reads the meta pages. Returns undefined if nothing was ever written. LMDB does not check these pages, and damage in them ends the
- * whole process. Rejects with {@link DamagedFileError}, or with an Error if another build of LMDB wrote the file.
+ * Reads the meta pages. Returns undefined if nothing was ever written. LMDB does not check these pages, and damage in them crashes
+ * the whole process. Rejects with {@link DamagedFileError}, or with an Error if another build of LMDB wrote the file.
  */
 export async function readHead(file: OpenFile): Promise<FileHead | undefined> {
   const { size } = await file.stat();
@@ -53,7 +53,7 @@ export async function readHead(file: OpenFile): Promise<FileHead | undefined> {
   for (const { root } of [head.free, head.main]) {
     if (root === undefined) continue;
     if (root >= 2 && root <= last && (root + 1) * pageSize <= size) continue;
-    // The two meta pages take turns.
+    // LMDB alternates between the two meta pages.
     const page = head.transaction % 2n;
     throw new DamagedFileError(`page ${page} tells of a tree at page ${root} of ${last}`);
   }

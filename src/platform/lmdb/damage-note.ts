@@ -14,7 +14,7 @@ export function readDamageNote(directory: string): string | undefined {
   return readIfThere(join(directory, NAME));
 }
 
-/** Writes the note synchronously, since the process may be about to end. An earlier note is kept. */
+/** Writes the note synchronously, since the process may be about to exit. An earlier note is kept. */
 export function writeDamageNote(directory: string, text: string): void {
   try {
     const file = openSync(join(directory, NAME), 'wx', 0o600);

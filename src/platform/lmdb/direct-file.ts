@@ -23,7 +23,7 @@ export class DirectFile {
   }
 
   /**
-   * Reads whole pages, or fewer bytes at the end of the file. The memory is used again by the next read with the same `slot`. Throws the
+   * Reads whole pages, or fewer bytes at the end of the file. The memory is reused by the next read with the same `slot`. Throws the
    * errors of the system.
    */
   read(slot: number, position: number, length: number): Buffer {

@@ -32,7 +32,8 @@ const SLOW_PER_LONG_READ = 4;
 const SLOW_MS_MAX = 1_000;
 /** Longer than any key of a record. A bound of a range is cut to this. */
 const KEY_BYTES = 4_000;
-// The words at the beginning. Each thread sleeps on a bell of its own. The ring has the numbers of the slots, in the order of their jobs.
+// The header words. Each thread waits on a word of its own, its doorbell. The ring has the numbers of the slots, in the order of
+// their jobs.
 const [SUBMITTED, TAKEN, IS_SIGNALLED, COMMITS, JOINED, SLEEPING] = [0, 1, 2, 3, 4, 5];
 const [ATTENDING, SLOW_UNTIL, BELLS] = [6, 7, 8];
 const RING = BELLS + THREADS;
@@ -57,7 +58,7 @@ export class FetchSlots {
   readonly #words: Int32Array;
   readonly #keys: Uint8Array;
 
-  /** The main thread lets the memory be allocated, and the others are given it. */
+  /** The main thread allocates the memory, and passes it to the other threads. */
   constructor(memory = new SharedArrayBuffer(4 * WORDS + 2 * SLOTS * KEY_BYTES)) {
     this.memory = memory;
     this.#words = new Int32Array(memory, 0, WORDS);

@@ -38,7 +38,7 @@ export async function isFull(code: number | undefined, directory: string): Promi
 
 /**
  * Returns the free bytes of the file system, or infinity if it does not report them. A file system in user space may report too
- * much: see platform/disk.ts.
+ * much: see system/disk.ts.
  */
 export async function freeBytes(directory: string): Promise<number> {
   try {

@@ -112,7 +112,7 @@ export class LmdbEngine implements Engine {
   readonly #freeBytesMin: number;
   readonly #freePages = new FreePages();
   readonly #buffers = new WriteBuffers();
-  /** The callers that wait for the thread's responses, in the order of their orders. */
+  /** The callers that wait for the thread's responses, in the order of their requests. */
   readonly #waiting: Waiting[] = [];
   /** Resolves when the newest commit has been packed and sent to the thread. */
   #packed: Promise<void> = Promise.resolve();
@@ -235,7 +235,7 @@ export class LmdbEngine implements Engine {
     });
   }
 
-  /** Calls `handOver`, which sends an order to the thread, when all earlier commits have been sent. */
+  /** Calls `handOver`, which sends a request to the thread, when all earlier commits have been sent. */
   #inOrder(handOver: () => Promise<{ readonly durable: Promise<void> }>): Commit {
     this.#check();
     const handedOver = this.#packed.then(handOver);

@@ -26,7 +26,7 @@ export interface LmdbOptions {
    * damaged environment is refused.
    */
   readonly onDamaged?: (found: string) => Promise<void>;
-  /** The part of the file system's free space that `freeSpace` counts, if other engines fill it, too. The default is 1. */
+  /** The fraction of the file system's free space that `freeSpace` counts, if other engines fill it, too. The default is 1. */
   readonly diskShare?: number;
   /** The memory that the threads which fetch pages may take, in bytes. */
   readonly readersBytes?: number;

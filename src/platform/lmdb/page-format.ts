@@ -164,7 +164,7 @@ export function isKind(page: Buffer, kind: number): boolean {
 /** Returns the kind as which LMDB may use the page with this number, or 0 if there is none. */
 export function kindOf(page: Buffer, number: number, head: FileHead): number {
   const kind = u16(page, FLAGS) & KIND_FLAGS;
-  // LMDB takes a page of a later transaction for its own copy, and writes to the read-only map.
+  // LMDB mistakes a page of a later transaction for its own copy, and writes to the read-only map.
   if (u64(page, 0) !== number || page.readBigUInt64LE(8) > head.transaction) return NEITHER;
   if (kind === OVERFLOW) return isRun(number, runPages(page), head) ? kind : NEITHER;
   const isOfTree = kind === BRANCH || kind === LEAF;

@@ -30,7 +30,7 @@ interface Job {
   result: FetchResult | undefined;
 }
 
-/** Threads that share their slots. They end together, since a thread that is terminated may have taken a job. */
+/** Threads that share their slots. They exit together, since a thread that is terminated may have taken a job. */
 interface Workers {
   readonly slots: FetchSlots;
   readonly threads: Worker[];
@@ -93,7 +93,7 @@ export class ReaderPool {
     });
   }
 
-  /** Fetches that are in flight never end. */
+  /** Fetches that are in flight never complete. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#dismiss();

@@ -1,8 +1,8 @@
 import { getPriority, setPriority } from 'node:os';
 
 /**
- * If there are few processors, the main thread, which answers clients, goes before the calling one. On Linux, each thread has a priority of
- * its own, which begins as that of the process.
+ * Gives the main thread, which serves clients, priority over the calling thread when processors are scarce. On Linux, each thread
+ * has its own priority, which starts as that of the process.
  */
 export function yieldToMainThread(niceness: number): void {
   if (process.platform === 'linux') setPriority(0, Math.min(19, getPriority() + niceness));

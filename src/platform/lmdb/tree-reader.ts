@@ -5,7 +5,7 @@
 import type { Tree } from './page-format.ts';
 import * as format from './page-format.ts';
 
-/** Returns a page of a tree. The root has level 1. The memory may be used again for the next page of the same level. */
+/** Returns a page of a tree. The root has level 1. The memory may be reused for the next page of the same level. */
 export type PageAt = (number: number, level: number, tree: Tree) => Buffer;
 
 export interface Walk {

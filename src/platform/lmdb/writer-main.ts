@@ -20,13 +20,13 @@ const DATA = workerData as WriterData;
 const sampler = DATA.watchdog && new WatchdogSampler(DATA.watchdog);
 
 /**
- * Carries out the orders of the main thread, which thus neither inserts into the tree nor waits for the disk. Each commit is a synchronous
- * transaction, which is durable when it returns. Small commits that arrive during another one share a transaction.
+ * Executes the requests of the main thread, which thus neither inserts into the tree nor waits for the disk. Each commit is a
+ * synchronous transaction, which is durable when it returns. Small commits that arrive during another one share a transaction.
  */
 class Writer {
   readonly #database: WrittenDatabase;
   readonly #sent: Int32Array;
-  /** The number of orders that were received. */
+  /** The number of requests that were received. */
   #received = 0;
 
   constructor({ lmdb, directory, sent }: WriterData) {
@@ -89,7 +89,7 @@ class Writer {
   }
 
   /**
-   * Commits several orders in one transaction, with one wait for the disk. All get the same response, since nothing is tried again
+   * Commits several requests in one transaction, with one wait for the disk. All get the same response, since nothing is tried again
    * after an error of the disk.
    */
   #commitTogether(orders: readonly Part[]): void {
@@ -136,7 +136,7 @@ class Writer {
 }
 
 /**
- * Whether the order is a complete small commit. Large commits are not combined, so that they do not make others fail if the disk
+ * Whether the request is a complete small commit. Large commits are not combined, so that they do not make others fail if the disk
  * is full.
  */
 function isSmall(order: Order): order is Part {

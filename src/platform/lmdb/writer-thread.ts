@@ -12,8 +12,8 @@ export interface Part {
 }
 
 /**
- * The orders to the thread. A commit consists of one or more parts, as `packWrites` made them, and `isAborted` cancels it. `stored`
- * commits the writes that are stored in values of the database. `scrub` is one step of the search for damage.
+ * The requests to the thread. A commit consists of one or more parts, as `packWrites` made them, and `isAborted` cancels it.
+ * `stored` commits the writes that are stored in values of the database. `scrub` is one step of the search for damage.
  */
 export type Order =
   | Part
@@ -22,7 +22,7 @@ export type Order =
   | { readonly kind: 'close' };
 
 /**
- * The responses of the thread. `ready` comes first. `done`, `scrubbed`, `closed` and `failed` answer the orders, in their order.
+ * The responses of the thread. `ready` comes first. `done`, `scrubbed`, `closed` and `failed` respond to the requests, in order.
  * `free` returns a buffer, and `damaged` reports a record. Codes are those of LMDB.
  */
 export type Answer =
@@ -43,7 +43,7 @@ export interface Failed {
   readonly message: string;
 }
 
-/** Sends orders to the thread, also during a commit. */
+/** Sends requests to the thread, also during a commit. */
 export interface WriterThread {
   readonly worker: Worker;
   send(order: Order, transfer: readonly ArrayBuffer[]): void;
@@ -53,7 +53,7 @@ export interface WriterData {
   /** The path of the library. */
   readonly lmdb: string;
   readonly directory: string;
-  /** The number of orders that were sent, so that the thread can wait for one within a transaction. */
+  /** The number of requests that were sent, so that the thread can wait for one within a transaction. */
   readonly sent: Int32Array;
   readonly watchdog: WatchdogData | undefined;
 }

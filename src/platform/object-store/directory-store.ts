@@ -18,7 +18,7 @@ import { codeOf, syncDirectory } from '../system/index.ts';
 import { bounded, CALL_MS_MAX, checkName } from './calls.ts';
 import { NODE_CODEC } from './codec.ts';
 
-/** The ending of a file that is being written, or whose writer was killed. */
+/** The suffix of a file that is being written, or whose writer was killed. */
 const TEMPORARY = /\.[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\.tmp$/;
 
 /** A directory, usually on a network file system. It is created when the first file is written. Only its owner may read it. */
@@ -72,7 +72,7 @@ export class DirectoryStore implements BackupStore {
     throw new StoreError(`${join(this.location, key)} has changed`, 'changed');
   }
 
-  /** A symbolic link is listed like a file, so that it is not passed over in silence. Reading it is refused. */
+  /** A symbolic link is listed like a file, so that it is not silently skipped. Reading it is refused. */
   async *objects(prefix: string): AsyncIterable<BucketObject> {
     const start = prefix.slice(prefix.lastIndexOf('/') + 1);
     const folder = prefix.slice(0, prefix.length - start.length);

@@ -41,14 +41,14 @@ const REFUSALS = new Map<string | undefined, StoreFailure>([
   ['PreconditionFailed', 'changed'],
 ]);
 
-/** The statuses that say as much without a body. */
+/** The error codes that a status implies when the response has no body. */
 const CODES = new Map([
   [301, 'PermanentRedirect'],
   [401, 'UnauthorizedAccess'],
   [412, 'PreconditionFailed'],
 ]);
 
-/** A response with which the service does not do what it was asked. */
+/** An error response of the service. */
 export class S3Fault {
   readonly code: string | undefined;
   /** The region of the bucket, if the service has named it. */
@@ -94,7 +94,7 @@ export function isErrorDocument(body: Buffer): boolean {
   return /^\s*(?:<\?xml[^>]*>\s*)?<Error[\s>]/.test(body.toString('latin1', 0, 4_096));
 }
 
-/** Returns what decodes the keys of this page. A service may ignore `encoding-type`, and then does not name it. */
+/** Returns the decoder for the keys of this page. A service may ignore `encoding-type`, and then does not name it. */
 export function keyDecoderOf(page: string): (text: string) => string {
   if (textsOf(page, 'EncodingType')[0] !== 'url') return (text) => text;
   return (text) => {

@@ -64,7 +64,7 @@ function bucketUrl(options: BucketOptions, region: string): URL {
   );
 }
 
-/** Sends the requests to one bucket, and repeats those for which the response has the remedy. */
+/** Sends the requests to one bucket, and retries those whose error response shows how to succeed. */
 export class S3Client {
   readonly #options: BucketOptions;
   readonly #agents = new Map<string, Agent | Promise<Agent>>();
@@ -108,7 +108,7 @@ export class S3Client {
     }
     if (OUTDATED.includes(code)) return renewed(credentials, sent.credentials);
     if (code !== 'SlowDown') return false;
-    // Calls that were throttled together must not come back together.
+    // Jitter keeps calls that were throttled together from retrying together.
     const ms = backoffMs(count - 1, ...SLOW_DOWN_MS) * (0.75 + Math.random() / 2);
     await new Promise((resolve) => setTimeout(resolve, ms));
     return true;

@@ -3,8 +3,8 @@ import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /**
- * Creates a directory and its parents if they do not exist. The function of Node.js for this never ends below /proc, and reports a
- * read-only file system as a missing directory.
+ * Creates a directory and its parents if they do not exist. The function of Node.js for this never returns below /proc, and reports
+ * a read-only file system as a missing directory.
  */
 export function makeDirectories(path: string): void {
   try {

@@ -144,7 +144,7 @@ class LockFolder {
     }
   }
 
-  /** Whether the process with this number has ended or released the lock. */
+  /** Whether the process with this number has exited or released the lock. */
   async #isFree(number: number): Promise<boolean> {
     const [socket, owner] = this.#read(number);
     // The link was removed, since another process has taken a higher number.

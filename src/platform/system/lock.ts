@@ -6,7 +6,7 @@ export interface DirectoryLock {
 }
 
 /**
- * Lets only this process use a data directory until it releases the lock or ends. Rejects with {@link DirectoryLockedError}.
+ * Lets only this process use a data directory until it releases the lock or exits. Rejects with {@link DirectoryLockedError}.
  *
  * Node.js has no flock. A UNIX socket in the directory has the same effect (lock-within.ts) for all processes that see the
  * directory, in whichever containers they run. If the file system does not support sockets, `notice` reports that only processes of

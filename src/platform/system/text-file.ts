@@ -59,6 +59,6 @@ function decode(bytes: Buffer, encoding: Encoding): string {
     const unit = unitAt(bytes, at, encoding);
     text += unit > CODE_POINT_MAX ? UNDECODABLE : String.fromCodePoint(unit);
   }
-  // The way through UTF-8 replaces halves of surrogate pairs.
+  // A round trip through UTF-8 replaces halves of surrogate pairs.
   return Buffer.from(text).toString() + (bytes.length % width === 0 ? '' : UNDECODABLE);
 }

@@ -8,7 +8,7 @@ const HANDSHAKE_RECORD = 0x16;
 
 export interface TlsAcceptorOptions {
   readonly credentials: Credentials;
-  /** Whether the other side is asked for a certificate, which the caller must then judge. */
+  /** Whether the other side is asked for a certificate, which the caller must then verify. */
   readonly isMutual: boolean;
   /** The time for a whole handshake, however many bytes arrive meanwhile. */
   readonly timeoutMs: number;

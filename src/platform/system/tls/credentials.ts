@@ -139,7 +139,7 @@ function keyIn(text: string, file: string): KeyObject {
   }
 }
 
-/** Returns the objection that other nodes would have, from a handshake with itself in memory. */
+/** Runs an in-memory handshake of the identity with itself, and returns the reason why other nodes would reject it, if any. */
 function rehearse(identity: Identity, clusters: readonly string[]): Promise<string | undefined> {
   const near: Duplex = pipeTo(() => far);
   const far: Duplex = pipeTo(() => near);
