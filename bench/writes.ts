@@ -19,6 +19,7 @@ import { startMongoDbStores } from './items/mongodb-store.ts';
 import type { ItemStore } from './items/store.ts';
 import { BATCH } from './load/client.ts';
 import { closedLoop } from './load/loops.ts';
+import { ALL_FEATURES } from './report/report.ts';
 import { itemOf, SHAPE_NAMES } from './shapes.ts';
 import { Cluster, poll } from './systems/cluster.ts';
 import { DATA_SETS } from './vectors/data-sets.ts';
@@ -45,7 +46,7 @@ const ROWS = {
   recovery: () => timeWrites('PutItem with recovery', ['recovery'], put),
   stream: () => timeWrites('PutItem with a stream', ['stream'], put),
   indexes: () => timeWrites('PutItem with two indexes', ['indexes'], put),
-  all: () => timeWrites('PutItem with all three', ALL, put),
+  all: () => timeWrites(ALL_FEATURES, ALL, put),
   'update-all': () => timeWrites('UpdateItem with all three', ALL, update),
   embeddings: timeEmbeddings,
 };

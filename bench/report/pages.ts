@@ -1,12 +1,12 @@
 /** The Markdown that a report becomes. */
 
 import { ratioWithSpread, tableOf } from '../harness/comparison.ts';
-import { MEASURES, medianRatio } from '../harness/ratios.ts';
+import { MEASURES, median, medianRatio } from '../harness/ratios.ts';
 import { errorsOf, medianOf, type Result, type Rounds, ratioTo } from '../harness/results.ts';
 import { figure, table } from '../harness/tables.ts';
 import { NO_INDEX, ROUNDS_MIN } from '../harness/verdict.ts';
 import { isYcsb, roundUp, WORKS } from '../harness/work.ts';
-import { inOrder, type Published, type Report, resultsOf } from './report.ts';
+import { ALL_FEATURES, inOrder, type Published, type Report, resultsOf } from './report.ts';
 
 const WIDTH = 140;
 const CHART = 'Requests a second of Flotilla, etcd and MongoDB';
@@ -20,13 +20,17 @@ export function headlineOf(report: Report): string {
       (one) => one.action === action && one.connections === roundUp(64) && !one.rate,
     ),
   );
-  if (!writes || !reads) return NOT_MEASURED;
+  const production = report.tables?.['writes']?.rows.find(
+    ({ title, unit }) => title === ALL_FEATURES && unit === 'a second',
+  )?.subjects[0];
+  if (!writes || !reads || !production) return NOT_MEASURED;
   const rate = ({ systems: [ours] }: Result) => figure(ours ? medianOf(ours, 'ops/s') : 0, 2);
   const times = (result: Result) => ratioTo(result, 'etcd', 'ops/s')?.toFixed(1);
   return blocks(
     prose(`**How fast it is.** Three nodes on one machine with ${report.machine.cores} cores take ${rate(writes)} durable writes or
       ${rate(reads)} consistent reads a second from ${writes.connections} connections. That is ${times(writes)} and ${times(reads)} times
-      what etcd does there. [More figures](docs/benchmarks.md).`),
+      what etcd does there. A table of nested items with two global indexes, a stream and point-in-time recovery takes
+      ${figure(median(production.rounds), 2)} writes a second. [More figures](docs/benchmarks.md).`),
     `![${CHART}](docs/benchmarks.svg)`,
   );
 }

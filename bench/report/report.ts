@@ -2,6 +2,9 @@ import type { Comparison } from '../harness/comparison.ts';
 import type { Result } from '../harness/results.ts';
 import { WORKS } from '../harness/work.ts';
 
+/** The row of the `writes` benchmark that the README quotes. */
+export const ALL_FEATURES = 'PutItem with all three';
+
 /** Where figures come from. */
 export interface Origin {
   /** The command that repeats the run. */

@@ -45,9 +45,9 @@ export class Traffic {
     for (let i = 0; i < WARM_UP_CALLS; i++) await this.#shop.call().response;
   }
 
-  /** Measures the successful calls a second in a closed loop, after a warm-up of half that time. */
+  /** Measures the successful calls a second in a closed loop, after a warm-up of twice that time: the nodes have just started. */
   async capacity(clients: number, seconds: number): Promise<number> {
-    const from = performance.now() + 500 * seconds;
+    const from = performance.now() + 2000 * seconds;
     const to = from + 1000 * seconds;
     let successes = 0;
     const count = () => {

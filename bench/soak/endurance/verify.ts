@@ -1,5 +1,6 @@
 import { CHECKS } from '../../../src/server/doctor/index.ts';
 import { complaintsOf, untilGreen } from './doctor.ts';
+import { finishBackups } from './operations.ts';
 import type { Scene } from './scene.ts';
 import { scan } from './shop/workload.ts';
 import type { Oracle } from './violations.ts';
@@ -29,6 +30,7 @@ export async function verify({ deployment, shop, violations, output }: Scene): P
     for (const complaint of await complaintsOf(main, ...args)) violations.add('indexes', complaint);
   });
   await check('files', 'the backup store', async () => {
+    await finishBackups(main);
     await main.flotilla('backup', 'verify');
     await main.flotilla('backup', 'drill', '--tables', 'accounts', '--scratch', directory);
   });
