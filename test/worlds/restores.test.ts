@@ -284,3 +284,17 @@ it('[P14] a table with a hole is left out by name, and its last backup outlasts 
   const named = one.administration.run({ kind: 'create', name: 'one', tables: ['holed'] });
   expect(await world.settle(named.catch(String))).toContain('has a hole');
 });
+
+it('[P2] a backup of the whole cluster omits a table that is deleted as it begins', async () => {
+  const store = new SimStore(31);
+  const one = await single(31, store);
+  for (const name of ['kept', 'brief']) await one.create(name, 2);
+  store.mood = 'slow';
+  const begun = one.administration.run({ kind: 'create', name: 'all' }).catch(String);
+  await one.world.run(20);
+  await one.ok('DeleteTable', { TableName: 'brief' });
+  expect(await one.world.settle(begun)).toHaveProperty('id');
+  store.mood = 'well';
+  await one.untilIdle();
+  expect(await planOf(one, { backup: 'all', suffix: '-old' })).toMatchObject({ tables: ['kept'] });
+});

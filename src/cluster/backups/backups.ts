@@ -97,6 +97,8 @@ export const CANCELLED = 'it was cancelled';
 /** The maximum time that a request waits for its change. A slower change continues after the response. */
 const WAIT_MS_MAX = 3_000;
 const POLL_MS = 5;
+/** A backup of the whole cluster begins again if one of its tables is deleted while its header is written. */
+const CREATE_ATTEMPTS = 4;
 const SHARDS_MAX = 1_024;
 
 /**
@@ -200,6 +202,7 @@ export class Backups {
     tables: readonly Table[] | undefined,
     isScheduled = false,
     origin?: Origin,
+    attempt = 1,
   ): Promise<BackupJob & Pick<BackupHeader, 'leftOut'>> {
     const { access } = this.catalogue;
     await this.#needLevel();
@@ -222,6 +225,11 @@ export class Backups {
       origin,
     });
     if (outcome.kind === 'cut') return { ...outcome.job, leftOut };
+    if (!tables && outcome.kind !== 'unavailable' && attempt < CREATE_ATTEMPTS) {
+      const remaining = new Set(allTablesOf(await this.map()).chosen.map((table) => table.id));
+      if (chosen.some((table) => !remaining.has(table.id)))
+        return this.create(name, tables, isScheduled, origin, attempt + 1);
+    }
     if (outcome.kind === 'refused') throw new BackupRefusal('table-in-use', outcome.reason);
     throw outcome.kind === 'no-table'
       ? new BackupRefusal('no-table', 'A table of the backup has been deleted')
