@@ -24,6 +24,7 @@ import { verify } from './verify.ts';
 import { Violations } from './violations.ts';
 
 const KINDS = Object.keys(EVENTS);
+const MINUTES_PER_EVENT_MAX = 5;
 
 export async function endurance(options: Options, machine: string): Promise<boolean> {
   for (const kind of options.rows ?? [])
@@ -103,12 +104,15 @@ async function play(
   );
   const rate = options.rate ?? (await measureRate());
   const first = monitor.samples.length;
+  const marksBefore = monitor.marks.length;
   const calls = await traffic.during(rate, () =>
     scene.violations.attempt('events', () =>
       playEvents(scene, monitor, rows, seed, 60_000 * minutes),
     ),
   );
   const samples = monitor.samples.slice(first);
+  const events = monitor.marks.length - marksBefore;
+  verdicts.atLeast('events', events, Math.floor(minutes / MINUTES_PER_EVENT_MAX), '');
   judgeCalls(verdicts, upgrading, calls);
   judgeLevelling(verdicts, samples);
   judgeLimits(verdicts, samples);

@@ -37,13 +37,12 @@ export class Deliveries {
     const last = this.#seen.get(id);
     this.records += 1;
     this.#awaited.delete(`${id}/${to}`);
-    if (to <= last) return;
-    if (from !== last || (NewImage && to !== from + 1))
+    if ((to > last && from !== last) || (NewImage && to !== from + 1))
       this.#violations.add(
         'trigger',
         `order ${id} went from revision ${from} to ${to}, after ${last}`,
       );
-    this.#seen.set(id, to);
+    if (to > last) this.#seen.set(id, to);
   }
 
   /** At rest, the records must have led to what the table has. */

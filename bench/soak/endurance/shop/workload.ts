@@ -5,7 +5,14 @@ import type { Violations } from '../violations.ts';
 import type { Ledger } from './ledger.ts';
 import { type Item, keyOf, numeric } from './tables.ts';
 
-/** What all workloads share. */
+const SEGMENTS = 4;
+
+interface Page {
+  readonly Items: Item[];
+  readonly LastEvaluatedKey?: Item;
+}
+
+/** The parts that all workloads share. */
 export interface Context {
   /** The client of the main region. */
   readonly client: DynamoDB;
@@ -41,12 +48,27 @@ export async function getItem(
   return (await client.getItem({ TableName, Key: keyOf(id), ConsistentRead: true })).Item;
 }
 
-/** Reads a whole table or index, one page at a time. */
+/** Reads a whole table or index in parallel segments, so that the nodes read while the caller checks a page. */
 export async function* scan(
   api: ApiClient,
   TableName: string,
   more: object = {},
 ): AsyncIterable<Item> {
   const input = { TableName, ConsistentRead: !('IndexName' in more), ...more };
-  for await (const page of api.pages<{ Items: Item[] }>('Scan', input)) yield* page.Items;
+  const pending = new Map<number, Promise<Page & { readonly Segment: number }>>();
+  const request = (Segment: number, ExclusiveStartKey?: Item) => {
+    const page = api
+      .call<Page>('Scan', { ...input, Segment, TotalSegments: SEGMENTS, ExclusiveStartKey })
+      .then((response) => ({ ...response, Segment }));
+    // The caller may stop before this page has arrived.
+    page.catch(() => {});
+    pending.set(Segment, page);
+  };
+  for (let segment = 0; segment < SEGMENTS; segment++) request(segment);
+  while (pending.size > 0) {
+    const { Segment, Items, LastEvaluatedKey } = await Promise.race(pending.values());
+    pending.delete(Segment);
+    if (LastEvaluatedKey) request(Segment, LastEvaluatedKey);
+    yield* Items;
+  }
 }
